@@ -4,7 +4,7 @@ import { callLimits } from '../../protocol/calls/index.ts';
 
 /** By the file and variable that create a cache: the most entries that it holds. Its file names that limit. */
 const nodeCaches = {
-  'discovery/builtin-vectors.ts known': 256 + 2_000,
+  'discovery/builtin-vectors.ts known': 1_000 + 2_000,
   'discovery/embed/word-table.ts kept': 2_048,
   'discovery/gossip/presence-leases.ts away': discoveryLimits.beaconAgentsMax,
   'discovery/learning/team-history.ts tallies': 20_000,

@@ -33,6 +33,8 @@ const longTimerMs = 30_000;
 const root = join(import.meta.dirname, '../..');
 /** A collection of these files is named after the code that uses it. */
 const containers = /\/(compact-map|bounded-cache|probe)\.ts$/;
+/** Each weighing empties these. The oldest vectors also belong to the DHT's codebook, so cutting them frees nothing. */
+const vectorCaches = ['discovery/builtin-vectors.ts known', 'discovery/embed/word-table.ts kept'];
 
 const folder = process.env.PROBE_FOLDER!;
 let aheadMs = Number(readFileSync(join(folder, 'ahead-ms'), 'utf8'));
@@ -187,9 +189,8 @@ async function countEntries(): Promise<Holdings> {
 }
 
 async function trim(names: readonly string[]): Promise<void> {
-  if (names.length === 0) return;
-
   const groups = groupCollections(await listLiving());
+  for (const cache of vectorCaches.flatMap((name) => groups.get(name) ?? [])) cache.clear();
   for (const collection of names.flatMap((name) => groups.get(name) ?? []))
     for (const key of collection.keys())
       if (collection.size > Origin.firstSizeOf(collection)) collection.delete(key);
