@@ -26,8 +26,8 @@ const otherFilesMax = 100_000;
 export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace }: StateCleanupParts) {
   const { keeping } = peer;
   const { files } = keeping.keyed;
-  /** Files that are known to belong to no state queue. */
-  const otherFiles = new Set<string>();
+  /** The files of the last sweep that are known to belong to no state queue. */
+  let otherFiles = new Set<string>();
   /** The erasure that the previous look found. Its entry stays in the log until now, for the other keepers. */
   let due: { readonly erasure: string; readonly index: number } | undefined;
   let sweepAtMs = clock.nowMs() + fileGraceMs;
@@ -53,18 +53,26 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
     keeping.made?.deleteStoredFile(sha256)?.catch(report);
   }
 
-  function isNeeded(sha256: string): boolean {
-    if (otherFiles.has(sha256) || files.isPending(sha256) || keeping.needsFile(sha256)) return true;
-    if (isSingleUseFile(blobs, sha256) || isEarlierStateFile(blobs, sha256)) return false;
+  function isNeeded(sha256: string, knownFiles: ReadonlySet<string>): boolean {
+    if (!knownFiles.has(sha256)) {
+      if (files.isPending(sha256) || keeping.needsFile(sha256)) return true;
+      if (isSingleUseFile(blobs, sha256) || isEarlierStateFile(blobs, sha256)) return false;
+    }
 
     if (otherFiles.size < otherFilesMax) otherFiles.add(sha256);
     return true;
   }
 
+  function removeUnneeded(): number {
+    const knownFiles = otherFiles;
+    otherFiles = new Set();
+    return blobs.removeOlder(clock.nowMs() - fileGraceMs, (sha256) => isNeeded(sha256, knownFiles));
+  }
+
   /** Deletes the files of state queues that no row names. Returns their number. */
   function sweep(): number {
     sweepAtMs = clock.nowMs() + fileGraceMs;
-    const count = keeping.maySweepStates ? blobs.removeOlder(clock.nowMs() - fileGraceMs, isNeeded) : 0;
+    const count = keeping.maySweepStates ? removeUnneeded() : 0;
 
     if (blobs.removedCount > sweptAtCount) forgetDeletedBlobs({ blobs, store });
     sweptAtCount = blobs.removedCount;

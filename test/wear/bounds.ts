@@ -24,6 +24,9 @@ const nodeCaches = {
   'node/runtime/replication/call-reader.ts permits': 4_096,
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
+  // These two hold for each skill or queue.
+  'protocol/work/worker-health.ts recent': 16,
+  'protocol/work/worker-health.ts workers': 1_024,
   'server/callers/caller-records.ts kept': 1_000,
   // One for each second of the web UI's window.
   'server/web-api/traffic.ts counts': 2 * 120 + 2,
