@@ -25,8 +25,11 @@ export interface WearInit {
 const hourMs = 3_600_000;
 /** Past `keepHistoryDays`. The last jump lets the sweeps run that the earlier ones have made due. */
 const jumpsMs = [0.2, 48, 24 * 31, 2].map((hours) => hours * hourMs);
-/** A sweep may need further jumps, and each jump starts some work. A leak stays however many there are. */
-const extraJumpsMax = 3;
+/**
+ * A sweep may need further jumps, and each jump starts some work. Short timers run in real time, so work can also end
+ * after the month has passed, and its outcome then needs another. A leak stays however many jumps there are.
+ */
+const extraJumpsMs = [2, 2, 24 * 31, 2].map((hours) => hours * hourMs);
 /** Each jump starts DHT requests, whose timers run in real time. */
 const requestMsMax = 25_000;
 /** Zod compiles the schemas that become hot, tables double their capacity, and buffers come in pools of 64 KiB. */
@@ -71,9 +74,11 @@ export async function playCycles({ cycles, language, settings, share = 1 }: Wear
   const before = await playRound(1);
   const bytesBefore = await weigh();
   let leaks = findLeaks(before, await playRound(3));
-  for (let at = 0; at < extraJumpsMax && leaks.size > 0; at++) {
+  for (const ms of extraJumpsMs) {
+    if (leaks.size === 0) break;
+
     if (process.env.V) console.log([...leaks].join('\n'), '\n');
-    await mesh.age(2 * hourMs);
+    await mesh.age(ms);
     const later = findLeaks(before, await mesh.sampleAll());
     leaks = new Map([...later].filter(([name]) => leaks.has(name)));
   }
