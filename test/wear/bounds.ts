@@ -126,6 +126,8 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   [/^main-event\/.* listeners$|^abort signals$/, 8],
   // These appear with their first value. Series whose labels name a peer or an agent are counted apart.
   [/^series (gossipsub|libp2p|ampmesh_nodejs_gc)_/, 13],
+  // One for each skill and outcome. A race decides whether a call ends by its deadline or by its cancellation.
+  [/^series ampmesh_calls_total$/, 8],
   // Entries for each day or hour with requests, which stay for two months in memory and for three on disk.
   [/^node\/model-sharing\/ledger.ts totals$|^rows of access-log-1$/, 20],
   // Schemas are built when they are first used.

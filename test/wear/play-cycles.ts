@@ -74,11 +74,13 @@ export async function playCycles({ cycles, language, settings, share = 1 }: Wear
   const before = await playRound(1);
   const bytesBefore = await weigh();
   let leaks = findLeaks(before, await playRound(3));
-  for (const ms of extraJumpsMs) {
+  // The last wait starts no requests, so it lets the timers of the others end.
+  const waits = [...extraJumpsMs.map((ms) => () => mesh.age(ms)), () => sleep(requestMsMax)];
+  for (const wait of waits) {
     if (leaks.size === 0) break;
 
     if (process.env.V) console.log([...leaks].join('\n'), '\n');
-    await mesh.age(ms);
+    await wait();
     const later = findLeaks(before, await mesh.sampleAll());
     leaks = new Map([...later].filter(([name]) => leaks.has(name)));
   }
