@@ -128,6 +128,8 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   [/^series (gossipsub|libp2p|ampmesh_nodejs_gc)_/, 13],
   // One for each skill and outcome. A race decides whether a call ends by its deadline or by its cancellation.
   [/^series ampmesh_calls_total$/, 8],
+  // One counter for each reason to ignore an input. A `CompactMap` shows its entries only from the ninth.
+  [/^node\/runtime\/core\/peer-core.ts ignoredCounts$/, 16],
   // Entries for each day or hour with requests, which stay for two months in memory and for three on disk.
   [/^node\/model-sharing\/ledger.ts totals$|^rows of access-log-1$/, 20],
   // Schemas are built when they are first used.
