@@ -4,7 +4,7 @@ import { callLimits } from '../../protocol/calls/index.ts';
 
 /** By the file and variable that create a cache: the most entries that it holds. Its file names that limit. */
 const nodeCaches = {
-  'discovery/builtin-vectors.ts known': 256 + 2_000,
+  'discovery/builtin-vectors.ts known': 1_000 + 2_000,
   'discovery/embed/word-table.ts kept': 2_048,
   'discovery/gossip/presence-leases.ts away': discoveryLimits.beaconAgentsMax,
   'discovery/learning/team-history.ts tallies': 20_000,
@@ -24,6 +24,9 @@ const nodeCaches = {
   'node/runtime/replication/call-reader.ts permits': 4_096,
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
+  // These two hold for each skill or queue.
+  'protocol/work/worker-health.ts recent': 16,
+  'protocol/work/worker-health.ts workers': 1_024,
   'server/callers/caller-records.ts kept': 1_000,
   // One for each second of the web UI's window.
   'server/web-api/traffic.ts counts': 2 * 120 + 2,
@@ -123,6 +126,10 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   [/^main-event\/.* listeners$|^abort signals$/, 8],
   // These appear with their first value. Series whose labels name a peer or an agent are counted apart.
   [/^series (gossipsub|libp2p|ampmesh_nodejs_gc)_/, 13],
+  // One for each skill and outcome. A race decides whether a call ends by its deadline or by its cancellation.
+  [/^series ampmesh_calls_total$/, 8],
+  // One counter for each reason to ignore an input. A `CompactMap` shows its entries only from the ninth.
+  [/^node\/runtime\/core\/peer-core.ts ignoredCounts$/, 16],
   // Entries for each day or hour with requests, which stay for two months in memory and for three on disk.
   [/^node\/model-sharing\/ledger.ts totals$|^rows of access-log-1$/, 20],
   // Schemas are built when they are first used.
