@@ -238,7 +238,7 @@ async def test_a_replayed_call_reports_its_recorded_bill_or_an_unknown_one() -> 
 async def test_only_a_repeated_call_without_a_key_has_an_unknown_cost(
     fencing: int, has_key: bool, unknown: list[str]
 ) -> None:
-    journal = Mock(attempt=Mock(claimed={"fencing": fencing}))
+    journal = Mock(attempt=Mock(claimed={"fencing": fencing}), will_resume=False)
     in_run = {"read_journal": Mock(return_value=journal), "open_inner_records": Mock(return_value=StoredRecords())}
     bill = CallBill(make_accounts(), "own", {"calls": 1})
 

@@ -39,6 +39,7 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             return Claim()
 
         connection: Any = SimpleNamespace(
+            features=(),
             send=send,
             confirm=confirm,
             spawn=asyncio.create_task,

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 # As long as a host waits for a replaced replica.
 RETIRE_SECONDS = 600
 # A task that was sent just before the withdrawal arrives within this time, unless its sender is far away.
-IN_FLIGHT_SECONDS = 0.15
+IN_FLIGHT_SECONDS = 0.08
 
 
 async def drain_within(agent: "Agent", seconds: float) -> bool:
@@ -41,6 +41,7 @@ async def retire(agent: "Agent", seconds: float = RETIRE_SECONDS) -> None:
     for name in {one["capability"] for one in connection.capabilities} - {PROOF_CAPABILITY}:
         await connection.withdraw(name)
 
+    ends_at = time.monotonic() + seconds
     await asyncio.sleep(IN_FLIGHT_SECONDS)
-    await drain_within(agent, seconds)
+    await drain_within(agent, max(0, ends_at - time.monotonic()))
     await agent._tasks.decline_queued()
