@@ -185,6 +185,7 @@ dialog::backdrop { background: #10141f99 }
   .rows thead { display: none }
   .rows tr { display: block; border-top: 1px solid var(--line); padding: .5rem 0 }
   .rows td { display: block; border: 0; padding: .1rem 0 }
+  .values td:first-child { width: auto }
   .rows td:not(:first-child, :empty)::before { content: attr(data-name) ": "; color: var(--quiet) }
   .alert { display: flex; flex-direction: column; gap: .15rem }
 }
