@@ -1,8 +1,9 @@
 /** Handles the requests that fill, configure and delete a queue. */
 
 import { accept, type Checked, refuse } from '../errors.ts';
+import { noteRepetition } from './keyed/other-callers.ts';
 import { StepRows } from './keyed/step-rows.ts';
-import { maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { isOwnTask, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import type { OpenQueue } from './queue-stats.ts';
 import { isStateQueue, type QueueWith, queueLimits, type TaskConstraints } from './requests.ts';
@@ -50,6 +51,7 @@ export function addTasks(
     const isNew = book.add(task, call.owner, atMs);
     const known = isNew || task.fingerprint === undefined ? undefined : book.find(task.id)!;
     const isConflict = known !== undefined && known.fingerprint !== task.fingerprint;
+    if (known && !isConflict && isOwnTask(call, known)) noteRepetition(book, known, task.value);
     return { id: task.id, isNew, ...(isConflict && { isConflict }) };
   });
   return accept({ items });
