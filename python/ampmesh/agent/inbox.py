@@ -116,9 +116,8 @@ class AgentInbox(AgentQuestions):
         consent = accept_consent(connection.features) if asked.get("ext", {}).get(SHOW_MARK) is True else None
         traced = TracedHandler(connection.name, "on_broadcast", asked["query"])
         scope = replace(open_scope(asked), consent=consent, traced=traced)
-        async with connection.workload.hold_promised():
-            with suppress(Unwanted):
-                await while_wanted(self._caller.outgoing, scope, lambda: self._make_offer(asked, consent))
+        with connection.workload.offering(), suppress(Unwanted):
+            await while_wanted(self._caller.outgoing, scope, lambda: self._make_offer(asked, consent))
 
     async def _make_offer(self, asked: Message, consent: TextConsent | None) -> Message | None:
         made = await call(self._handlers["on_broadcast"], Broadcast(asked["id"], asked["query"], asked["from"]))

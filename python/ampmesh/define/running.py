@@ -6,14 +6,17 @@ import contextvars
 import ctypes
 import inspect
 import threading
-from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, nullcontext, suppress
 from typing import Any
 
 from ..apps.launch.exiting import convert_exit, has_caller
 from ..request.ownership import acting_for, find_own_scope
 from ..work.tracking import WorkTracker
 from .scope import Scope
+
+# A stopping TypeScript agent waits as long for its handlers.
+OFFER_DRAIN_SECONDS = 30
 
 
 class Workload(WorkTracker):
@@ -24,6 +27,7 @@ class Workload(WorkTracker):
         self.draining = asyncio.Event()
         self.scopes: dict[Scope, None] = {}
         """Those of the handlers that run for a call or a task."""
+        self._offers: set[asyncio.Future[None]] = set()
         self._count = 0
         self._idle = asyncio.Event()
         self._idle.set()
@@ -46,8 +50,21 @@ class Workload(WorkTracker):
         """Like `hold`, for work that somebody already waits for. After `drain` it still runs."""
         return nullcontext() if self.draining.is_set() else self.hold()
 
+    @contextmanager
+    def offering(self) -> Iterator[None]:
+        """Marks an `on_broadcast`. One that nobody awaits any more can run for minutes, so `drain` limits its wait."""
+        ended = asyncio.get_running_loop().create_future()
+        self._offers.add(ended)
+        try:
+            yield
+        finally:
+            self._offers.remove(ended)
+            ended.set_result(None)
+
     async def drain(self) -> None:
         self.draining.set()
+        if self._offers:
+            await asyncio.wait(self._offers, timeout=OFFER_DRAIN_SECONDS)
         await self._idle.wait()
 
 
