@@ -10,7 +10,7 @@ from opentelemetry import trace
 from recorded_spans import Spans
 from recorded_spans import spans as spans
 
-from ampmesh import Agent, AmpError, Ballot, Skill
+from ampmesh import Agent, AmpError, Ballot, Skill, Task
 from ampmesh.protocol.wire import log
 from ampmesh.testing import Mesh, read_trace
 
@@ -187,3 +187,21 @@ async def test_a_replay_names_the_first_prompt_that_differs(
 
     errors = [str(one.exc_info[1]) for one in logged if one.exc_info and not hasattr(one, "is_reported")]
     assert re.search(r"system prompt differs .* character 14\..*in euros.*in cents", errors[0])
+
+
+async def test_calls_inside_one_span_of_the_caller_each_get_a_budget_for_a_job(mesh: Mesh, spans: Spans) -> None:
+    mesh.llm = lambda _: "3"
+    desk, pricer = Agent("desk"), Agent("pricer", budget={"calls": 1, "per": "job"})
+
+    @desk.skill(QUOTE)
+    async def quote(item: str, task: Task) -> str:
+        return str(await desk.call(PRICE, item, traceparent=task.traceparent))
+
+    @pricer.skill(PRICE)
+    async def price(item: str) -> str:
+        return await pricer.llm(item)
+
+    await mesh.start(desk, pricer)
+    with trace.get_tracer("shop").start_as_current_span("own"):
+        assert [await mesh.user.call(skill, "pin") for skill in (PRICE, PRICE, QUOTE, QUOTE)] == ["3"] * 4
+    assert {spans.path_of(one)[0] for one in spans.named("call quote")} == {"own"}

@@ -48,9 +48,12 @@ class Loan:
     skill: str | None
     borrower: str | None
     """A caller, or the id of a trace. Without one, the place is lent to all callers."""
+    admitted: set[str]
+    """The callers that have had this handler's place while it was lent to all. Its reader may wait for them again."""
 
     def admits(self, skill: str | None, origins: tuple[str | None, ...]) -> bool:
-        return skill != self.skill and (self.borrower is None or self.borrower in origins)
+        is_known = self.borrower in origins or not self.admitted.isdisjoint(origins)
+        return skill != self.skill and (self.borrower is None or is_known)
 
 
 class PlaceWatcher(Protocol):
@@ -270,6 +273,10 @@ class Limiter:
 
     def note_start(self, claim: Claim) -> None:
         claim.is_used = True
+        for loan in chain.from_iterable(self.loans.values()):
+            if loan.borrower is None:
+                loan.admitted.update(filter(None, claim.origins[:1]))
+
         self._used_at = now_ms()
         for watcher in self.watchers:
             watcher.note_start()

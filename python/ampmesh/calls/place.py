@@ -24,6 +24,7 @@ class Place:
         self._held_seconds = 0.0
         self._wait_count = 0
         self._has_left = False
+        self._admitted: set[str] = set()
 
     def __enter__(self) -> "Place":
         self.limiter.note_start(self._claim)
@@ -59,10 +60,11 @@ class Place:
     def lending(self, borrower: str, for_all_after: float | None = None) -> Iterator[None]:
         """Keeps the freed place for the borrower's calls of other skills. All other work would see half-done changes.
 
-        After `for_all_after` seconds, those skills get it for any caller.
+        After `for_all_after` seconds, those skills get it for any caller. One that takes it then gets the handler's
+        later loans at once.
         """
         limiter = self.limiter
-        loan = Loan(self._claim.skill, borrower)
+        loan = Loan(self._claim.skill, borrower, self._admitted)
 
         def lend_to_all() -> None:
             loan.borrower = None

@@ -12,6 +12,7 @@ from ...calls.place_claim import Claim
 from ...calls.text_consent import TextConsent, read_call_consent, withdraw
 from ...connection.connection import Connection
 from ...protocol.auction.forms import HOLD_MS_MAX, PARTS_MAX, Terms, read_number, read_terms
+from ...protocol.request_id import read_request_id
 from ...protocol.show_mark import remove_show_entry
 from ...protocol.trace_context import read_trace_id
 from ...protocol.wire import Message, activity
@@ -188,7 +189,8 @@ class Bidding:
 
 
 def _list_origins(frame: Message) -> tuple[str | None, ...]:
-    return frame["from"], read_trace_id(frame.get("trace"))
+    trace = frame.get("trace")
+    return frame["from"], read_trace_id(trace), read_request_id(trace, frame.get("tracestate"))
 
 
 def _key_of(frame: Message, skill: str, ticket: str) -> tuple[object, ...]:
