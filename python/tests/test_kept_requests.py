@@ -150,9 +150,9 @@ async def test_a_handler_still_gets_the_group_that_its_step_raises(mesh: Mesh) -
     assert await mesh.user.call(order, "valve", key="ada") == "several failed"
 
 
-@pytest.mark.parametrize("calls_first", [False, True])
-async def test_the_default_limit_of_four_protects_a_pool(mesh: Mesh, calls_first: bool) -> None:
-    worker = Agent("worker")
+@pytest.mark.parametrize(("at_once", "calls_first"), [(None, False), (4, True)], ids=["default", "written"])
+async def test_a_limit_of_four_protects_a_pool(mesh: Mesh, at_once: int | None, calls_first: bool) -> None:
+    worker = Agent("worker", at_once=at_once)
     using: set[str] = set()
     counts: list[int] = []
 
@@ -278,3 +278,59 @@ async def test_each_turn_of_a_conversation_has_its_own_budget_for_a_job(mesh: Me
     await mesh.user.publish(ping, "ada")
     await mesh.until(lambda: len(turns) == 10)
     assert set(turns) == {"fine"}
+
+
+async def test_a_listener_calls_back_in_a_trace_of_its_own(mesh: Mesh) -> None:
+    shop, listener = make_agent("shop", price, lambda _: "3", at_once=1), Agent("listener")
+
+    @shop.skill(work)
+    async def collect(text: str) -> str:
+        return " ".join(one.offer for one in await shop.broadcast(text, wait=8))
+
+    @listener.on_broadcast
+    async def offer(_: Broadcast) -> Offer:
+        return Offer(await listener.call(price, "tea", traceparent=f"00-{'a' * 32}-{'b' * 16}-01"), 1)
+
+    await mesh.start(shop, listener)
+    assert await mesh.user.call(work, "Who delivers?") == "3"
+
+
+async def test_a_reader_calls_back_through_a_third_agent_for_each_item(mesh: Mesh) -> None:
+    numbers: Skill[str, str] = Skill("numbers", "Lists numbers", stream=True)
+    shop, broker = make_agent("shop", price, lambda _: "3", at_once=1), Agent("broker")
+
+    @shop.skill(numbers)
+    async def count(_: str) -> AsyncIterator[str]:
+        for at in range(60):
+            yield str(at)
+
+    @broker.skill(echo)
+    async def pass_on(text: str) -> str:
+        return await broker.call(price, text)
+
+    await mesh.start(shop, broker)
+    prices = [await mesh.user.call(echo, one) async for one in mesh.user.stream(numbers, "all", timeout=15)]
+    assert prices == ["3"] * 60
+
+
+async def test_a_reaction_can_set_a_value_that_is_as_large_as_any_other(mesh: Mesh) -> None:
+    ping: Topic[str] = Topic("ping")
+    reporter = Agent("reporter")
+    stored: list[str] = []
+
+    @reporter.on_topic(ping)
+    async def report(length: str) -> None:
+        stored.append(await reporter.graph.claim("A", subject="report", predicate="text", value="x" * int(length)))
+
+    await mesh.start(reporter)
+    fits, fails = 32_000, 33_000
+    while fails - fits > 8:
+        length = (fits + fails) // 2
+        try:
+            await mesh.user.graph.claim("A", subject="report", predicate="text", value="x" * length)
+            fits = length
+        except AmpError:
+            fails = length
+
+    await mesh.user.publish(ping, str(fits - 8))
+    assert len(await mesh.until(lambda: stored)) == 1

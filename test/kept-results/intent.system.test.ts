@@ -48,7 +48,7 @@ async function startLead({ addresses, sleep }: TestMesh, text: string) {
   const requests: Parameters<Model>[0][] = [];
   const call: Model = async (request) => {
     requests.push(request);
-    const isPlan = 'plan' in (request.schema?.properties ?? {});
+    const isPlan = Object.hasOwn(request.schema?.properties ?? {}, 'plan');
     return { text: isPlan ? JSON.stringify({ plan: { action: 'answer' } }) : text, tokenCount: 100 };
   };
 

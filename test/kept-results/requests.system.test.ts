@@ -177,6 +177,20 @@ describe('when a suspended run is cancelled', () => {
     }));
 });
 
+test('a run whose deadline passes while it is suspended leaves its submitted call open', () =>
+  testMesh(long, async ({ user, start, sleep, answer, until, logs }) => {
+    const once = { key: 'rent', idempotencyKey: 'may' };
+    const handler = book.handle((_, self) =>
+      self.submit(pay, 'rent', once).then(() => self.call(pay, 'rent', once)),
+    );
+    await start(defineAgent({ name: 'agency', skills: [handler] }), bank);
+
+    await expect(user.call(book, 'Rome', { key: 'ada', timeoutMs: 30_000 })).rejects.toThrow();
+    await sleep(20_000);
+    await answer('approve');
+    expect(await until(() => logs)).toEqual(['bank: paid rent']);
+  }));
+
 test('a run that wins a race against its own call leaves that call running', () =>
   testMesh(long, async ({ user, start, answer, until, logs }) => {
     const handler = book.handle((_, self) =>
@@ -371,6 +385,17 @@ describe('with `concurrency: 1`, an agent is called back', () => {
       expect(await user.call(work, 'Who delivers?')).toBe('3');
     }),
   );
+
+  test('for each item by a reader that goes through a third agent', () =>
+    testMesh(async ({ user, start }) => {
+      const rows = defineSkill({ name: 'rows', description: 'Lists many rows', stream: true });
+      const skills = [price.handle(() => '3'), rows.handle(() => numbers(300))];
+      await start(defineAgent({ name: 'shop', concurrency: 1, skills }), broker);
+
+      let count = 0;
+      for await (const row of user.stream(rows, 'all')) count += Number(await user.call(echo, row));
+      expect(count).toBe(900);
+    }));
 
   test.for(Object.keys(ways))('by the reader of its stream, %s', (way) =>
     testMesh(async ({ user, start }) => {

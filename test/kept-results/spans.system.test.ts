@@ -91,6 +91,23 @@ describe.for([
     });
   });
 
+  test('a handler that passes its `traceparent` on keeps each request a job of its own', () => {
+    register();
+    return testMesh({ llm: () => 'done' }, async ({ user, start }) => {
+      const passOn = relay.handle((text, self, work) =>
+        self.call(show, text, { traceparent: work.traceparent! }),
+      );
+      const skills = [show.handle((text, self) => self.llm(text))];
+      await start(
+        defineAgent({ name: 'boss', skills: [passOn] }),
+        defineAgent({ name: 'writer', budget: { calls: 1, per: 'job' }, skills }),
+      );
+
+      const results = await inOwnSpan(async () => [await user.call(relay, 'a'), await user.call(relay, 'b')]);
+      expect(results).toEqual(['done', 'done']);
+    });
+  });
+
   test('events of an agent that started inside a span each get a budget for a job', () => {
     register();
     const news = defineTopic('news');

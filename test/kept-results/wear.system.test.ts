@@ -1,4 +1,5 @@
 /** Programs that gave right results in 0.11.0, next to the changes for nodes that run for long. */
+import { ReadableStream } from 'node:stream/web';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { connectAgent, createAgentKey, defineAgent, defineSkill, startAgents } from 'ampmesh';
@@ -123,6 +124,41 @@ test('a large output reaches a caller whose machine was frozen for a while', () 
     await sleep(1_000);
     await freeze(2);
     await thaw(2);
+    expect(summary(await report)).toBe('250000 r');
+  }));
+
+test('a slow reader gets the large items of a finished stream, although their machine has crashed', () =>
+  testMesh(async ({ user, startOn, sleep, crash }) => {
+    await startOn(1, defineAgent({ name: 'book', skills: [pages.handle(() => [...'abcd'].map(large))] }));
+
+    const read: string[] = [];
+    for await (const page of user.stream(pages, 'all'))
+      if (read.push(summary(page)) === 1) await sleep(5_000).then(() => crash(1));
+    expect(read).toEqual([...'abcd'].map((one) => `250000 ${one}`));
+  }));
+
+test('a large output reaches a caller that has moved to another node', () =>
+  testMesh(async ({ startOn, kill, sleep }) => {
+    const handler = print.handle((_, self) => self.sleep(2_000).then(() => large('r')));
+    await startOn(1, defineAgent({ name: 'printer', skills: [handler] }));
+    const [reader] = await startOn(2, defineAgent({ name: 'reader' }));
+
+    const report = reader.call(print, 'sales');
+    await sleep(1_000);
+    await kill(2);
+    expect(summary(await report)).toBe('250000 r');
+  }));
+
+test('a large output crosses a partition that heals after a while', () =>
+  testMesh(async ({ user, startOn, cut, heal, sleep }) => {
+    const handler = print.handle((_, self) => self.sleep(2_000).then(() => large('r')));
+    await startOn(1, defineAgent({ name: 'printer', skills: [handler] }));
+
+    const report = user.call(print, 'sales', { timeoutMs: 120_000 });
+    await sleep(1_000);
+    await cut([0, 2], [1]);
+    await sleep(20_000);
+    await heal();
     expect(summary(await report)).toBe('250000 r');
   }));
 
