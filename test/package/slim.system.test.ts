@@ -84,7 +84,7 @@ test('`up` joins a mesh of full nodes, and it and `doctor` name each absent libr
 
   for (const name of Object.keys(optionalLibraries)) {
     expect(joined).toContain(`${name} is not installed`);
-    const todo = expect.stringContaining(`npm install --global ${name}@`);
+    const todo = expect.stringMatching(`npm install --global ${name}@\\^?\\d`);
     expect(problems).toContainEqual(expect.objectContaining({ kind: 'library', todo }));
   }
 });
@@ -149,7 +149,7 @@ test.for([
 
   const { code, said } = await slim.try(...words);
   expect(code).not.toBe(0);
-  expect(said.replaceAll(/\s+/g, ' ')).toContain(`npm install --global ${name}@`);
+  expect(said.replaceAll(/\s+/g, ' ')).toMatch(new RegExp(`npm install --global ${name}@\\^?\\d`));
 });
 
 test('libraries that are installed beside it are used, and `cluster up --install` copies them', async () => {

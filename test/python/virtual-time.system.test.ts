@@ -52,6 +52,8 @@ test.each([
   'endurance',
   'field_names',
   'handler_ends',
+  'kept_recovery',
+  'kept_requests',
   'private_texts',
   'recovery',
   'spans',

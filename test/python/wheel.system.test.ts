@@ -21,6 +21,8 @@ const withOwnMesh = [
   'endurance',
   'field_names',
   'handler_ends',
+  'kept_recovery',
+  'kept_requests',
   'liveness',
   'model_client',
   'places',
