@@ -77,6 +77,14 @@ test('an unread value ends after its deadline and the grace period', async () =>
   expect(store.size(sha256)).toBeUndefined();
 });
 
+test('a call with an earlier deadline does not shorten the life of a value that another call needs', async () => {
+  const { store, put } = open();
+  const sha256 = await put('a');
+  store.expectRead(sha256, 0);
+  vi.advanceTimersByTime(1_499);
+  expect(store.size(sha256)).toBe(1_000);
+});
+
 test('values beyond the memory of a token or of the node wait on disk until they are read', async () => {
   const { store, put, take, countFiles } = open();
   const hashes = [await put('a'), await put('b'), await put('c')];

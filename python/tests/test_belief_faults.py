@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from pydantic import BaseModel
 
 from ampmesh import Agent, AmpError, BeliefChange
 from ampmesh.testing import Mesh
@@ -105,6 +106,15 @@ async def test_an_integer_stays_a_number_or_is_refused(mesh: Mesh) -> None:
     for value in (2**53 + 1, 10**21, {"id": 1234567890123456789}):
         with pytest.raises(AmpError, match="AMP-1502"):
             await mesh.user.graph.set("order", "id", value)
+
+
+async def test_a_report_takes_models_inside_lists_and_dicts(mesh: Mesh) -> None:
+    class Reading(BaseModel):
+        degrees: int
+
+    await mesh.user.graph.set("oven", "state", {"readings": [Reading(degrees=180)]})
+    belief = await mesh.user.graph.get("oven", "state")
+    assert belief is not None and belief.value == {"readings": [{"degrees": 180}]}
 
 
 async def test_a_report_takes_the_scalars_of_numpy(mesh: Mesh) -> None:

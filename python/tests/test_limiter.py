@@ -15,7 +15,13 @@ from fakes import handling_on, with_fake_clock
 from ampmesh.calls.limiter import Limiter, PlaceCounts, Refusal
 from ampmesh.calls.outgoing import Request
 from ampmesh.calls.place_claim import Claim
-from ampmesh.define.lending import freeing_place, freeing_place_for, lending_to_listeners, lending_to_reader
+from ampmesh.define.lending import (
+    freeing_place,
+    freeing_place_for,
+    holding_place,
+    lending_to_listeners,
+    lending_to_reader,
+)
 
 
 async def work(
@@ -129,6 +135,27 @@ async def test_the_reader_of_a_stream_holds_its_place_only_while_it_has_an_item(
                 assert not limiter.is_full
                 await request.on_item(page)
         assert limiter.is_full
+
+
+@pytest.mark.parametrize(("around", "back_at"), [(nullcontext, 2), (holding_place, 10)])
+@with_fake_clock
+async def test_a_default_limit_is_exceeded_only_if_no_holder_waits_for_an_llm_or_a_timer(
+    around: Callable[[], Any], back_at: int
+) -> None:
+    limiter = Limiter(1, is_chosen=False)
+
+    async def call_another() -> float:
+        async with handling_on(limiter):
+            async with freeing_place():
+                await asyncio.sleep(1)
+            return time.monotonic()
+
+    async def hold() -> None:
+        async with handling_on(limiter):
+            with around():
+                await asyncio.sleep(10)
+
+    assert await asyncio.gather(call_another(), hold()) == [back_at, None]
 
 
 @with_fake_clock

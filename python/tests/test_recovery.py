@@ -96,6 +96,21 @@ def test_in_think_only_a_status_or_the_network_points_to_the_provider(error: Exc
     assert (origin_of(wrapped), is_outage(wrapped)) == (origin, origin == "llm")
 
 
+@pytest.mark.parametrize(
+    ("code", "facts", "is_down"),
+    [
+        ("AMP-1406", {}, True),
+        ("AMP-1407", {"outcome": "not-started"}, True),
+        ("AMP-1407", {"outcome": "failed"}, False),
+    ],
+)
+def test_the_error_of_a_called_agent_is_an_outage_only_if_it_has_not_started(
+    code: str, facts: dict[str, str], is_down: bool
+) -> None:
+    error = AmpError(code, "The call has failed.", facts)
+    assert (origin_of(error), is_outage(error)) == ("nested", is_down)
+
+
 @pytest.mark.parametrize(("skill", "count"), [(solve, 2), (pay, 1)])
 async def test_a_described_part_is_repeated_if_its_skill_allows_that(
     mesh: Mesh, skill: Skill[str, str], count: int

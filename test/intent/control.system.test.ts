@@ -1,5 +1,7 @@
 /** The person stays in control of the skills that a lead chooses: approvals, questions, budgets and cancellation. */
 import { expect, test } from 'vitest';
+import type { Member } from '../../apps/llm/agent/team/member.ts';
+import { listMissing } from '../../apps/llm/agent/team/skills.ts';
 import { defineSkill, startAgents, type UserQuestion } from '../../client.ts';
 import { inTravelMesh, taxi } from './travel.ts';
 
@@ -83,7 +85,7 @@ test('a text skill that has offered asks the requester', () =>
 
 test('the job’s budget limits and counts the LLM calls of nested work', () => {
   let nestedCount = 0;
-  const llm = () => ({ text: `Reply ${++nestedCount}`, tokens: 10 });
+  const llm = () => ({ text: `Reply ${++nestedCount}`, tokens: 10, cost: 0.25 });
 
   return inTravelMesh(
     async ({ mesh, script, taxis, guide, lead, ask }) => {
@@ -104,6 +106,7 @@ test('the job’s budget limits and counts the LLM calls of nested work', () => 
 
       const free = await ask(order);
       expect([free.end, free.result.spent?.calls]).toEqual(['complete', 33]);
+      expect(free.result.spent?.cost).toBe(30 * 0.25);
     },
     { llm },
   );
@@ -145,5 +148,21 @@ test.for(['audience', 'environment'])('a lead neither sees nor calls a skill of 
     expect(script.prompts[0]).not.toContain('taxi_booking(');
     expect(result.view.team?.calls).toMatchObject([{ tool: id, error: expect.any(String) }]);
     expect([end, ran]).toEqual(['incomplete', []]);
+  }),
+);
+
+test.for([
+  ['an open job', { owners: [] }, true],
+  ['a private job', { owners: [{ epoch: 0 }] }, false],
+  ['a guest’s job', { owners: [], folders: [] }, false],
+] as const)('the lead searches skills only for an open job: %s', ([, delegation, isSearched]) =>
+  inTravelMesh(async ({ mesh, taxis }) => {
+    await mesh.start(taxis());
+    const space = { view: () => ({ team: { delegation } }) };
+    const job = { agent: mesh.user.agent, signal: new AbortController().signal, space };
+    const lead = { job, init: { sharedToolsScope: 'open' } } as unknown as Member;
+
+    const [gap] = await listMissing(lead, { action: 'answer', missing: [order] });
+    expect(gap!.reason.includes('taxi_booking')).toBe(isSearched);
   }),
 );

@@ -2,7 +2,15 @@
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
 import { QueueLink } from '../../client/queue/index.ts';
-import { createAgentKey, defineAgent, defineSkill, listTools, startAgents } from '../../client.ts';
+import {
+  type Agent,
+  connectAgent,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  listTools,
+  startAgents,
+} from '../../client.ts';
 
 class Rude extends Error {
   word = '';
@@ -194,6 +202,19 @@ test('an agent with another state key gets no state, and no request can reorder 
     expect(JSON.stringify(await chat.agent.queue(queue.name).show(own!.id).catch(String))).not.toContain(
       'turns',
     );
+  }));
+
+test('only the caller answers the questions of its call', () =>
+  testMesh({ nodes: 1 }, async ({ user, start, addresses: nodes }) => {
+    await start(defineChat('chat'));
+    const id = await user.submit(say, 'slow', { key });
+    const stranger = await connectAgent({ name: 'stranger', nodes });
+    const answerAs = (agent: Agent) =>
+      new QueueLink(agent, '@state.conversation').call('answer', { id, listener: 'a', question: 'b' });
+
+    await expect(answerAs(stranger)).rejects.toMatchObject({ code: 'AMP-2002' });
+    expect(await answerAs(user.agent)).toMatchObject({ items: [{ wasOpen: false }] });
+    stranger.close();
   }));
 
 test('states outlive their calls and workers, and a name without states is free', () =>
