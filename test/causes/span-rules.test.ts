@@ -31,6 +31,7 @@ test('equal prompts get their replies in the recorded order, and then the last o
   }));
 
   const llm = new RecordedTrace(calls).openLlm(() => expect.unreachable());
-  const replies = [1, 2, 3].map(() => llm({ prompt: 'Done?', model: 'default' }));
+  const request = { prompt: 'Done?', model: 'default', signal: new AbortController().signal };
+  const replies = [1, 2, 3].map(() => llm(request));
   expect(replies).toEqual([{ text: 'no' }, { text: 'yes' }, { text: 'yes' }]);
 });

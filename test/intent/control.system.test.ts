@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { Member } from '../../apps/llm/agent/team/member.ts';
 import { listMissing } from '../../apps/llm/agent/team/skills.ts';
 import { defineSkill, startAgents, type UserQuestion } from '../../client.ts';
+import type { TeamPlan } from '../../protocol/job/messages.ts';
 import { inTravelMesh, taxi } from './travel.ts';
 
 const order = 'Book a taxi to the airport for 7:00';
@@ -162,7 +163,7 @@ test.for([
     const job = { agent: mesh.user.agent, signal: new AbortController().signal, space };
     const lead = { job, init: { sharedToolsScope: 'open' } } as unknown as Member;
 
-    const [gap] = await listMissing(lead, { action: 'answer', missing: [order] });
+    const [gap] = await listMissing(lead, { missing: [order] } as TeamPlan);
     expect(gap!.reason.includes('taxi_booking')).toBe(isSearched);
   }),
 );
