@@ -1,0 +1,119 @@
+/** Deployments and shared models that gave right results in 0.11.0, each beside a later change of their recovery. */
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readProject } from '../../apps/deploy/bundle/read-project.ts';
+import { createAgentKey, defineAgent, startAgents } from '../../index.ts';
+import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+import { useScene } from '../sharing/scene.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-kept-deployments-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+
+/** Each skill answers the input `cached` in every version. */
+function writeShop(body: string, state = ''): string {
+  return `
+import { defineAgent, defineSkill } from 'ampmesh';
+const quote = defineSkill({ name: 'quote', description: 'Names a price' });
+const cart = defineSkill({ name: 'cart', description: 'Fills a cart', state: { name: 'cart', initial: { count: 0 }, ${state} } });
+const misspelt = defineSkill({ name: 'stok', description: 'Counts the stock' });
+export const shop = defineAgent({
+  name: 'shop',
+  skills: [
+    quote.handle(async (text, self) => { if (text === 'cached') return 'sound'; ${body} }),
+    cart.handle((_, __, work) => { work.state.count++; return 'sound'; }),
+  ],
+  onStart: (self) => self.log('The shop is open'),
+});`;
+}
+
+describe('on a host', () => {
+  const machine = new ServiceMachine(join(folder, 'host'));
+  let address: { url: string; token: string };
+
+  async function deploy(source: string): Promise<void> {
+    machine.write('shop/agents.ts', source);
+    await machine.run('deploy', 'shop', '--trial', '1s');
+  }
+
+  async function call(path: string, input = 'fresh'): Promise<unknown> {
+    const headers = { authorization: `Bearer ${address.token}` };
+    const response = await fetch(`${address.url}/skills/${path}`, { method: 'POST', headers, body: input });
+    return ((await response.json()) as { output?: string }).output;
+  }
+
+  async function expectRollback(path: string): Promise<void> {
+    const failed = await Promise.all([1, 2, 3, 4, 5].map(() => call(path)));
+    expect(failed).not.toContain('sound');
+    await expect.poll(() => call(path), { timeout: 45_000, interval: 1_000 }).toBe('sound');
+  }
+
+  beforeAll(async () => {
+    await machine.run('up', '--name', 'host', ...(await ownPortFlags()));
+    await machine.run('deploy', 'allow', (await machine.run('deploy', 'invite')).trim());
+    const [running] = globSync(join(machine.home, '.ampmesh/running/*.json'));
+    const { httpUrl, tokenFile } = JSON.parse(readFileSync(running!, 'utf8'));
+    address = { url: httpUrl, token: readFileSync(tokenFile, 'utf8').trim() };
+
+    machine.write('shop/package.json', '{ "type": "module" }');
+    await deploy(writeShop("return 'sound';"));
+    for (let count = 0; count < 20; count++) await Promise.all([call('quote'), call('cart?key=ada')]);
+  });
+  afterAll(() => machine.killAll());
+
+  test('a deployment stays healthy beside a caller with invalid inputs, and its log has its lines', async () => {
+    for (let count = 0; count < 12; count++) await call('cart');
+
+    expect((await machine.try('deploy', 'status')).code).toBe(0);
+    expect(await machine.run('logs', 'shop')).toContain('The shop is open');
+  });
+
+  test.each([
+    ['calls a skill that does not exist', 'return self.call(misspelt, text);', 'quote'],
+    ['hangs', 'await new Promise(() => {});', 'quote?timeoutMs=3000'],
+  ])('a version that has one success and otherwise %s is rolled back', async (_, body, path) => {
+    await deploy(writeShop(body));
+
+    expect(await call('quote', 'cached')).toBe('sound');
+    await expectRollback(path);
+  });
+
+  test('a broken version that declares a migration but has stored no state is rolled back', async () => {
+    await deploy(writeShop("throw new Error('no such column');", 'version: 2, migrate: (old) => old'));
+
+    await expectRollback('quote');
+    expect(await call('cart?key=ada')).toBe('sound');
+  });
+});
+
+test('a requirements.txt in UTF-8 that lacks a dependency causes a warning', async () => {
+  const project = join(folder, 'project');
+  mkdirSync(project);
+  writeFileSync(join(project, 'requirements.txt'), '# für später\nrich==13.0\n');
+  writeFileSync(join(project, 'pyproject.toml'), '[project]\ndependencies = ["rich", "httpx"]');
+
+  expect((await readProject(project)).warnings).toEqual([expect.stringContaining('lacks httpx,')]);
+});
+
+describe('with two servers of a model', () => {
+  const scene = useScene();
+  beforeAll(() => scene.start(1, []));
+
+  test('a request whose schema crashes one server does not crash the other', async () => {
+    for (const name of ['first', 'second']) {
+      const server = await scene.serve('small');
+      server.onCall = (call) => (call.body.response_format ? server.kill() : call.finish());
+      scene.share(0, name, { url: server.url });
+    }
+    await scene.untilListed('small', 2);
+
+    const { agentUrl: url, agentToken: token } = scene.mesh.nodes[0]!;
+    const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
+    const [asker] = await startAgents([defineAgent({ name: 'asker' })], { connect });
+    scene.atEnd(() => asker!.stop(0));
+
+    await expect(asker!.llm('Tea?', { choices: ['yes', 'no'] })).rejects.toThrow();
+    expect(await asker!.llm('What is it?')).toBe('Tea.');
+  });
+});
