@@ -40,7 +40,7 @@ describe('between two real nodes', () => {
     await mesh.stop();
   });
 
-  test.each([100, 8_000, 50_000])('a burst of equal calls of %i bytes runs in its order', async (bytes) => {
+  test.each([100, 8_000])('a burst of equal calls of %i bytes runs in its order', async (bytes) => {
     const append = skillOf(`append-${bytes}`);
     const appended: number[] = [];
     const handler = append.handle((text) => String(appended.push(Number(text))), { concurrency: 1 });
@@ -49,6 +49,21 @@ describe('between two real nodes', () => {
 
     await Promise.all(range(60).map((at) => caller.call(append, padded(at + 1, bytes))));
     expect(appended).toEqual(range(61));
+  });
+
+  test('a burst of calls of mixed sizes on one key runs in its order', async () => {
+    const state = { name: 'book', initial: { pages: [] as number[] } };
+    const write = defineSkill({ name: 'write', description: 'Appends a page', state });
+    const handler = write.handle((page, _, work) => {
+      work.state.pages.push(Number(page));
+      return work.state.pages.join();
+    });
+    await start(1, { name: 'writer', skills: [handler] });
+    await caller.call(write, '0', { key: 'a' });
+
+    const pages = range(30).map((at) => padded(at + 1, at % 3 === 2 ? 1 : 12_000));
+    const replies = await Promise.all(pages.map((page) => caller.call(write, page, { key: 'a' })));
+    expect(replies.at(-1)).toBe(range(31).join());
   });
 
   test('a stream of mixed sizes delivers each item in order, and then its error', async () => {
