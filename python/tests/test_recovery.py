@@ -45,6 +45,42 @@ async def start_counter(mesh: Mesh, skill: Skill[str, str]) -> list[str | None]:
     return refusals
 
 
+@pytest.mark.parametrize(
+    ("calls", "external_count"),
+    [
+        ("cached:1 hang:35", 0),
+        ("cached:1 hang:20", 1),
+        ("cached:1 wait:35", 1),
+        ("cached:1 fail:1", 0),
+        ("cached:1 fail:1 ask:1", 1),
+    ],
+)
+async def test_a_failure_is_external_unless_the_code_is_its_likely_cause(
+    mesh: Mesh, calls: str, external_count: int
+) -> None:
+    """Each call is an input and a timeout in seconds."""
+    shop, bank = Agent("shop"), Agent("bank")
+
+    @bank.skill(pay)
+    async def transfer(kind: str) -> str:
+        assert kind != "fail"
+        await asyncio.sleep(99 if kind == "wait" else 0)
+        return ""
+
+    @shop.skill(solve)
+    async def sell(kind: str) -> str:
+        await asyncio.sleep(99 if kind == "hang" else 0)
+        return "" if kind == "cached" else await shop.call(pay, kind)
+
+    await mesh.start(shop, bank)
+    for kind, seconds in (one.split(":") for one in calls.split()):
+        await asyncio.gather(mesh.user.call(solve, kind, timeout=int(seconds)), return_exceptions=True)
+    await asyncio.sleep(1)
+
+    [row] = shop._connection.workload.report("")
+    assert (row["failed"], row.get("external", 0)) == (1, external_count)
+
+
 async def test_an_error_has_its_origin_on_every_hop(mesh: Mesh) -> None:
     relay, worker = Agent("relay"), Agent("worker")
 

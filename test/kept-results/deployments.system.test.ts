@@ -4,7 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readProject } from '../../apps/deploy/bundle/read-project.ts';
-import { createAgentKey, defineAgent, startAgents } from '../../index.ts';
+import {
+  type AgentDefinition,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  type Self,
+  startAgents,
+} from '../../index.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { useScene } from '../sharing/scene.ts';
 
@@ -43,10 +50,10 @@ describe('on a host', () => {
     return ((await response.json()) as { output?: string }).output;
   }
 
-  async function expectRollback(path: string): Promise<void> {
-    const failed = await Promise.all([1, 2, 3, 4, 5].map(() => call(path)));
+  async function expectRollback(): Promise<void> {
+    const failed = await Promise.all([1, 2, 3, 4, 5].map(() => call('quote?timeoutMs=35000')));
     expect(failed).not.toContain('sound');
-    await expect.poll(() => call(path), { timeout: 45_000, interval: 1_000 }).toBe('sound');
+    await expect.poll(() => call('quote?timeoutMs=3000'), { timeout: 45_000, interval: 1_000 }).toBe('sound');
   }
 
   beforeAll(async () => {
@@ -70,19 +77,19 @@ describe('on a host', () => {
   });
 
   test.each([
-    ['calls a skill that does not exist', 'return self.call(misspelt, text);', 'quote'],
-    ['hangs', 'await new Promise(() => {});', 'quote?timeoutMs=3000'],
-  ])('a version that has one success and otherwise %s is rolled back', async (_, body, path) => {
+    ['calls a skill that does not exist', 'return self.call(misspelt, text);'],
+    ['hangs', 'await new Promise(() => {});'],
+  ])('a version that has one success and otherwise %s is rolled back', async (_, body) => {
     await deploy(writeShop(body));
 
     expect(await call('quote', 'cached')).toBe('sound');
-    await expectRollback(path);
+    await expectRollback();
   });
 
   test('a broken version that declares a migration but has stored no state is rolled back', async () => {
     await deploy(writeShop("throw new Error('no such column');", 'version: 2, migrate: (old) => old'));
 
-    await expectRollback('quote');
+    await expectRollback();
     expect(await call('cart?key=ada')).toBe('sound');
   });
 });
@@ -96,9 +103,17 @@ test('a requirements.txt in UTF-8 that lacks a dependency causes a warning', asy
   expect((await readProject(project)).warnings).toEqual([expect.stringContaining('lacks httpx,')]);
 });
 
-describe('with two servers of a model', () => {
+describe('with shared models', () => {
   const scene = useScene();
   beforeAll(() => scene.start(1, []));
+
+  async function start(definition: AgentDefinition) {
+    const { agentUrl: url, agentToken: token } = scene.mesh.nodes[0]!;
+    const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
+    const [agent] = await startAgents([defineAgent(definition)], { connect });
+    scene.atEnd(() => agent!.stop(0));
+    return agent!;
+  }
 
   test('a request whose schema crashes one server does not crash the other', async () => {
     for (const name of ['first', 'second']) {
@@ -108,12 +123,34 @@ describe('with two servers of a model', () => {
     }
     await scene.untilListed('small', 2);
 
-    const { agentUrl: url, agentToken: token } = scene.mesh.nodes[0]!;
-    const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
-    const [asker] = await startAgents([defineAgent({ name: 'asker' })], { connect });
-    scene.atEnd(() => asker!.stop(0));
+    const asker = await start({ name: 'asker' });
 
-    await expect(asker!.llm('Tea?', { choices: ['yes', 'no'] })).rejects.toThrow();
-    expect(await asker!.llm('What is it?')).toBe('Tea.');
+    await expect(asker.llm('Tea?', { choices: ['yes', 'no'] })).rejects.toThrow();
+    expect(await asker.llm('What is it?')).toBe('Tea.');
+  });
+
+  test('a result that the provider of a check filters or finds too long is refused, and the next one passes', async () => {
+    const server = await scene.serve('judge');
+    server.onCall = ({ body, response, finish }) => {
+      const result = body.messages.at(-1).content;
+      if (result === 'right') return finish('yes');
+
+      const filtered = { choices: [{ index: 0, message: { content: '' }, finish_reason: 'content_filter' }] };
+      const reply = result === 'long' ? { error: { message: 'The prompt is too long.' } } : filtered;
+      response.writeHead(result === 'long' ? 400 : 200, { 'content-type': 'application/json' });
+      return response.end(JSON.stringify(reply));
+    };
+    scene.share(0, 'judge', { url: server.url });
+    await scene.untilListed('judge', 1);
+
+    const write = defineSkill({ name: 'write', description: 'Writes a text', readOnly: true });
+    const results = ['rude', 'long', 'right'];
+    await start({ name: 'writer', skills: [write.handle(() => results.shift()!)] });
+    const editor = await start({ name: 'editor' });
+
+    const check = async (result: string, _: unknown, self: Self) =>
+      (await self.llm(result, { model: 'judge' })) === 'yes';
+    const team = await editor.formCoalition({ goal: 'Write', parts: { text: write.with('') }, check });
+    expect(team.results.text).toBe('right');
   });
 });

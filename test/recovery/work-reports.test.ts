@@ -7,8 +7,10 @@ import { kindOfMember } from '../../apps/launch/adapters/member-kind.ts';
 import { readScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
 import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
 import { WorkTracker } from '../../client/work-tracker.ts';
+import { defineAgent, defineSkill } from '../../index.ts';
 import { idempotentTag } from '../../protocol/calls/index.ts';
 import { describeFailingSkills, healthWindow } from '../../protocol/work/work-report.ts';
+import { testMesh } from '../../testing/index.ts';
 import { partial } from '../harness/partial.ts';
 
 afterEach(() => void vi.useRealTimers());
@@ -32,6 +34,39 @@ test('three refused inputs make a skill unhealthy, until it succeeds or they are
   work.begin('skill', 'buy').done();
   expect(isHealthy()).toBe(true);
 });
+
+test.for([
+  ['cached:1 hang:35', 0],
+  ['cached:1 hang:20', 1],
+  ['cached:1 wait:35', 1],
+  ['cached:1 fail:1', 0],
+  ['cached:1 fail:1 ask:1', 1],
+] as const)('after the inputs and timeouts %s, %i failures are external', ([calls, externalCount]) =>
+  testMesh({ nodes: 1 }, async (mesh) => {
+    const pay = defineSkill({ name: 'pay', description: 'Pays a bill' });
+    const sell = defineSkill({ name: 'sell', description: 'Sells a part' });
+    const paying = pay.handle(async (kind, self) => {
+      if (kind === 'fail') throw new Error('maintenance');
+      if (kind === 'wait') await self.sleep(99_000);
+      return '';
+    });
+    const selling = sell.handle(async (kind, self) => {
+      if (kind === 'hang') await self.sleep(99_000);
+      return kind === 'cached' ? '' : self.call(pay, kind);
+    });
+    const [shop] = await mesh.start(
+      defineAgent({ name: 'shop', skills: [selling] }),
+      defineAgent({ name: 'bank', skills: [paying] }),
+    );
+
+    for (const [kind = '', seconds] of calls.split(' ').map((one) => one.split(':')))
+      await Promise.allSettled([mesh.user.call(sell, kind, { timeoutMs: 1_000 * Number(seconds) })]);
+    await mesh.sleep(1_000);
+
+    const { failed, external = 0 } = shop.agent.work.report()[0]!;
+    expect([failed, external]).toEqual([1, externalCount]);
+  }),
+);
 
 test('a state is reported from version 2, and stays stored', () => {
   const work = new WorkTracker('shop');

@@ -30,6 +30,10 @@ class Life:
 
     wait_count: int = 0
     """The methods of the agent that the handler waits for."""
+    has_asked_others: bool = False
+    """It has waited for an agent, an LLM or a person."""
+    has_had_cost: bool = False
+    """It has waited for an LLM or a person."""
     is_unwanted: bool = False
     """For a reply: its requester no longer waits."""
     is_usage_unknown: bool = False
@@ -175,6 +179,8 @@ def waiting_in_scope(is_costly: bool = False) -> Iterator[None]:
     wait = object()
 
     scope.life.wait_count += 1
+    scope.life.has_asked_others = True
+    scope.life.has_had_cost |= is_costly
     try:
         if on_cost is not None and on_cost(wait, True):
             raise asyncio.CancelledError

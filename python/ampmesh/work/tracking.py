@@ -12,10 +12,34 @@ from ..calls.error_origin import origin_of
 from ..protocol.wire import AmpError, Message, now_ms
 
 Outcome = Literal["done", "failed"] | None
+# Of a failure. None is the agent's own code.
+Cause = Literal["late", "others"] | None
 WINDOW_OUTCOMES, WINDOW_MS = 10, 600_000
 # A caller cancels at about the deadline, by its own clock.
 DEADLINE_SLACK_MS = 200
 REFUSALS_MAX = 100
+# Half of the default deadline. A caller that gives a handler so long has not hurried.
+HANG_MS = 30_000
+
+
+class HandlerWatch:
+    """Whether a handler asks an agent, an LLM or a person shows whose fault a failure is."""
+
+    def __init__(self) -> None:
+        self._began_at = 0
+        self._has_asked_others: Callable[[], bool] = lambda: True
+
+    def begin(self, has_asked_others: Callable[[], bool]) -> None:
+        self._began_at = now_ms()
+        self._has_asked_others = has_asked_others
+
+    @property
+    def is_alone(self) -> bool:
+        return not self._has_asked_others()
+
+    @property
+    def hangs(self) -> bool:
+        return self.is_alone and now_ms() - self._began_at >= HANG_MS
 
 
 @dataclass
@@ -24,6 +48,18 @@ class Tally:
     totals: Message = field(default_factory=lambda: {"done": 0, "failed": 0})
     recent: deque[tuple[int, str]] = field(default_factory=lambda: deque(maxlen=WINDOW_OUTCOMES))
     refused_at: deque[int] = field(default_factory=lambda: deque(maxlen=REFUSALS_MAX))
+    late_count: int = 0
+    """The deadlines that may have been too short, or were missed because of others."""
+    others_count: int = 0
+    """The failures of called agents and LLM providers."""
+    alone_count: int = 0
+    """The successes that asked nobody, as for an answer from a cache."""
+
+    @property
+    def external_count(self) -> int:
+        # Successes that asked nobody do not show that the code's requests to others are right.
+        is_unproven = 0 < self.totals["done"] == self.alone_count
+        return self.late_count + (0 if is_unproven else self.others_count)
 
 
 class WorkTracker:
@@ -40,17 +76,24 @@ class WorkTracker:
         name: str,
         deadline_at: float | None = None,
         judge: Callable[[Exception], tuple[Outcome, str]] = lambda error: ("failed", code_of(error)),
+        handler: HandlerWatch | None = None,
     ) -> Iterator[Callable[[Exception], None]]:
         """Counts the work of a `with` block. `judge` returns how an error counts, and its code.
 
         The block gets a function that counts an error at once, before it has left the block.
         """
         is_counted = False
+        handler = handler or HandlerWatch()
+
+        def is_late() -> bool:
+            return now_ms() + DEADLINE_SLACK_MS >= (deadline_at or math.inf)
 
         def count_error(error: Exception) -> None:
             nonlocal is_counted
             if not is_counted and (origin := origin_of(error)) != "budget":
-                self._record(name, *judge(error), str(error), is_external=origin is not None)
+                # A nested call has the same deadline, and may notice it first.
+                cause: Cause = None if origin is None else "late" if is_late() else "others"
+                self._record(name, handler, *judge(error), str(error), cause)
             is_counted = True
 
         key = object()
@@ -59,10 +102,12 @@ class WorkTracker:
 
         try:
             yield count_error
-            self._record(name, "done")
+            self._record(name, handler, "done")
         except asyncio.CancelledError:
-            if now_ms() + DEADLINE_SLACK_MS >= (deadline_at or math.inf):
-                self._record(name, "failed", "AMP-1505", "it missed its deadline", is_external=True)
+            if is_late():
+                self._record(
+                    name, handler, "failed", "AMP-1505", "it missed its deadline", None if handler.hangs else "late"
+                )
             raise
         except Exception as error:
             count_error(error)
@@ -95,16 +140,26 @@ class WorkTracker:
         self.llm["cost"] += cost
         self.on_change()
 
-    def _record(self, name: str, outcome: Outcome, code: str = "", text: str = "", is_external: bool = False) -> None:
+    def _record(
+        self,
+        name: str,
+        handler: HandlerWatch,
+        outcome: Outcome,
+        code: str = "",
+        text: str = "",
+        cause: Cause = None,
+    ) -> None:
         if outcome is None:
             return
 
         tally = self._tallies[name]
         tally.totals[outcome] += 1
         tally.recent.append((now_ms(), outcome))
-        if outcome == "failed":
-            if is_external:
-                tally.totals["external"] = tally.totals.get("external", 0) + 1
+        if outcome == "done":
+            tally.alone_count += handler.is_alone
+        else:
+            tally.late_count += cause == "late"
+            tally.others_count += cause == "others"
             tally.totals["code"] = code[:64]
             self.problem = (now_ms(), f"{name}: {code}: {text}")
 
@@ -117,6 +172,7 @@ class WorkTracker:
                 "agent": agent,
                 "name": name[:80],
                 **tally.totals,
+                **({"external": tally.external_count} if tally.external_count else {}),
                 **({"refused": refused} if refused else {}),
                 "open": len(tally.started_at),
                 "oldestMs": max(0, now - min(tally.started_at.values(), default=now)),
