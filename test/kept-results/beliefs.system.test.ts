@@ -91,6 +91,35 @@ test('a repeat does not outweigh the disputes of its report', () =>
     expect(await mesh.user.graph.get('web', 'state')).toMatchObject({ status: 'contested', against: 1 });
   }));
 
+test('repeats make no fact of a report, whichever replica writes them', () =>
+  testMesh(async (mesh) => {
+    const { replicas } = await mesh.deploy(named('sensor'));
+
+    for (const replica of [...replicas, ...replicas]) {
+      await replica.graph.set('web', 'state', 'up');
+      await mesh.sleep(70_000);
+    }
+    expect(await mesh.user.graph.get('web', 'state')).toMatchObject({
+      status: 'hypothesis',
+      claim: { support: 0 },
+    });
+  }));
+
+test('a repeat at another node is no second supporter', () =>
+  testMesh({ nodes: 4 }, async (mesh) => {
+    const [sensor] = await mesh.startOn(1, named('sensor'));
+    await mesh.startOn(3, defineAgent({ name: 'checker', onClaim: () => 'support' }));
+    await sensor.graph.set('web', 'state', 'up');
+    await mesh.sleep(2_000);
+
+    await mesh.kill(1);
+    await repeat(mesh, sensor, 'up');
+    expect(await mesh.user.graph.get('web', 'state')).toMatchObject({
+      status: 'hypothesis',
+      claim: { support: 1 },
+    });
+  }));
+
 test('a text that was erased can be reported again, and outlasts a restart', () =>
   testMesh(async (mesh) => {
     const [sensor] = await mesh.startOn(1, named('sensor'));
@@ -114,7 +143,7 @@ async function deployPager(mesh: TestMesh) {
 
   for (const host of hosts) await mesh.user.graph.set(host, 'state', 'down');
   await mesh.until(() => pages.length === hosts.length);
-  return { pages, deployment };
+  return { pages, pager, deployment };
 }
 
 test.each([
@@ -136,6 +165,32 @@ test.each([
     expect(pages.map(({ subject }) => subject).sort()).toEqual(hosts);
   }),
 );
+
+test.each([
+  ['a stall', (mesh: TestMesh) => mesh.freeze(2).then(() => mesh.thaw(2))],
+  ['a restart of a machine', (mesh: TestMesh) => mesh.crash(2).then(() => mesh.restart(2))],
+])('a handler with runOnce runs once for a change soon after %s', (_, disturb) =>
+  testMesh(async (mesh) => {
+    const { pages } = await deployPager(mesh);
+    await disturb(mesh);
+    await mesh.sleep(15_000);
+
+    pages.length = 0;
+    for (const host of hosts) await mesh.user.graph.set(host, 'state', 'up');
+    await mesh.sleep(90_000);
+    expect(pages.map(({ subject }) => subject).sort()).toEqual(hosts);
+  }),
+);
+
+test('an upgrade runs a handler with runOnce at most once for each subject', () =>
+  testMesh(async (mesh) => {
+    const { pages, pager, deployment } = await deployPager(mesh);
+
+    pages.length = 0;
+    await deployment.upgrade(pager);
+    await mesh.sleep(90_000);
+    expect(new Set(pages.map(({ subject }) => subject)).size).toBe(pages.length);
+  }));
 
 test('a replica that survives a crash does not handle its own subjects again', () =>
   testMesh(async (mesh) => {

@@ -113,3 +113,17 @@ test('the only worker gets a call that came while it did not read its socket for
   worker.socket.resume();
   expect(await reply).toBe('hello');
 });
+
+test('an idle agent that answers no pings bids and votes', async () => {
+  const handlers = { onBid: () => 0.9, onBallot: () => 'yes', fold: () => 'folded' };
+  await thin({ name: 'folder', skills: [skillOf('fold')] }, handlers, { autoPong: false });
+  const caller = await thin({ name: 'fold-caller' });
+
+  await sleep(2_500);
+  const team = await caller.call('formCoalition', {
+    goal: 'Fold',
+    parts: { one: { skill: 'fold', input: '' } },
+  });
+  const vote = await caller.call('decide', { question: 'Go?', options: ['yes', 'no'], voters: ['folder'] });
+  expect([team.results.one, vote.outcome]).toEqual(['folded', 'yes']);
+});
