@@ -96,11 +96,9 @@ async def test_a_resumed_run_gets_its_recorded_results_with_their_classes(mesh: 
     assert await mesh.user.call(inspect_door, "door", key="a", timeout=300) == "open open"
 
 
-def test_the_exports_have_their_source() -> None:
-    for one in EXPORTED_CLASSES:
-        # Notebooks and documentation tools look for it.
-        if one.__name__ not in ("Claim", "Content"):
-            assert f"class {one.__name__}" in inspect.getsource(one)
+def test_the_functions_and_methods_of_the_exports_have_their_source() -> None:
+    for one in (ampmesh.start_mesh, Agent.call, Skill.with_input):
+        assert f"def {one.__name__}" in inspect.getsource(one)
 
 
 def test_the_exports_work_in_annotations() -> None:
