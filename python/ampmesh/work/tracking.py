@@ -93,7 +93,7 @@ class WorkTracker:
             if not is_counted and (origin := origin_of(error)) != "budget":
                 # A nested call has the same deadline, and may notice it first.
                 cause: Cause = None if origin is None else "late" if is_late() else "others"
-                self._record(name, handler, *judge(error), str(error), cause)
+                self._record(name, *judge(error), str(error), cause, handler.is_alone)
             is_counted = True
 
         key = object()
@@ -102,12 +102,10 @@ class WorkTracker:
 
         try:
             yield count_error
-            self._record(name, handler, "done")
+            self._record(name, "done", is_alone=handler.is_alone)
         except asyncio.CancelledError:
             if is_late():
-                self._record(
-                    name, handler, "failed", "AMP-1505", "it missed its deadline", None if handler.hangs else "late"
-                )
+                self._record(name, "failed", "AMP-1505", "it missed its deadline", None if handler.hangs else "late")
             raise
         except Exception as error:
             count_error(error)
@@ -141,13 +139,7 @@ class WorkTracker:
         self.on_change()
 
     def _record(
-        self,
-        name: str,
-        handler: HandlerWatch,
-        outcome: Outcome,
-        code: str = "",
-        text: str = "",
-        cause: Cause = None,
+        self, name: str, outcome: Outcome, code: str = "", text: str = "", cause: Cause = None, is_alone: bool = False
     ) -> None:
         if outcome is None:
             return
@@ -156,7 +148,7 @@ class WorkTracker:
         tally.totals[outcome] += 1
         tally.recent.append((now_ms(), outcome))
         if outcome == "done":
-            tally.alone_count += handler.is_alone
+            tally.alone_count += is_alone
         else:
             tally.late_count += cause == "late"
             tally.others_count += cause == "others"
