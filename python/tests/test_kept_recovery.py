@@ -96,6 +96,24 @@ async def test_a_resumed_run_gets_its_recorded_results_with_their_classes(mesh: 
     assert await mesh.user.call(inspect_door, "door", key="a", timeout=300) == "open open"
 
 
+async def test_a_budget_for_one_bid_and_ten_parts_with_equal_inputs_suffices(mesh: Mesh) -> None:
+    draft: Skill[str, str] = Skill("draft", "Drafts a slogan", bids_see_input=True)
+    writer = Agent("writer", at_once=16)
+    mesh.llm = lambda _: "0.9"
+
+    @writer.skill(draft)
+    async def write(text: str) -> str:
+        return await writer.llm(text)
+
+    @writer.on_bid
+    async def bid(_: object) -> float:
+        return float(await writer.llm("How well can you do this?"))
+
+    await mesh.start(writer)
+    parts = {str(at): draft.with_input("Tea") for at in range(10)}
+    assert len((await mesh.user.form_coalition("Sample", parts, budget={"calls": 11})).results) == 10
+
+
 def test_the_functions_and_methods_of_the_exports_have_their_source() -> None:
     for one in (ampmesh.start_mesh, Agent.call, Skill.with_input):
         assert f"def {one.__name__}" in inspect.getsource(one)

@@ -1,15 +1,18 @@
 """The bidder's side of an auction: it bids with its wait, and holds a place for each ticket in turn."""
 
 import asyncio
+import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 
 from ...calls.incoming import Emit
 from ...calls.limiter import Limiter, Refusal
 from ...calls.place_claim import Claim
 from ...calls.text_consent import TextConsent, read_call_consent, withdraw
+from ...calls.values import encode
 from ...connection.connection import Connection
 from ...protocol.auction.forms import HOLD_MS_MAX, PARTS_MAX, Terms, read_number, read_terms
 from ...protocol.request_id import read_request_id
@@ -171,15 +174,26 @@ class Bidding:
         asked = {"skill": skill.id, "goal": request["goal"], "inputs": request.get("inputs")}
         scope = replace(scope, consent=self._read_consent(frame), traced=self._bidder.describe_span(asked, frame))
 
+        firsts: dict[str, asyncio.Future[Terms | None]] = {}
+
+        async def bid_for(value: object) -> Terms | None:
+            """Equal inputs share a bid that has asked an LLM or a person. Any other may count a stock."""
+            ask = partial(self._bidder.bid_for, skill, frame["from"], request["goal"], value)
+            text = json.dumps(encode("The input of a part", value))
+            if text not in firsts:
+                firsts[text] = asyncio.ensure_future(ask())
+                return await firsts[text]
+
+            terms = await firsts[text]
+            return terms if scope.life.has_had_cost else await ask()
+
         async def bid() -> list[Terms | None]:
             bids: list[Terms | None] = []
             for at in range(0, len(inputs), CONCURRENT_BIDS_MAX):
                 if scope.life.is_unwanted:
                     break
                 some = inputs[at : at + CONCURRENT_BIDS_MAX]
-                bids += await asyncio.gather(
-                    *(self._bidder.bid_for(skill, frame["from"], request["goal"], one) for one in some)
-                )
+                bids += await asyncio.gather(*map(bid_for, some))
 
             if scope.life.span is not None:
                 scope.life.span.set({"ampmesh.declined": not any(bids)})
