@@ -1,6 +1,4 @@
 /** A durable run that a client of 0.10.0 has stored resumes on this one, and again after a rollback. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../index.ts';
@@ -8,7 +6,7 @@ import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 import { runCommand } from '../permissions/scene.ts';
-import { openSharedVenv } from '../python/venv.ts';
+import { startDurableWorker } from './start-durable-worker.ts';
 import { unpackRelease } from './unpack-release.ts';
 
 const mesh = nodesInProcess({ openIntegrations });
@@ -21,28 +19,9 @@ beforeAll(async () => {
 afterAll(() => mesh.stop());
 
 /** Returns the function that stops the worker. */
-async function startWorker(language: string, release: string): Promise<() => Promise<unknown>> {
-  const [program, ...words] =
-    language === 'python'
-      ? [(await openSharedVenv()).python, '-B', join(import.meta.dirname, 'durable_worker.py')]
-      : [process.execPath, join(import.meta.dirname, 'durable-worker.ts')];
-  const child = spawn(program!, [...words, language, release], {
-    stdio: ['ignore', 'inherit', 'inherit'],
-    env: {
-      NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
-      PYTHONPATH: join(release, 'python'),
-      AMPMESH_HOME: join(mesh.folder, 'home'),
-      AMPMESH_NODE: mesh.nodes[0]!.agentUrl,
-      AMPMESH_TOKEN: mesh.nodes[0]!.agentToken,
-    },
-  });
-  onTestFinished(() => void child.kill('SIGKILL'));
-
-  const exited = once(child, 'exit');
-  return () => {
-    child.kill('SIGTERM');
-    return exited;
-  };
+function startWorker(language: string, release: string): Promise<() => Promise<unknown>> {
+  const node = { url: mesh.nodes[0]!.agentUrl, token: mesh.nodes[0]!.agentToken };
+  return startDurableWorker({ kind: 'durable', language, release, home: join(mesh.folder, 'home'), node });
 }
 
 test.each(['typescript', 'python'])('no recorded step repeats in %s', async (language) => {

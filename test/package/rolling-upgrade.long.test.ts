@@ -12,16 +12,18 @@ import { viewJob } from '../../protocol/job/job-view.ts';
 import { addressOf, startProgram } from '../calls/start-program.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { fromRoot } from '../integrations/integration-mesh.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { untilRedundant } from '../work/stores.ts';
 import { startTeamwork } from './teamwork.ts';
 import { unpackRelease } from './unpack-release.ts';
+import { startWaitingRuns } from './waiting-runs.ts';
 
 const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and no work, vote or claim is lost', {
+test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and no work, waiting run, vote or claim is lost', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
@@ -92,20 +94,30 @@ test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and n
   ]);
 
   const teamwork = await startTeamwork(mesh.nodes.map(addressOf), join(mesh.folder, 'old'));
+  const waiting = await startWaitingRuns(
+    mesh.nodes.map(addressOf),
+    join(mesh.folder, 'home-of-payers'),
+    join(mesh.folder, 'old'),
+  );
   const failures: string[] = [];
   const owner = await createAgentKey();
   const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));
   const tasks = machines.map(() => new Map<string, string>());
   const jobs = machines.map((): JobResult[] => []);
-  let [isOver, runCount, slowestMs] = [false, 0, 0];
+  let [isOver, runCount] = [false, 0];
+  const slowestMs = { task: 0, job: 0, survey: 0 };
   onTestFinished(() => {
     isOver = true;
   });
-  async function repeat(pauseMs: number, step: (count: number) => Promise<unknown>): Promise<void> {
+  async function repeat(
+    kind: keyof typeof slowestMs,
+    pauseMs: number,
+    step: (count: number) => Promise<unknown>,
+  ): Promise<void> {
     for (let count = 0; !isOver; count++, await sleep(pauseMs)) {
       const sinceMs = Date.now();
       await step(count).catch((error: unknown) => failures.push(String(error)));
-      slowestMs = Math.max(slowestMs, Date.now() - sinceMs);
+      slowestMs[kind] = Math.max(slowestMs[kind], Date.now() - sinceMs);
     }
   }
   const lanes = machines.flatMap((at) => {
@@ -113,8 +125,10 @@ test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and n
       concurrency: 4,
     });
     return [
-      repeat(100, async (count) => tasks[at]!.set(await queues[at]!.add(`${at}/${count}`), `${at}/${count}`)),
-      repeat(1_000, async (count) => {
+      repeat('task', 100, async (count) =>
+        tasks[at]!.set(await queues[at]!.add(`${at}/${count}`), `${at}/${count}`),
+      ),
+      repeat('job', 1_000, async (count) => {
         const code = `live-m${at}n${count}`;
         const job = await ask(agents[at]!, { query: `Has the order ${code} shipped?` });
         expect(`${job.end}: ${composeAnswer(job).text}`).toContain(
@@ -124,7 +138,7 @@ test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and n
       }),
     ];
   });
-  lanes.push(...teamwork.rounds.map((playRound) => repeat(1_000, playRound)));
+  lanes.push(...teamwork.rounds.map((playRound) => repeat('survey', 1_000, playRound)));
   const listFailures = () => [...new Set([...failures, ...callers.flatMap(({ list }) => list('failed'))])];
   /** Every caller reaches every worker, every machine adds tasks and ends jobs, and every scout ends a round. */
   async function untilAllAdvance(): Promise<void> {
@@ -146,11 +160,14 @@ test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and n
     const code = `held-n${detached.length}`;
     detached.push({ at, code, id: await run(at, 'ask', `Has the order ${code} shipped?`, '--detach') });
     await until(() => begun.has(code));
+    await waiting.beginRuns();
+    await waiting.stopWorker(at);
     hosts[at]!.kill('SIGTERM');
     await Promise.all([once(hosts[at]!, 'exit'), mesh.nodes[at]!.stop()]);
     commands[at] = command;
     await mesh.restart(at, { command, port: Number(new URL(mesh.nodes[at]!.httpUrl).port) });
     await startClerk(at);
+    await waiting.startWorker(at, command === old ? join(mesh.folder, 'old') : fromRoot('.'));
     changed.resolve();
     changed = Promise.withResolvers();
     await untilAllAdvance();
@@ -159,6 +176,7 @@ test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and n
       toleratedLosses: { queues: 1 },
     });
   }
+  const waitedCount = await waiting.endRuns((id) => run(1, 'approvals', 'approve', id));
   isOver = true;
   await Promise.all([...lanes, ...callers.map(({ child }) => child.stdin.end() && once(child, 'close'))]);
 
@@ -179,6 +197,6 @@ test('a cluster of 0.11.0 is upgraded node by node and one node goes back, and n
       expect(contributions.map(({ id }) => id)).toContain(deliverable!.id);
     }
   console.log(
-    `${teamwork.claims.flat().length} claims among coalitions and votes, ${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. The longest wait was ${slowestMs} ms.`,
+    `${teamwork.claims.flat().length} claims among coalitions and votes, ${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. ${waitedCount} durable runs waited. The longest waits in ms: ${JSON.stringify(slowestMs)}.`,
   );
 });
