@@ -1,6 +1,6 @@
 /**
  * Requests with several steps over a public catalogue, in virtual time, with the built-in embedder. `catalogue.ts` names
- * the data. `INTENT_SPLIT=dev` runs the split for tuning, and `INTENT_REQUESTS` sets the number of requests.
+ * the data. `INTENT_SPLIT=dev` or `dev2` runs a split for tuning, and `INTENT_REQUESTS` sets the number of requests.
  */
 import { expect, test } from 'vitest';
 import * as z from 'zod';
@@ -12,8 +12,8 @@ import { testMesh } from '../../testing/index.ts';
 import { type CatalogueSkill, defineCatalogue, type LabelledRequest, readCatalogue } from './catalogue.ts';
 import { createScript, startLead } from './scripted-lead.ts';
 
-const { INTENT_DATA: folder, INTENT_SPLIT, INTENT_REQUESTS = '100' } = process.env;
-const split = INTENT_SPLIT === 'dev' ? 'dev' : 'test';
+const { INTENT_DATA: folder, INTENT_SPLIT, INTENT_REQUESTS = '200' } = process.env;
+const split = z.enum(['dev', 'dev2', 'test']).default('test').parse(INTENT_SPLIT);
 const agentCount = 311;
 
 const toInput = ({ isText, required }: CatalogueSkill) =>
@@ -70,7 +70,7 @@ test.runIf(folder !== undefined).for([
           end === 'complete' && undone.length > 0 && listInstructions(query).length < 2,
         );
         sum.withoutLlm += Number(script.prompts.length === 0);
-        if (split === 'dev' && undone.length > 0)
+        if (split !== 'test' && undone.length > 0)
           console.log(
             `${end}, ${script.prompts.length} prompts, ran ${[...ran]}, not ${undone.map((name) => (byName.get(name)!.isText ? `${name} (text)` : name))}: ${query}`,
           );

@@ -1,7 +1,7 @@
 /**
  * A catalogue of skills, with requests whose needed skills are labelled. `INTENT_DATA` names a folder with the six files
- * `*-spec.json` and `*-data.json` of NESTFUL (IBM, Apache 2.0), and `tool.jsonl`, `dev.jsonl` and `test_out_domain.jsonl`
- * of Seal-Tools (Wu et al., 2024, Apache 2.0).
+ * `*-spec.json` and `*-data.json` of NESTFUL (IBM, Apache 2.0), and `tool.jsonl`, `dev.jsonl`, `test_in_domain.jsonl` and
+ * `test_out_domain.jsonl` of Seal-Tools (Wu et al., 2024, Apache 2.0).
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,6 +44,12 @@ const nestfulRequestForm = z.object({ input: z.string(), output: z.array(z.objec
 const sealRequestForm = z.object({ query: z.string(), calling: z.array(z.object({ api: z.string() })) });
 
 const nestfulSets = ['executable', 'non-executable-glaive', 'non-executable-sgd'];
+const sealFiles = { dev: 'dev.jsonl', dev2: 'test_out_domain.jsonl', test: 'test_in_domain.jsonl' } as const;
+export type Split = keyof typeof sealFiles;
+/** The share of `dev2` in the half of NESTFUL that `dev` does not use. */
+const nestfulDev2Count = 50;
+const singlesMax = 20;
+
 const toName = (name: string) => name.replaceAll(/[^\w-]/g, '_').slice(0, 44);
 const takeEvenly = <One>(all: readonly One[], count: number) =>
   Array.from({ length: Math.min(count, all.length) }, (_, at) => all[Math.floor((at * all.length) / count)]!);
@@ -68,13 +74,8 @@ function toSkill(
   };
 }
 
-/** The split `dev` was used for tuning. `test` has NESTFUL's other requests, and those of Seal-Tools' unseen fields. */
-export function readCatalogue(
-  folder: string,
-  split: 'dev' | 'test',
-  skillCount: number,
-  requestCount: number,
-) {
+/** The splits `dev` and `dev2` were used for tuning. `test` has none of their requests. */
+export function readCatalogue(folder: string, split: Split, skillCount: number, requestCount: number) {
   const read = (file: string) => readFileSync(join(folder, file), 'utf8');
   const readLines = <One>(file: string, form: z.ZodType<One>) =>
     read(file)
@@ -107,18 +108,26 @@ export function readCatalogue(
         input,
         output.map(({ name }) => name),
       ),
-    );
-  const sealed = readLines(split === 'dev' ? 'dev.jsonl' : 'test_out_domain.jsonl', sealRequestForm).map(
-    ({ query, calling }) =>
-      label(
-        query,
-        calling.map(({ api }) => api),
-      ),
+    )
+    .filter(hasSteps);
+  const ofDev2 = takeEvenly(nested, nestfulDev2Count);
+  const unused = nested.filter(({ query }) => ofDev2.every((one) => one.query !== query));
+  const ofSplit = {
+    dev: nested,
+    dev2: ofDev2,
+    test: [...new Map(unused.map((one) => [one.query, one])).values()],
+  }[split];
+  const sealed = readLines(sealFiles[split], sealRequestForm).map(({ query, calling }) =>
+    label(
+      query,
+      calling.map(({ api }) => api),
+    ),
   );
-  const requests = [nested, sealed].flatMap((all) => takeEvenly(all.filter(hasSteps), requestCount / 2));
+  const ofNestful = takeEvenly(ofSplit, requestCount / 2);
+  const requests = [...ofNestful, ...takeEvenly(sealed.filter(hasSteps), requestCount - ofNestful.length)];
   const singles = takeEvenly(
     sealed.filter(({ skills }) => skills.length === 1),
-    requestCount / 5,
+    Math.min(singlesMax, requestCount / 5),
   );
 
   const needed = [...requests, ...singles].flatMap(({ skills }) => skills);

@@ -92,7 +92,7 @@ test.runIf(data !== undefined)(
     ];
 
     const before = await measureAll('without skills');
-    const { skills } = readCatalogue(data!, 'test', 640, 100);
+    const { skills } = readCatalogue(data!, 'dev2', 640, 100);
     const connect = async () => ({ nodes, key: await createAgentKey() });
     const started = await startAgents(
       defineCatalogue(skills, 61, () => undefined),
