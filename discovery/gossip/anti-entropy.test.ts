@@ -89,3 +89,30 @@ describe('bucket digests', () => {
     expect(digests.namesWhereDifferent(other)).toContain(self);
   });
 });
+
+test('a table compares digests without reading unchanged records, and follows each change', () => {
+  const table = new RecordTable((text) => text);
+  let readCount = 0;
+  function put(name: string, createdAt: number): void {
+    const body = {
+      agent: 'agent',
+      node: first,
+      audience: 'mesh',
+      get createdAt() {
+        readCount += 1;
+        return createdAt;
+      },
+    };
+    table.put(`agent ${name}`, { id: name, body } as unknown as Parameters<RecordTable['put']>[1]);
+  }
+  const differsAt = (atMs: number) => table.differs(first!, { count: 0, hash: '' }, atMs);
+
+  put('a', 10);
+  put('b', 20);
+  expect([differsAt(20), differsAt(21), differsAt(30), readCount]).toEqual([false, true, true, 2]);
+
+  put('c', 30);
+  expect([differsAt(30), table.digestOf(first!).count]).toEqual([false, 3]);
+  table.delete('agent c');
+  expect([differsAt(30), table.digestOf(first!).count]).toEqual([true, 2]);
+});

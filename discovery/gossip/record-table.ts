@@ -186,24 +186,40 @@ function publicIdsIn(group: RecordGroup | undefined): readonly string[] {
     .map((held) => held.sealed.id);
 }
 
-function publicCountOf(group: RecordGroup | undefined): number {
-  if (group === undefined) return 0;
-  if (!(group instanceof Map)) return isPublic(group) ? 1 : 0;
-  let count = 0;
-  for (const held of group.values()) if (isPublic(held)) count += 1;
-  return count;
+interface GroupSummary {
+  readonly publicCount: number;
+  /** When the newest record was signed, Unix ms by the node's own clock. */
+  readonly newestAtMs: number;
 }
 
-/** When the newest record was signed, Unix ms by the node's own clock. */
+/** Every search compares every node's digest, so a group is scanned only after it has changed. */
+const summaries = new WeakMap<RecordGroup, GroupSummary>();
+
+function summaryOf(group: Map<string, HeldRecord>): GroupSummary {
+  let summary = summaries.get(group);
+  if (summary === undefined) {
+    const records = listOf(group);
+    summary = {
+      publicCount: records.filter(isPublic).length,
+      newestAtMs: records.reduce((newest, { sealed }) => Math.max(newest, sealed.body.createdAt), -Infinity),
+    };
+    summaries.set(group, summary);
+  }
+  return summary;
+}
+
+function publicCountOf(group: RecordGroup | undefined): number {
+  if (group === undefined) return 0;
+  return group instanceof Map ? summaryOf(group).publicCount : Number(isPublic(group));
+}
+
 function newestAtMs(group: RecordGroup): number {
-  if (!(group instanceof Map)) return group.sealed.body.createdAt;
-  let newest = Number.NEGATIVE_INFINITY;
-  for (const { sealed } of group.values()) newest = Math.max(newest, sealed.body.createdAt);
-  return newest;
+  return group instanceof Map ? summaryOf(group).newestAtMs : group.sealed.body.createdAt;
 }
 
 function withRecord(group: RecordGroup | undefined, held: HeldRecord): RecordGroup {
   if (group === undefined) return held;
+  summaries.delete(group);
   if (group instanceof Map) return group.set(held.key, held);
   return new Map([group, held].map((one) => [one.key, one]));
 }
@@ -211,6 +227,7 @@ function withRecord(group: RecordGroup | undefined, held: HeldRecord): RecordGro
 /** `undefined` when none is left. */
 function withoutRecord(group: RecordGroup, held: HeldRecord): RecordGroup | undefined {
   if (!(group instanceof Map)) return group === held ? undefined : group;
+  summaries.delete(group);
   group.delete(held.key);
   return group.size === 0 ? undefined : group;
 }
