@@ -7,6 +7,13 @@ const fieldsForm = z.object({
   properties: z.record(z.string(), z.unknown()).default({}),
   required: z.array(z.string()).default([]),
 });
+const typeForm = z.object({ type: z.union([z.string(), z.array(z.string())]).optional() });
+const fieldForm = typeForm.extend({ anyOf: z.array(typeForm).optional() });
+const placeholders = new Map([
+  ['string', '"…"'],
+  ['array', '[…]'],
+  ['object', '{…}'],
+]);
 const otherServersMax = 8;
 
 const readFields = (schema: unknown) => fieldsForm.safeParse(schema).data ?? { properties: {}, required: [] };
@@ -49,6 +56,16 @@ export function summariseTool(tool: SharedTool): string {
 /** The command that calls the tool, with a placeholder for each required argument. */
 export function describeToolCommand({ id, inputSchema }: SharedTool): string {
   const quote = (word: string) => (/^[\w/.~-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
-  const input = Object.fromEntries(readFields(inputSchema).required.map((name) => [name, '…']));
-  return `ampmesh tools call ${quote(id)} ${quote(JSON.stringify(input))}`;
+  const { properties, required } = readFields(inputSchema);
+  const fields = required.map((name) => `${JSON.stringify(name)}:${toPlaceholder(properties[name])}`);
+  return `ampmesh tools call ${quote(id)} ${quote(`{${fields.join(',')}}`)}`;
+}
+
+/** It has the quotes or brackets of the field's type, so that the user replaces only the dots. */
+function toPlaceholder(schema: unknown): string {
+  const { type, anyOf = [] } = fieldForm.safeParse(schema).data ?? {};
+  const first = [type, ...anyOf.map((one) => one.type)]
+    .flat()
+    .find((one) => one !== undefined && one !== 'null');
+  return placeholders.get(first ?? 'string') ?? '…';
 }

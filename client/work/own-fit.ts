@@ -20,7 +20,7 @@ export const fitMin = 0.25;
 export const plainConfidence = 0.6;
 const busyConfidence = 0.5;
 /** An agent whose similarity is higher by this factor is clearly the intended one. */
-const nearerFactor = 1.5;
+export const nearerFactor = 1.5;
 /**
  * A question that fits no agent well still goes to the nearest one, if it reaches this share of its threshold. A
  * command does not, because a wrong action does more harm than a wrong answer.

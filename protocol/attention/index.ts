@@ -6,6 +6,13 @@
  *   inbox.step({ type: 'noticed', id, relevance: scoreRelevance(text, facts, similarity), atMs });
  */
 export { createAttention, scoreRelevance, type TextSimilarity } from './attention-machine.ts';
-export { listClauses, listInstructions, listSubrequests } from './list-subrequests.ts';
+export {
+  listClauses,
+  listInstructions,
+  listOrders,
+  listSubrequests,
+  mayBeCompound,
+  strongFitMin,
+} from './list-subrequests.ts';
 export { listOpenWork, type OpenWork, volunteerDelayMs } from './open-work.ts';
 export { wordSimilarity } from './word-similarity.ts';

@@ -6,6 +6,9 @@ const [subrequestsMax, charsMax] = [8, 1_000];
 /** A shorter piece is the end of a list, and no step of its own. */
 const clauseWordsMin = 3;
 
+/** Beside documents, a skill must fit a clause this well. In a large catalogue, some skill fits any text weakly. */
+export const strongFitMin = 0.5;
+
 /** The instruction goes on after a quoted name, sentence or object. A longer text may have quotes of its own. */
 const shortQuotation = /"[^"\n]{1,80}"|“[^“”\n]{1,80}”|«[^«»\n]{1,80}»|`[^`\n]{1,80}`|\{[^{}\n]{1,80}\}/g;
 
@@ -38,4 +41,16 @@ export function listClauses(request: string): readonly string[] {
 export function listInstructions(request: string): readonly string[] {
   const unquoted = cutText(request.trim(), charsMax).replaceAll(shortQuotation, '…');
   return listClauses(unquoted.split(/:\s|\n|["“«`]/, 1)[0]!);
+}
+
+/** Whether a request has an instruction and any further piece, such as a second clause, "and book it" or material. */
+export function mayBeCompound(request: string): boolean {
+  const { length } = listInstructions(request);
+  return length >= 2 || (length === 1 && listSubrequests(request).length >= 2);
+}
+
+/** The clauses of an instruction that are in no question. Evidence answers a question, and only an order can need more. */
+export function listOrders(request: string): readonly string[] {
+  const sentences = request.split(/(?<=[.!?？؟])\s/);
+  return listInstructions(sentences.filter((one) => !/[?？؟]\s*$/.test(one)).join(' '));
 }

@@ -39,7 +39,7 @@ export const ownBidSchema = z.object({
   sharedModels: lines.optional(),
   /** It has no other model. */
   isSharedOnly: z.boolean().optional(),
-  /** As a lead, it can call the skills of the mesh. It says so only for a request with several steps. */
+  /** As a lead, it can call the skills of the mesh. It says so only for a request that may have several steps. */
   callsSkills: z.boolean().optional(),
   /** The names of its own tools. */
   tools: lines.optional(),

@@ -15,6 +15,8 @@ export interface Script {
   steps: readonly ScriptedStep[];
   /** Replaces the plan that follows from the steps. */
   plan?: object | undefined;
+  /** Replaces the final answer. */
+  answer?: string;
   /** Awaited before each reply. */
   pause?: () => Promise<unknown>;
   readonly prompts: string[];
@@ -64,7 +66,7 @@ export function scriptModel(script: Script): Model {
     });
     const next = wanted.find(({ id }) => !made.has(id));
     if (next !== undefined) return { text: '', tokenCount, calls: [next] };
-    return { text: 'All is done.', tokenCount };
+    return { text: script.answer ?? 'All is done.', tokenCount };
   };
 }
 

@@ -1,5 +1,7 @@
 /** Requests in plain words: the lead calls typed skills, and the verdict follows from its calls. */
 import { expect, test } from 'vitest';
+import * as z from 'zod';
+import { describeToolCommand, type SharedTool } from '../../client/tools/index.ts';
 import { reportTeam } from '../../client.ts';
 import { listInstructions } from '../../protocol/attention/index.ts';
 import { matchSteps } from '../../protocol/job/steps.ts';
@@ -135,6 +137,7 @@ test.for([
     'Write a packing list: I will fly to Graz. Then I book a taxi to the airport.',
     {},
   ],
+  ['a piece that mentions a typed skill', 'Write a packing list for Lisbon, for a taxi to the airport', {}],
   ['a typed skill that is hidden from LLMs', both, { llm: 'hide' }],
   ['a typed skill with another audience', both, { audience: ['nobody'] }],
 ] as const)('a text skill answers without an LLM call, with %s', ([, query, terms]) =>
@@ -146,6 +149,17 @@ test.for([
     expect((await ask(query)).outcome).toBe('answered');
     expect(ran).toEqual([0, 1].map(() => ['packing_list', query]));
     expect(script.prompts).toEqual([]);
+  }),
+);
+
+test.for([
+  'Find a hotel in a city by its code, plus packing list',
+  'Find a hotel in a city by its code: the code is LIS. Bring a packing list.',
+])('a text skill that fits only a piece of %j makes way for a lead', (query) =>
+  inTravelMesh(async ({ mesh, names, hotels, guide, lead, ask }) => {
+    await mesh.start(hotels(), guide());
+    await lead([{ ...hotel, input: () => ({ id: 'LIS' }) }, list]);
+    expect([(await ask(query)).end, names()]).toEqual(['complete', [hotel.skill, list.skill]]);
   }),
 );
 
@@ -193,6 +207,39 @@ test('a question that needs no skill pays for no schema', () =>
     expect((await ask('What is a city code?')).outcome).toBe('answered');
     expect(script.prompts.map((prompt) => prompt.includes('arguments: '))).toEqual([false, false]);
   }));
+
+test('the suggested command has quotes only where the field takes text', () => {
+  const input = z.object({
+    city: z.string(),
+    nights: z.int(),
+    price: z.number().nullable(),
+    pets: z.boolean(),
+    guests: z.array(z.string()),
+    card: z.object({ id: z.string() }),
+    note: z.string().optional(),
+  });
+  const tool = { id: 'hotels/book', inputSchema: z.toJSONSchema(input) } as SharedTool;
+  expect(describeToolCommand(tool)).toBe(
+    `ampmesh tools call hotels/book '{"city":"…","nights":…,"price":…,"pets":…,"guests":[…],"card":{…}}'`,
+  );
+});
+
+test.for([
+  ['repeats', 'The hotel says "all 48 rooms are taken until 2027-06-01".', false],
+  ['changes', 'The hotel says "all 52 rooms are taken until 2027-06-01".', true],
+] as const)('an answer that %s the error of a skill', ([, answer, isMarked]) =>
+  inTravelMesh(async ({ mesh, script, typed, atlas, lead, ask }) => {
+    function work(): void {
+      throw new Error('All 48 rooms are taken until 2027-06-01.');
+    }
+    await mesh.start(atlas(), typed('hotels', hotel.skill, 'Finds a hotel in a city', { work }));
+    await lead([code, hotel]);
+    script.answer = answer;
+
+    const { end, text } = await ask(two);
+    expect([end, text.includes('(unsupported)')]).toEqual(['incomplete', isMarked]);
+  }),
+);
 
 test('a described part for a typed skill names its fields', () =>
   inTravelMesh(async ({ mesh, names, taxis }) => {

@@ -1,23 +1,32 @@
 /** Finds the steps of a request that a typed skill fits best. Such a skill makes no offer, because an LLM must fill its input. */
-import type { Agent } from '../../../../client/connection/index.ts';
+import type { Agent, FoundAgent } from '../../../../client/connection/index.ts';
 import {
   describeToolCommand,
   discoverAll,
   fitMin,
   isTypedRecord,
   matchTools,
+  nearerFactor,
 } from '../../../../client/internal.ts';
 import type { SharedTool } from '../../../../client/tools/index.ts';
-import { listClauses, listInstructions } from '../../../../protocol/attention/index.ts';
+import {
+  listClauses,
+  listInstructions,
+  listOrders,
+  mayBeCompound,
+  strongFitMin,
+} from '../../../../protocol/attention/index.ts';
 import { callsTag } from '../../../../protocol/calls/index.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
+import { cutText } from '../../../../protocol/text/cut-text.ts';
 import type { AskInit } from './ask-types.ts';
+import { findOtherSources, type Retrieve } from './choose-team.ts';
 
 export interface UnservedStep {
   readonly step: string;
   readonly tool: SharedTool;
-  /** A text skill fits about as well. A lead can decide between them, and without one the text skill counts. */
+  /** A text skill fits about as well, or fits a piece of the only clause. A lead can decide between them, and without one the text skill counts. */
   readonly isDoubtful?: boolean;
 }
 
@@ -25,10 +34,38 @@ export interface UnservedStep {
 const fitFactors = { rival: 0.9, clear: 1.1 } as const;
 const hitsMax = 5;
 const replyMs = 2_000;
+const queryCharsMax = 1_000;
+const filter = { tags: [callsTag] };
 
-/** Whether a lead may take the place of the text skills that offer. */
-export function mayHaveSteps({ query, only, needs, files, vote, each }: AskInit): boolean {
-  return (only ?? needs ?? files?.[0] ?? vote ?? each) === undefined && listInstructions(query).length >= 2;
+/** The clauses for which a lead may take the place of the text skills that offer. */
+function listSteps({ query, only, needs, files, vote, each }: AskInit): readonly string[] {
+  const isOpen = (only ?? needs ?? files?.[0] ?? vote ?? each) === undefined;
+  return isOpen && mayBeCompound(query) ? listInstructions(query) : [];
+}
+
+type Hit = { readonly factors: Pick<FoundAgent['factors'], 'similarity'> };
+
+const findBestFit = (hits: readonly Hit[]) => Math.max(0, ...hits.map(({ factors }) => factors.similarity));
+
+function isTypedNearer(hits: readonly FoundAgent[], factor: number): boolean {
+  const { typed = [], other = [] } = Object.groupBy(hits, ({ record }) =>
+    isTypedRecord(record) ? 'typed' : 'other',
+  );
+  return findBestFit(typed) > factor * findBestFit(other);
+}
+
+/** Whether an LLM agent must bid although it is not among `nearest`, the best matches of the whole request. */
+export async function mayNeedCaller(
+  agent: Agent,
+  init: AskInit,
+  nearest: readonly FoundAgent[],
+): Promise<boolean> {
+  const steps = listSteps(init);
+  if (steps.length >= 2) return nearest.some(({ record }) => isTypedRecord(record));
+  if (steps.length === 0 || !isTypedNearer(nearest, 1)) return false;
+
+  const found = await agent.discover(steps, { limit: nearest.length, similarityMin: fitMin });
+  return found.some(({ hits }) => isTypedNearer(hits, nearerFactor));
 }
 
 /** Returns none unless all offers without a bid come from text skills. A lead cannot call a command as a tool. */
@@ -36,36 +73,30 @@ export async function findUnservedSteps(
   agent: Agent,
   init: AskInit,
   offers: readonly JobOffer[],
+  retrieve: Retrieve,
 ): Promise<readonly UnservedStep[]> {
   const isOnlyCode = offers.length > 0 && offers.every(({ isPlain, isCoder }) => isPlain && !isCoder);
-  if (!isOnlyCode || !mayHaveSteps(init)) return [];
+  const steps = isOnlyCode ? listSteps(init) : [];
+  if (steps.length === 0) return [];
 
-  const steps = listInstructions(init.query);
-  const among = offers.map((offer) => offer.agent);
-  const filter = { tags: [callsTag] };
-  const [offered, nearest] = await Promise.all([
-    discoverAll(agent, steps, { similarityMin: 0, among, filter }),
-    agent.discover(steps, { limit: hitsMax, similarityMin: fitMin, needs: filter }),
-  ]);
-  const withSkills = new Set(offered.flatMap(({ hits }) => hits.map((hit) => hit.agent)));
-  // The DHT returns only the skills that are near the words of a search.
-  const checks = offers.map(async ({ agent: did, offer, name }) => {
-    if (withSkills.has(did)) return true;
-    const lastCapability = oneLine(offer.split('; ').at(-1) || name, 500);
-    const [own] = await discoverAll(agent, [lastCapability], { similarityMin: 0, among: [did], filter });
-    return own !== undefined && own.hits.length > 0;
-  });
-  if ((await Promise.all(checks)).includes(false)) return [];
+  const fits = await compareFits(agent, steps, offers);
+  if (!(await areAllSkills(agent, offers, fits))) return [];
 
-  const unserved = nearest.map(async ({ skill: step, hits }) => {
-    const typed = hits.filter(({ record }) => isTypedRecord(record));
-    const served = (offered.find(({ skill }) => skill === step)?.hits ?? [])
-      .filter((hit) => !typed.some((one) => one.agent === hit.agent && one.capability === hit.capability))
-      .map(({ factors }) => factors.similarity);
+  // A skill also offers for one piece of a request. With one clause, a lead steps in only if no offer is for more.
+  const isSingle = steps.length === 1;
+  if (isSingle) {
+    const [whole] = await compareFits(agent, [cutText(init.query, queryCharsMax)], offers);
+    if (whole === undefined || findBestFit(whole.typed) <= findBestFit(whole.offered)) return [];
+  }
+
+  const unserved = fits.map(async ({ step, typed, offered }) => {
     const fitsBy = (factor: number) =>
-      typed.filter(({ factors }) => factors.similarity > factor * Math.max(0, ...served));
-    const better = fitsBy(fitFactors.rival);
+      typed.filter(({ factors }) => factors.similarity > factor * findBestFit(offered));
+    const better = fitsBy(isSingle ? nearerFactor : fitFactors.rival);
     if (better.length === 0) return [];
+
+    const isStrong = findBestFit(better) >= strongFitMin && listOrders(init.query).includes(step);
+    if (!isStrong && (await findOtherSources(init, offers, retrieve)) !== undefined) return [];
 
     // A skill that is hidden from LLMs, or from this requester, is not among the tools.
     const tools = await matchTools(agent, [step], {
@@ -75,10 +106,53 @@ export async function findUnservedSteps(
       replyMs,
     });
     const tool = tools.find(({ name }) => better.some(({ capability }) => capability === name));
-    const isDoubtful = !fitsBy(fitFactors.clear).some(({ capability }) => capability === tool?.name);
-    return tool === undefined ? [] : { step, tool, isDoubtful };
+    const isClear = !isSingle && fitsBy(fitFactors.clear).some(({ capability }) => capability === tool?.name);
+    return tool === undefined ? [] : { step, tool, isDoubtful: !isClear };
   });
   return (await Promise.all(unserved)).flat();
+}
+
+interface Fit {
+  readonly step: string;
+  /** The nearest typed skills of the mesh. */
+  readonly typed: readonly FoundAgent[];
+  /** The other skills of the agents that have offered. */
+  readonly offered: readonly (Hit & Pick<FoundAgent, 'agent'>)[];
+}
+
+async function compareFits(
+  agent: Agent,
+  steps: readonly string[],
+  offers: readonly JobOffer[],
+): Promise<readonly Fit[]> {
+  const among = offers.map((offer) => offer.agent);
+  const [own, nearest] = await Promise.all([
+    discoverAll(agent, steps, { similarityMin: 0, among, filter }),
+    agent.discover(steps, { limit: hitsMax, similarityMin: fitMin, needs: filter }),
+  ]);
+  return nearest.map(({ skill: step, hits }) => {
+    const typed = hits.filter(({ record }) => isTypedRecord(record));
+    const offered = (own.find(({ skill }) => skill === step)?.hits ?? []).filter(
+      (hit) => !typed.some((one) => one.agent === hit.agent && one.capability === hit.capability),
+    );
+    return { step, typed, offered };
+  });
+}
+
+async function areAllSkills(
+  agent: Agent,
+  offers: readonly JobOffer[],
+  fits: readonly Fit[],
+): Promise<boolean> {
+  const withSkills = new Set(fits.flatMap(({ offered }) => offered.map((hit) => hit.agent)));
+  // The DHT returns only the skills that are near the words of a search.
+  const checks = offers.map(async ({ agent: did, offer, name }) => {
+    if (withSkills.has(did)) return true;
+    const lastCapability = oneLine(offer.split('; ').at(-1) || name, 500);
+    const [own] = await discoverAll(agent, [lastCapability], { similarityMin: 0, among: [did], filter });
+    return own !== undefined && own.hits.length > 0;
+  });
+  return !(await Promise.all(checks)).includes(false);
 }
 
 /** The nearest skill for each clause of a request that nobody has taken. */

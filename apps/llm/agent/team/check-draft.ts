@@ -50,7 +50,7 @@ const repairRequest = {
 export async function checkDraft(member: Member, draft: string, material: Material) {
   const { sources, background = [], needsCitations = false, toolUse } = material;
   const { goal, context } = member.job.space.view();
-  const { conversation = [], plan, research, passages = [] } = teamOf(member);
+  const { conversation = [], plan, research, passages = [], calls = [] } = teamOf(member);
   const { isUnmatched } = readFirstSearch(teamOf(member));
   const lines = readControlLines(draft);
   const files = (await readAttachments(member)).filter((block) => typeof block !== 'string');
@@ -59,6 +59,8 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     ...asked,
     ...background,
     ...(toolUse?.notes ?? []),
+    // An answer may report why a skill has failed.
+    ...calls.flatMap(({ error }) => error ?? []),
     // A name such as legal-0 holds a number.
     ...(research?.owners ?? []),
     ...files.map(({ text }) => text),

@@ -7,7 +7,12 @@ import {
   matchTools,
   summariseTool,
 } from '../../../../client/internal.ts';
-import { listClauses, listInstructions } from '../../../../protocol/attention/index.ts';
+import {
+  listClauses,
+  listInstructions,
+  listOrders,
+  strongFitMin,
+} from '../../../../protocol/attention/index.ts';
 import type { Gap, TeamPlan, TeamToolCall } from '../../../../protocol/job/messages.ts';
 import { matchSteps, type StepState } from '../../../../protocol/job/steps.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
@@ -24,8 +29,6 @@ import { type Member, teamOf } from './member.ts';
 const shownMax = 20;
 /** The share of the context window for the list in the plan's prompt. */
 const windowShare = 0.25;
-/** Beside documents, a skill must fit this well. In a large catalogue, some skill fits any text at `fitMin`. */
-const strongFitMin = 0.5;
 /** One silent agent among twenty must not hold up the plan. A search for a step waits longer. */
 const firstReplyMs = 2_000;
 const noSkill = 'no agent in the mesh has this skill';
@@ -106,9 +109,7 @@ async function mayNeedSkills(member: Member): Promise<boolean> {
   if (hasParts && listInstructions(goal).length < 2) return false;
   if (!hasEvidence && research === undefined) return true;
 
-  // Evidence answers a question, and only an order can need more.
-  const orders = goal.split(/(?<=[.!?？؟])\s/).filter((one) => !hasEvidence || !/[?？؟]\s*$/.test(one));
-  const clauses = listInstructions(orders.join(' '));
+  const clauses = hasEvidence ? listOrders(goal) : listInstructions(goal);
   if (clauses.length === 0) return false;
 
   const terms = { limit: clauses.length, similarityMin: strongFitMin, replyMs: firstReplyMs };
