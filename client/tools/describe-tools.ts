@@ -54,7 +54,13 @@ export function summariseTool(tool: SharedTool): string {
 }
 
 /** The command that calls the tool, with a placeholder for each required argument. */
-export function describeToolCommand({ id, inputSchema }: SharedTool): string {
+export function describeToolCommand({
+  id,
+  inputSchema,
+}: {
+  readonly id: string;
+  readonly inputSchema: unknown;
+}): string {
   const quote = (word: string) => (/^[\w/.~-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
   const { properties, required } = readFields(inputSchema);
   const fields = required.map((name) => `${JSON.stringify(name)}:${toPlaceholder(properties[name])}`);

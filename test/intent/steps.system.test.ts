@@ -1,7 +1,7 @@
 /** Requests in plain words: the lead calls typed skills, and the verdict follows from its calls. */
 import { expect, test } from 'vitest';
 import * as z from 'zod';
-import { describeToolCommand, type SharedTool } from '../../client/tools/index.ts';
+import { describeToolCommand } from '../../client/tools/index.ts';
 import { reportTeam } from '../../client.ts';
 import { listInstructions } from '../../protocol/attention/index.ts';
 import { matchSteps } from '../../protocol/job/steps.ts';
@@ -138,6 +138,11 @@ test.for([
     {},
   ],
   ['a piece that mentions a typed skill', 'Write a packing list for Lisbon, for a taxi to the airport', {}],
+  [
+    'an opening that fits a typed skill',
+    'My taxi to the airport: write a packing list, a packing list for Lisbon',
+    {},
+  ],
   ['a typed skill that is hidden from LLMs', both, { llm: 'hide' }],
   ['a typed skill with another audience', both, { audience: ['nobody'] }],
 ] as const)('a text skill answers without an LLM call, with %s', ([, query, terms]) =>
@@ -162,6 +167,22 @@ test.for([
     expect([(await ask(query)).end, names()]).toEqual(['complete', [hotel.skill, list.skill]]);
   }),
 );
+
+test.for([
+  'Write a packing list. Book a taxi to the airport.',
+  'Write a packing list for my week in Lisbon. I leave on Monday. Book a taxi to the airport.',
+])('the last sentence of %j is a step, and no material', (query) =>
+  inTravelMesh(async ({ mesh, taxis, guide, ask }) => {
+    await mesh.start(taxis(), guide());
+    expect((await ask(query)).end).toBe('incomplete');
+  }),
+);
+
+test('a text skill with two steps in its description does not take a request with another one', () =>
+  inTravelMesh(async ({ mesh, plain, taxis, ask }) => {
+    await mesh.start(taxis(), plain('guide', list.skill, 'Writes a packing list and weighs the luggage'));
+    expect((await ask(both)).end).toBe('incomplete');
+  }));
 
 test('only a lead decides between a text skill and a typed one that fit alike', () =>
   inTravelMesh(async ({ mesh, names, typed, guide, lead, ask }) => {
@@ -218,7 +239,7 @@ test('the suggested command has quotes only where the field takes text', () => {
     card: z.object({ id: z.string() }),
     note: z.string().optional(),
   });
-  const tool = { id: 'hotels/book', inputSchema: z.toJSONSchema(input) } as SharedTool;
+  const tool = { id: 'hotels/book', inputSchema: z.toJSONSchema(input) };
   expect(describeToolCommand(tool)).toBe(
     `ampmesh tools call hotels/book '{"city":"…","nights":…,"price":…,"pets":…,"guests":[…],"card":{…}}'`,
   );

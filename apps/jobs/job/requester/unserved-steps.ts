@@ -15,6 +15,7 @@ import {
   listOrders,
   mayBeCompound,
   strongFitMin,
+  wordSimilarity,
 } from '../../../../protocol/attention/index.ts';
 import { callsTag } from '../../../../protocol/calls/index.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
@@ -23,15 +24,22 @@ import { cutText } from '../../../../protocol/text/cut-text.ts';
 import type { AskInit } from './ask-types.ts';
 import { findOtherSources, type Retrieve } from './choose-team.ts';
 
+type BriefHit = Awaited<ReturnType<typeof discoverAll>>[number]['hits'][number];
+
 export interface UnservedStep {
   readonly step: string;
   readonly tool: SharedTool;
-  /** A text skill fits about as well, or fits a piece of the only clause. A lead can decide between them, and without one the text skill counts. */
+  /**
+   * A text skill fits about as well, or the request has only this clause. A lead can decide between them, and without
+   * one the text skill counts.
+   */
   readonly isDoubtful?: boolean;
 }
 
 /** How well a typed skill fits a step, relative to the best skill that has offered: as its rival, or clearly better. */
 const fitFactors = { rival: 0.9, clear: 1.1 } as const;
+/** A sentence that fits a description this well has no subject of its own. */
+const restatementMin = 0.9;
 const hitsMax = 5;
 const replyMs = 2_000;
 const queryCharsMax = 1_000;
@@ -43,9 +51,8 @@ function listSteps({ query, only, needs, files, vote, each }: AskInit): readonly
   return isOpen && mayBeCompound(query) ? listInstructions(query) : [];
 }
 
-type Hit = { readonly factors: Pick<FoundAgent['factors'], 'similarity'> };
-
-const findBestFit = (hits: readonly Hit[]) => Math.max(0, ...hits.map(({ factors }) => factors.similarity));
+const findBestFit = (hits: readonly BriefHit[]) =>
+  Math.max(0, ...hits.map(({ factors }) => factors.similarity));
 
 function isTypedNearer(hits: readonly FoundAgent[], factor: number): boolean {
   const { typed = [], other = [] } = Object.groupBy(hits, ({ record }) =>
@@ -62,7 +69,7 @@ export async function mayNeedCaller(
 ): Promise<boolean> {
   const steps = listSteps(init);
   if (steps.length >= 2) return nearest.some(({ record }) => isTypedRecord(record));
-  if (steps.length === 0 || !isTypedNearer(nearest, 1)) return false;
+  if (steps.length === 0 || !isTypedNearer(nearest, fitFactors.rival)) return false;
 
   const found = await agent.discover(steps, { limit: nearest.length, similarityMin: fitMin });
   return found.some(({ hits }) => isTypedNearer(hits, nearerFactor));
@@ -80,13 +87,15 @@ export async function findUnservedSteps(
   if (steps.length === 0) return [];
 
   const fits = await compareFits(agent, steps, offers);
+  if (isOneSkillForAll(fits) || isFollowedByMaterial(fits)) return [];
   if (!(await areAllSkills(agent, offers, fits))) return [];
 
-  // A skill also offers for one piece of a request. With one clause, a lead steps in only if no offer is for more.
+  // A skill also offers for one piece of a request. A lead takes a single clause only from such skills.
   const isSingle = steps.length === 1;
   if (isSingle) {
     const [whole] = await compareFits(agent, [cutText(init.query, queryCharsMax)], offers);
-    if (whole === undefined || findBestFit(whole.typed) <= findBestFit(whole.offered)) return [];
+    if (whole === undefined || findBestFit(whole.typed) <= fitFactors.rival * findBestFit(whole.offered))
+      return [];
   }
 
   const unserved = fits.map(async ({ step, typed, offered }) => {
@@ -117,7 +126,7 @@ interface Fit {
   /** The nearest typed skills of the mesh. */
   readonly typed: readonly FoundAgent[];
   /** The other skills of the agents that have offered. */
-  readonly offered: readonly (Hit & Pick<FoundAgent, 'agent'>)[];
+  readonly offered: readonly BriefHit[];
 }
 
 async function compareFits(
@@ -137,6 +146,28 @@ async function compareFits(
     );
     return { step, typed, offered };
   });
+}
+
+/** Whether an offered skill's description has a clause for each step. As a whole, it fits no single step well. */
+function isOneSkillForAll(fits: readonly Fit[]): boolean {
+  if (fits.length < 2) return false;
+
+  return fits[0]!.offered.some(({ record }) => {
+    const clauses = listClauses(record.text);
+    const places = fits.map(({ step }) => clauses.findIndex((clause) => wordSimilarity(step, clause) > 0.5));
+    return !places.includes(-1) && new Set(places).size === places.length;
+  });
+}
+
+/** A first sentence that only restates a skill's description needs material. A later one that no skill fits is part of it. */
+function isFollowedByMaterial([first, ...later]: readonly Fit[]): boolean {
+  const isProse = ({ typed, offered }: Fit) => findBestFit([...typed, ...offered]) < fitMin;
+  return (
+    first !== undefined &&
+    /[.?!]$/.test(first.step) &&
+    findBestFit(first.offered) >= restatementMin &&
+    later.some(isProse)
+  );
 }
 
 async function areAllSkills(

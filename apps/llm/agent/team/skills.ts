@@ -87,8 +87,9 @@ async function findFitting(member: Member): Promise<readonly FoundTool[]> {
   const problems: string[] = [];
   const onProblem = (one: string) => problems.push(one);
   const quick = await search(member, texts, { ...terms, replyMs: firstReplyMs, onProblem });
-  // If most servers were late, the machine or the network is slow.
-  const found = problems.length > quick.length ? await search(member, texts, terms) : quick;
+  // If most servers were late, the machine or the network is slow. One says nothing, and a question does not wait.
+  const isSlow = problems.length > Math.max(1, quick.length) && listOrders(goal).length > 0;
+  const found = isSlow ? await search(member, texts, terms) : quick;
 
   let left = windowShare * (await readWindow(member.init));
   return found.filter((tool) => {
