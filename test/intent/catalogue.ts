@@ -52,7 +52,9 @@ const singlesMax = 20;
 
 const toName = (name: string) => name.replaceAll(/[^\w-]/g, '_').slice(0, 44);
 const takeEvenly = <One>(all: readonly One[], count: number) =>
-  Array.from({ length: Math.min(count, all.length) }, (_, at) => all[Math.floor((at * all.length) / count)]!);
+  all.length <= count
+    ? all
+    : Array.from({ length: count }, (_, at) => all[Math.floor((at * all.length) / count)]!);
 
 function toSkill(
   name: string,
