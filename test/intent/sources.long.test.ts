@@ -91,6 +91,8 @@ test.runIf(data !== undefined)(
       ),
     ];
 
+    // Earlier questions can change what a search finds, so both measurements follow a pass over all of them.
+    await measureAll('first pass');
     const before = await measureAll('without skills');
     const { skills } = readCatalogue(data!, 'dev2', 640, 100);
     const connect = async () => ({ nodes, key: await createAgentKey() });
