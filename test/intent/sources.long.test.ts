@@ -91,8 +91,10 @@ test.runIf(data !== undefined)(
       ),
     ];
 
+    // Earlier questions can change what a search finds, so both measurements follow a pass over all of them.
+    await measureAll('first pass');
     const before = await measureAll('without skills');
-    const { skills } = readCatalogue(data!, 'test', 640, 100);
+    const { skills } = readCatalogue(data!, 'dev2', 640, 100);
     const connect = async () => ({ nodes, key: await createAgentKey() });
     const started = await startAgents(
       defineCatalogue(skills, 61, () => undefined),
