@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import * as z from 'zod';
 import { describeToolCommand } from '../../client/tools/index.ts';
-import { reportTeam } from '../../client.ts';
+import { defineAgent, reportTeam } from '../../client.ts';
 import { listInstructions } from '../../protocol/attention/index.ts';
 import { matchSteps } from '../../protocol/job/steps.ts';
 import { both, code, hotel, inTravelMesh, list, taxi } from './travel.ts';
@@ -192,6 +192,26 @@ test('only a lead decides between a text skill and a typed one that fit alike', 
 
     await lead([{ skill: 'packing_lists', input: () => ({ id: 'Graz' }) }]);
     expect([(await ask(query)).end, names()]).toEqual(['complete', ['packing_list', 'packing_lists']]);
+  }));
+
+test('a step is not taken for done if well-tried agents rank before the skills that fit it best', () =>
+  inTravelMesh(async ({ mesh, ran, names, typed, plain, guide, ask }) => {
+    const places = [0, 1, 2, 3, 4, 5];
+    const newcomers = places.map((at) => typed(`stand-${at}`, `taxi_${at}`, 'Books a taxi to the airport'));
+    const wellTried = places.map((at) => {
+      const { skills: rides = [] } = typed('cabs', `ride_${at}`, 'Books a taxi to the airport or the port');
+      const { skills: poems = [] } = plain('poet', `poem_${at}`, 'Composes a poem');
+      return defineAgent({ name: `cabs-${at}`, skills: [...rides, ...poems] });
+    });
+    const started = await mesh.start(...wellTried);
+    await mesh.start(guide(), ...newcomers);
+    for (let round = 0; round < 8; round++)
+      for (const { agent } of started) await ask(`Compose poem ${round}`, { only: [agent.did] });
+    ran.length = 0;
+
+    const { end, open } = await ask(both);
+    expect([end, names()]).toEqual(['incomplete', ['packing_list']]);
+    expect(open).toEqual([expect.stringContaining('may fit "book a taxi to the airport for 7:00"')]);
   }));
 
 test('a text skill answers beside a typed one with nearly its description', () =>

@@ -107,8 +107,12 @@ export async function findUnservedSteps(
     const isStrong = findBestFit(better) >= strongFitMin && listOrders(init.query).includes(step);
     if (!isStrong && (await findOtherSources(init, offers, retrieve)) !== undefined) return [];
 
-    // A skill that is hidden from LLMs, or from this requester, is not among the tools.
-    const tools = await matchTools(agent, [step], {
+    // A skill that is hidden from LLMs, or from this requester, is not among the tools. A search for the step could
+    // return only other tools, because it also compares their names.
+    const descriptions = better
+      .toSorted((a, b) => b.factors.similarity - a.factors.similarity)
+      .map(({ record }) => record.text);
+    const tools = await matchTools(agent, descriptions, {
       limit: hitsMax,
       forLlm: true,
       signal: init.signal,
