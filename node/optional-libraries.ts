@@ -10,9 +10,10 @@ export const optionalLibraries = {
   'onnxruntime-node':
     'there is no embedding model. Searches from this machine, and for its agents and documents, compare words instead of sentences, and so find less',
   '@duckdb/node-api': 'this machine runs no SQL, and reads no Parquet files',
-  esbuild: 'this machine cannot simulate or upload TypeScript agents. It still hosts deployed ones',
+  esbuild:
+    'this machine cannot simulate TypeScript agents, or send them with "deploy". It still hosts deployed ones',
   'sodium-native': 'signatures take about twice as long',
-  'node-datachannel': 'there is no WebRTC, so two machines behind NATs talk through a relay',
+  'node-datachannel': 'two machines behind NATs talk through a relay, instead of over WebRTC',
 } as const;
 
 export type OptionalLibrary = keyof typeof optionalLibraries;
@@ -43,7 +44,7 @@ function isInstalled(name: OptionalLibrary): boolean {
 
 function describeAbsence(name: OptionalLibrary): AbsentLibrary {
   const what = `The library ${name} is not installed, so ${optionalLibraries[name]}.`;
-  return { name, what, todo: `Install it with: ${writeInstallCommand([name])}` };
+  return { name, what, todo: `To install it, run "${writeInstallCommand([name])}".` };
 }
 
 /** The command puts the libraries beside this package, which is installed globally or in a project. */

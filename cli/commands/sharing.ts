@@ -249,7 +249,10 @@ async function call(id: string, text: string | undefined, flags: SkillFlags): Pr
 
   const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
   if (typeof input !== 'object' || input === null || Array.isArray(input))
-    throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"NAME": "value"}'.`);
+    throw new AmpError(
+      'AMP-1502',
+      `The arguments must be a JSON object, such as '{"NAME": "value"}'. To send plain text to a skill, name it without its agent.`,
+    );
   await withAgent(flags, async (agent) => {
     const { callTool, toText } = await import('../../client/tools/index.ts');
     const send = (trace?: CallToolInit) =>

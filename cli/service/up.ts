@@ -315,7 +315,8 @@ function printAbsentLibraries(): void {
   print(
     '',
     ...absent.map(({ what }) => what),
-    `Install those that you need, and restart the service: ${install}`,
+    'Install those that you need. Then restart the service with "ampmesh down" and "ampmesh up".',
+    install,
   );
 }
 

@@ -128,7 +128,7 @@ test.runIf(folder !== undefined)('6,400 skills on real nodes with the embedding 
   const running = [await mesh.start(), await mesh.start(), await mesh.start()];
   const addresses = running.map(({ agentUrl, agentToken }) => [{ url: agentUrl, token: agentToken }]);
 
-  const { agents, script, judge } = openTrial('embedding model', 6_400);
+  const { skills, agents, script, judge } = openTrial('embedding model', 6_400);
   for (const [at, definition] of agents.entries()) {
     const connect = async () => ({ nodes: addresses[at % addresses.length]!, key: await createAgentKey() });
     const [started] = await startAgents([definition], { connect });
@@ -137,7 +137,7 @@ test.runIf(folder !== undefined)('6,400 skills on real nodes with the embedding 
   onTestFinished((await startLead(addresses[0]!, script)).stop);
 
   const asker = await mesh.attach(0, 'asker');
-  const [{ skill: last }] = agents.at(-1)!.skills!;
+  const last = skills[agentCount - 1]!;
   await until(async () => {
     const [found] = await asker.discover(last.description, { limit: 5 });
     return found!.hits.some(({ capability }) => capability.endsWith(last.name));

@@ -97,6 +97,7 @@ test('it hosts a deployed agent of each language, which the full machine finds a
 
   expect(await full.run('tools', 'call', 'shout', 'quiet')).toContain('QUIET');
   expect(await full.run('tools', 'call', 'reverse', 'drawer')).toContain('reward');
+  expect((await full.try('tools', 'call', 'shout', '{"text":"a"}')).said).toContain('takes plain text');
   await full.untilOutput(/crier/, 'discover', 'write this text in capitals');
 });
 
@@ -158,6 +159,10 @@ test('libraries that are installed beside it are used, and `cluster up --install
 
   expect(await slim.run('query', '--whole', 'SELECT 6 * 7 AS answer')).toContain('42');
   expect(await slim.run('sim', 'run', 'study.yaml')).toContain('Checksum of the results');
+
+  symlinkSync(fromRoot('node_modules/sodium-native'), join(modules, 'sodium-native'));
+  expect(await slim.run('doctor', '--json')).toContain('sodium-native was installed after this node');
+
   expect([...placeLibraries(installed).keys()]).toEqual(
     expect.arrayContaining(['node_modules/esbuild', 'node_modules/@duckdb/node-api', 'node_modules/yjs']),
   );

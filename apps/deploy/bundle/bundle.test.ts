@@ -287,6 +287,16 @@ describe('what is deployed is what the developer ran', () => {
     },
   );
 
+  test('Python agents that would lose their names cause a warning', async () => {
+    const readWith = async (files: Readonly<Record<string, string>>) =>
+      (await readProject(writeProject(files), { entries: ['a.py'] })).warnings;
+
+    expect(await readWith({ 'a.py': '', 'requirements.txt': 'httpx==1.0\nCryptography==44.0' })).toEqual([]);
+    expect(await readWith({ 'a.py': '', 'requirements.txt': 'httpx==1.0' })).toEqual([
+      expect.stringContaining('requirements.txt does not list cryptography'),
+    ]);
+  });
+
   test('a stale Python lock is named, but another spelling is not stale', async () => {
     const lock = `[[package]]
       name = "app"

@@ -85,7 +85,7 @@ export async function readProject(folder: string, init: ProjectInit = {}): Promi
   for (const one of omitted) await checkOmission(root, one);
   for (const entry of entries) requireEntry(project, entry);
   for (const share of declared) if (entries.includes(share.name)) requireKnowledge(project, root, share);
-  project.warnings.push(...checkLocks(files, member));
+  project.warnings.push(...checkLocks(files, entries, member));
 
   const redirected = await Promise.all(files.map(redirectRootImports));
   return { ...project, files: [...redirected, ...describeLayout(root, entries, member)] };

@@ -22,7 +22,11 @@ const missingLock: Readonly<Record<Ecosystem, readonly [string, string]>> = {
 const localRequirement = /^(?:-e +|\S+ *@ *file:(?:\/\/)?)?((?:\.{0,2}|vendor)\/[^\s[;]*)/gm;
 
 /** Returns warnings. @throws AmpError AMP-1502 if a lock file is missing or stale, or names a file that does not travel */
-export function checkLocks(files: readonly BundleFile[], member = '.'): readonly string[] {
+export function checkLocks(
+  files: readonly BundleFile[],
+  entries: readonly string[],
+  member = '.',
+): readonly string[] {
   function readIn(folder: string): ReadText {
     return (name) => {
       const wanted = posix.join(folder, name);
@@ -61,6 +65,12 @@ export function checkLocks(files: readonly BundleFile[], member = '.'): readonly
     if (lock.name !== last && readIn(lock.folder)(last) !== undefined)
       warnings.push(`Hosts install from ${lock.name}. To install from ${last} instead, remove ${lock.name}.`);
     warnings.push(...checkLock(lock));
+
+    const hasPythonAgents = ecosystem === 'python' && entries.some((entry) => entry.endsWith('.py'));
+    if (hasPythonAgents && !/\bcryptography\b/i.test(readIn(lock.folder)(lock.name) ?? ''))
+      warnings.push(
+        `${lock.name} does not list cryptography. Without that package, the name of each Python agent gets a suffix, so a call to AGENT/SKILL does not find it.`,
+      );
   }
 
   // A host supplies its own client.
