@@ -12,6 +12,7 @@ import { findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
 import type { summariseJob } from '../../cli/ask/job-summary.ts';
 import { showMarkdown } from '../../cli/ask/show-markdown.ts';
 import { block, json, print } from '../../cli/screen.ts';
+import type { AttachedAgent } from '../../client/connection/index.ts';
 import { commandFile } from '../../node/local/own-command.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -37,7 +38,7 @@ export interface Opening {
 const question = 'Why does checkout keep failing with a timeout?';
 const ownShares = { office: ['notes'], shop: ['logs'], ops: ['inventory', 'network'] } as const;
 /** Announcements travel by gossip, which has no event for "known everywhere". */
-const announced = { everyMs: 300, timesMax: 50 } as const;
+const announced = { everyMs: 300, timesMax: 200 } as const;
 
 export async function runIncidentDemo(
   { out, isJson, stopped }: DemoInit,
@@ -129,17 +130,18 @@ async function startMesh(machines: Machines, shares: Shares): Promise<void> {
   await awaitShares(machines, shares);
 }
 
+/** The folders of a machine that has restarted are still listed, but not yet online. */
 async function awaitShares({ run }: Machines, shares: Shares): Promise<void> {
+  let absent = Object.values(shares).flat();
   for (let count = 0; count < announced.timesMax; count += 1) {
-    const agents = await run('office', ['agents', '--json']);
-    if (
-      Object.values(shares)
-        .flat()
-        .every((folder) => agents.includes(`/${folder}"`))
-    )
-      return;
+    const agents: readonly AttachedAgent[] = JSON.parse(await run('office', ['agents', '--json']));
+    absent = absent.filter(
+      (folder) => !agents.some(({ name, isOnline }) => isOnline && name.endsWith(`/${folder}`)),
+    );
+    if (absent.length === 0) return;
     await sleep(announced.everyMs);
   }
+  throw new AmpError('AMP-1505', `These folders did not come online in time: ${absent.join(', ')}.`);
 }
 
 /** The demo starts dozens of processes. In a clone, one build costs less than loading the source in each. */
