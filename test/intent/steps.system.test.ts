@@ -214,6 +214,29 @@ test('a step is not taken for done if well-tried agents rank before the skills t
     expect(open).toEqual([expect.stringContaining('may fit "book a taxi to the airport for 7:00"')]);
   }));
 
+test.for([
+  [4, 'restaurant_tips', 0],
+  [5, 'restaurants_0', 3],
+] as const)(
+  'if %i typed skills fit a single clause better than a text skill, %s runs',
+  ([length, skill, promptCount]) =>
+    inTravelMesh(async ({ mesh, script, names, typed, plain, lead, ask }) => {
+      const finders = Array.from({ length }, (_, at) =>
+        typed(`finder-${at}`, `restaurants_${at}`, 'Finds restaurants in a city'),
+      );
+      await mesh.start(
+        plain('tips', 'restaurant_tips', 'Finds restaurants and hotels in a city'),
+        ...finders,
+      );
+      const query = 'Find restaurants in Dallas';
+      expect([(await ask(query)).end, names()]).toEqual(['complete', ['restaurant_tips']]);
+
+      await lead([{ skill: 'restaurants_0', input: () => ({ id: 'Dallas' }) }]);
+      expect([(await ask(query)).end, names()]).toEqual(['complete', ['restaurant_tips', skill]]);
+      expect(script.prompts).toHaveLength(promptCount);
+    }),
+);
+
 test('a text skill answers beside a typed one with nearly its description', () =>
   inTravelMesh(async ({ mesh, names, typed, plain, ask }) => {
     await mesh.start(

@@ -41,6 +41,8 @@ const fitFactors = { rival: 0.9, clear: 1.1 } as const;
 /** A sentence that fits a description this well has no subject of its own. */
 const restatementMin = 0.9;
 const hitsMax = 5;
+/** A search also ranks by ratings, which say nothing about the fit. Each hit has its whole record, and a message has 256 KiB. */
+const candidatesMax = 50;
 const replyMs = 2_000;
 const queryCharsMax = 1_000;
 const filter = { tags: [callsTag] };
@@ -48,7 +50,7 @@ const filter = { tags: [callsTag] };
 /** The clauses for which a lead may take the place of the text skills that offer. */
 function listSteps({ query, only, needs, files, vote, each }: AskInit): readonly string[] {
   const isOpen = (only ?? needs ?? files?.[0] ?? vote ?? each) === undefined;
-  return isOpen && mayBeCompound(query) ? listInstructions(query) : [];
+  return isOpen ? listInstructions(query) : [];
 }
 
 const findBestFit = (hits: readonly BriefHit[]) =>
@@ -71,8 +73,18 @@ export async function mayNeedCaller(
   if (steps.length >= 2) return nearest.some(({ record }) => isTypedRecord(record));
   if (steps.length === 0 || !isTypedNearer(nearest, fitFactors.rival)) return false;
 
-  const found = await agent.discover(steps, { limit: nearest.length, similarityMin: fitMin });
-  return found.some(({ hits }) => isTypedNearer(hits, nearerFactor));
+  const [hits = []] = await findNearest(agent, steps);
+  const areAllTyped = hits.filter(({ record }) => isTypedRecord(record)).length === hitsMax;
+  return areAllTyped || (mayBeCompound(init.query) && isTypedNearer(hits, nearerFactor));
+}
+
+/** The most similar skills for each step. */
+async function findNearest(agent: Agent, steps: readonly string[]): Promise<readonly FoundAgent[][]> {
+  const limit = Math.max(hitsMax, Math.floor(candidatesMax / steps.length));
+  const found = await agent.discover(steps, { limit, similarityMin: fitMin, needs: filter });
+  return found.map(({ hits }) =>
+    hits.toSorted((a, b) => b.factors.similarity - a.factors.similarity).slice(0, hitsMax),
+  );
 }
 
 /** Returns none unless all offers without a bid come from text skills. A lead cannot call a command as a tool. */
@@ -86,22 +98,18 @@ export async function findUnservedSteps(
   const steps = isOnlyCode ? listSteps(init) : [];
   if (steps.length === 0) return [];
 
+  const isSingle = steps.length === 1;
+  const factorMin = isSingle ? await chooseSingleFactor(agent, init, offers) : fitFactors.rival;
+  if (factorMin === undefined) return [];
+
   const fits = await compareFits(agent, steps, offers);
   if (isOneSkillForAll(fits) || isFollowedByMaterial(fits)) return [];
   if (!(await areAllSkills(agent, offers, fits))) return [];
 
-  // A skill also offers for one piece of a request. A lead takes a single clause only from such skills.
-  const isSingle = steps.length === 1;
-  if (isSingle) {
-    const [whole] = await compareFits(agent, [cutText(init.query, queryCharsMax)], offers);
-    if (whole === undefined || findBestFit(whole.typed) <= fitFactors.rival * findBestFit(whole.offered))
-      return [];
-  }
-
   const unserved = fits.map(async ({ step, typed, offered }) => {
     const fitsBy = (factor: number) =>
       typed.filter(({ factors }) => factors.similarity > factor * findBestFit(offered));
-    const better = fitsBy(isSingle ? nearerFactor : fitFactors.rival);
+    const better = fitsBy(factorMin);
     if (better.length === 0) return [];
 
     const isStrong = findBestFit(better) >= strongFitMin && listOrders(init.query).includes(step);
@@ -109,9 +117,7 @@ export async function findUnservedSteps(
 
     // A skill that is hidden from LLMs, or from this requester, is not among the tools. A search for the step could
     // return only other tools, because it also compares their names.
-    const descriptions = better
-      .toSorted((a, b) => b.factors.similarity - a.factors.similarity)
-      .map(({ record }) => record.text);
+    const descriptions = better.map(({ record }) => record.text);
     const tools = await matchTools(agent, descriptions, {
       limit: hitsMax,
       forLlm: true,
@@ -123,6 +129,24 @@ export async function findUnservedSteps(
     return tool === undefined ? [] : { step, tool, isDoubtful: !isClear };
   });
   return (await Promise.all(unserved)).flat();
+}
+
+/** How much better a typed skill must fit a request's only clause. Returns nothing if the text skills keep the request. */
+async function chooseSingleFactor(
+  agent: Agent,
+  { query }: AskInit,
+  offers: readonly JobOffer[],
+): Promise<number | undefined> {
+  const [whole] = await compareFits(agent, [cutText(query, queryCharsMax)], offers);
+  if (whole === undefined) return undefined;
+  const offeredFit = findBestFit(whole.offered);
+
+  // In a large catalogue, some text skill offers for almost any request, although many other skills fit it better.
+  if (whole.typed.filter(({ factors }) => factors.similarity > offeredFit).length === hitsMax) return 1;
+
+  // A skill also offers for one piece of a request.
+  const isRivalled = findBestFit(whole.typed) > fitFactors.rival * offeredFit;
+  return isRivalled && mayBeCompound(query) ? nearerFactor : undefined;
 }
 
 interface Fit {
@@ -141,10 +165,10 @@ async function compareFits(
   const among = offers.map((offer) => offer.agent);
   const [own, nearest] = await Promise.all([
     discoverAll(agent, steps, { similarityMin: 0, among, filter }),
-    agent.discover(steps, { limit: hitsMax, similarityMin: fitMin, needs: filter }),
+    findNearest(agent, steps),
   ]);
-  return nearest.map(({ skill: step, hits }) => {
-    const typed = hits.filter(({ record }) => isTypedRecord(record));
+  return steps.map((step, at) => {
+    const typed = (nearest[at] ?? []).filter(({ record }) => isTypedRecord(record));
     const offered = (own.find(({ skill }) => skill === step)?.hits ?? []).filter(
       (hit) => !typed.some((one) => one.agent === hit.agent && one.capability === hit.capability),
     );
