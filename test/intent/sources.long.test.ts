@@ -1,6 +1,6 @@
 /**
  * Questions about documents, tables and logs on a real node, before and after the skills of `catalogue.ts` have joined.
- * A scripted LLM answers from its sources. `AMPMESH_EMBEDDER=auto` uses the embedding model.
+ * A scripted LLM answers from its sources. `INTENT_EMBEDDER=auto` uses the embedding model.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,6 +10,8 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import { countTokens } from '../../apps/llm/agent/prompt.ts';
 import { ask, composeAnswer, createAgentKey, type Model, startAgents } from '../../client.ts';
+import { sentenceModels } from '../../node/adapters/embedders/index.ts';
+import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { startOwner } from '../documents/owners.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
@@ -17,7 +19,7 @@ import { answerFromSources } from '../web-ui/company-model.ts';
 import { defineCatalogue, readCatalogue } from './catalogue.ts';
 import { createScript, startLead } from './scripted-lead.ts';
 
-const { INTENT_DATA: data, AMPMESH_EMBEDDER } = process.env;
+const { INTENT_DATA: data, INTENT_EMBEDDER } = process.env;
 const casesForm = z.array(z.object({ ask: z.string(), answers: z.array(z.coerce.string()).default([]) }));
 const logQuestions = [
   'Why could a customer not pay for a large basket?',
@@ -31,7 +33,12 @@ const logQuestions = [
 test.runIf(data !== undefined)(
   'skills that make no offer change neither the answers from sources, nor their cost',
   async () => {
-    const mesh = nodesInProcess({ embedder: AMPMESH_EMBEDDER === 'auto' ? 'auto' : 'builtin' });
+    const home = process.env.AMPMESH_HOME!;
+    const mesh = nodesInProcess(
+      INTENT_EMBEDDER === 'auto'
+        ? { embedder: 'auto', embedderModelsFolder: await fetchModelFiles(sentenceModels.auto, { home }) }
+        : { embedder: 'builtin' },
+    );
     onTestFinished(mesh.stop);
     const node = await mesh.start();
     const nodes = [{ url: node.agentUrl, token: node.agentToken }];
