@@ -152,3 +152,23 @@ async def test_separate_events_cause_no_warning(mesh: Mesh, caplog: pytest.LogCa
         await wake(mesh.user, member)
     await asyncio.sleep(5)
     assert (provider.calls, "in a loop" in caplog.text) == (110, False)
+
+
+@in_mesh
+@pytest.mark.parametrize(
+    ("count", "budget", "warns"), [(99, None, False), (100, None, True), (100, {"calls": 1000, "per": "chain"}, False)]
+)
+async def test_a_reaction_with_many_calls_of_its_own(
+    mesh: Mesh, caplog: pytest.LogCaptureFixture, count: int, budget: Any, warns: bool
+) -> None:
+    provider, reader = Provider(mesh, 0.1), Agent("reader", budget=budget)
+
+    @reader.on_topic(Topic("reader"))
+    async def think(_: str) -> None:
+        for _call in range(count):
+            await reader.llm("Go on.")
+
+    await mesh.start(reader)
+    await wake(mesh.user, ("reader", "topic"))
+    await asyncio.sleep(60)
+    assert (provider.calls, "reader has made 100 LLM calls" in caplog.text) == (count, warns)

@@ -120,6 +120,25 @@ test('separate events share no budget and cause no warning, even if one handler 
   expect(seen).toEqual({ calls: 2 * count, warnings: [] });
 });
 
+test.for([
+  [99, undefined, []],
+  [100, undefined, [expect.stringContaining('reader has made 100 LLM calls')]],
+  [100, { calls: 1_000, per: 'chain' }, []],
+] as const)('a reaction with %i calls of its own and the budget %j', async ([count, budget, texts]) => {
+  const reader: Member = { name: 'reader', kind: 'topic' };
+  async function think(self: Self): Promise<void> {
+    for (let at = 0; at < count; at++) await self.llm('Go on.');
+  }
+
+  const seen = await observe(100, async (mesh) => {
+    const skills = [begin.handle((_, self) => wake(self, reader).then(() => 'begun'))];
+    await mesh.start(defineMember(reader, think, budget), defineAgent({ name: 'desk', skills }));
+    await mesh.user.call(begin, '');
+    await mesh.sleep(60_000);
+  });
+  expect([seen.calls, seen.warnings.map(({ text }) => text)]).toEqual([count, texts]);
+});
+
 test('a reaction that hands out thirty tasks, and has each result revised twice, causes no warning', async () => {
   const [jobs, tasks, results] = ['jobs', 'tasks', 'results'].map((name) => defineTopic(name));
   const manager = defineAgent({
