@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type Agent, openMemory } from '../../client.ts';
+import { type Agent, findAgents, openMemory } from '../../client.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -151,6 +151,24 @@ test('a record that was made too long on a wrong clock is replaced once the cloc
 
   aheadMs = 0;
   await until(() => readLifetimeMs() === 24 * hourMs);
+});
+
+test('a skill that was announced on a wrong clock is found once the clock is right', async () => {
+  const mesh = nodesInProcess();
+  onTestFinished(() => mesh.stop());
+  // With this offset the attachment is too long for the other nodes, and the skill's record outlasts the correction.
+  let aheadMs = -23.5 * hourMs;
+  await mesh.start({ time: { wallMs: () => Date.now() + aheadMs, steadyMs: () => performance.now() } });
+  await mesh.startSome(2);
+  const { peer, transport } = mesh.nodes[0]!;
+  await until(() => transport.peers().filter((node) => transport.clockAheadMs?.(node)).length === 2);
+  const worker = await mesh.attach(0, 'worker', [{ text: 'Measures soil moisture' }]);
+  const { at, expiresAt } = peer.local.get(worker.did)!.attachment;
+  expect(expiresAt - at).toBeGreaterThan(24 * hourMs);
+
+  aheadMs = 0;
+  const asker = await mesh.attach(1, 'asker');
+  await expect.poll(() => findAgents(asker, 'measures soil moisture')).toMatchObject([{ name: 'worker' }]);
 });
 
 test('`doctor` names a clock that is 25 s off, and the full disk of another machine', async () => {
