@@ -1,9 +1,15 @@
-/** A preload for real nodes: each SIGUSR2 moves the process's wall clock three days ahead, as after a weekend's sleep. */
+/** A preload for real nodes: each SIGUSR2 moves the wall clock and the uptime three days ahead, as a weekend's sleep does. */
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
+
 const sleptMs = 3 * 24 * 3_600_000;
 const realNow = Date.now;
+const realUptime = os.uptime;
 let aheadMs = 0;
 
 Date.now = () => realNow() + aheadMs;
+os.uptime = () => realUptime() + aheadMs / 1_000;
+syncBuiltinESMExports();
 process.on('SIGUSR2', () => {
   aheadMs += sleptMs;
 });
