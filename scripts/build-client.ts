@@ -5,9 +5,17 @@
  * Usage: node scripts/build-client.ts FILE.tgz
  */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { build } from 'esbuild';
 import { packTarball } from '../cli/agent/dev/archives.ts';
 import { readPackageInfo } from '../node/package-info.ts';
@@ -23,11 +31,9 @@ const folder = mkdtempSync(join(tmpdir(), 'ampmesh-client-'));
 try {
   await bundleCode();
   const files = ['lib/*', 'LICENSE', 'package.json'].flatMap((one) => globSync(one, { cwd: folder }));
-  const packed = [...files, ...writeTypes()].map((path) => path.replaceAll('\\', '/')).sort();
-  writeFileSync(
-    process.argv[2]!,
-    packTarball(packed.map((path) => [`package/${path}`, readFileSync(join(folder, path))])),
-  );
+  const code = files.map((path) => [path.replaceAll('\\', '/'), readFileSync(join(folder, path))] as const);
+  const packed = [...code, ...buildTypes()].sort(([a], [b]) => (a < b ? -1 : 1));
+  writeFileSync(process.argv[2]!, packTarball(packed.map(([path, bytes]) => [`package/${path}`, bytes])));
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
@@ -45,6 +51,7 @@ async function bundleCode(): Promise<void> {
     target: 'node22',
     minifyWhitespace: true,
     minifySyntax: true,
+    charset: 'utf8',
     // Node.js prints the whole line in which an uncaught error was made.
     lineLimit: 160,
     legalComments: 'none',
@@ -67,7 +74,7 @@ async function bundleCode(): Promise<void> {
     exports: Object.fromEntries(
       entries.map(({ subpath, source, bundle }) => [
         subpath,
-        { types: `./types/${source}.d.ts`, default: `./lib/${bundle}.js` },
+        { types: `./types/${nameTypes(source)}.d.ts`, default: `./lib/${bundle}.js` },
       ]),
     ),
     dependencies: Object.fromEntries(shared.map((name) => [name, dependencies[name]])),
@@ -75,20 +82,32 @@ async function bundleCode(): Promise<void> {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
-/** Returns the declaration files that the entry points import, directly or not. */
-function writeTypes(): readonly string[] {
+/** All declarations share one folder, because each of a hundred folders would take a block of the disk. */
+function nameTypes(source: string): string {
+  return source.replaceAll('/', '.');
+}
+
+/** Returns the declaration files that the entry points import, directly or not, with their paths in the package. */
+function buildTypes(): readonly (readonly [string, Buffer])[] {
   const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.client.json'];
   execFileSync(process.execPath, [...tsc, '--outDir', join(folder, 'types')], {
     cwd: root,
     stdio: 'inherit',
   });
-  const reached = new Set(entries.map(({ source }) => join('types', `${source}.d.ts`)));
-  for (const file of reached)
-    for (const [, target] of readFileSync(join(folder, file), 'utf8').matchAll(
-      /["'](\.[^"']+)\.[jt]s["']/g,
-    )) {
-      const path = join(file, '..', `${target}.d.ts`);
-      if (statSync(join(folder, path), { throwIfNoEntry: false })) reached.add(path);
-    }
-  return [...reached];
+  const locate = (source: string) => join(folder, 'types', `${source}.d.ts`);
+  const reached = new Set(entries.map(({ source }) => source));
+  const files: [string, Buffer][] = [];
+  for (const source of reached) {
+    const text = readFileSync(locate(source), 'utf8')
+      // The compiler indents by four spaces, and inferred types are deeply nested.
+      .replaceAll(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4))
+      .replaceAll(/["'](\.[^"']+)\.[jt]s["']/g, (specifier, relative: string) => {
+        const target = posix.join(source, '..', relative);
+        if (!existsSync(locate(target))) return specifier;
+        reached.add(target);
+        return `'./${nameTypes(target)}.js'`;
+      });
+    files.push([`types/${nameTypes(source)}.d.ts`, Buffer.from(text)]);
+  }
+  return files;
 }
