@@ -112,9 +112,9 @@ async function savePart(
   const isSettled = (status: ServiceStatus | undefined) =>
     (status?.node.state === 'failing' && hasFailed(status.node)) ||
     (find(status)?.state !== 'starting' && find(status)?.problem !== notResponding);
-  // Until the part has stopped, its health is that of its earlier settings.
-  const stateBefore = find(before)?.state === 'failing' ? 'failing' : 'running';
-  if (isChanged) await awaitService((status) => find(status)?.state !== stateBefore, 5_000);
+  // Until the part has stopped, its health is that of its earlier settings, which may also begin to fail just now.
+  const earlierStates = find(before)?.state === 'failing' ? ['failing'] : ['running', 'failing'];
+  if (isChanged) await awaitService((status) => !earlierStates.includes(find(status)?.state ?? ''), 5_000);
   else await new Promise((done) => setTimeout(done, 100));
   return find(await awaitService(isSettled, startMs)) ?? stopped(name, saved);
 }
