@@ -41,6 +41,7 @@ function runSeed(seed: number, isDisturbed: boolean) {
   const program = generateProgram(seed);
   const scripts = {
     llm: ({ prompt }: { prompt: string }) => effect(prompt),
+    onQuestion: ({ text }: { text: string }) => effect(text),
     sources: { grep: (request: object) => effect(Object(request).text) },
   };
 

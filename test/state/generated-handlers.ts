@@ -50,6 +50,7 @@ export const actions: Readonly<Record<string, Action>> = {
   fetch: async (self, body) => (await self.fetch('http://shop.invalid/', { method: 'POST', body })).text(),
   sources: (self, text) => self.sources.grep({ text }),
   approval: (self, label) => self.approval(label),
+  askUser: (self, label) => self.askUser(label),
   sleep: (self) => self.sleep(1_200),
   find: async (self) => (await self.find(check.description))[0].name,
   broadcast: async (self, label) => (await self.broadcast(label)).map(({ offer }) => offer),
@@ -61,6 +62,13 @@ export const actions: Readonly<Record<string, Action>> = {
   },
   decide: async (self, question) =>
     (await self.decide({ question, options: ['yes', 'no'], voters: ['helper'] })).ballots,
+
+  async modelClient(self, content) {
+    const { baseURL, fetch } = self.modelClient();
+    const body = JSON.stringify({ model: 'scripted', messages: [{ role: 'user', content }] });
+    const response = await fetch(`${baseURL}/chat/completions`, { method: 'POST', body });
+    return JSON.parse(await response.text()).choices[0].message.content;
+  },
 
   streamStep(self, label, effect) {
     const items = self.streamStep(label, async function* ({ id }) {
