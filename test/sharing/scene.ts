@@ -125,7 +125,7 @@ export async function startHeldServer(model: string) {
     const { url: path = '', method, headers } = request;
     if (path === '/v1/models')
       return void response.end(JSON.stringify({ data: [{ id: model, max_model_len: 32_768 }] }));
-    if (method !== 'POST') return void response.writeHead(404).end();
+    if (method !== 'POST' || path === '/api/show') return void response.writeHead(404).end();
     const body: Json = await json(request);
     const send = (event: object) => {
       if (!response.headersSent) response.writeHead(200, { 'content-type': 'text/event-stream' });
