@@ -34,7 +34,7 @@ async function disturb(): Promise<void> {
   await mesh.restart(0, { port: Number(new URL(httpUrl).port) });
 
   await sleep(durationMs / 3);
-  shiftClocks(mesh.nodes);
+  await shiftClocks(mesh.nodes);
   await sleep(durationMs / 3);
 }
 

@@ -22,7 +22,7 @@ test('agents work again after a sleep, and ended session keys are deleted', asyn
   const nodes = [{ url: house.agentUrl, token: house.agentToken }];
   await repeat(10, async () => (await connectAgent({ nodes })).close());
 
-  shiftClocks(mesh.nodes);
+  await shiftClocks(mesh.nodes);
   const wokeAtMs = performance.now();
   for (const agent of [worker, hosted])
     await openMemory(agent, 'commons').claim({ type: 'fact', text: 'Awake' });
