@@ -203,6 +203,39 @@ async def test_a_voter_that_begins_to_drain_after_the_invitation_still_casts_its
     assert (await mesh.user.decide("Restart?", ["yes", "no"], voters=["judge"])).outcome == "yes"
 
 
+async def test_a_drain_waits_for_a_ballot_that_begins_during_other_work(mesh: Mesh) -> None:
+    judge = Agent("judge")
+    events: list[str] = []
+    drains: list[asyncio.Task[None]] = []
+
+    @judge.skill(report)
+    async def write(_: str) -> str:
+        await asyncio.sleep(2)
+        return "written"
+
+    @judge.on_ballot
+    async def vote(_: object) -> str:
+        await asyncio.sleep(3)
+        events.append("voted")
+        return "yes"
+
+    async def drain() -> None:
+        await judge.drain()
+        events.append("drained")
+
+    def drain_after_invitation(message: dict[str, Any]) -> None:
+        if message["type"] == "invite":
+            asyncio.get_running_loop().call_soon(lambda: drains.append(asyncio.create_task(drain())))
+
+    await mesh.start(judge)
+    judge._connection.listeners.add(drain_after_invitation)
+    writing = asyncio.create_task(mesh.user.call(report, "0"))
+    await asyncio.sleep(1)
+    await mesh.user.decide("Restart?", ["yes", "no"], voters=["judge"])
+    await asyncio.gather(writing, *drains)
+    assert events == ["voted", "drained"]
+
+
 async def test_an_idle_replica_retires_at_once(mesh: Mesh) -> None:
     await mesh.start(worker := Pool().make("w"))
     await mesh.user.call(report, "0")

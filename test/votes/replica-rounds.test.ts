@@ -83,3 +83,26 @@ test('a voter that begins to stop after it has accepted the invitation still cas
   expect(outcome).toBe('yes');
   expect(ms).toBeLessThan(1_000);
 });
+
+test('a stopping voter waits for a ballot that begins during its other work', async () => {
+  const outcome = await playMesh({ nodes: 1 }, async (mesh) => {
+    mesh.boot(0);
+    const slowJudge = defineAgent({
+      name: 'judge',
+      onBallot: (_, self) => self.sleep(3_000).then(() => 'yes'),
+      async onMessage({ type }) {
+        if (type !== 'invite') return;
+        await sleep(0);
+        void judge.stop(60_000);
+        await sleep(1_000);
+      },
+    });
+    const judge = await mesh.start(slowJudge, 0);
+    const chair = await mesh.start(defineAgent({ name: 'chair' }), 0);
+    await sleep(1_000);
+
+    return (await chair.decide({ question: 'Restart?', options: ['yes', 'no'], voters: ['judge'] })).outcome;
+  });
+
+  expect(outcome).toBe('yes');
+});

@@ -7,7 +7,7 @@ import ctypes
 import inspect
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, nullcontext, suppress
+from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any
 
 from ..apps.launch.exiting import convert_exit, has_caller
@@ -37,6 +37,12 @@ class Workload(WorkTracker):
         """Marks running work. After `drain` it blocks, so that no new work begins."""
         if self.draining.is_set():
             await asyncio.Future()
+        with self.hold_promised():
+            yield
+
+    @contextmanager
+    def hold_promised(self) -> Iterator[None]:
+        """Like `hold`, for work that somebody already waits for. After `drain` it still begins."""
         self._count += 1
         self._idle.clear()
         try:
@@ -45,10 +51,6 @@ class Workload(WorkTracker):
             self._count -= 1
             if self._count == 0:
                 self._idle.set()
-
-    def hold_promised(self) -> AbstractAsyncContextManager[None]:
-        """Like `hold`, for work that somebody already waits for. After `drain` it still runs."""
-        return nullcontext() if self.draining.is_set() else self.hold()
 
     @contextmanager
     def offering(self) -> Iterator[None]:
@@ -65,7 +67,11 @@ class Workload(WorkTracker):
         self.draining.set()
         if self._offers:
             await asyncio.wait(self._offers, timeout=OFFER_DRAIN_SECONDS)
-        await self._idle.wait()
+        await self.until_idle()
+
+    async def until_idle(self) -> None:
+        while self._count > 0:
+            await self._idle.wait()
 
 
 async def call(

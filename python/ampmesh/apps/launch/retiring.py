@@ -5,6 +5,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ...connection.instances import PROOF_CAPABILITY
+from ...define.running import Workload
 
 if TYPE_CHECKING:
     from ...agent import Agent
@@ -22,8 +23,12 @@ async def drain_within(agent: "Agent", seconds: float) -> bool:
     for overflow in agent._overflows:
         overflow.stops_at = time.monotonic() + seconds
 
+    async def finish(workload: Workload) -> None:
+        await asyncio.gather(agent.drain(), agent._tasks.finish())
+        await workload.until_idle()
+
     try:
-        await asyncio.wait_for(asyncio.gather(agent.drain(), agent._tasks.finish()), seconds)
+        await asyncio.wait_for(finish(agent._joined.workload), seconds)
     except asyncio.TimeoutError:
         return False
     return True
