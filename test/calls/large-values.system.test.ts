@@ -99,6 +99,20 @@ describe('two nodes whose file stores hold no such value', () => {
     await expectNothingLeft();
   });
 
+  test('a burst of calls to and from Python starts in its order', async () => {
+    const appendIn = (language: string) =>
+      defineSkill({ name: `append_${language}`, description: 'Appends a page, and returns its position' });
+    const positions = Array.from({ length: 60 }, (_, at) => String(at));
+    const [first, ...rest] = positions.map((at) => () => caller.call(appendIn('python'), at.padEnd(50_000)));
+    expect([await first!(), ...(await Promise.all(rest.map((call) => call())))]).toEqual(positions);
+
+    let count = 0;
+    const append = appendIn('typescript').handle(() => String(count++), { concurrency: 1 });
+    stops.push((await start(defineAgent({ name: 'log', skills: [append] }), mesh.nodes[0]!)).stop);
+    const sendPages = defineSkill({ name: 'send_pages', description: 'Calls' });
+    expect(await caller.call(sendPages, '60')).toBe(positions.join());
+  });
+
   test('a caller in Python sends inputs, and gets outputs', async () => {
     expect(await caller.call(defineSkill({ name: 'send', description: 'Calls' }), '8')).toBe('equal');
     await expectNothingLeft();

@@ -40,16 +40,19 @@ describe('between two real nodes', () => {
     await mesh.stop();
   });
 
-  test.each([100, 8_000])('a burst of equal calls of %i bytes runs in its order', async (bytes) => {
-    const append = skillOf(`append-${bytes}`);
-    const appended: number[] = [];
-    const handler = append.handle((text) => String(appended.push(Number(text))), { concurrency: 1 });
-    await start(1, { name: `log-${bytes}`, skills: [handler] });
-    await caller.call(append, '0');
+  test.each([100, 8_000, 50_000, 150_000])(
+    'a burst of equal calls of %i bytes runs in its order',
+    async (bytes) => {
+      const append = skillOf(`append-${bytes}`);
+      const appended: number[] = [];
+      const handler = append.handle((text) => String(appended.push(Number(text))), { concurrency: 1 });
+      await start(1, { name: `log-${bytes}`, skills: [handler] });
+      await caller.call(append, '0');
 
-    await Promise.all(range(60).map((at) => caller.call(append, padded(at + 1, bytes))));
-    expect(appended).toEqual(range(61));
-  });
+      await Promise.all(range(60).map((at) => caller.call(append, padded(at + 1, bytes))));
+      expect(appended).toEqual(range(61));
+    },
+  );
 
   test('a burst of calls of mixed sizes on one key runs in its order', async () => {
     const state = { name: 'book', initial: { pages: [] as number[] } };

@@ -3,7 +3,7 @@
  * window of them is under way, and the others wait here until that node has confirmed earlier ones.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import type { CallFrame } from '../../../protocol/calls/index.ts';
+import { type CallFrame, isBurstCall } from '../../../protocol/calls/index.ts';
 
 /** A shorter frame takes no room, and waits only for frames that it must follow. */
 const longCharsMin = 2 * 1024;
@@ -80,9 +80,12 @@ export class CallWindow {
     for (const one of this.#held) this.#release(one, atMs);
   }
 
-  /** Frames of one call keep their order. A probe or a status reports on all earlier frames of its two agents. */
+  /**
+   * Frames of one call keep their order. A probe or a status reports on all earlier frames of its two agents, and a call
+   * of a burst is only short because its input travels beside it.
+   */
   #mustFollow(one: OutgoingFrame): boolean {
-    return this.#held.size > 0 && this.#heldCounts.has(listKeys(one).at(-1)!);
+    return this.#held.size > 0 && this.#heldCounts.has(listKeys(one).at(isBurstCall(one.frame) ? 0 : -1)!);
   }
 
   #isFull(atMs: number): boolean {
