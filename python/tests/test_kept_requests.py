@@ -150,20 +150,23 @@ async def test_a_handler_still_gets_the_group_that_its_step_raises(mesh: Mesh) -
     assert await mesh.user.call(order, "valve", key="ada") == "several failed"
 
 
-@pytest.mark.parametrize(("at_once", "calls_first"), [(None, False), (4, True)], ids=["default", "written"])
-async def test_a_limit_of_four_protects_a_pool(mesh: Mesh, at_once: int | None, calls_first: bool) -> None:
+@pytest.mark.parametrize("at_once", [None, 4], ids=["default", "written"])
+@pytest.mark.parametrize("steps", ["query", "call query", "query call query"])
+async def test_a_limit_of_four_protects_a_pool(mesh: Mesh, at_once: int | None, steps: str) -> None:
     worker = Agent("worker", at_once=at_once)
     using: set[str] = set()
     counts: list[int] = []
 
-    @worker.skill(work)
-    async def use_pool(text: str) -> str:
-        if calls_first:
-            await worker.call(echo, text)
+    async def query(text: str) -> None:
         using.add(text)
         counts.append(len(using))
-        await asyncio.sleep(5)
+        await asyncio.sleep(3)
         using.remove(text)
+
+    @worker.skill(work)
+    async def use_pool(text: str) -> str:
+        for step in steps.split():
+            await (query(text) if step == "query" else worker.call(echo, text))
         return "done"
 
     await mesh.start(worker, make_agent("echoer", echo, lambda text: text))
@@ -295,7 +298,31 @@ async def test_a_listener_calls_back_in_a_trace_of_its_own(mesh: Mesh) -> None:
     assert await mesh.user.call(work, "Who delivers?") == "3"
 
 
-async def test_a_reader_calls_back_through_a_third_agent_for_each_item(mesh: Mesh) -> None:
+async def test_a_listener_of_raw_messages_calls_back(mesh: Mesh) -> None:
+    shop, listener = make_agent("shop", price, lambda _: "3", at_once=1), Agent("listener", threshold=0)
+    prices: list[str] = []
+
+    @shop.skill(work)
+    async def collect(text: str) -> str:
+        await shop.broadcast(text, wait=8)
+        return " ".join(prices)
+
+    @listener.on("broadcast")
+    async def ask_price(_: dict[str, Any]) -> None:
+        prices.append(await listener.call(price, "tea"))
+
+    @listener.on_broadcast
+    async def decline_late(_: Broadcast) -> None:
+        await asyncio.sleep(2)
+
+    await mesh.start(shop, listener)
+    assert await mesh.user.call(work, "Who delivers?") == "3"
+
+
+@pytest.mark.parametrize(("call_seconds", "stream_seconds"), [(30, 15), (2, 15), (30, 4)])
+async def test_a_reader_calls_back_through_a_third_agent_for_each_item(
+    mesh: Mesh, call_seconds: int, stream_seconds: int
+) -> None:
     numbers: Skill[str, str] = Skill("numbers", "Lists numbers", stream=True)
     shop, broker = make_agent("shop", price, lambda _: "3", at_once=1), Agent("broker")
 
@@ -309,7 +336,8 @@ async def test_a_reader_calls_back_through_a_third_agent_for_each_item(mesh: Mes
         return await broker.call(price, text)
 
     await mesh.start(shop, broker)
-    prices = [await mesh.user.call(echo, one) async for one in mesh.user.stream(numbers, "all", timeout=15)]
+    items = mesh.user.stream(numbers, "all", timeout=stream_seconds)
+    prices = [await mesh.user.call(echo, one, timeout=call_seconds) async for one in items]
     assert prices == ["3"] * 60
 
 

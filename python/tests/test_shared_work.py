@@ -219,6 +219,26 @@ async def test_handlers_that_call_while_they_hold_a_lock_finish(mesh: Mesh, coun
     assert await asyncio.gather(*(mesh.user.call(front, "") for _ in range(count))) == ["ok"] * count
 
 
+async def test_a_lock_is_freed_in_time_if_its_holder_has_made_no_more_calls_than_the_others(mesh: Mesh) -> None:
+    desk, records = Agent("desk"), Agent("records")
+    lock = asyncio.Lock()
+
+    @desk.skill(front)
+    async def serve(text: str) -> str:
+        if text != "holder":
+            await desk.call(look, text)
+        async with lock:
+            return str(await desk.call(look, text))
+
+    @records.skill(look)
+    async def find(text: str) -> str:
+        await asyncio.sleep(0.5 if text == "holder" else 0)
+        return "ok"
+
+    await mesh.start(desk, records)
+    assert await asyncio.gather(*(mesh.user.call(front, text) for text in ["holder", *"abcd"])) == ["ok"] * 5
+
+
 async def test_a_given_limit_stays_exclusive_beside_a_slow_handler(mesh: Mesh) -> None:
     desk, records = Agent("desk"), Agent("records")
     events: list[str] = []

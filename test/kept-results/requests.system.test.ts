@@ -1,5 +1,6 @@
 /** Programs that gave right results in 0.11.0, next to the changes of cancellation, budgets, places and votes. */
-import { defineAgent, defineSkill, type Self } from 'ampmesh';
+import { connectAgent, type Did, defineAgent, defineSkill, type Self } from 'ampmesh';
+import { requestTask } from 'ampmesh/client';
 import { testMesh } from 'ampmesh/testing';
 import { describe, expect, test, vi } from 'vitest';
 import * as z from 'zod';
@@ -32,7 +33,7 @@ function createPool() {
   let openCount = 0;
   const pool = {
     peak: 0,
-    async use(self: Self, ms: number): Promise<string> {
+    async use(self: Pick<Self, 'sleep'>, ms: number): Promise<string> {
       openCount += 1;
       pool.peak = Math.max(pool.peak, openCount);
       await self.sleep(ms);
@@ -304,6 +305,23 @@ describe('the default limit of 16 protects a pool', () => {
     'that slow handlers use after a stream': (self, use) => Array.fromAsync(self.stream(list, 'a')).then(use),
   };
 
+  test.for(['after a call', 'before and after a call'])('whose database is slow, %s', (kind) =>
+    testMesh({ nodes: 1 }, async ({ user, start, sleep }) => {
+      const pool = createPool();
+      // The library sees no reason for this wait.
+      const query = () => pool.use({ sleep }, 3_000);
+      const handler = work.handle(async (text, self) => {
+        if (kind !== 'after a call') await query();
+        await self.call(echo, text);
+        return query();
+      });
+      await start(echoer, defineAgent({ name: 'worker', skills: [handler] }));
+
+      await Promise.all(numbers(40).map((text) => user.call(work, text)));
+      expect(pool.peak).toBe(16);
+    }),
+  );
+
   test.for(Object.keys(handlers))('%s', (kind) =>
     testMesh({ nodes: 1 }, async ({ user, start }) => {
       const pool = createPool();
@@ -384,6 +402,43 @@ describe('with `concurrency: 1`, an agent is called back', () => {
       await start(shop, broker, listener);
       expect(await user.call(work, 'Who delivers?')).toBe('3');
     }),
+  );
+
+  test('by a listener of its broadcast that uses only the lower layer', () =>
+    testMesh(async ({ user, start, addresses, sleep }) => {
+      await start(shop);
+      const listener = await connectAgent({ name: 'listener', nodes: [addresses[0]!] });
+      listener.on('message', async ({ type, id, from }) => {
+        if (type !== 'broadcast') return;
+        const { content } = await requestTask(listener, from as Did, 'tea', { skill: 'price' });
+        await listener.send({
+          type: 'capability_match',
+          to: from,
+          parent: id,
+          offer: String(content),
+          confidence: 1,
+        });
+      });
+      listener.announce({ capability: 'deliver', text: 'Delivers goods' });
+      await sleep(2_000);
+
+      expect(await user.call(work, 'Who delivers?')).toBe('3');
+      listener.close();
+    }));
+
+  test.for([
+    { of: 'call', callMs: 2_000, streamMs: 30_000 },
+    { of: 'stream', callMs: 30_000, streamMs: 4_000 },
+  ])(
+    'by a reader that goes through a third agent, within the short deadline of its $of',
+    ({ callMs, streamMs }) =>
+      testMesh(async ({ user, start }) => {
+        await start(shop, broker);
+        let sum = 0;
+        for await (const item of user.stream(list, 'all', { timeoutMs: streamMs }))
+          sum += Number(await user.call(echo, item, { timeoutMs: callMs }));
+        expect(sum).toBe(120);
+      }),
   );
 
   test('for each item by a reader that goes through a third agent', () =>

@@ -160,6 +160,21 @@ describe('handlers that call another agent while they hold a lock', () => {
     }),
   );
 
+  test('finish before their deadline if the holder of the lock has made no more calls than the others', () =>
+    inMesh(async (mesh) => {
+      const inTurn = openQueue();
+      const handler = write.handle(async (text, self) => {
+        if (text !== 'holder') await self.call(look, text);
+        return inTurn(() => self.call(look, text));
+      });
+      const records = look.handle((text) => pause(text === 'holder' ? 500 : 0).then(() => 'ok'));
+      await mesh.start(agent('desk', handler, { boundSelf: true }), agent('records', records));
+
+      const texts = ['holder', ...range(16).map(String)];
+      const replies = await Promise.all(texts.map((text) => outcome(mesh.user.call(write, text))));
+      expect(replies).toEqual(texts.map(() => 'ok'));
+    }));
+
   test('time out under a written concurrency, with a warning, and later requests are served', () =>
     inMesh(async (mesh, { warnings }) => {
       const ask = await startDesk(mesh, { concurrency: 1 });

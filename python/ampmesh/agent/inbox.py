@@ -57,9 +57,11 @@ class AgentInbox(AgentQuestions):
         # The node delivers every request, but listeners get only those that reach the threshold.
         if is_request and max(0, message.get("delivery", {}).get("similarity", 1)) < self._threshold:
             return
+        # A broadcaster lends its place only to the trace of its broadcast.
+        trace = message.get("trace") if message["type"] == "broadcast" else None
         for type, function in self._listeners:
             if type == message["type"]:
-                connection.spawn(run_reaction(connection.name, "on_message", function, message))
+                connection.spawn(run_reaction(connection.name, "on_message", function, message, trace=trace))
 
     def _act(self, message: Message) -> None:
         spawn, space = self._connection.spawn, message.get("space", "")

@@ -50,6 +50,8 @@ class Loan:
     """A caller, or the id of a trace. Without one, the place is lent to all callers."""
     admitted: set[str]
     """The callers that have had this handler's place while it was lent to all. Its reader may wait for them again."""
+    paused_at: float = math.inf
+    """For a stream: since when it waits for its reader."""
 
     def admits(self, skill: str | None, origins: tuple[str | None, ...]) -> bool:
         is_known = self.borrower in origins or not self.admitted.isdisjoint(origins)
@@ -83,7 +85,7 @@ class Limiter:
         self.concurrency = concurrency
         self.is_chosen = is_chosen
         """The program has given the limit, so it may rely on it."""
-        self.stalls = StallWatch(lambda: bool(self._resuming) and not is_chosen, self._resume_newest)
+        self.stalls = StallWatch(lambda: bool(self._resuming) and not is_chosen, self._resume_suspect)
         self.paused_count = 0
         """The streams that wait for their readers."""
         self.loans: dict[object, list[Loan]] = {}
@@ -131,9 +133,13 @@ class Limiter:
         else:
             await self.acquire(claim, is_resuming=True)
 
-    def _resume_newest(self) -> None:
-        """The handler that has returned last is the most likely one to hold the lock."""
-        turn, claim = next(reversed(self._resuming.items()))
+    def _resume_suspect(self) -> bool:
+        """Returns whether a handler continues. The one that has returned last most likely holds the lock."""
+        suspects = [one for one in self._resuming.items() if self.stalls.may_exceed(one[1], self._holders)]
+        if not suspects:
+            return False
+
+        turn, claim = suspects[-1]
         self._grant(turn, claim)
         if not self._has_warned:
             self._has_warned = True
@@ -143,6 +149,7 @@ class Limiter:
                 claim.skill or "this agent",
                 self.concurrency,
             )
+        return True
 
     async def acquire(self, claim: Claim, is_resuming: bool = False) -> None:
         if self._has_room(claim):
@@ -238,6 +245,7 @@ class Limiter:
         While others wait behind it, the work starts only if it has `margin` times the usual time left.
         """
         arrived_at = time.monotonic()
+        claim.ends_at = ends_at
         waits = not self._has_room(claim) and queue_max < math.inf
         usual = self._usual_by_skill[claim.skill]
 
@@ -252,21 +260,29 @@ class Limiter:
         ahead = self._sum_queued_seconds(0) + min(usual.held, self._usual.held)
         check_time(ahead / self.concurrency, SHARE_ON_ARRIVAL)
 
-        seconds = SHARE_AT_ITS_TURN * (ends_at - arrived_at) if waits else math.inf
-        timer = (
-            asyncio.get_running_loop().call_later(seconds, self._refuse_if_paused, claim)
-            if seconds < math.inf
-            else None
-        )
+        timers = self._watch_pauses(claim, ends_at - arrived_at) if waits and ends_at < math.inf else []
         try:
             await self.acquire(claim)
         finally:
-            if timer is not None:
+            for timer in timers:
                 timer.cancel()
         check_time(time.monotonic() - arrived_at, SHARE_AT_ITS_TURN, margin if self._queue else 1)
 
+    def _watch_pauses(self, claim: Claim, seconds: float) -> list[asyncio.TimerHandle]:
+        """A paused stream's reader may wait for this work. So the work borrows in time, or its refusal says why not."""
+        loop = asyncio.get_running_loop()
+        return [
+            loop.call_later(seconds / 2, self._widen_loans, seconds / 4),
+            loop.call_later(SHARE_AT_ITS_TURN * seconds, self._refuse_if_paused, claim),
+        ]
+
+    def _widen_loans(self, paused_seconds: float) -> None:
+        for loan in chain.from_iterable(self.loans.values()):
+            if time.monotonic() - loan.paused_at >= paused_seconds:
+                loan.borrower = None
+        self.admit()
+
     def _refuse_if_paused(self, claim: Claim) -> None:
-        """The work can no longer start in time. Its caller may be the reader for which the stream waits."""
         for turn in [turn for turn, one in self._queue.items() if one is claim] if self.paused_count else []:
             reason = "a paused stream holds the place. Read that stream to its end first, or raise `concurrency`"
             self._refuse(turn, Refusal("overloaded", reason))

@@ -60,11 +60,14 @@ class Place:
     def lending(self, borrower: str, for_all_after: float | None = None) -> Iterator[None]:
         """Keeps the freed place for the borrower's calls of other skills. All other work would see half-done changes.
 
-        After `for_all_after` seconds, those skills get it for any caller. One that takes it then gets the handler's
-        later loans at once.
+        After `for_all_after` seconds, or sooner before a deadline, those skills get it for any caller. One that takes
+        it then gets the handler's later loans at once.
         """
         limiter = self.limiter
         loan = Loan(self._claim.skill, borrower, self._admitted)
+        if for_all_after is not None:
+            loan.paused_at = time.monotonic()
+            for_all_after = min(for_all_after, (self._claim.ends_at - loan.paused_at) / 2)
 
         def lend_to_all() -> None:
             loan.borrower = None
@@ -91,7 +94,14 @@ class Place:
             self.limiter.release(self._claim)
 
     async def _regain(self) -> None:
-        claim = Claim(skill=self._claim.skill, origins=self._claim.origins, is_lender=self in self.limiter.loans)
+        claim = Claim(
+            skill=self._claim.skill,
+            origins=self._claim.origins,
+            is_lender=self in self.limiter.loans,
+            ends_at=self._claim.ends_at,
+            release_count=self._claim.release_count + 1,
+            held_seconds=self._held_seconds,
+        )
         await self.limiter.resume(claim)
 
         # Another branch of the handler may have begun a wait, or have been quicker.

@@ -1,5 +1,6 @@
 """What a limiter knows about one piece of work."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -25,3 +26,9 @@ class Claim:
     """If it has to wait, this gets a function that refuses it. Its result is called when it leaves the queue."""
     is_lender: bool = False
     """It resumes on the place that it has lent."""
+    ends_at: float = math.inf
+    """Its deadline, on the monotonic clock."""
+    release_count: int = 0
+    """How often its handler has given up its place."""
+    held_seconds: float = 0
+    """How long its handler had held its place until then."""

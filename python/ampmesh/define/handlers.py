@@ -267,10 +267,15 @@ class Handlers:
 
 
 async def run_reaction(
-    agent: str, name: str, function: Callable[[Any], Any], event: Any, chain: Chain | None = None
+    agent: str,
+    name: str,
+    function: Callable[[Any], Any],
+    event: Any,
+    chain: Chain | None = None,
+    trace: str | None = None,
 ) -> None:
     """Nobody waits for a reaction, so it has no deadline."""
     cause: Message = {"ampmesh.chain.id": chain.id, "ampmesh.chain.depth": chain.depth} if chain else {}
     traced = TracedHandler(agent, name, attributes=cause)
-    with handling(Scope(tracestate=write_chain(chain, None), is_reaction=True, traced=traced)):
+    with handling(Scope(traceparent=trace, tracestate=write_chain(chain, None), is_reaction=True, traced=traced)):
         await call(function, event)
