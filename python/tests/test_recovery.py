@@ -178,6 +178,31 @@ async def test_a_check_whose_provider_fails_blames_no_worker(mesh: Mesh, failure
     assert refusals == [None]
 
 
+@pytest.mark.parametrize(
+    ("facts", "end", "run_count"),
+    [
+        ({}, "refused", 3),
+        ({"status": 400}, "refused", 3),
+        ({"status": 503}, "unchecked", 1),
+        ({"retryAfterMs": 0}, "unchecked", 1),
+    ],
+)
+async def test_a_scripted_amp_2704_is_an_outage_only_by_its_facts(
+    mesh: Mesh, facts: dict[str, int], end: str, run_count: int
+) -> None:
+    def fail(_: str) -> str:
+        raise AmpError("AMP-2704", "There is no reply.", dict(facts))
+
+    async def check(_: str) -> bool:
+        return bool(await mesh.user.llm("Judge it"))
+
+    mesh.llm = fail
+    runs = await start_counter(mesh, solve)
+    with pytest.raises(AmpError) as raised:
+        await mesh.user.form_coalition("Work", {"a": solve.with_input("x")}, check=check)
+    assert (end in raised.value.facts, len(runs)) == (True, run_count)
+
+
 async def test_if_the_deadline_passes_during_a_check_the_error_has_the_result(mesh: Mesh) -> None:
     await start_counter(mesh, pay)
 

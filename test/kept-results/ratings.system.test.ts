@@ -81,6 +81,20 @@ test('a result about which the check’s LLM gives no valid answer is refused, a
     },
   ));
 
+test('a result that makes the check’s LLM call fail is refused, and the next one passes', () => {
+  function llm({ prompt }: { prompt: string }): string {
+    if (prompt.includes('wrong')) throw new AmpError('AMP-2704', 'The prompt is too long for the model.');
+    return 'yes';
+  }
+
+  return testMesh({ llm }, async (mesh) => {
+    await mesh.start(...boasterAndExpert);
+
+    const check = async (result: string, _: unknown, self: Self) => (await self.llm(result)) === 'yes';
+    expect((await mesh.user.formCoalition({ ...one, check, attempts: 6 })).results.one).toBe('right');
+  });
+});
+
 test('a check that lets another agent run the tests refuses by that agent’s error, once for each result', () =>
   testMesh(async (mesh) => {
     const verify = defineSkill({ name: 'verify', description: 'Runs the tests' });

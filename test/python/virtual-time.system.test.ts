@@ -52,6 +52,7 @@ test.each([
   'endurance',
   'field_names',
   'handler_ends',
+  'kept_coalitions',
   'kept_recovery',
   'kept_requests',
   'private_texts',

@@ -21,6 +21,7 @@ const withOwnMesh = [
   'endurance',
   'field_names',
   'handler_ends',
+  'kept_coalitions',
   'kept_recovery',
   'kept_requests',
   'liveness',

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { CoalitionInit } from '../../client/define/types.ts';
 import {
-  type AmpError,
+  AmpError,
   connectAgent,
   defineAgent,
   defineSkill,
@@ -84,6 +84,23 @@ test.for([
     expect(ended).toMatchObject(end);
     expect(ended).not.toHaveProperty('refused');
     expect(refusals).toEqual([undefined]);
+  });
+});
+
+test.for([
+  [{}, 'refused', 3],
+  [{ status: 400 }, 'refused', 3],
+  [{ status: 503 }, 'unchecked', 1],
+  [{ retryAfterMs: 0 }, 'unchecked', 1],
+] as const)('a scripted AMP-2704 with the facts %j leaves a result %s', ([given, end, runCount]) => {
+  const llm = () => Promise.reject(new AmpError('AMP-2704', 'There is no reply.', { ...given }));
+
+  return testMesh({ nodes: 1, llm }, async (mesh) => {
+    const runs = await startCounter(mesh, solve);
+    const check = async (_result: unknown, _part: unknown, self: Self) => !!(await self.llm('Judge it'));
+
+    expect(await readFacts(hire(mesh, solve.with('x'), { check }))).toHaveProperty(end);
+    expect(runs).toHaveLength(runCount);
   });
 });
 
