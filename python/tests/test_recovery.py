@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ampmesh import Agent, AmpError, Ballot, Skill, Task
+from ampmesh import Agent, AmpError, Ballot, CallForBids, Skill, Task
 from ampmesh.calls.error_origin import is_outage, mark_provider_failure, origin_of
 from ampmesh.decisions.lost_voters import discard
 from ampmesh.testing import Mesh
@@ -201,6 +201,33 @@ async def test_a_scripted_amp_2704_is_an_outage_only_by_its_facts(
     with pytest.raises(AmpError) as raised:
         await mesh.user.form_coalition("Work", {"a": solve.with_input("x")}, check=check)
     assert (end in raised.value.facts, len(runs)) == (True, run_count)
+
+
+@pytest.mark.parametrize(("asks_llm", "asked"), [(False, "oak oak elm oak"), (True, "oak elm")])
+async def test_a_bidder_that_uses_mail_shares_only_a_costly_bid_within_one_coalition(
+    mesh: Mesh, asks_llm: bool, asked: str
+) -> None:
+    cut: Skill[str, str] = Skill("cut", "Cuts a plank", bids_see_input=True)
+    dealer, seen = Agent("dealer"), []
+    dealer.on("cfp")(lambda _: None)
+    mesh.llm = lambda _: "no"
+
+    @dealer.skill(cut)
+    async def sell(_: str) -> str:
+        return "sold"
+
+    @dealer.on_bid
+    async def bid(call: CallForBids) -> None:
+        seen.append(call.input)
+        if asks_llm:
+            await dealer.llm("Can I?")
+
+    await mesh.start(dealer)
+    parts = {str(at): cut.with_input(wood) for at, wood in enumerate(["oak", "oak", "elm", "oak"])}
+    for _ in range(2):
+        with pytest.raises(AmpError):
+            await mesh.user.form_coalition("Build", parts)
+    assert seen == 2 * asked.split()
 
 
 async def test_if_the_deadline_passes_during_a_check_the_error_has_the_result(mesh: Mesh) -> None:

@@ -149,6 +149,23 @@ test('a budget for one bid and ten parts with equal inputs suffices', () =>
     expect(Object.keys(team.results)).toHaveLength(10);
   }));
 
+test('at a bidder that uses mail, a budget for one bid and ten parts with equal inputs suffices', () =>
+  testMesh({ llm: ({ prompt }) => (prompt === 'Tea' ? '0.9' : '0') }, async (mesh) => {
+    const draft = defineSkill({ name: 'draft', description: 'Drafts a slogan', bidsSeeInput: true });
+    const bidder = (name: string, question: string) =>
+      defineAgent({
+        name,
+        onBid: async (_, self) => Number(await self.llm(question)) || undefined,
+        skills: [draft.handle(() => name)],
+        ...usesMail,
+      });
+    await mesh.start(bidder('writer', 'Tea'), bidder('decliner', 'Coffee'));
+
+    const parts = Object.fromEntries(range(10).map((at) => [at, draft.with('Tea')]));
+    const team = await mesh.user.formCoalition({ goal: 'Sample', parts, budget: { calls: 11 } });
+    expect(Object.values(team.results)).toEqual(Array(10).fill('writer'));
+  }));
+
 test('a bad input at the bottom of nested coalitions costs few runs', () =>
   testMesh(async (mesh) => {
     const levels = range(4).map((at) =>

@@ -1,14 +1,7 @@
 /** Coalitions and votes whose checks, listeners or members fail. `python/tests/test_recovery.py` has the same cases. */
 import { expect, test, vi } from 'vitest';
 import type { CoalitionInit } from '../../client/define/types.ts';
-import {
-  AmpError,
-  connectAgent,
-  defineAgent,
-  defineSkill,
-  type Self,
-  serveTasks,
-} from '../../client.ts';
+import { AmpError, connectAgent, defineAgent, defineSkill, type Self, serveTasks } from '../../client.ts';
 import { idempotentTag } from '../../protocol/calls/index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 
@@ -188,6 +181,34 @@ test.for([
     await readFacts(mesh.user.formCoalition({ goal: 'Build', parts }));
     expect(onBid).toHaveBeenCalledTimes(bidCount);
   }),
+);
+
+test.for([
+  ['counts its stock', false, 'oak oak elm oak'],
+  ['asks an LLM', true, 'oak elm'],
+] as const)(
+  'a bidder that uses mail and %s shares only a costly bid, within one coalition',
+  ([, asksLlm, asked]) =>
+    testMesh({ nodes: 1, llm: () => 'no' }, async (mesh) => {
+      const cut = defineSkill({ name: 'cut', description: 'Cuts a plank', bidsSeeInput: true });
+      const seen: unknown[] = [];
+      await mesh.start(
+        defineAgent({
+          name: 'dealer',
+          skills: [cut.handle(() => 'sold')],
+          onMessage: () => undefined,
+          async onBid({ input }, self) {
+            seen.push(input);
+            if (asksLlm) await self.llm('Can I?');
+            return undefined;
+          },
+        }),
+      );
+
+      const parts = { a: cut.with('oak'), b: cut.with('oak'), c: cut.with('elm'), d: cut.with('oak') };
+      for (const goal of ['Build', 'Build']) await readFacts(mesh.user.formCoalition({ goal, parts }));
+      expect(seen.join(' ')).toBe(`${asked} ${asked}`);
+    }),
 );
 
 test('the bill of a vote names a voter whose replica was lost', () =>

@@ -43,6 +43,7 @@ const agentCaches = {
   'client/calls/call-memory.ts sessions': 10_000,
   'client/connection/agent.ts seen': 4_096,
   'client/connection/outbox.ts pendings': 4_096,
+  'client/define/auction/make-bids.ts mailed': 1_000,
   'client/define/auction/part-work.ts recent': 256,
   'client/define/lost-voters.ts choices': 1_000,
   'client/define/serve-skills.ts assignments': callLimits.openMax,
@@ -58,6 +59,7 @@ const pythonCaches = {
   'ampmesh.calls.incoming _sessions': 10_000,
   'ampmesh.calls.incoming entries': 8_192,
   'ampmesh.decisions.votes _choices': 4_096,
+  'ampmesh.define.skills _first_bids': 4_096,
   // Three amounts for each closed account.
   'ampmesh.thinking.account _spent': 3_000,
   'ampmesh.thinking.accounts _closed': 1_000,

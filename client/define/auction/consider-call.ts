@@ -23,6 +23,8 @@ export interface ConsiderInit {
 
 const auctionFacts = z.object({
   inputs: bidRequest.shape.inputs,
+  /** The same in the calls for parts with equal inputs, which may share a costly bid. */
+  alike: z.string().max(128).optional(),
   credential: jsonObject.optional(),
   traceparent: z.string().optional(),
   tracestate: z.string().optional(),
@@ -33,6 +35,7 @@ export function createConsider({ agent, signal }: Self, { match, makeBids }: Con
     const content = context?.[auctionMark] as TeamContent | undefined;
     const {
       inputs,
+      alike,
       credential,
       traceparent: trace,
       tracestate,
@@ -43,7 +46,8 @@ export function createConsider({ agent, signal }: Self, { match, makeBids }: Con
     const [terms = null] = await whileWanted(
       agent,
       { account: readAccount(tracestate), signal, deadlineAt },
-      (wanted) => makeBids(runner, { from, signal: wanted, deadlineAt, trace, tracestate }, { goal, inputs }),
+      (wanted) =>
+        makeBids(runner, { from, signal: wanted, deadlineAt, trace, tracestate }, { goal, inputs, alike }),
     );
     return terms;
   }

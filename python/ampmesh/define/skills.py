@@ -28,6 +28,7 @@ from .tracing.span import NO_SPAN
 from .typed import misuse, read_input, read_label, suggest
 
 DEFAULT_THRESHOLD = 0.25
+ALIKE_LENGTH_MAX = 128
 
 
 @dataclass(frozen=True)
@@ -135,6 +136,8 @@ class Bidder:
         self.workers = [one for one in skills if not one.is_for_teams]
         self.offered: dict[str, Capability] = {}
         """By thread or task id."""
+        self._first_bids: dict[str, tuple[bool, Terms | None]] = {}
+        """For parts with equal inputs that come by mail: whether the first bid has had a cost, and its terms."""
 
     async def choose(self, text: str, among: list[Capability]) -> Capability:
         if not among:
@@ -232,12 +235,22 @@ class Bidder:
         if not inputs:
             return None
 
+        # Equal inputs share a bid that has asked an LLM or a person. Any other may count a stock.
+        key = f"{cfp['from']} {skill.id} {str(facts.get('alike'))[:ALIKE_LENGTH_MAX]}"
+        has_had_cost, terms = self._first_bids.get(key, (False, None))
+        if has_had_cost:
+            return terms
+
         scope = Scope(math.inf, facts.get("traceparent"), tracestate=facts.get("tracestate"), sender=cfp["from"])
         scope = replace(scope, traced=self.describe_span({}, {}))
         try:
-            return await while_wanted(self._outgoing, scope, lambda: self.bid_for(skill, cfp["from"], goal, inputs[0]))
+            terms = await while_wanted(self._outgoing, scope, lambda: self.bid_for(skill, cfp["from"], goal, inputs[0]))
         except Unwanted:
             return None
+
+        if facts.get("alike") and key not in self._first_bids:
+            remember(self._first_bids, key, (scope.life.has_had_cost, terms))
+        return terms
 
     def describe_span(self, asked: Message, call: Message) -> TracedHandler | None:
         """An agent without `on_bid` runs no code for a bid."""

@@ -286,7 +286,8 @@ def _share_bids(parts: Sequence[OpenPart]) -> list[OpenPart]:
 
     def share(part: OpenPart) -> OpenPart:
         text = json.dumps(encode(f"The input of {part.skill.name}", part.input))
-        return replace(part, bid_key=first_keys.setdefault(text, part.key) if len(parts) > OWN_BIDS_MAX else part.key)
+        first_key = first_keys.setdefault(text, part.key)
+        return replace(part, input_key=first_key, bid_key=first_key if len(parts) > OWN_BIDS_MAX else part.key)
 
     return [share(one) if one.skill.options.get("bids_see_input") else one for one in parts]
 

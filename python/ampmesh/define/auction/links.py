@@ -190,6 +190,7 @@ class MailLink:
         self._may_think = worker.takes_only_tasks or THINKING_MARK in worker.record.get("guarantees", [])
         self._is_full = False
         self._bid_at = math.inf
+        self._round_count = 0
         # Tickets take turns, so that each sees the part of the one before.
         self._turn = asyncio.Lock()
         self._used = asyncio.Event()
@@ -206,9 +207,11 @@ class MailLink:
 
         bids: list[Terms | None] = []
         declined: list[OpenPart] = []
+        alike = self._name_alike(parts) if inputs else {}
 
         for listed in [[one] for one in parts] if inputs else [list(parts[:LISTED_PARTS_MAX])]:
-            reply = await self._send_call(listed, [listed[0].input] if inputs else inputs)
+            shown = {"inputs": [listed[0].input] if inputs else inputs, "alike": alike.get(listed[0].input_key)}
+            reply = await self._send_call(listed, shown)
             self._bid_at = read_clock()
             if reply["type"] == "refuse" and reply["reason"] in (BUSY, UNCLEAR):
                 return None
@@ -225,13 +228,19 @@ class MailLink:
         capacity = Capacity(LISTED_PARTS_MAX, LISTED_PARTS_MAX, 0, 0, random.random())
         return BidAnswer(bids, "mail", capacity, declined=declined)
 
+    def _name_alike(self, parts: Sequence[OpenPart]) -> dict[str | None, str]:
+        """Names each input that several parts have, for one round of calls. The bidder may give them one costly bid."""
+        self._round_count += 1
+        counts = Counter(one.input_key for one in parts)
+        return {key: f"{self._auction.id} {self._round_count} {at}" for at, key in enumerate(counts) if counts[key] > 1}
+
     def _read_terms(self, bid: Message) -> Terms:
         quality = bid.get("terms", {}).get("offer", {}).get("quality", bid["confidence"])
         # A bid that names nearly all of the time promises nothing.
         is_promise = 0 < bid.get("timeMs", 0) < 0.9 * 1000 * self._auction.limit_seconds(may_think=self._may_think)
         return Terms(math.sqrt(quality * bid["confidence"]), bid["timeMs"] if is_promise else None)
 
-    async def _send_call(self, parts: Sequence[OpenPart], inputs: list[Any] | None) -> Message:
+    async def _send_call(self, parts: Sequence[OpenPart], shown: Message) -> Message:
         auction = self._auction
         connection = auction.connection
         left_ms = round(1000 * auction.limit_seconds(may_think=self._may_think))
@@ -254,7 +263,7 @@ class MailLink:
             "endsAt": now_ms() + left_ms,
         }
 
-        facts = encode("An input", without_none({"inputs": inputs, "traceparent": auction.traceparent, **auction.head}))
+        facts = encode("An input", without_none({**shown, "traceparent": auction.traceparent, **auction.head}))
         context = {AUCTION_MARK: {CALL_MARK: to_json(await pack(connection.node, facts, INLINE_BYTES_MAX))}}
         head = {"to": self.worker.did, "context": context, "ext": {"anySkills": True}, "ttlMs": left_ms}
 

@@ -37,8 +37,10 @@ class OpenPart:
     """It was given as a description, so only the worker checks its input."""
     state_key: str | None = None
     """The keepers move such a part among its winner's replicas, so it does not leave a silent machine here."""
+    input_key: str | None = None
+    """The key of the first part with the same input, if bids see it."""
     bid_key: str | None = None
-    """The key of the first part with the same input, if bids see it. They share one bid of each agent."""
+    """The same in a large coalition, where such parts share one bid of each agent."""
 
     @property
     def label(self) -> str:
