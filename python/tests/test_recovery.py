@@ -81,6 +81,37 @@ async def test_a_failure_is_external_unless_the_code_is_its_likely_cause(
     assert (row["failed"], row.get("external", 0)) == (1, external_count)
 
 
+@pytest.mark.parametrize(
+    ("calls", "longest", "stalls"),
+    [
+        ("0.1:9 99:0.5 99:35", 0, []),
+        ("4:9 2:9 99:3", 4, [3]),
+        ("99:2 " * 10 + "99:3", 0, [2] * 9 + [3]),
+        ("ask:3", 0, []),
+    ],
+)
+async def test_a_report_has_the_longest_success_and_the_latest_stalls(
+    mesh: Mesh, calls: str, longest: int, stalls: list[int]
+) -> None:
+    """Each call is a time of work and a timeout, in seconds."""
+    shop = Agent("shop")
+    mesh.llm = lambda _: "Yes."
+
+    @shop.skill(pay)
+    async def sell(kind: str) -> str:
+        if kind == "ask":
+            await shop.llm("May I?")
+        return await asyncio.sleep(99 if kind == "ask" else float(kind), "")
+
+    await mesh.start(shop)
+    for kind, seconds in (one.split(":") for one in calls.split()):
+        await asyncio.gather(mesh.user.call(pay, kind, timeout=float(seconds)), return_exceptions=True)
+    await asyncio.sleep(1)
+
+    [row] = shop._connection.workload.report("")
+    assert [round(ms / 1000) for ms in [row.get("longestMs", 0), *row.get("stallsMs", [])]] == [longest, *stalls]
+
+
 async def test_an_error_has_its_origin_on_every_hop(mesh: Mesh) -> None:
     relay, worker = Agent("relay"), Agent("worker")
 

@@ -124,6 +124,12 @@ test.each<[string, string, ReplicaReport, Probation['states']?]>([
 
 test.each<[string, string, fresh: ReplicaReport, old: ReplicaReport]>([
   ['an outage that the old version has too', 'probation', withExternal(2, 8, 8), withExternal(1_000, 8, 8)],
+  [
+    'stalls that the old version has too',
+    'probation',
+    withExternal(2, 3, 3, { stallsMs: [3_000, 3_000, 3_000] }),
+    withExternal(1_000, 1, 1, { stallsMs: [3_000] }),
+  ],
   ['timeouts that only it has', 'reject', withExternal(2, 8, 8), withExternal(1_000, 0, 0)],
   [
     'a newer stored state',
@@ -134,6 +140,47 @@ test.each<[string, string, fresh: ReplicaReport, old: ReplicaReport]>([
   ['the same state', 'reject', withExternal(1, 8, 0, carts(2, true)), withExternal(0, 0, 0, carts(2, false))],
 ])('a trial with %s gives %s', (_, verdict, fresh, old) => {
   expect(summarize(judgeTrial(fresh, [old], release))).toBe(verdict);
+});
+
+const stalled = (ms: number, more = {}) => withExternal(1, 5, 5, { stallsMs: Array(5).fill(ms), ...more });
+
+test.each<[string, string, fresh: ReplicaReport[], old: ReplicaReport]>([
+  ['only quick successes', 'reject', [stalled(3_000)], withExternal(99, 0, 0)],
+  [
+    'a success in half of that time',
+    'reject',
+    [stalled(3_000, { longestMs: 1_500 })],
+    withExternal(99, 0, 0),
+  ],
+  ['a slower success', 'wait', [stalled(3_000, { longestMs: 1_501 })], withExternal(99, 0, 0)],
+  [
+    'a slow success of another replica',
+    'wait',
+    [stalled(3_000), withExternal(1, 0, 0, { longestMs: 5_000 })],
+    withExternal(99, 0, 0),
+  ],
+  [
+    'a slow success of the old version',
+    'wait',
+    [stalled(3_000)],
+    withExternal(99, 0, 0, { longestMs: 5_000 }),
+  ],
+  [
+    'such a stall of the old version',
+    'wait',
+    [stalled(3_000)],
+    withExternal(99, 1, 1, { stallsMs: [3_000] }),
+  ],
+  [
+    'a slow success of another skill',
+    'reject',
+    [stalled(3_000)],
+    withExternal(99, 0, 0, { name: 'report', longestMs: 5_000 }),
+  ],
+])('on probation, stalls of 3 s after %s give %s', (_, verdict, fresh, old) => {
+  const passed = judgeTrial(withExternal(1, 0, 0), [old], release);
+  if (passed?.do !== 'pass') expect.unreachable();
+  expect(summarize(judgeProbation(fresh, passed.probation!))).toBe(verdict);
 });
 
 test('a probation keeps the versions of the old states', () => {

@@ -50,8 +50,8 @@ describe('on a host', () => {
     return ((await response.json()) as { output?: string }).output;
   }
 
-  async function expectRollback(): Promise<void> {
-    const failed = await Promise.all([1, 2, 3, 4, 5].map(() => call('quote?timeoutMs=35000')));
+  async function expectRollback(timeoutMs = 35_000): Promise<void> {
+    const failed = await Promise.all([1, 2, 3, 4, 5].map(() => call(`quote?timeoutMs=${timeoutMs}`)));
     expect(failed).not.toContain('sound');
     await expect.poll(() => call('quote?timeoutMs=3000'), { timeout: 45_000, interval: 1_000 }).toBe('sound');
   }
@@ -84,6 +84,13 @@ describe('on a host', () => {
 
     expect(await call('quote', 'cached')).toBe('sound');
     await expectRollback();
+  });
+
+  test('a version that has one success and then hangs is rolled back if its callers wait for 3 s', async () => {
+    await deploy(writeShop('await new Promise(() => undefined);'));
+
+    expect(await call('quote', 'cached')).toBe('sound');
+    await expectRollback(3_000);
   });
 
   test('a broken version that declares a migration but has stored no state is rolled back', async () => {

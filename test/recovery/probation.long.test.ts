@@ -79,10 +79,17 @@ const readStatus = async (name: string) =>
   (await survey(machine)).deployments.find((one) => one.name === name)!;
 
 /** Deploys both versions, and resolves when only the second one runs. It is on probation then. */
-async function upgrade(name: string, language: Language, first: Version, second: Version): Promise<void> {
+async function upgrade(
+  name: string,
+  language: Language,
+  first: Version,
+  second: Version,
+  useFirst?: () => Promise<unknown>,
+): Promise<void> {
   for (const [at, version] of [first, second].entries()) {
     machine.write(`${name}/agent.${language}`, writers[language](name, `v${at + 1}`, version));
     await machine.run('deploy', name, '--trial', '1s');
+    if (at === 0) await useFirst?.();
   }
   await expect
     .poll(() => readStatus(name))
@@ -111,6 +118,11 @@ describe.each(['ts', 'py'] as const)('in %s', (language) => {
   test.each([
     ['always fails', { ts: "throw new Error('a bug')", py: 'raise ValueError("a bug")' }, undefined],
     ['hangs', { ts: 'await new Promise(() => {})', py: 'await asyncio.Future()' }, { timeoutMs: 1_000 }],
+    [
+      'stalls after one success',
+      { ts: 'if (count > 1) await new Promise(() => {})', py: 'if count > 1: await asyncio.Future()' },
+      { timeoutMs: 3_000 },
+    ],
     [
       'fails half of its calls',
       { ts: "if (count % 2 === 0) throw new Error('a bug')", py: 'assert count % 2' },
@@ -160,6 +172,18 @@ describe.each(['ts', 'py'] as const)('in %s', (language) => {
       ...(await callInTurn(6, name, { timeoutMs: 400 })),
     ]);
     expect(ends).toEqual(Array(12).fill('failed'));
+    await expectToStay(name);
+  });
+
+  test('a version stays if, after a quick success, its callers wait less than the old version has needed', async () => {
+    const name = `slow-${language}`;
+    const slow = { ts: 'await self.sleep(isOutage ? 4000 : 0)', py: 'await asyncio.sleep(4 * is_outage)' };
+    await upgrade(name, language, slow, slow, () => duringOutage(() => call(name)));
+
+    expect(await call(name)).toBe('v2');
+    expect(await duringOutage(() => callInTurn(6, name, { timeoutMs: 3_000 }))).toEqual(
+      Array(6).fill('failed'),
+    );
     await expectToStay(name);
   });
 

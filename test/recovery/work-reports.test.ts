@@ -68,6 +68,36 @@ test.for([
   }),
 );
 
+test.for([
+  ['0.1:9 99:0.5 99:35', undefined, []],
+  ['4:9 2:9 99:3', 4, [3]],
+  ['-5:3', 5, [3]],
+  ['99:2 99:2 99:2 99:2 99:2 99:2 99:2 99:2 99:2 99:2 99:3', undefined, [2, 2, 2, 2, 2, 2, 2, 2, 2, 3]],
+  ['ask:3', undefined, []],
+] as const)(
+  'the times and timeouts %s give the longest success %s and the stalls %j',
+  ([calls, longest, stalls]) =>
+    testMesh({ nodes: 1, llm: () => 'Yes.' }, async (mesh) => {
+      const sell = defineSkill({ name: 'sell', description: 'Sells a part' });
+      // With a negative time, the handler ignores its deadline.
+      const selling = sell.handle(async (kind, self) => {
+        if (kind === 'ask') await self.llm('May I?');
+        const ms = 1_000 * (Number(kind) || 99);
+        await (ms < 0 ? mesh.sleep(-ms) : self.sleep(ms));
+        return '';
+      });
+      const [shop] = await mesh.start(defineAgent({ name: 'shop', skills: [selling] }));
+
+      for (const [kind = '', seconds] of calls.split(' ').map((one) => one.split(':')))
+        await Promise.allSettled([mesh.user.call(sell, kind, { timeoutMs: 1_000 * Number(seconds) })]);
+      await mesh.sleep(9_000);
+
+      const { longestMs, stallsMs = [] } = shop.agent.work.report()[0]!;
+      const toSeconds = (ms: number) => Math.round(ms / 1_000);
+      expect([longestMs && toSeconds(longestMs), stallsMs.map(toSeconds)]).toEqual([longest, stalls]);
+    }),
+);
+
 test('a state is reported from version 2, and stays stored', () => {
   const work = new WorkTracker('shop');
   work.noteState('buy', { name: 'carts' }, true);

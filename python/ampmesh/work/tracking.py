@@ -20,13 +20,15 @@ DEADLINE_SLACK_MS = 200
 REFUSALS_MAX = 100
 # Half of the default deadline. A caller that gives a handler so long has not hurried.
 HANG_MS = 30_000
+# A handler hangs if it runs this long, and this many times as long as its skill is known to need.
+STALL_MS_MIN, STALL_FACTOR = 1000, 2
 
 
 class HandlerWatch:
     """Whether a handler asks an agent, an LLM or a person shows whose fault a failure is."""
 
     def __init__(self) -> None:
-        self._began_at = 0
+        self._began_at: int | None = None
         self._has_asked_others: Callable[[], bool] = lambda: True
 
     def begin(self, has_asked_others: Callable[[], bool]) -> None:
@@ -38,8 +40,8 @@ class HandlerWatch:
         return not self._has_asked_others()
 
     @property
-    def hangs(self) -> bool:
-        return self.is_alone and now_ms() - self._began_at >= HANG_MS
+    def running_ms(self) -> int:
+        return 0 if self._began_at is None else now_ms() - self._began_at
 
 
 @dataclass
@@ -54,6 +56,8 @@ class Tally:
     """The failures of called agents and LLM providers."""
     alone_count: int = 0
     """The successes that asked nobody, as for an answer from a cache."""
+    stalls_ms: deque[int] = field(default_factory=lambda: deque(maxlen=WINDOW_OUTCOMES))
+    """How long the latest handlers that asked nobody had run when they missed their deadlines. A host judges them."""
 
     @property
     def external_count(self) -> int:
@@ -97,21 +101,28 @@ class WorkTracker:
             is_counted = True
 
         key = object()
-        self._tallies[name].started_at[key] = now_ms()
+        tally = self._tallies[name]
+        tally.started_at[key] = now_ms()
         self.on_change()
 
         try:
             yield count_error
             self._record(name, "done", is_alone=handler.is_alone)
+            if handler.running_ms * STALL_FACTOR > STALL_MS_MIN:
+                tally.totals["longestMs"] = max(handler.running_ms, tally.totals.get("longestMs", 0))
         except asyncio.CancelledError:
             if is_late():
-                self._record(name, "failed", "AMP-1505", "it missed its deadline", None if handler.hangs else "late")
+                alone_ms = handler.running_ms if handler.is_alone else 0
+                cause: Cause = "late" if alone_ms < HANG_MS else None
+                self._record(name, "failed", "AMP-1505", "it missed its deadline", cause)
+                if STALL_MS_MIN <= alone_ms < HANG_MS:
+                    tally.stalls_ms.append(alone_ms)
             raise
         except Exception as error:
             count_error(error)
             raise
         finally:
-            del self._tallies[name].started_at[key]
+            del tally.started_at[key]
             self.on_change()
 
     def is_failing(self, name: str) -> bool:
@@ -165,6 +176,7 @@ class WorkTracker:
                 "name": name[:80],
                 **tally.totals,
                 **({"external": tally.external_count} if tally.external_count else {}),
+                **({"stallsMs": list(tally.stalls_ms)} if tally.stalls_ms else {}),
                 **({"refused": refused} if refused else {}),
                 "open": len(tally.started_at),
                 "oldestMs": max(0, now - min(tally.started_at.values(), default=now)),
