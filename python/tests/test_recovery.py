@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ampmesh import Agent, AmpError, Ballot, Skill, Task
+from ampmesh import Agent, AmpError, Ballot, CallForBids, Skill, Task
 from ampmesh.calls.error_origin import is_outage, mark_provider_failure, origin_of
 from ampmesh.decisions.lost_voters import discard
 from ampmesh.testing import Mesh
@@ -79,6 +79,37 @@ async def test_a_failure_is_external_unless_the_code_is_its_likely_cause(
 
     [row] = shop._connection.workload.report("")
     assert (row["failed"], row.get("external", 0)) == (1, external_count)
+
+
+@pytest.mark.parametrize(
+    ("calls", "longest", "stalls"),
+    [
+        ("0.1:9 99:0.5 99:35", 0, []),
+        ("4:9 2:9 99:3", 4, [3]),
+        ("99:2 " * 10 + "99:3", 0, [2] * 9 + [3]),
+        ("ask:3", 0, []),
+    ],
+)
+async def test_a_report_has_the_longest_success_and_the_latest_stalls(
+    mesh: Mesh, calls: str, longest: int, stalls: list[int]
+) -> None:
+    """Each call is a time of work and a timeout, in seconds."""
+    shop = Agent("shop")
+    mesh.llm = lambda _: "Yes."
+
+    @shop.skill(pay)
+    async def sell(kind: str) -> str:
+        if kind == "ask":
+            await shop.llm("May I?")
+        return await asyncio.sleep(99 if kind == "ask" else float(kind), "")
+
+    await mesh.start(shop)
+    for kind, seconds in (one.split(":") for one in calls.split()):
+        await asyncio.gather(mesh.user.call(pay, kind, timeout=float(seconds)), return_exceptions=True)
+    await asyncio.sleep(1)
+
+    [row] = shop._connection.workload.report("")
+    assert [round(ms / 1000) for ms in [row.get("longestMs", 0), *row.get("stallsMs", [])]] == [longest, *stalls]
 
 
 async def test_an_error_has_its_origin_on_every_hop(mesh: Mesh) -> None:
@@ -176,6 +207,58 @@ async def test_a_check_whose_provider_fails_blames_no_worker(mesh: Mesh, failure
             None,
         )
     assert refusals == [None]
+
+
+@pytest.mark.parametrize(
+    ("facts", "end", "run_count"),
+    [
+        ({}, "refused", 3),
+        ({"status": 400}, "refused", 3),
+        ({"status": 503}, "unchecked", 1),
+        ({"retryAfterMs": 0}, "unchecked", 1),
+    ],
+)
+async def test_a_scripted_amp_2704_is_an_outage_only_by_its_facts(
+    mesh: Mesh, facts: dict[str, int], end: str, run_count: int
+) -> None:
+    def fail(_: str) -> str:
+        raise AmpError("AMP-2704", "There is no reply.", dict(facts))
+
+    async def check(_: str) -> bool:
+        return bool(await mesh.user.llm("Judge it"))
+
+    mesh.llm = fail
+    runs = await start_counter(mesh, solve)
+    with pytest.raises(AmpError) as raised:
+        await mesh.user.form_coalition("Work", {"a": solve.with_input("x")}, check=check)
+    assert (end in raised.value.facts, len(runs)) == (True, run_count)
+
+
+@pytest.mark.parametrize(("asks_llm", "asked"), [(False, "oak oak elm oak"), (True, "oak elm")])
+async def test_a_bidder_that_uses_mail_shares_only_a_costly_bid_within_one_coalition(
+    mesh: Mesh, asks_llm: bool, asked: str
+) -> None:
+    cut: Skill[str, str] = Skill("cut", "Cuts a plank", bids_see_input=True)
+    dealer, seen = Agent("dealer"), []
+    dealer.on("cfp")(lambda _: None)
+    mesh.llm = lambda _: "no"
+
+    @dealer.skill(cut)
+    async def sell(_: str) -> str:
+        return "sold"
+
+    @dealer.on_bid
+    async def bid(call: CallForBids) -> None:
+        seen.append(call.input)
+        if asks_llm:
+            await dealer.llm("Can I?")
+
+    await mesh.start(dealer)
+    parts = {str(at): cut.with_input(wood) for at, wood in enumerate(["oak", "oak", "elm", "oak"])}
+    for _ in range(2):
+        with pytest.raises(AmpError):
+            await mesh.user.form_coalition("Build", parts)
+    assert seen == 2 * asked.split()
 
 
 async def test_if_the_deadline_passes_during_a_check_the_error_has_the_result(mesh: Mesh) -> None:

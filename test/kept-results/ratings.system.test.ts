@@ -81,6 +81,20 @@ test('a result about which the check’s LLM gives no valid answer is refused, a
     },
   ));
 
+test('a result that makes the check’s LLM call fail is refused, and the next one passes', () => {
+  function llm({ prompt }: { prompt: string }): string {
+    if (prompt.includes('wrong')) throw new AmpError('AMP-2704', 'The prompt is too long for the model.');
+    return 'yes';
+  }
+
+  return testMesh({ llm }, async (mesh) => {
+    await mesh.start(...boasterAndExpert);
+
+    const check = async (result: string, _: unknown, self: Self) => (await self.llm(result)) === 'yes';
+    expect((await mesh.user.formCoalition({ ...one, check, attempts: 6 })).results.one).toBe('right');
+  });
+});
+
 test('a check that lets another agent run the tests refuses by that agent’s error, once for each result', () =>
   testMesh(async (mesh) => {
     const verify = defineSkill({ name: 'verify', description: 'Runs the tests' });
@@ -133,6 +147,23 @@ test('a budget for one bid and ten parts with equal inputs suffices', () =>
     const parts = Object.fromEntries(range(10).map((at) => [at, draft.with('Tea')]));
     const team = await mesh.user.formCoalition({ goal: 'Sample', parts, budget: { calls: 11 } });
     expect(Object.keys(team.results)).toHaveLength(10);
+  }));
+
+test('at a bidder that uses mail, a budget for one bid and ten parts with equal inputs suffices', () =>
+  testMesh({ llm: ({ prompt }) => (prompt === 'Tea' ? '0.9' : '0') }, async (mesh) => {
+    const draft = defineSkill({ name: 'draft', description: 'Drafts a slogan', bidsSeeInput: true });
+    const bidder = (name: string, question: string) =>
+      defineAgent({
+        name,
+        onBid: async (_, self) => Number(await self.llm(question)) || undefined,
+        skills: [draft.handle(() => name)],
+        ...usesMail,
+      });
+    await mesh.start(bidder('writer', 'Tea'), bidder('decliner', 'Coffee'));
+
+    const parts = Object.fromEntries(range(10).map((at) => [at, draft.with('Tea')]));
+    const team = await mesh.user.formCoalition({ goal: 'Sample', parts, budget: { calls: 11 } });
+    expect(Object.values(team.results)).toEqual(Array(10).fill('writer'));
   }));
 
 test('a bad input at the bottom of nested coalitions costs few runs', () =>
