@@ -71,7 +71,11 @@ async def open_listener(
             on_asking()
             if handlers.questions is not None:
                 return await handlers.questions.take(note["question"])
-            return await listeners.send_up(outer, note) if outer and outer.takes_questions else {"state": "closed"}
+            answer = await listeners.send_up(outer, note) if outer and outer.takes_questions else {"state": "closed"}
+            # The asker takes a lasting listener's `closed` for a pause between two attempts, and would ask for ever.
+            if address.is_lasting and answer["state"] == "closed":
+                return {"state": "failed", "reason": "The caller that took questions no longer waits."}
+            return answer
 
         if handlers.runs is not None:
             handlers.runs.take(note["report"])
