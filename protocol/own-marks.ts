@@ -113,3 +113,6 @@ export const deployHostPrefix = 'deploy at ';
 /** An autoscaler announces no capability, but must hear every request. It is known by the start of its name. */
 export const autoscalerPrefix = 'supply at ';
 export const isAutoscalerName = (name: string | undefined) => name?.startsWith(autoscalerPrefix) === true;
+
+/** Under `ext` of a result: its task was delivered again, so an earlier process of the worker may have begun it. */
+export const resumedMark = 'amp/resumed';

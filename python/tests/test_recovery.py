@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ampmesh import Agent, AmpError, Ballot, CallForBids, Skill, Task
+from ampmesh import Agent, AmpError, Ballot, CallForBids, Skill, State, Task
 from ampmesh.calls.error_origin import is_outage, mark_provider_failure, origin_of
 from ampmesh.decisions.lost_voters import discard
 from ampmesh.testing import Mesh
@@ -308,6 +308,45 @@ async def test_a_bidder_that_uses_mail_and_has_left_wins_no_retry(mesh: Mesh, ca
 
     assert (await hiring).results == {"a": "third"}
     assert "twice" not in caplog.text
+
+
+async def test_a_bidder_that_uses_mail_wins_a_part_with_a_key(mesh: Mesh) -> None:
+    note: Skill[str, str] = Skill("note", "Notes an order", state=State("orders"))
+    clerk = Agent("clerk")
+    clerk.on("cfp")(lambda _: None)
+
+    @clerk.skill(note)
+    async def write(order: str) -> str:
+        return f"noted {order}"
+
+    await mesh.start(clerk)
+    team = await mesh.user.form_coalition("Order", {"a": note.with_input("tea", key="ada")})
+    assert team.results == {"a": "noted tea"}
+
+
+@pytest.mark.mesh(nodes=2, seed=1, timeout=600)
+@pytest.mark.parametrize(("fault", "cure", "run_count"), [("crash", "restart", 2), ("freeze", "thaw", 1)])
+async def test_the_requester_warns_if_a_bidder_that_uses_mail_runs_its_part_again(
+    mesh: Mesh, caplog: pytest.LogCaptureFixture, fault: str, cure: str, run_count: int
+) -> None:
+    bank = Agent("bank")
+    bank.on("cfp")(lambda _: None)
+    runs: list[str] = []
+
+    @bank.skill(pay)
+    async def transfer(bill: str) -> str:
+        runs.append(bill)
+        return await asyncio.sleep(4, "paid")
+
+    await mesh.start_on(1, bank)
+    hiring = asyncio.ensure_future(mesh.user.form_coalition("Pay", {"a": pay.with_input("rent")}))
+    await asyncio.sleep(2)
+    await getattr(mesh, fault)(1)
+    await asyncio.sleep(5)
+    await getattr(mesh, cure)(1)
+
+    assert (await hiring).results == {"a": "paid"}
+    assert (len(runs), "may have run twice" in caplog.text) == (run_count, run_count == 2)
 
 
 @pytest.mark.parametrize(("part_count", "bid_count"), [(32, 32), (33, 1)])

@@ -1,7 +1,15 @@
 /** Coalitions and votes whose checks, listeners or members fail. `python/tests/test_recovery.py` has the same cases. */
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { CoalitionInit } from '../../client/define/types.ts';
-import { AmpError, connectAgent, defineAgent, defineSkill, type Self, serveTasks } from '../../client.ts';
+import {
+  AmpError,
+  connectAgent,
+  createMemoryStore,
+  defineAgent,
+  defineSkill,
+  type Self,
+  serveTasks,
+} from '../../client.ts';
 import { idempotentTag } from '../../protocol/calls/index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 
@@ -56,6 +64,31 @@ test.for([
 
     await Promise.allSettled([hire(mesh, solve.description, { check: isSecond })]);
     expect(runCount).toBe(count);
+    agent.close();
+  }),
+);
+
+test.for([1, 2])('the requester warns only if a worker resumes its part: %i runs', (count) =>
+  testMesh({ nodes: 1 }, async (mesh) => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    onTestFinished(() => warn.mockRestore());
+    const capabilities = [{ text: solve.description }];
+    const agent = await connectAgent({ name: 'plain', nodes: [mesh.addresses[0]!], capabilities });
+    const store = createMemoryStore();
+    let runCount = 0;
+    const work = () => mesh.sleep(5_000).then(() => 'solved');
+    const serve = () => serveTasks(agent, () => (++runCount < count ? never() : work()), { store });
+
+    const first = serve();
+    const hiring = hire(mesh, solve.description, {});
+    await mesh.until(() => runCount > 0);
+    if (count > 1) {
+      first.stop();
+      serve();
+    }
+
+    expect((await hiring).results).toEqual({ a: 'solved' });
+    expect([runCount, String(warn.mock.calls).includes('may have run twice')]).toEqual([count, count > 1]);
     agent.close();
   }),
 );

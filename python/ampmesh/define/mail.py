@@ -3,13 +3,14 @@
 import asyncio
 import json
 import time
+from collections.abc import Callable
 from typing import Any
 
 from ..calls.values import encode, invalid, pack, to_json, unpack
 from ..connection.connection import Connection
 from ..connection.liveness import Liveness, watch_after
 from ..protocol.moves import MOVABLE_MARK, REFUSAL_MARK, MoveScope, read_refusal
-from ..protocol.wire import CALL_MARK, AmpError, Content, Message, new_id, now_ms
+from ..protocol.wire import CALL_MARK, RESUMED_MARK, AmpError, Content, Message, new_id, now_ms
 from .directory import Peer, list_agents
 
 # As text, with its escapes, it stays below the 64 KiB of a message's string.
@@ -63,8 +64,12 @@ async def request_task(
     facts: Message | None = None,
     task: str = "",
     move_scope: MoveScope | None = None,
+    on_resumed: Callable[[], None] | None = None,
 ) -> Any:
-    """With `lease`, it gives up on a worker that is offline for so many seconds."""
+    """With `lease`, it gives up on a worker that is offline for so many seconds.
+
+    `on_resumed` is called if the worker may have begun the task twice.
+    """
     task, award, ms = task or new_id(), new_id(), round(1000 * seconds)
     task = (facts or {}).get("step", {}).get("id", task)
     # A step must find its stored answer again.
@@ -97,6 +102,8 @@ async def request_task(
                 raise late from None
             raise
     if end["type"] == "result":
+        if on_resumed is not None and end.get("ext", {}).get(RESUMED_MARK) is True:
+            on_resumed()
         if end.get("ext", {}).get("work", {}).get("complete") is False:
             raise AmpError("AMP-1407", f"{worker.name} ran out of budget.")
         return end["content"]
@@ -121,16 +128,20 @@ async def request_any_instance(
     lease: float | None = None,
     facts: Message | None = None,
     task: str = "",
+    on_resumed: Callable[[], None] | None = None,
 ) -> Any:
     """A search names one instance of a deployed or autoscaled agent, which may pass the task to an idle one."""
     ends_at = time.monotonic() + seconds
     try:
-        return await request_task(connection, worker, label, content, seconds, lease, facts, task, "instances")
+        return await request_task(
+            connection, worker, label, content, seconds, lease, facts, task, "instances", on_resumed
+        )
     except AmpError as error:
         moved_to = (read_refusal(error) or {}).get("to")
         if not (other := moved_to and await _find_other_instance(connection, worker.did, moved_to)):
             raise
-    return await request_task(connection, other, label, content, ends_at - time.monotonic(), lease, facts, task)
+    left = ends_at - time.monotonic()
+    return await request_task(connection, other, label, content, left, lease, facts, task, on_resumed=on_resumed)
 
 
 async def _find_other_instance(connection: Connection, worker: str, suggested: str) -> Peer | None:

@@ -190,7 +190,7 @@ class Bidder:
     async def bid(self, cfp: Message) -> None:
         """A call for a coalition allows a bid for some of its skills. Any other call needs all of them."""
         called, head = cfp.get("skills", []), {"to": cfp["from"], "task": cfp["task"]}
-        found = {text: own for text in called if (own := await self._find_allowed(text, self.workers))}
+        found = {text: own for text in called if (own := await self._find_for_bid(text, cfp))}
         if not called and self.workers and self._on_bid is not None:
             # Without `skills`, the content says what is wanted.
             called = [as_text(cfp.get("content", ""))[:500]]
@@ -206,12 +206,12 @@ class Bidder:
         bids = {text: bid for text, own in found.items() if (bid := by_skill[own.id])}
         found = {text: own for text, own in found.items() if text in bids}
         is_whole = all(text in found for text in called)
-        if not self.workers or not (is_whole or (found and cfp.get("ext", {}).get("anySkills"))):
+        if not (self.workers or found) or not (is_whole or (found and cfp.get("ext", {}).get("anySkills"))):
             await self._connection.send(
                 type="refuse", reason=DECLINED if by_skill and not bids else "nothing that I announced", **head
             )
             return
-        skill = next(iter(found.values()), self.workers[0])
+        skill = next(iter(found.values() or self.workers))
         if found:
             remember(self.offered, cfp["task"], skill)
         confidence = min((bid.confidence for bid in bids.values()), default=skill.confidence)
@@ -219,6 +219,11 @@ class Bidder:
         listed = bids if cfp.get("skills") else {}
         ext = {"skills": list(listed), "confidences": [bid.confidence for bid in listed.values()]}
         await self._connection.send(type="bid", confidence=confidence, ext=ext, **head)
+
+    async def _find_for_bid(self, text: str, cfp: Message) -> Capability | None:
+        """Only an auction can give its winner a key, so only it gets a bid for a skill with state that it names."""
+        may_have_key = AUCTION_MARK in cfp.get("context", {}) and read_label(text)
+        return await self._find_allowed(text, self.skills if may_have_key else self.workers)
 
     async def _bid_by_mail(self, skill: Capability, cfp: Message) -> Terms | None:
         """Only an auction asks again, so only an auction is refused while the skill is busy."""

@@ -22,6 +22,8 @@ TOOLS_TAG = "amp/tools"
 CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/audience"
 # In the `ext` of an award that stands for a call, and the only key of content that holds a payload as text.
 CALL_MARK = "amp/call"
+# Under `ext` of a result: its task was delivered again, so an earlier process of the worker may have begun it.
+RESUMED_MARK = "amp/resumed"
 THINKING_MARK = "amp/thinking"
 
 log = logging.getLogger("ampmesh")

@@ -40,6 +40,11 @@ function hasNoSubstitute(
   // A ballot has 10 s, which is less than its nested work needs to leave a lost machine.
   if (step.voters !== undefined) return step.voters.some(isHit) || callsOthers(step.of![0]!);
   if (step.op === 'cast') return true;
+  // A thin agent has no state, and no agent bids for its own parts.
+  if (step.op === 'team' && step.skill === 'keep')
+    return program.agents.every(
+      ({ isThin }, at) => isThin || at === indexOf(frame) || (isHit(at) && machinesOf(at).length === 1),
+    );
   if (!['call', 'mail', 'stream'].includes(step.op)) return false;
 
   // An agent does not call itself by name.

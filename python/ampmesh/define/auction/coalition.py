@@ -234,7 +234,7 @@ async def _run_parts(
                 if checks is not None:
                     checks.close()
 
-    for key, why in {**(run.report.repeats if run else {}), **keyed.repeats}.items():
+    for key, why in {**auction.repeats, **keyed.repeats}.items():
         log.warning('The part "%s" of "%s" may have run twice, because %s.', key, goal, why)
     return _collect_results(auction, run, records, opened, failures, checks)
 

@@ -88,6 +88,8 @@ class Auction:
     """By name: the latest reason why a bidder could not take a part. Only an error shows these."""
     declines: dict[str, dict[str, None]] = field(default_factory=dict)
     """By lot: the agents that have answered without a bid."""
+    repeats: dict[str, str] = field(default_factory=dict)
+    """By part: why it may have run twice."""
     mailed: Counter[str] = field(default_factory=Counter)
     """By bidder: the running parts that went by mail."""
     origin: Origin = Origin()
@@ -337,6 +339,9 @@ class MailLink:
         if self.worker.takes_only_tasks:
             auction.account.unmetered.add(peer.name)
 
+        def note_repeat() -> None:
+            auction.repeats[part.key] = f"{peer.name} got it again after an interruption"
+
         auction.mailed[peer.did] += 1
         connection.loop.call_later(AWARD_SECONDS, self._used.set)
         try:
@@ -344,7 +349,9 @@ class MailLink:
             content = await to_content(connection, what, part.input, self.worker.has_tag(CALLS_TAG))
             lease = auction.away_seconds(order)
             send = request_any_instance if self.worker.takes_only_tasks else request_task
-            result = await send(connection, peer, label, content, seconds, lease, facts, part.task)
+            result = await send(
+                connection, peer, label, content, seconds, lease, facts, part.task, on_resumed=note_repeat
+            )
         finally:
             auction.mailed[peer.did] -= 1
 
