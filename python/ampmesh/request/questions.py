@@ -18,8 +18,8 @@ ASKING_SECONDS = 3600
 LEASE_SECONDS = 10
 # No event tells that a listener is back.
 RETRY_SECONDS = 1
-# A listener that has crashed never answers, and the asker's key would stay blocked for an hour.
-LOST_LISTENER_SECONDS = 30
+# A listener that has crashed never answers, and the asker's key or lock would stay blocked for an hour.
+LOST_SECONDS_WITH_KEY, LOST_SECONDS = 30, 300
 QUESTIONS_MAX = 1000
 
 
@@ -56,11 +56,12 @@ async def answer_with(on_question: OnQuestion, question: Question) -> Any:
 async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Message, holds_key: bool = False) -> Any:
     """Returns `None` if the listener declines. Raises AMP-1407 if it has failed or ended."""
     heard_at = time.monotonic()
+    lost_seconds = LOST_SECONDS_WITH_KEY if holds_key else LOST_SECONDS
     while True:
         reply = await listeners.send_up(to, {"question": question})
         if reply["state"] != "away":
             heard_at = time.monotonic()
-        is_lost = holds_key and not to.is_lasting and time.monotonic() - heard_at > LOST_LISTENER_SECONDS
+        is_lost = not to.is_lasting and time.monotonic() - heard_at > lost_seconds
 
         match "closed" if is_lost else reply["state"]:
             case "answered":

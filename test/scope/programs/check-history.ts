@@ -88,6 +88,9 @@ function checkOrphan(history: History, action: Action): void {
   const hasLostRequester = hardFault && chain.some((one) => one.wasStopped || one.frame.kind === 'keep');
   if (isBesideFailure || hasLostRequester || (isUnwantedReply && step.op !== 'llm')) return;
 
+  // An unwanted reply is cancelled when it first waits for an LLM, and a call with a key learns of that at its renewal.
+  if (isUnwantedReply && keyedCount > 0 && idleAt - action.startedAt <= keyedCount * renewalMs) return;
+
   const left = chain[at]!;
   history.breach(`orphan: ${left.step.op}`, `${pathOf(action)} for ${idleAt - left.endedAt!} ms`);
 }
@@ -134,8 +137,11 @@ function checkBill(history: History, action: Action): void {
   const { usage } = action;
   if (usage === undefined || usage.unknown.length > 0 || action.wasStopped) return;
 
+  // A later attempt of a durable run gets the recorded bill of the attempt that has ended the step.
+  const recorded = history.actions.find((one) => one.id === action.id && one.usage && !one.wasStopped);
+  const billed = action.endedAt === action.startedAt ? recorded! : action;
   const spenders = listSpenders(history, action).filter((one) =>
-    chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id),
+    chainOf(one).some(({ id, frame }) => id === action.id && frame.id === billed.frame.id),
   );
   if (
     spenders.some(
