@@ -81,8 +81,8 @@ export class CallWindow {
   }
 
   /**
-   * Frames of one call keep their order. A probe or a status reports on all earlier frames of its two agents, and a call
-   * of a burst is only short because its input travels beside it.
+   * Frames of one call keep their order. A probe or a status reports on all earlier frames of its two agents, so it
+   * follows them. So does a call whose input has moved into a blob during a burst, or it would overtake earlier calls.
    */
   #mustFollow(one: OutgoingFrame): boolean {
     return this.#held.size > 0 && this.#heldCounts.has(listKeys(one).at(isBurstCall(one.frame) ? 0 : -1)!);
