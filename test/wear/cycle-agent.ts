@@ -50,6 +50,10 @@ async function vote(word: string, more = {}): Promise<void> {
   await self.decide({ question: `${word} ${fresh()}?`, ...terms, ...more });
 }
 
+/** A key's state stays, so the first round of even the smallest test must use each key. */
+const keyCount = 3;
+let keyedCount = 0;
+
 const cycles: Record<string, () => Promise<unknown>> = {
   call: async () => void (await self.call(echo, 'x')),
   'call-large': async () => void (await self.call(echo, randomUUID().repeat(8_000))),
@@ -72,7 +76,7 @@ const cycles: Record<string, () => Promise<unknown>> = {
   'coalition-cancelled': () => form(hang, { signal: AbortSignal.timeout(700) }),
   vote: () => vote('Go'),
   'vote-late': () => vote('Slow', { timeoutMs: 1_000 }),
-  keyed: async () => void (await self.call(chat, 'x', { key: `key${Math.floor(4 * Math.random())}` })),
+  keyed: async () => void (await self.call(chat, 'x', { key: `key${keyedCount++ % keyCount}` })),
   set: async () => void (await self.graph.set('pump', 'state', fresh())),
   async visit() {
     const guest = await start(defineAgent({ name: `job-${fresh()}` }));

@@ -3,9 +3,9 @@
 import asyncio
 import collections
 import gc
+import itertools
 import json
 import os
-import random
 import sys
 import time
 import tracemalloc
@@ -102,6 +102,9 @@ async def visit(is_serving: bool) -> None:
         await guest.call(echo, "x")
 
 
+# A key's state stays, so the first round of even the smallest test must use each key.
+KEYS = itertools.cycle(["key0", "key1", "key2"])
+
 CYCLES: dict[str, Callable[[], Awaitable[object]]] = {
     "call": lambda: agent.call(echo, "x"),
     "call-large": lambda: agent.call(echo, 36_000 * fresh()),
@@ -117,7 +120,7 @@ CYCLES: dict[str, Callable[[], Awaitable[object]]] = {
     "coalition-cancelled": lambda: asyncio.wait_for(form(hang), 0.7),
     "vote": lambda: vote("Go"),
     "vote-late": lambda: vote("Slow", timeout=1),
-    "keyed": lambda: agent.call(chat, "x", key=f"key{random.randrange(4)}"),
+    "keyed": lambda: agent.call(chat, "x", key=next(KEYS)),
     "set": lambda: agent.graph.set("pump", "state", fresh()),
     "visit": lambda: visit(False),
     "visit-serving": lambda: visit(True),
