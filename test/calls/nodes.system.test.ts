@@ -51,6 +51,18 @@ function createShouter() {
   return { runs, shouter: defineAgent({ name: 'shouter', skills }) };
 }
 
+/** A call waits 5 s for a skill that nobody has. A busy machine can need longer to restart the node of its only worker. */
+async function callPatiently(caller: Awaited<ReturnType<typeof start>>, text: string): Promise<string> {
+  const startedAtMs = Date.now();
+  try {
+    return await caller.call(shout, text);
+  } catch (error) {
+    expect(error).toMatchObject({ code: 'AMP-1406', facts: { outcome: 'not-started' } });
+    expect(Date.now() - startedAtMs).toBeGreaterThanOrEqual(5_000);
+    return callPatiently(caller, text);
+  }
+}
+
 test('a call between two nodes takes four socket messages and no commit', async () => {
   const { nodes, folder } = await useMesh().startSome(2);
   let frameCount = 0;
@@ -99,7 +111,7 @@ test.each([
   const running = caller.call(shout, 'running');
   await until(() => runs.length === 2);
   const stopped = mesh.nodes[at]!.stop();
-  const next = running.then(() => caller.call(shout, 'next'));
+  const next = running.then(() => callPatiently(caller, 'next'));
   expect(await running).toBe('RUNNING');
   await stopped;
   await mesh.restart(at, { port: Number(new URL(mesh.nodes[at]!.httpUrl).port) });
