@@ -205,6 +205,29 @@ test('a bidder that uses mail gets its waiting parts after its machine has stall
     expect(Object.values((await team).results)).toEqual(range(20).map(String));
   }));
 
+test.each([
+  ['crash', 'restart', 2_000],
+  ['crash', 'restart', 40_000],
+  ['freeze', 'thaw', 40_000],
+] as const)(
+  'a coalition waits for its only replica from a %s until the %s after %i ms',
+  (fault, end, awayMs) =>
+    testMesh(async (mesh) => {
+      const handler = solve.handle((text, self) => self.sleep(2_000).then(() => text));
+      await mesh.deploy(defineAgent({ name: 'solver', concurrency: 1, skills: [handler] }), {
+        replicas: [1],
+      });
+
+      const parts = Object.fromEntries(range(6).map((at) => [at, solve.with(String(at))]));
+      const team = mesh.user.formCoalition({ goal: 'Solve all', parts, timeoutMs: 200_000 });
+      await mesh.sleep(3_000);
+      await mesh[fault](1);
+      await mesh.sleep(awayMs);
+      await mesh[end](1);
+      expect(Object.values((await team).results)).toEqual(range(6).map(String));
+    }),
+);
+
 test.each(['succeeds', 'fails', 'misses its deadline'])('a coalition that %s awaits a slow onPart', (end) =>
   testMesh(async (mesh) => {
     const handler = solve.handle(async (text, self) => {
