@@ -119,6 +119,13 @@ def test_the_functions_and_methods_of_the_exports_have_their_source() -> None:
         assert f"def {one.__name__}" in inspect.getsource(one)
 
 
+@pytest.mark.xfail(reason="`inspect` looks for a class in the file of its `__module__`, which is `ampmesh`.")
+def test_the_exported_classes_have_their_source() -> None:
+    for one in EXPORTED_CLASSES:
+        if one.__name__ not in ("Claim", "Content"):
+            assert f"class {one.__name__}" in inspect.getsource(one)
+
+
 def test_the_exports_work_in_annotations() -> None:
     for one in EXPORTED_CLASSES:
         typing.get_type_hints(one)
