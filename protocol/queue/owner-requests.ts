@@ -2,6 +2,7 @@
 import { accept, type Checked, refuse } from '../errors.ts';
 import { KeyedQueue } from './keyed/keyed-queue.ts';
 import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import type { EndedState } from './queue-rows.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import { flowsQueue, isMeshQueue, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
 import { isStateOwner } from './state-queues.ts';
@@ -138,7 +139,7 @@ export function clearTasks(
     return { items: [count] };
   }
   // The cursor carries the time of the first page. Nobody can have read a result that arrived later.
-  const [afterKey, beganAt = atMs] = after?.split(' ') ?? [];
+  const [afterKey, beganAt = findLatestEnd(book, state, atMs)] = after?.split(' ') ?? [];
   const ended = book.rows
     .listWithArchived(state, afterKey, lookedAtMax)
     .filter(({ endedAt }) => after === undefined || endedAt <= Number(beganAt));
@@ -149,6 +150,11 @@ export function clearTasks(
   }
   const last = ended[lookedAtMax - 1];
   return { items: [own.length], next: last && `${last.key} ${beganAt}` };
+}
+
+/** Leaves out the present millisecond if no task has ended in it yet, because one still may. */
+function findLatestEnd({ rows }: QueueStateMachine, state: EndedState, atMs: number): number {
+  return rows.listEnded(state, rows.keyOfEndTime(state, atMs), 1).length > 0 ? atMs : atMs - 1;
 }
 
 /** Answers with the tasks that remain, so that a repeated request gets the same answer. */

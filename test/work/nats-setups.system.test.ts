@@ -64,6 +64,13 @@ async function fill(queue: Queue): Promise<{ readonly ids: string[]; readonly re
   }
 }
 
+/** Results that were refused can still fit a moment later, because the node asks for more storage every 2 s. */
+async function countSettledResults(queue: Queue): Promise<number> {
+  const { done } = await queue.stats();
+  await sleep(3_000);
+  return (await queue.stats()).done === done ? done : countSettledResults(queue);
+}
+
 describe.runIf(hasNats)('a quota of 8 MB', () => {
   async function startLimited(init: SpawnNatsInit, streamBytes?: number) {
     const { mesh, startNats } = createMesh();
@@ -121,8 +128,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
       text: expect.stringMatching(/queue full wait, because the work store is\s+full/),
     });
     expect(problems).toHaveLength(1);
-    const { done } = await queue.stats();
-    // More than one page, so that workers deliver while the purge runs.
+    const done = await countSettledResults(queue);
     expect(done).toBeGreaterThan(100);
     expect(await queue.clear('done')).toBe(done);
     await until(async () => (await queue.stats()).done > 0);

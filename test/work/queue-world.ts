@@ -22,7 +22,7 @@ export interface QueueWorldInit
   readonly neverKeepers?: readonly number[];
 }
 
-type Then<Item> = (items: readonly Item[], code?: string) => void;
+type Then<Item> = (items: readonly Item[], code?: string, next?: string) => void;
 
 export function createQueueWorld({
   nodeCount,
@@ -61,12 +61,12 @@ export function createQueueWorld({
     const say = (text: string) => isAttached() && at!.peer.agents.receive(at!.agent, text);
 
     function hear(text: string): void {
-      const { request, about = request, items = [], code } = JSON.parse(text);
+      const { request, about = request, items = [], code, explain } = JSON.parse(text);
       const asked = open.get(about);
       if (asked === undefined) return;
       if (code === 'AMP-2001') return void say(asked.text);
       open.delete(about);
-      asked.onAnswer(items, code);
+      asked.onAnswer(items, code, explain?.next);
     }
 
     function attach(): void {
