@@ -1,7 +1,8 @@
 /**
  * `node measure-votes.ts ROOT FOLDER`: prints the CPU ms of a vote in that release, on four nodes. With a third word, it
- * measures a call and a coalition of one part instead. It needs Linux.
+ * instead makes the calls or coalitions of one part that its parent orders, and replies with their CPU ms. It needs Linux.
  */
+import { on } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -10,7 +11,7 @@ import type { RunningAgent } from '../../client.ts';
 import { killSpawnedNodes, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 
 const [root, folder, measuresWork] = process.argv.slice(2) as [string, string, string?];
-const counts = measuresWork ? { warmUp: 300, measured: 600 } : { warmUp: 20, measured: 64 };
+const counts = { warmUp: 20, measured: 64 };
 /** Receipts, digests and repetitions follow a vote. */
 const settleMs = 5_000;
 const client: typeof import('../../client.ts') = await import(
@@ -45,18 +46,17 @@ function readCpuMs(): number {
   return threads.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1e6, 0);
 }
 
-/** @param scale multiplies the counts, so that the idle traffic stays a small share of a cheap request's cost */
-async function measure(vote: () => Promise<unknown>, scale: number): Promise<number> {
+async function measure(vote: () => Promise<unknown>): Promise<number> {
   async function repeat(count: number): Promise<void> {
     for (let done = 0; done < count; done++)
       if ((await vote()) !== 'yes') throw new Error('A vote has failed.');
     await sleep(settleMs);
   }
 
-  await repeat(scale * counts.warmUp);
+  await repeat(counts.warmUp);
   const beforeMs = readCpuMs();
-  await repeat(scale * counts.measured);
-  return (readCpuMs() - beforeMs) / (scale * counts.measured);
+  await repeat(counts.measured);
+  return (readCpuMs() - beforeMs) / counts.measured;
 }
 
 async function decide(rule: 'majority' | 'byzantine') {
@@ -72,21 +72,38 @@ async function decideByCalls() {
   return replies.filter((one) => one === 'yes').length >= 2 ? 'yes' : 'no';
 }
 
+async function printVoteCosts(): Promise<void> {
+  const kinds = {
+    calls: decideByCalls,
+    majority: () => decide('majority'),
+    byzantine: () => decide('byzantine'),
+  };
+  const costs: Record<string, number> = {};
+  for (const [name, run] of Object.entries(kinds)) costs[name] = await measure(run);
+  console.log(JSON.stringify(costs));
+}
+
+async function serveOrders(): Promise<void> {
+  const part = { goal: 'Water', parts: { one: reply.with('Water?') } };
+  const kinds = {
+    call: () => voters[0]!.call(reply, 'Water?'),
+    coalition: async () => (await voters[0]!.formCoalition(part)).results.one,
+  };
+
+  process.send!('ready');
+  for await (const [order] of on(process, 'message', { close: ['disconnect'] })) {
+    const { kind, count } = order as { kind: keyof typeof kinds; count: number };
+    const beforeMs = readCpuMs();
+    for (let done = 0; done < count; done++)
+      if ((await kinds[kind]()) !== 'yes') throw new Error(`A ${kind} has failed.`);
+    process.send!(readCpuMs() - beforeMs);
+  }
+}
+
 try {
   for (const name of ['grower', 'drone', 'rover', 'mast']) await start(name);
   await sleep(settleMs);
-
-  const part = { goal: 'Water', parts: { one: reply.with('Water?') } };
-  const kinds = measuresWork
-    ? {
-        call: () => voters[0]!.call(reply, 'Water?'),
-        coalition: async () => (await voters[0]!.formCoalition(part)).results.one,
-      }
-    : { calls: decideByCalls, majority: () => decide('majority'), byzantine: () => decide('byzantine') };
-
-  const costs: Record<string, number> = {};
-  for (const [name, run] of Object.entries(kinds)) costs[name] = await measure(run, name === 'call' ? 8 : 1);
-  console.log(JSON.stringify(costs));
+  await (measuresWork ? serveOrders() : printVoteCosts());
 } finally {
   await killSpawnedNodes();
 }
