@@ -50,7 +50,7 @@ async function vote(word: string, more = {}): Promise<void> {
   await self.decide({ question: `${word} ${fresh()}?`, ...terms, ...more });
 }
 
-/** A key's state stays, so the first round of even the smallest test must use each key. */
+/** The state of a key never expires. A key that the first round did not use would later look like a leak. */
 const keyCount = 3;
 let keyedCount = 0;
 

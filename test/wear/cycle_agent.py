@@ -102,7 +102,7 @@ async def visit(is_serving: bool) -> None:
         await guest.call(echo, "x")
 
 
-# A key's state stays, so the first round of even the smallest test must use each key.
+# The state of a key never expires. A key that the first round did not use would later look like a leak.
 KEYS = itertools.cycle(["key0", "key1", "key2"])
 
 CYCLES: dict[str, Callable[[], Awaitable[object]]] = {
