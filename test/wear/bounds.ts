@@ -14,6 +14,8 @@ const nodeCaches = {
   'node/adapters/ed25519-keys.ts privateKeys': 1_024,
   'node/adapters/ed25519-keys.ts publicKeys': 4_096,
   'node/model-sharing/conversations.ts places': 100_000,
+  // Two generations of unanswered awards, and the labels of skills and outcomes.
+  'node/observability/work-metrics.ts': 2 * 10_000 + 2 * 200,
   'node/runtime/core/attachment-cache.ts bySignature': 20_000,
   'node/runtime/discovery/absent-agents.ts holding': discoveryLimits.recordsPerNodeMax,
   'node/runtime/delivery/vote-only.ts voteOnlySpaces': 64,
@@ -23,6 +25,8 @@ const nodeCaches = {
   'node/runtime/replication/call-reader.ts callers': 4_096,
   'node/runtime/replication/call-reader.ts permits': 4_096,
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
+  'node/runtime/spaces/space-service.ts declined': 100_000,
+  'node/runtime/spaces/space-service.ts opened': 512,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
   // These two hold for each skill or queue.
   'protocol/work/worker-health.ts recent': 16,

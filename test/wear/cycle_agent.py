@@ -12,6 +12,7 @@ import tracemalloc
 import types
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 from ampmesh import Agent, AmpError, Skill, State, Task
@@ -178,12 +179,20 @@ def weigh(trimmed: list[str]) -> dict[str, int]:
     return {"heap": tracemalloc.get_traced_memory()[0]}
 
 
-async def obey(order: dict[str, Any]) -> object:
+def age(ms: float, awaited_ms: float) -> None:
     global ahead
+    file = Path(os.environ["PROBE_FOLDER"], "ahead-ms")
+    while float(file.read_text() or 0) < awaited_ms:
+        time.sleep(0.005)
+    ahead += ms / 1000
+
+
+async def obey(order: dict[str, Any]) -> object:
     if order["op"] == "run":
         return await repeat(order["cycle"], order["count"], order["atOnce"])
     if order["op"] == "age":
-        ahead += order["ms"] / 1000
+        # The reply is printed first.
+        asyncio.get_running_loop().call_soon(age, order["ms"], order["aheadMs"])
         return {}
     return weigh(order["trimmed"]) if order["op"] == "weigh" else sample()
 

@@ -13,7 +13,8 @@ export type ProbeOrder =
   | { readonly op: 'sample' }
   /** Cuts these collections back to their sizes in the first sample, which spoils the process. Then measures its memory, and may write a heap snapshot. */
   | { readonly op: 'weigh'; readonly trimmed: readonly string[]; readonly file: string | undefined }
-  | { readonly op: 'age'; readonly ms: number; readonly isWallOnly?: boolean };
+  /** Replies at once, stands still until the file `ahead-ms` holds `aheadMs`, and then lets `ms` pass. */
+  | { readonly op: 'age'; readonly ms: number; readonly aheadMs: number; readonly isWallOnly: boolean };
 
 /** The entries of maps and sets by the file and variable that have created them, and timers by their callback. Or bytes by their kind. */
 export type Holdings = Record<string, number>;
@@ -30,6 +31,7 @@ interface Timer {
 
 /** Shorter timers fire by themselves. */
 const longTimerMs = 30_000;
+const pollMs = 5;
 const root = join(import.meta.dirname, '../..');
 /** A collection of these files is named after the code that uses it. */
 const containers = /\/(compact-map|bounded-cache|probe)\.ts$/;
@@ -37,7 +39,8 @@ const containers = /\/(compact-map|bounded-cache|probe)\.ts$/;
 const vectorCaches = ['discovery/builtin-vectors.ts known', 'discovery/embed/word-table.ts kept'];
 
 const folder = process.env.PROBE_FOLDER!;
-let aheadMs = Number(readFileSync(join(folder, 'ahead-ms'), 'utf8'));
+const readAheadMs = () => Number(readFileSync(join(folder, 'ahead-ms'), 'utf8'));
+let aheadMs = readAheadMs();
 let steadyAheadMs = 0;
 const steadyNow = performance.now.bind(performance);
 const realNow = Date.now;
@@ -197,9 +200,12 @@ async function trim(names: readonly string[]): Promise<void> {
 }
 
 /** Moves both clocks, and fires each long timer that is due, once. */
-function age(ms: number, isWallOnly = false): Holdings {
+function age({ ms, aheadMs: awaitedMs, isWallOnly }: Extract<ProbeOrder, { op: 'age' }>): void {
+  const unchanging = new Int32Array(new SharedArrayBuffer(4));
+  while (readAheadMs() < awaitedMs) Atomics.wait(unchanging, 0, 0, pollMs);
+
   aheadMs += ms;
-  if (isWallOnly) return {};
+  if (isWallOnly) return;
 
   steadyAheadMs += ms;
   for (const timer of listLongTimers().filter(({ _idleTimeout: delayMs }) => delayMs <= ms)) {
@@ -207,11 +213,9 @@ function age(ms: number, isWallOnly = false): Holdings {
     if (timer._repeat === null) clearTimeout(timer as unknown as NodeJS.Timeout);
     setImmediate(() => run?.apply(timer, args));
   }
-  return {};
 }
 
-async function obey(order: ProbeOrder): Promise<Holdings> {
-  if (order.op === 'age') return age(order.ms, order.isWallOnly);
+async function measure(order: Exclude<ProbeOrder, { op: 'age' }>): Promise<Holdings> {
   if (order.op === 'sample') return countEntries();
 
   await trim(order.trimmed);
@@ -227,7 +231,8 @@ if (isMainThread)
   createServer((socket) =>
     socket.once('data', async (text) => {
       const order: ProbeOrder = JSON.parse(String(text));
-      socket.end(JSON.stringify(await obey(order)));
+      if (order.op === 'age') socket.end('{}', () => age(order));
+      else socket.end(JSON.stringify(await measure(order)));
     }),
   )
     .listen(join(folder, `${process.pid}.sock`))

@@ -229,19 +229,22 @@ export function createWatchedMesh(settings: readonly string[] = []) {
         });
         return existsSync(file) ? { ...bytes, heap: weighSnapshot(file) } : bytes;
       }),
-    /** Lets time pass at once. Only the service's wall clock moves, because it would take its node for hung. */
+    /**
+     * Lets time pass at once. No process moves on before all stand still, or one would refuse the messages of another as
+     * dated in the future. Only the service's wall clock moves, because it would take its node for hung.
+     */
     async age(ms: number): Promise<void> {
       aheadMs += ms;
-      writeFileSync(aheadFile, String(aheadMs));
       const isWatched = (pid: number) => watched.some((one) => one.pid === pid);
       const hosts = watched
         .filter(({ name }) => name === 'service')
         .flatMap(({ pid }) => listChildren(pid))
         .filter((pid) => !isWatched(pid) && existsSync(join(folder, `${pid}.sock`)));
       await Promise.all([
-        ...watched.map(({ name, tell }) => tell({ op: 'age', ms, isWallOnly: name === 'service' })),
-        ...hosts.map((pid) => tellProbe(pid, { op: 'age', ms, isWallOnly: true })),
+        ...watched.map(({ name, tell }) => tell({ op: 'age', ms, aheadMs, isWallOnly: name === 'service' })),
+        ...hosts.map((pid) => tellProbe(pid, { op: 'age', ms, aheadMs, isWallOnly: true })),
       ]);
+      writeFileSync(aheadFile, String(aheadMs));
       await sleep(settleMs);
     },
   };
