@@ -167,6 +167,20 @@ async def test_an_upgrade_passes_the_queue_on(mesh: Mesh, terms: dict[str, Any])
     assert pool.counts == {"v1": 1, "v2": 5}
 
 
+@pytest.mark.parametrize("nodes", [[1], [0, 1]])
+async def test_a_coalition_waits_for_the_successors_of_retired_replicas(mesh: Mesh, nodes: list[int]) -> None:
+    pool = Pool()
+    deployed = await mesh.deploy(lambda: pool.make("w", tag="v1"), replicas=nodes)
+    parts = {f"part{at}": report.with_input(f"2 {at}") for at in range(12)}
+    team = asyncio.ensure_future(mesh.user.form_coalition("Write all reports", parts, timeout=HOUR))
+    await asyncio.sleep(3)
+    await asyncio.gather(*(retire(replica) for replica in deployed.replicas))
+    await asyncio.sleep(20)
+    await deployed.upgrade(lambda: pool.make("w", tag="v2"))
+    assert len((await team).results) == 12
+    assert pool.counts["v2"] > 0
+
+
 async def test_no_durable_call_is_lost_in_an_upgrade(mesh: Mesh) -> None:
     def make() -> Agent:
         agent = Agent("cashier", at_once=64)

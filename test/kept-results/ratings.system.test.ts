@@ -228,6 +228,26 @@ test.each([
     }),
 );
 
+test.each([
+  [[1], 0],
+  [[1], 20_000],
+  [[1, 2], 20_000],
+])('a coalition whose replicas on the nodes %j retire waits %i ms for their successors', (replicas, awayMs) =>
+  testMesh(async (mesh) => {
+    const handler = solve.handle((text, self) => self.sleep(2_000).then(() => text));
+    const agent = defineAgent({ name: 'solver', concurrency: 1, skills: [handler] });
+    const deployed = await mesh.deploy(agent, { replicas });
+
+    const parts = Object.fromEntries(range(12).map((at) => [at, solve.with(String(at))]));
+    const team = mesh.user.formCoalition({ goal: 'Solve all', parts, timeoutMs: 200_000 });
+    await mesh.sleep(3_000);
+    await Promise.all(deployed.replicas.map((replica) => replica.retire()));
+    await mesh.sleep(awayMs);
+    await deployed.upgrade(agent);
+    expect(Object.values((await team).results)).toEqual(range(12).map(String));
+  }),
+);
+
 test.each(['succeeds', 'fails', 'misses its deadline'])('a coalition that %s awaits a slow onPart', (end) =>
   testMesh(async (mesh) => {
     const handler = solve.handle(async (text, self) => {
