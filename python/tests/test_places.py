@@ -250,6 +250,29 @@ async def test_a_drain_waits_for_a_ballot_that_begins_during_other_work(mesh: Me
     assert events == ["voted", "drained"]
 
 
+async def test_a_steady_flow_of_votes_does_not_hold_a_retiring_voter(mesh: Mesh) -> None:
+    judge = Agent("judge")
+
+    @judge.on_ballot
+    async def vote(_: object) -> str:
+        await asyncio.sleep(0.5)
+        return "yes"
+
+    others = [Agent("first"), Agent("second")]
+    for one in others:
+        one.on_ballot(lambda _: "yes")
+    await mesh.start(judge, *others)
+
+    async def decide_after(seconds: float) -> None:
+        await asyncio.sleep(seconds)
+        await mesh.user.decide("Restart?", ["yes", "no"], voters=["judge", "first", "second"])
+
+    ending = asyncio.ensure_future(settle(decide_after(at * 0.3) for at in range(40)))
+    await asyncio.sleep(2)
+    assert (await settle([retire(judge)]))[1] < 2
+    assert (await ending)[0] == {"ok": 40}
+
+
 async def test_an_idle_replica_retires_at_once(mesh: Mesh) -> None:
     await mesh.start(worker := Pool().make("w"))
     await mesh.user.call(report, "0")

@@ -7,7 +7,7 @@ import ctypes
 import inspect
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, suppress
 from typing import Any
 
 from ..apps.launch.exiting import convert_exit, has_caller
@@ -28,6 +28,9 @@ class Workload(WorkTracker):
         self.scopes: dict[Scope, None] = {}
         """Those of the handlers that run for a call or a task."""
         self._offers: set[asyncio.Future[None]] = set()
+        self._ballots: set[asyncio.Future[None]] = set()
+        self._takes_ballots = asyncio.Event()
+        self._takes_ballots.set()
         self._count = 0
         self._idle = asyncio.Event()
         self._idle.set()
@@ -37,12 +40,6 @@ class Workload(WorkTracker):
         """Marks running work. After `drain` it blocks, so that no new work begins."""
         if self.draining.is_set():
             await asyncio.Future()
-        with self.hold_promised():
-            yield
-
-    @contextmanager
-    def hold_promised(self) -> Iterator[None]:
-        """Like `hold`, for work that somebody already waits for. After `drain` it still begins."""
         self._count += 1
         self._idle.clear()
         try:
@@ -52,26 +49,42 @@ class Workload(WorkTracker):
             if self._count == 0:
                 self._idle.set()
 
-    @contextmanager
-    def offering(self) -> Iterator[None]:
-        """Marks an `on_broadcast`. One that nobody awaits any more can run for minutes, so `drain` limits its wait."""
-        ended = asyncio.get_running_loop().create_future()
-        self._offers.add(ended)
-        try:
+    @asynccontextmanager
+    async def voting(self) -> AsyncIterator[None]:
+        """Marks a ballot. Its vote already waits for it, so it still begins after `drain`."""
+        await self._takes_ballots.wait()
+        with _mark_running(self._ballots):
             yield
-        finally:
-            self._offers.remove(ended)
-            ended.set_result(None)
+
+    def offering(self) -> AbstractContextManager[None]:
+        """Marks an `on_broadcast`. One that nobody awaits any more can run for minutes, so `drain` limits its wait."""
+        return _mark_running(self._offers)
 
     async def drain(self) -> None:
         self.draining.set()
         if self._offers:
             await asyncio.wait(self._offers, timeout=OFFER_DRAIN_SECONDS)
-        await self.until_idle()
+        await self._idle.wait()
 
-    async def until_idle(self) -> None:
-        while self._count > 0:
-            await self._idle.wait()
+    async def finish_ballots(self) -> None:
+        """Waits for the running ballots. No other begins meanwhile, or a steady flow of votes would hold the agent."""
+        self._takes_ballots.clear()
+        try:
+            if self._ballots:
+                await asyncio.wait(self._ballots)
+        finally:
+            self._takes_ballots.set()
+
+
+@contextmanager
+def _mark_running(running: set[asyncio.Future[None]]) -> Iterator[None]:
+    ended = asyncio.get_running_loop().create_future()
+    running.add(ended)
+    try:
+        yield
+    finally:
+        running.remove(ended)
+        ended.set_result(None)
 
 
 async def call(

@@ -242,6 +242,7 @@ class Mesh:
         return all(
             (one._starting is None or one._starting.done())
             and one._joined.workload._idle.is_set()
+            and not one._joined.workload._ballots
             and not one._incoming.running
             for one in self._agents
             if one._joined

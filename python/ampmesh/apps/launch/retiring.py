@@ -25,7 +25,7 @@ async def drain_within(agent: "Agent", seconds: float) -> bool:
 
     async def finish(workload: Workload) -> None:
         await asyncio.gather(agent.drain(), agent._tasks.finish())
-        await workload.until_idle()
+        await workload.finish_ballots()
 
     try:
         await asyncio.wait_for(finish(agent._joined.workload), seconds)

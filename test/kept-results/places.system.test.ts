@@ -1,0 +1,502 @@
+/**
+ * Programs that gave right results in 0.11.0, each beside a later change of places, of stopping agents or of the order of
+ * calls. Those that are expected to fail are the exceptions that the changelog names.
+ */
+import { describe, expect, test } from 'vitest';
+import { defineAgent, defineSkill, defineTopic, type Self } from '../../index.ts';
+import { testMesh } from '../../testing/index.ts';
+
+const range = (count: number) => [...Array(count).keys()];
+const numbers = (count: number) => range(count).map(String);
+const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+
+const echo = defineSkill({ name: 'echo', description: 'Repeats a text' });
+const work = defineSkill({ name: 'work', description: 'Handles an order' });
+const price = defineSkill({ name: 'price', description: 'Names a price' });
+const solve = defineSkill({ name: 'solve', description: 'Solves a problem', readOnly: true });
+const echoer = defineAgent({ name: 'echoer', skills: [echo.handle((text) => text)] });
+
+function createGauge() {
+  let count = 0;
+  const gauge = {
+    peak: 0,
+    async during<Value>(act: () => Promise<Value>): Promise<Value> {
+      count += 1;
+      gauge.peak = Math.max(gauge.peak, count);
+      try {
+        return await act();
+      } finally {
+        count -= 1;
+      }
+    },
+  };
+  return gauge;
+}
+
+function createLock() {
+  let last: Promise<unknown> = Promise.resolve();
+  return <Value>(act: () => Promise<Value>): Promise<Value> => {
+    const result = last.then(act);
+    last = result.catch(() => undefined);
+    return result;
+  };
+}
+
+describe('if only some handlers call an agent first, at most 16 use', () => {
+  const uses: Record<string, { use: (self: Self) => Promise<unknown>; concurrency?: number }> = {
+    'a quick database': { use: () => pause(200) },
+    'a slow database': { use: () => pause(8_000) },
+    'a slow database with a written limit': { use: () => pause(8_000), concurrency: 16 },
+    'a slow LLM': { use: (self) => self.llm('Summarize') },
+    'a slow LLM of another library': { use: (self) => self.think(() => pause(8_000)) },
+    'a device that they wait for with `self.sleep`': { use: (self) => self.sleep(8_000) },
+  };
+
+  const play = (kind: string) =>
+    testMesh({ llm: () => pause(8_000).then(() => 'short') }, async ({ user, start }) => {
+      const { use, concurrency } = uses[kind]!;
+      const gauge = createGauge();
+      const handler = work.handle(
+        async (text, self) => {
+          if (Number(text) % 3 === 0) await self.call(echo, text);
+          await gauge.during(() => use(self));
+          return text;
+        },
+        concurrency === undefined ? {} : { concurrency },
+      );
+      await start(echoer, defineAgent({ name: 'worker', skills: [handler] }));
+
+      await Promise.all(numbers(60).map((text) => user.call(work, text)));
+      expect(gauge.peak).toBe(16);
+    });
+
+  test.for(Object.keys(uses).filter((kind) => kind !== 'a slow database'))('%s', play);
+  test.fails('a slow database', () => play('a slow database'));
+});
+
+test('at most 16 handlers use a slow database after calls of different durations', () =>
+  testMesh(async ({ user, start }) => {
+    const gauge = createGauge();
+    const slowEcho = echo.handle((text, self) => self.sleep((Number(text) % 5) * 700).then(() => text));
+    const handler = work.handle(async (text, self) => {
+      await self.call(echo, text);
+      await gauge.during(() => pause(8_000));
+      return text;
+    });
+    await start(
+      defineAgent({ name: 'echoer', skills: [slowEcho] }),
+      defineAgent({ name: 'worker', skills: [handler] }),
+    );
+
+    await Promise.all(numbers(60).map((text) => user.call(work, text)));
+    expect(gauge.peak).toBe(16);
+  }));
+
+test('twelve handlers that call an agent under a lock each get their own number', () =>
+  testMesh(async ({ user, start }) => {
+    const withLock = createLock();
+    let last = 0;
+    const handler = work.handle((_, self) =>
+      withLock(async () => {
+        last = Number(await self.call(echo, String(last + 1)));
+        return String(last - 1);
+      }),
+    );
+    await start(echoer, defineAgent({ name: 'worker', skills: [handler] }));
+
+    const replies = await Promise.all(numbers(12).map((text) => user.call(work, text)));
+    expect(new Set(replies)).toEqual(new Set(numbers(12)));
+  }));
+
+describe('an agent with `concurrency: 1` that awaits a broadcast', () => {
+  const collectOffer = work.handle(async (text, self) => {
+    const offers = await self.broadcast(text, { waitMs: 8_000 });
+    return offers.find(({ name }) => name === 'listener')?.offer ?? 'no offer';
+  });
+  const shop = defineAgent({ name: 'shop', concurrency: 1, skills: [price.handle(() => '3'), collectOffer] });
+  const listenWith = (makeOffer: (self: Self) => Promise<string>) =>
+    defineAgent({
+      name: 'listener',
+      onBroadcast: async (_, self) => ({ offer: await makeOffer(self), confidence: 1 }),
+    });
+
+  test('is called back by the voter that a listener asks', () =>
+    testMesh(async ({ user, start }) => {
+      const voter = defineAgent({ name: 'voter', onBallot: (_, self) => self.call(price, 'tea') });
+      const listener = listenWith(async (self) => {
+        const vote = await self.decide({ question: 'Which price?', options: ['3', '4'], voters: ['voter'] });
+        return vote.outcome;
+      });
+      await start(shop, voter, listener);
+      expect(await user.call(work, 'Who delivers?')).toBe('3');
+    }));
+
+  test('is called back by the bidder that a listener asks', () =>
+    testMesh(async ({ user, start }) => {
+      const carrier = defineAgent({
+        name: 'carrier',
+        onBid: async (_, self) => Number(await self.call(price, 'tea')) / 10,
+        skills: [solve.handle(() => 'by van')],
+      });
+      const listener = listenWith(async (self) => {
+        const team = await self.formCoalition({ goal: 'Deliver', parts: { route: solve.with('tea') } });
+        return team.results.route;
+      });
+      await start(shop, carrier, listener);
+      expect(await user.call(work, 'Who delivers?')).toBe('by van');
+    }));
+
+  test.fails('is called back by the queue worker that a listener asks', () =>
+    testMesh(async ({ user, start, sleep }) => {
+      const clerk = defineAgent({
+        name: 'clerk',
+        onStart(self) {
+          self.agent.queue<string, string>('quotes').serve((task) => self.call(price, task.value));
+        },
+      });
+      const listener = listenWith(async (self) => {
+        const queue = self.agent.queue<string, string>('quotes');
+        return queue.result(await queue.add('tea'));
+      });
+      await start(shop, clerk, listener);
+      await sleep(10_000);
+      expect(await user.call(work, 'Who delivers?')).toBe('3');
+    }));
+
+  test('is called back by a third agent with a key that a listener asks', () =>
+    testMesh(async ({ user, start, sleep }) => {
+      const quote = defineSkill({ name: 'quote', description: 'Stores a quote', state: { name: 'quotes' } });
+      const broker = defineAgent({
+        name: 'broker',
+        skills: [quote.handle((text, self) => self.call(price, text))],
+      });
+      const listener = listenWith((self) => self.call(quote, 'tea', { key: 'tea' }));
+      await start(shop, broker, listener);
+      await sleep(10_000);
+      expect(await user.call(work, 'Who delivers?')).toBe('3');
+    }));
+
+  test.fails('is called back by a subscriber of the topic on which a listener asks', () =>
+    testMesh(async ({ user, start, sleep }) => {
+      const questions = defineTopic('questions');
+      const answers = defineTopic('answers');
+      const answer = Promise.withResolvers<string>();
+      const clerk = defineAgent({
+        name: 'clerk',
+        topics: [questions.handle(async (text, self) => self.publish(answers, await self.call(price, text)))],
+      });
+      const listener = defineAgent({
+        name: 'listener',
+        topics: [answers.handle((text) => answer.resolve(text))],
+        async onBroadcast(_, self) {
+          await self.publish(questions, 'tea');
+          return { offer: await answer.promise, confidence: 1 };
+        },
+      });
+      await start(shop, clerk, listener);
+      await sleep(3_000);
+      expect(await user.call(work, 'Who delivers?')).toBe('3');
+    }));
+
+  test('is called back by a listener through a client that it made at its start', () =>
+    testMesh(async ({ user, start }) => {
+      let fetchPrice: () => Promise<string>;
+      const listener = defineAgent({
+        name: 'listener',
+        onStart(self) {
+          fetchPrice = () => self.call(price, 'tea');
+        },
+        onBroadcast: async () => ({ offer: await fetchPrice(), confidence: 1 }),
+      });
+      await start(shop, listener);
+      expect(await user.call(work, 'Who delivers?')).toBe('3');
+    }));
+
+  test('is called back by a listener that serves two shops one after the other', () =>
+    testMesh(async ({ user, start }) => {
+      const withLock = createLock();
+      const listener = listenWith((self) =>
+        withLock(async () => {
+          const prices = await Promise.all(['east', 'west'].map((to) => self.call(price, 'tea', { to })));
+          return prices.join();
+        }),
+      );
+      const createShop = (name: string) =>
+        defineAgent({ name, concurrency: 1, skills: [price.handle(() => name), collectOffer] });
+      await start(createShop('east'), createShop('west'), listener);
+
+      const offers = await Promise.all(
+        ['east', 'west'].map((to) => user.call(work, 'Who delivers?', { to })),
+      );
+      expect(offers).toEqual(['east,west', 'east,west']);
+    }));
+});
+
+describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
+  const names = defineSkill({ name: 'names', description: 'Lists names', stream: true });
+  const sizes = defineSkill({ name: 'sizes', description: 'Lists sizes', stream: true });
+  const shop = defineAgent({
+    name: 'shop',
+    concurrency: 1,
+    skills: [price.handle(() => '3'), names.handle(() => numbers(100)), sizes.handle(() => numbers(100))],
+  });
+
+  test('serves two streams that one reader zips', () =>
+    testMesh(async ({ user, start }) => {
+      await start(shop);
+      const second = user.stream(sizes, 'all')[Symbol.asyncIterator]();
+      const pairs: string[] = [];
+      for await (const name of user.stream(names, 'all'))
+        pairs.push(`${name}:${(await second.next()).value}`);
+      await second.next();
+      expect(pairs).toEqual(range(100).map((at) => `${at}:${at}`));
+    }));
+
+  test('is called back for each item by several workers of the reader within the deadline', () =>
+    testMesh(async ({ user, start }) => {
+      const helpers = numbers(15).map((at) =>
+        defineAgent({ name: `helper-${at}`, skills: [echo.handle((text, self) => self.call(price, text))] }),
+      );
+      await start(shop, ...helpers);
+
+      let sum = 0;
+      for await (const name of user.stream(names, 'all'))
+        sum += Number(await user.call(echo, name, { to: `helper-${Number(name) % 15}` }));
+      expect(sum).toBe(300);
+    }));
+
+  test('is called back by a third agent whose own call has a short deadline', () =>
+    testMesh(async ({ user, start }) => {
+      const lookUp = echo.handle((text, self) => self.call(price, text, { timeoutMs: 500 }));
+      await start(shop, defineAgent({ name: 'broker', skills: [lookUp] }));
+
+      let sum = 0;
+      for await (const name of user.stream(names, 'all')) sum += Number(await user.call(echo, name));
+      expect(sum).toBe(300);
+    }));
+
+  test.fails('is called back through a third agent in each of twenty streams within a minute', () =>
+    testMesh(async ({ user, start }) => {
+      const lookUp = echo.handle((text, self) => self.call(price, text));
+      const report = work.handle(async (_, self) => {
+        let sum = 0;
+        for (const page of numbers(20))
+          for await (const name of self.stream(names, page))
+            if (name === '1') sum += Number(await self.call(echo, name));
+        return String(sum);
+      });
+      await start(
+        shop,
+        defineAgent({ name: 'broker', skills: [lookUp] }),
+        defineAgent({ name: 'reporter', skills: [report] }),
+      );
+      expect(await user.call(work, 'all')).toBe('60');
+    }));
+});
+
+describe('a voter that stops', () => {
+  const question = { question: 'Go?', options: ['yes', 'no'] } as const;
+  const createVoter = (name: string, ballot: string, thinkMs = 0) =>
+    defineAgent({ name, onBallot: (_, self) => self.sleep(thinkMs).then(() => ballot) });
+
+  test('finishes the deciding ballot that it has begun', () =>
+    testMesh(async ({ user, start, sleep }) => {
+      const voters = await start(
+        createVoter('a', 'yes', 8_000),
+        createVoter('b', 'yes'),
+        createVoter('c', 'no'),
+      );
+      const vote = user.decide({ ...question, voters });
+      await sleep(2_000);
+      await voters[0].stop();
+      expect((await vote).outcome).toBe('yes');
+    }));
+
+  test.for([0, 1_000])('keeps its time limit of %i ms while the vote awaits other voters', (limitMs) =>
+    testMesh(async ({ user, startOn, freeze, sleep }) => {
+      const [voter] = await startOn(1, createVoter('a', 'yes'));
+      const absent = await startOn(2, createVoter('b', 'yes'), createVoter('c', 'yes'));
+      const frozen = freeze(2);
+      const vote = user.decide({ ...question, voters: [voter, ...absent] }).catch(() => undefined);
+      await sleep(500);
+
+      const stoppedAt = Date.now();
+      await voter.stop(limitMs);
+      expect(Date.now() - stoppedAt).toBeLessThan(limitMs + 500);
+      await Promise.all([frozen, vote]);
+    }),
+  );
+
+  test.for([40, 130])('is not held by a steady flow of %i votes', (count) =>
+    testMesh(async ({ user, start, sleep }) => {
+      const voters = await start(
+        createVoter('a', 'yes', 500),
+        createVoter('b', 'yes'),
+        createVoter('c', 'yes'),
+      );
+      const votes = range(count).map((at) =>
+        sleep(at * 300).then(() => user.decide({ ...question, voters })),
+      );
+      await sleep(2_000);
+
+      const stoppedAt = Date.now();
+      await voters[0].stop();
+      const stopMs = Date.now() - stoppedAt;
+      const outcomes = (await Promise.all(votes)).map(({ outcome }) => outcome);
+      expect(outcomes).toEqual(Array(count).fill('yes'));
+      expect(stopMs).toBeLessThan(2_000);
+    }),
+  );
+
+  test('after its own ballot does not wait for a slow voter', () =>
+    testMesh(async ({ user, start, sleep }) => {
+      const voters = await start(
+        createVoter('a', 'yes'),
+        createVoter('b', 'yes', 20_000),
+        createVoter('c', 'no'),
+      );
+      const vote = user.decide({ ...question, voters });
+      await sleep(2_000);
+
+      const stoppedAt = Date.now();
+      await voters[0].stop();
+      const stopMs = Date.now() - stoppedAt;
+      expect((await vote).outcome).toBe('yes');
+      expect(stopMs).toBeLessThan(1_000);
+    }));
+});
+
+describe.for(['gossip', 'dht'] as const)(
+  'with the %s index, a part that has failed at one bidder',
+  (index) => {
+    const broken = defineAgent({
+      name: 'broken',
+      onBid: () => 1,
+      skills: [
+        solve.handle(async (_, self): Promise<string> => {
+          await self.sleep(2_000);
+          throw new Error('out of memory');
+        }),
+      ],
+    });
+    const createSolver = (version: string) =>
+      defineAgent({
+        name: 'solver',
+        concurrency: 1,
+        onBid: () => 0.3,
+        skills: [
+          solve.handle(() => version),
+          work.handle((text, self) => self.sleep(10_000).then(() => text)),
+        ],
+      });
+    const one = { goal: 'Solve', parts: { one: solve.with('1') } };
+
+    test.for([500, 1_950, 4_000])('is done by a busy agent that is upgraded after %i ms', (afterMs) =>
+      testMesh({ index }, async ({ user, start, deploy, sleep }) => {
+        await start(broken);
+        const deployment = await deploy(createSolver('old'), { replicas: [1] });
+        const busy = user.call(work, 'long');
+        await sleep(500);
+
+        const upgraded = sleep(afterMs).then(() => deployment.upgrade(createSolver('new')));
+        const [team] = await Promise.all([user.formCoalition(one), busy, upgraded]);
+        expect(team.workers.one).toBe('solver');
+      }),
+    );
+
+    test('is done by an idle agent that is upgraded meanwhile', () =>
+      testMesh({ index }, async ({ user, start, deploy, sleep }) => {
+        await start(broken);
+        const deployment = await deploy(createSolver('old'), { replicas: [1, 2] });
+
+        const upgraded = sleep(700).then(() => deployment.upgrade(createSolver('new')));
+        const [team] = await Promise.all([user.formCoalition(one), upgraded]);
+        expect(team.workers.one).toBe('solver');
+      }));
+
+    test.for(['crash', 'freeze'] as const)('waits for the sound replica of that bidder after a %s', (fault) =>
+      testMesh({ index }, async (mesh) => {
+        let brokenDid = '';
+        const handler = solve.handle(async (_, self) => {
+          await self.sleep(2_000);
+          if (self.did === brokenDid) throw new Error('the disk is full');
+          return 'solved';
+        });
+        const onBid = (_: unknown, self: Self) => (self.did === brokenDid ? 1 : 0.3);
+        const solver = defineAgent({ name: 'solver', onBid, skills: [handler] });
+        const { replicas } = await mesh.deploy(solver, { replicas: [1, 2] });
+        brokenDid = replicas[0]!.did;
+
+        async function disturb(): Promise<void> {
+          await mesh.sleep(1_000);
+          await mesh[fault](2);
+          await mesh.sleep(5_000);
+          await (fault === 'crash' ? mesh.restart(2) : mesh.thaw(2));
+        }
+        const [team] = await Promise.all([mesh.user.formCoalition(one), disturb()]);
+        expect(team.results.one).toBe('solved');
+      }),
+    );
+  },
+);
+
+describe('calls that are made without waiting', () => {
+  const padded = (at: number, bytes: number) => String(at).padEnd(bytes);
+
+  const alternate = (sizes: readonly number[]) =>
+    testMesh(async ({ user, startOn }) => {
+      const started: number[] = [];
+      const handler = work.handle((text) => String(started.push(Number(text))), { concurrency: 1 });
+      await startOn(1, defineAgent({ name: 'log', skills: [handler] }));
+      await user.call(work, '0');
+
+      await Promise.all(range(40).map((at) => user.call(work, padded(at + 1, sizes[at % 2]!))));
+      expect(started).toEqual(range(41));
+    });
+
+  test.for([
+    [900, 1_100],
+    [3_900, 4_300],
+    [7_500, 8_500],
+    [60_000, 70_000],
+  ])('start in their order if they have %i or %i bytes', alternate);
+  test.fails('start in their order if they have just below or above 16 KiB', () =>
+    alternate([15_000, 17_000]));
+
+  test('keep their order on one key if their sizes differ', () =>
+    testMesh(async ({ user, startOn }) => {
+      const state = { name: 'upload', initial: { count: 0 } };
+      const append = defineSkill({ name: 'append', description: 'Appends a chunk', state });
+      const handler = append.handle((_, __, { state }) => String(state.count++));
+      await startOn(1, defineAgent({ name: 'store', skills: [handler] }));
+
+      const chunks = range(24).map((at) => padded(at, at % 2 === 0 ? 10_000 : 1));
+      const counts = await Promise.all(chunks.map((chunk) => user.call(append, chunk, { key: 'a' })));
+      expect(counts).toEqual(numbers(24));
+    }));
+
+  test('let a long call through a steady flow of short ones', () =>
+    testMesh(async ({ user, startOn }) => {
+      await startOn(1, echoer);
+      let isDone = false;
+      const flows = range(12).map(async () => {
+        while (!isDone) await user.call(echo, 'ping');
+      });
+
+      const reply = await user.call(echo, padded(1, 500_000), { timeoutMs: 3_000 }).finally(() => {
+        isDone = true;
+      });
+      await Promise.all(flows);
+      expect(reply).toHaveLength(500_000);
+    }));
+});
+
+test.for([1, 501, 1_100])('a purge right after the last of %i results deletes all of them', (count) =>
+  testMesh({ nodes: 1 }, async ({ user }) => {
+    const queue = user.agent.queue<string, string>('mails');
+    queue.serve((task) => task.value, { concurrency: 64 });
+    await Promise.all(numbers(count).map(async (text) => queue.result(await queue.add(text))));
+
+    expect(await queue.clear('done')).toBe(count);
+  }),
+);
