@@ -18,13 +18,19 @@ const isBelowReply = (action: Action) =>
 const mayLose = (action: Action) =>
   chainOf(action).some(({ step, error, mayLoseRequest }) => mayLoseRequest || (step.op === 'par' && error));
 
+/** A durable run replays what an earlier attempt has seen, perhaps at an agent with other options. */
+const findFirstAttempt = ({ actions }: History, action: Action) =>
+  action.endedAt === action.startedAt
+    ? actions.find(({ id, seen }) => id === action.id && seen === action.seen)!
+    : action;
+
 function checkSeen(history: History, action: Action): void {
   const { seen, step } = action;
   const detail = `${pathOf(action)}: ${seen}`;
 
   if (seen !== 'none' && seen !== jobOf(action)) history.breach(`another job's ${step.op}`, detail);
   else if (seen !== 'none' && isBelowReply(action)) history.breach(`a reply has a ${step.op}`, detail);
-  else if (seen === 'none' && !isBelowReply(action) && !mayLose(action))
+  else if (seen === 'none' && !isBelowReply(action) && !mayLose(findFirstAttempt(history, action)))
     history.breach(`loses ${step.op}`, detail);
 }
 
