@@ -67,3 +67,23 @@ test('a durable call that every replica refuses ends as not-started', () =>
     const { ends } = await settle(range(8, () => mesh.user.call(report, '2000', { durable: true })));
     expect(ends).toEqual({ ok: 4, 'not-started': 4 });
   }));
+
+test('a bidder by mail that has begun to stop since its bid leaves its part to another bidder', () =>
+  play({}, async (_, mesh) => {
+    const define = (name: string, confidence: number, bidMs: number) =>
+      defineAgent({
+        name,
+        onMessage: () => undefined,
+        onBid: (_, self) => self.sleep(bidMs).then(() => confidence),
+        skills: [report.handle((text, self) => self.sleep(Number(text)).then(() => name))],
+      });
+    const [leaving] = await mesh.start(define('leaving', 1, 0), define('staying', 0.5, 800));
+    const holding = mesh.user.call(report, '25000', { to: 'leaving', timeoutMs: 30_000 });
+
+    const parts = { one: report.with('0') };
+    const team = mesh.user.formCoalition({ goal: 'Report', parts, attempts: 1, timeoutMs: 10_000 });
+    await sleep(400);
+    const stopping = leaving.stop();
+    expect((await team).results).toEqual({ one: 'staying' });
+    await Promise.all([holding, stopping]);
+  }));

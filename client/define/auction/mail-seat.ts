@@ -106,7 +106,11 @@ export class MailSeat {
       this.#open.get(received.body.task)?.fail('failed', received.body.reason);
     if (received?.space !== this.#auction.id) return;
 
-    if (received.type === 'decline') return this.#failAll('failed', received.body.reason);
+    if (received.type === 'decline') {
+      const { reason } = received.body;
+      const isRefusal = !this.#isMember && reason === 'stopping';
+      return isRefusal ? this.#failAll('denied', 'it is stopping') : this.#failAll('failed', reason);
+    }
     if (received.type === 'accept' && !this.#isMember) this.#admit();
     if (this.#isMember) this.#expectHeartbeat();
     if (received.type !== 'award' && received.type !== 'result') return;

@@ -42,6 +42,8 @@ export function serveCoalitions(
     readonly store?: AgentStore;
     /** With so many seats, the agent leaves further ones to the requester's other bidders, if there are any. */
     readonly concurrencyMax?: number;
+    /** @internal While this holds, the agent declines invitations, because it would never start their work. */
+    readonly isStopping?: () => boolean;
   } = {},
 ): CoalitionService {
   const store = init.store ?? createMemoryStore();
@@ -90,9 +92,11 @@ export function serveCoalitions(
 
   function takeSeat({ from, body: { coalition, grant } }: IncomingWork<'invite'>, { ext }: Delivered): void {
     const limit = ext?.hasReserves === true ? Math.min(seatsMax, init.concurrencyMax ?? seatsMax) : seatsMax;
-    if (countSeats() < limit) return void seats.set(coalition, openSeat(coalition, from, grant));
+    const isStopping = init.isStopping?.() === true;
+    if (!isStopping && countSeats() < limit)
+      return void seats.set(coalition, openSeat(coalition, from, grant));
 
-    const body = { task: coalition, fencing: 1, reason: 'busy' };
+    const body = { task: coalition, fencing: 1, reason: isStopping ? 'stopping' : 'busy' };
     createMessenger(agent, { space: coalition }).say(from, { type: 'decline', body });
   }
 

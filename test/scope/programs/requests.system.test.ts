@@ -18,7 +18,7 @@ const pastFailures = isGate
   ? []
   : [
       10_090, 20_055, 20_201, 20_205, 20_235, 20_295, 30_031, 30_065, 30_137, 30_274, 31_059, 31_067, 31_108,
-      31_160, 31_169, 31_211, 32_296,
+      31_160, 31_169, 31_211, 32_296, 33_047, 33_118,
     ];
 const seeds = [...Array.from({ length }, (_, at) => readFirstSeed(10_000) + at), ...pastFailures];
 const rows = [...new Set(seeds)].map((seed) => {
