@@ -57,6 +57,7 @@ test.each([
   'kept_requests',
   'private_texts',
   'recovery',
+  'shared_bids',
   'spans',
   'thinking',
   'topic_gaps',

@@ -92,6 +92,9 @@ class Reply(Generic[Value]):
     def _note_cost(self, wait: object, is_open: bool) -> bool:
         """Returns whether the reply is cancelled. Any thread can call it."""
         (self._costs.add if is_open else self._costs.discard)(wait)
+        # All replies for one account get its reports, so one that has asked nobody did not cause them.
+        if is_open and self._life.has_asked_others:
+            self._life.has_had_cost = True
         if is_open and self._life.is_unwanted:
             self._cancel()
         return self._life.is_cancelled

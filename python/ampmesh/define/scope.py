@@ -33,7 +33,7 @@ class Life:
     has_asked_others: bool = False
     """It has waited for an agent, an LLM or a person."""
     has_had_cost: bool = False
-    """It has waited for an LLM or a person."""
+    """It has waited for an LLM or a person. For a reply, an LLM call of its nested work counts too."""
     is_unwanted: bool = False
     """For a reply: its requester no longer waits."""
     is_usage_unknown: bool = False

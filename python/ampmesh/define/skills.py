@@ -3,6 +3,7 @@
 import hashlib
 import math
 import re
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from numbers import Real
@@ -28,6 +29,8 @@ from .tracing.span import NO_SPAN
 from .typed import misuse, read_input, read_label, suggest
 
 DEFAULT_THRESHOLD = 0.25
+# Repeats of a slower bid could miss the bidding. A lookup of a stock is quicker.
+SLOW_BID_SECONDS = 0.5
 ALIKE_LENGTH_MAX = 128
 
 
@@ -137,7 +140,7 @@ class Bidder:
         self.offered: dict[str, Capability] = {}
         """By thread or task id."""
         self._first_bids: dict[str, tuple[bool, Terms | None]] = {}
-        """For parts with equal inputs that come by mail: whether the first bid has had a cost, and its terms."""
+        """For parts with equal inputs that come by mail: whether the first bid was slow or costly, and its terms."""
 
     async def choose(self, text: str, among: list[Capability]) -> Capability:
         if not among:
@@ -240,21 +243,22 @@ class Bidder:
         if not inputs:
             return None
 
-        # Equal inputs share a bid that has asked an LLM or a person. Any other may count a stock.
+        # Equal inputs share a bid that was slow, or has asked an LLM or a person. Any other may count a stock.
         key = f"{cfp['from']} {skill.id} {str(facts.get('alike'))[:ALIKE_LENGTH_MAX]}"
-        has_had_cost, terms = self._first_bids.get(key, (False, None))
-        if has_had_cost:
+        is_shared, terms = self._first_bids.get(key, (False, None))
+        if is_shared:
             return terms
 
         scope = Scope(math.inf, facts.get("traceparent"), tracestate=facts.get("tracestate"), sender=cfp["from"])
         scope = replace(scope, traced=self.describe_span({}, {}))
+        started_at = time.monotonic()
         try:
             terms = await while_wanted(self._outgoing, scope, lambda: self.bid_for(skill, cfp["from"], goal, inputs[0]))
         except Unwanted:
             return None
 
         if facts.get("alike") and key not in self._first_bids:
-            remember(self._first_bids, key, (scope.life.has_had_cost, terms))
+            remember(self._first_bids, key, (is_costly_bid(scope, started_at), terms))
         return terms
 
     def describe_span(self, asked: Message, call: Message) -> TracedHandler | None:
@@ -339,3 +343,8 @@ class Bidder:
             if own >= self._threshold and all(share <= 2 * own for _, share in near):
                 return True
         return False
+
+
+def is_costly_bid(scope: Scope, started_at: float) -> bool:
+    """Whether the bid that has just ended was slow, or has asked an LLM or a person."""
+    return scope.life.has_had_cost or time.monotonic() - started_at >= SLOW_BID_SECONDS

@@ -6,7 +6,6 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import partial
 
 from ...calls.incoming import Emit
 from ...calls.limiter import Limiter, Refusal
@@ -22,7 +21,7 @@ from ...protocol.wire import Message, activity
 from ..run_handler import run_reply
 from ..scope import Scope
 from ..serving import QUEUE_DEFAULT, SkillHandler
-from ..skills import Bidder, Capability
+from ..skills import Bidder, Capability, is_costly_bid
 
 # A bid that took longer, as one from an LLM does, is not renewed.
 CHEAP_MS = 250
@@ -174,18 +173,24 @@ class Bidding:
         asked = {"skill": skill.id, "goal": request["goal"], "inputs": request.get("inputs")}
         scope = replace(scope, consent=self._read_consent(frame), traced=self._bidder.describe_span(asked, frame))
 
-        firsts: dict[str, asyncio.Future[Terms | None]] = {}
+        firsts: dict[str, asyncio.Future[tuple[Terms | None, bool]]] = {}
+
+        async def ask(value: object) -> tuple[Terms | None, bool]:
+            started_at = time.monotonic()
+            terms = await self._bidder.bid_for(skill, frame["from"], request["goal"], value)
+            return terms, is_costly_bid(scope, started_at)
 
         async def bid_for(value: object) -> Terms | None:
-            """Equal inputs share a bid that has asked an LLM or a person. Any other may count a stock."""
-            ask = partial(self._bidder.bid_for, skill, frame["from"], request["goal"], value)
+            """Equal inputs share a bid that was slow, or has asked an LLM or a person. Any other may count a stock."""
             text = json.dumps(encode("The input of a part", value))
-            if text not in firsts:
-                firsts[text] = asyncio.ensure_future(ask())
-                return await firsts[text]
+            is_first = text not in firsts
+            if is_first:
+                firsts[text] = asyncio.ensure_future(ask(value))
 
-            terms = await firsts[text]
-            return terms if scope.life.has_had_cost else await ask()
+            terms, is_costly = await firsts[text]
+            if not (is_first or is_costly):
+                terms, _ = await ask(value)
+            return terms
 
         async def bid() -> list[Terms | None]:
             bids: list[Terms | None] = []
