@@ -47,7 +47,10 @@ export interface CoalitionOptions<Parts, Self> extends RequestOptions {
   ) => boolean | Promise<boolean>;
   /** With a `check`: each attempt but the last goes to the best pass rate for its price. */
   readonly prefer?: 'price';
-  /** How often one part may fail or be refused. @default it may fail once at each bidder, and be refused three times */
+  /**
+   * How often one part may fail or be refused. Above three, also how often its check may run during an outage.
+   * @default it may fail once at each bidder, and be refused three times
+   */
   readonly attempts?: number;
   /** Aborting it cancels the bids and the parts. */
   readonly signal?: AbortSignal;

@@ -47,6 +47,7 @@ test.each([
   'belief_faults',
   'beliefs',
   'chains',
+  'check_outages',
   'checks',
   'claims',
   'endurance',

@@ -30,6 +30,7 @@ function open(init: Partial<ResultChecksInit> = {}) {
     account,
     prefersPrice: false,
     attempts: undefined,
+    endsAt: Infinity,
     rates: new Map([['guess', rates]]),
     selfIn: () => ({ agent }) as Self,
     terms: { traceparent: undefined },

@@ -138,9 +138,14 @@ class AuctionRun:
                     self._timer.cancel()
                 self._timer = connection.loop.call_later(max(1, at - read_clock()) / 1000, self._changed.set)
             case End(cause):
-                parts = (one for market in self._markets for one in market.parts)
-                is_refused = cause == "done" and any(one.key in self._records.given_up for one in parts)
-                self._cause = "refused" if is_refused else cause
+                self._cause = (self._find_missing_cause() or "done") if cause == "done" else cause
+
+    def _find_missing_cause(self) -> str | None:
+        """The state machine counts a part as done that is missing because of its check."""
+        keys = {one.key for market in self._markets for one in market.parts}
+        if keys & self._records.given_up:
+            return "refused"
+        return "nobody-left" if self._checks is not None and keys & self._checks.unchecked.keys() else None
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Its error ends the auction."""
@@ -262,14 +267,14 @@ class AuctionRun:
         if verdict == "passed":
             # A later attempt has a new space, in which the other members would wait for this part's posts.
             await self._records.finish(part, name, output, must_repeat=bool(self._invited) and part.state_key is None)
-        elif verdict != "unchecked":
+        elif verdict not in ("unchecked", "outage"):
             self.report.note_refusal(order)
 
         if verdict == "again":
             self._machine.retry(order, name, read_clock())
             self._resume_bidding()
         else:
-            is_final = verdict in ("final", "unchecked")
+            is_final = verdict in ("final", "outage")
             self._machine.end_attempt(order.ticket, "final" if is_final else "done", read_clock())
 
     def _note_error(self, order: StartPart, name: str, error: AmpError) -> PartEnd:
