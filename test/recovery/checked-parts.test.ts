@@ -114,6 +114,34 @@ test.for([
 });
 
 test.for([
+  { goodCount: 0, attempts: undefined, runCount: 1, askedCount: 3 },
+  { goodCount: 0, attempts: 6, runCount: 1, askedCount: 6 },
+  { goodCount: 2, attempts: undefined, runCount: 4, askedCount: 8 },
+])(
+  'a check whose LLM stays down after $goodCount results ends the coalition, with $attempts attempts',
+  (row) => {
+    const { goodCount, attempts, runCount } = row;
+    let askedCount = 0;
+    const llm = () => (++askedCount > goodCount ? Promise.reject(new Error('the provider is down')) : 'yes');
+
+    return testMesh({ nodes: 1, llm }, async ({ user, start }) => {
+      const slow = solve.handle((text, self) => self.sleep(60_000).then(() => text));
+      await start(defineAgent({ name: 'solver', concurrency: 1, skills: [slow] }));
+
+      const parts = Object.fromEntries(Array.from({ length: 10 }, (_, at) => [at, solve.with(String(at))]));
+      const check = async (result: string, _: unknown, self: Self) => (await self.llm(result)) === 'yes';
+      const init = { goal: 'Solve', parts, check, timeoutMs: 900_000, ...(attempts && { attempts }) };
+      const facts = await user.formCoalition(init).catch((error) => error.facts);
+
+      expect(facts.origin).toBe('llm');
+      expect(facts).not.toHaveProperty('refused');
+      expect(Object.keys(facts.unchecked)).toHaveLength(runCount - goodCount);
+      expect(askedCount).toBe(row.askedCount);
+    });
+  },
+);
+
+test.for([
   [{}, 'refused', 3],
   [{ status: 400 }, 'refused', 3],
   [{ status: 503 }, 'unchecked', 1],
@@ -214,6 +242,21 @@ test.for([
     await readFacts(mesh.user.formCoalition({ goal: 'Build', parts }));
     expect(onBid).toHaveBeenCalledTimes(bidCount);
   }),
+);
+
+test.for([false, true])(
+  'a bidder that asks a quick agent (durable: %s) bids for each equal input',
+  (durable) =>
+    testMesh({ nodes: 1 }, async (mesh) => {
+      const cut = defineSkill({ name: 'cut', description: 'Cuts a plank', bidsSeeInput: true });
+      const onBid = vi.fn((_: unknown, self: Self) => self.call(solve, 'stock', { durable }).then(() => 0.9));
+      await startCounter(mesh, solve);
+      await mesh.start(defineAgent({ name: 'dealer', skills: [cut.handle(() => 'sold')], onBid }));
+
+      const parts = { a: cut.with('oak'), b: cut.with('oak'), c: cut.with('oak') };
+      await mesh.user.formCoalition({ goal: 'Build', parts });
+      expect(onBid).toHaveBeenCalledTimes(3);
+    }),
 );
 
 test.for([
