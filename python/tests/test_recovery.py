@@ -112,6 +112,54 @@ async def test_a_report_has_the_longest_success_and_the_latest_stalls(
     assert [round(ms / 1000) for ms in [row.get("longestMs", 0), *row.get("stallsMs", [])]] == [longest, *stalls]
 
 
+@pytest.mark.parametrize(
+    ("steps", "seconds", "external_count", "stalls"),
+    [
+        ("call hang", 3, 1, [3]),
+        ("call hang", 35, 0, []),
+        ("slow hang", 9, 1, [7]),
+        ("slow hang", 3, 1, []),
+        ("call stuck", 35, 1, []),
+        ("spawn call hang", 35, 1, []),
+        ("fail hang", 35, 1, []),
+        ("call pause call pause call pause call hang", 9, 1, []),
+        ("llm hang", 35, 0, []),
+    ],
+)
+async def test_a_stall_begins_when_the_last_wait_for_others_has_ended(
+    mesh: Mesh, steps: str, seconds: int, external_count: int, stalls: list[int]
+) -> None:
+    shop, bank = Agent("shop"), Agent("bank")
+    mesh.llm = lambda _: "Yes."
+    spawned: list[asyncio.Future[Any]] = []
+
+    @bank.skill(pay)
+    async def transfer(kind: str) -> str:
+        assert kind != "fail"
+        return await asyncio.sleep({"call": 0, "slow": 1.8, "stuck": 99}[kind], "")
+
+    @shop.skill(solve)
+    async def sell(_: str) -> str:
+        for step in steps.split():
+            if step in ("hang", "pause"):
+                await asyncio.sleep(99 if step == "hang" else 2)
+            elif step == "llm":
+                await shop.llm("May I?")
+            elif step == "spawn":
+                spawned.append(asyncio.gather(shop.call(pay, "stuck"), return_exceptions=True))
+            else:
+                await asyncio.gather(shop.call(pay, step), return_exceptions=True)
+        return ""
+
+    await mesh.start(shop, bank)
+    await asyncio.gather(mesh.user.call(solve, "", timeout=seconds), return_exceptions=True)
+    await asyncio.sleep(1)
+
+    [row] = shop._connection.workload.report("")
+    assert (row["failed"], row.get("external", 0)) == (1, external_count)
+    assert [round(ms / 1000) for ms in row.get("stallsMs", [])] == stalls
+
+
 async def test_an_error_has_its_origin_on_every_hop(mesh: Mesh) -> None:
     relay, worker = Agent("relay"), Agent("worker")
 

@@ -98,6 +98,50 @@ test.for([
     }),
 );
 
+test.for([
+  ['call hang', 3, 1, [3]],
+  ['call hang', 35, 0, []],
+  ['slow hang', 9, 1, [7]],
+  ['slow hang', 3, 1, []],
+  ['call stuck', 35, 1, []],
+  ['spawn call hang', 35, 1, []],
+  ['fail hang', 35, 1, []],
+  ['call pause call pause call pause call hang', 9, 1, []],
+  ['llm hang', 35, 0, []],
+] as const)(
+  'the steps "%s" with a timeout of %i s give %i external failures and the stalls %j',
+  ([steps, seconds, externalCount, stalls]) =>
+    testMesh({ nodes: 1, llm: () => 'Yes.' }, async (mesh) => {
+      const pay = defineSkill({ name: 'pay', description: 'Pays a bill' });
+      const sell = defineSkill({ name: 'sell', description: 'Sells a part' });
+      const paying = pay.handle(async (kind, self) => {
+        if (kind === 'fail') throw new Error('maintenance');
+        if (kind !== 'call') await self.sleep(kind === 'slow' ? 1_800 : 99_000);
+        return '';
+      });
+      const selling = sell.handle(async (_, self) => {
+        for (const step of steps.split(' ')) {
+          if (step === 'hang' || step === 'pause') await self.sleep(step === 'hang' ? 99_000 : 2_000);
+          else if (step === 'llm') await self.llm('May I?');
+          else if (step === 'spawn') void Promise.allSettled([self.call(pay, 'stuck')]);
+          else await Promise.allSettled([self.call(pay, step)]);
+        }
+        return '';
+      });
+      const [shop] = await mesh.start(
+        defineAgent({ name: 'shop', skills: [selling] }),
+        defineAgent({ name: 'bank', skills: [paying] }),
+      );
+
+      await Promise.allSettled([mesh.user.call(sell, '', { timeoutMs: 1_000 * seconds })]);
+      await mesh.sleep(1_000);
+
+      const { failed, external = 0, stallsMs = [] } = shop.agent.work.report()[0]!;
+      const stallsSeconds = stallsMs.map((ms) => Math.round(ms / 1_000));
+      expect([failed, external, stallsSeconds]).toEqual([1, externalCount, stalls]);
+    }),
+);
+
 test('a state is reported from version 2, and stays stored', () => {
   const work = new WorkTracker('shop');
   work.noteState('buy', { name: 'carts' }, true);

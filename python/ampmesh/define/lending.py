@@ -23,14 +23,15 @@ def _read_place() -> Place | None:
 @asynccontextmanager
 async def freeing_place(resumes: bool = True) -> AsyncIterator[None]:
     """Wraps a wait for other agents or a person."""
-    if (place := _read_place()) is not None:
-        place.begin_wait()
-    try:
-        with waiting_in_scope():
+    # The wait includes the time to regain the place, which is not the handler's own.
+    with waiting_in_scope():
+        if (place := _read_place()) is not None:
+            place.begin_wait()
+        try:
             yield
-    finally:
-        if place is not None:
-            await place.end_wait(resumes)
+        finally:
+            if place is not None:
+                await place.end_wait(resumes)
 
 
 def holding_place() -> AbstractContextManager[None]:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from ..calls.error_origin import mark_origin, origin_of
 from ..calls.text_consent import TextConsent
 from ..protocol.trace_context import read_account
+from ..protocol.wire import now_ms
 
 if TYPE_CHECKING:
     from ..calls.place import Place
@@ -32,6 +33,10 @@ class Life:
     """The methods of the agent that the handler waits for."""
     has_asked_others: bool = False
     """It has waited for an agent, an LLM or a person."""
+    answered_at: int | None = None
+    """When the latest of those waits ended."""
+    has_failed_wait: bool = False
+    """One of them has failed, or was cancelled."""
     has_had_cost: bool = False
     """It has waited for an LLM or a person. For a reply, an LLM call of its nested work counts too."""
     is_unwanted: bool = False
@@ -185,7 +190,11 @@ def waiting_in_scope(is_costly: bool = False) -> Iterator[None]:
         if on_cost is not None and on_cost(wait, True):
             raise asyncio.CancelledError
         yield
+    except BaseException:
+        scope.life.has_failed_wait = True
+        raise
     finally:
         scope.life.wait_count -= 1
+        scope.life.answered_at = now_ms()
         if on_cost is not None:
             on_cost(wait, False)

@@ -6,10 +6,13 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from ..calls.error_origin import origin_of
 from ..protocol.wire import AmpError, Message, now_ms
+
+if TYPE_CHECKING:
+    from ..define.scope import Life
 
 Outcome = Literal["done", "failed"] | None
 # Of a failure. None is the agent's own code.
@@ -29,15 +32,33 @@ class HandlerWatch:
 
     def __init__(self) -> None:
         self._began_at: int | None = None
-        self._has_asked_others: Callable[[], bool] = lambda: True
+        self._life: Life | None = None
 
-    def begin(self, has_asked_others: Callable[[], bool]) -> None:
+    def begin(self, life: "Life") -> None:
         self._began_at = now_ms()
-        self._has_asked_others = has_asked_others
+        self._life = life
 
     @property
     def is_alone(self) -> bool:
-        return not self._has_asked_others()
+        return self._life is not None and not self._life.has_asked_others
+
+    @property
+    def stall_ms(self) -> int:
+        """How long it has run since it last waited for others. It is 0 if they may be the cause of the delay."""
+        life = self._life
+        # After a failure, a sound handler may pause before it tries again.
+        if life is None or life.wait_count > 0 or life.has_failed_wait:
+            return 0
+        if life.answered_at is None:
+            return self.running_ms
+
+        stall_ms = now_ms() - life.answered_at
+        # A slow agent has used most of the time, or the handler polls it.
+        if stall_ms < self.running_ms - stall_ms:
+            return 0
+
+        # An LLM or a person may choose slow work, so earlier successes do not show how long that takes.
+        return 0 if life.has_had_cost and stall_ms < HANG_MS else stall_ms
 
     @property
     def running_ms(self) -> int:
@@ -57,7 +78,7 @@ class Tally:
     alone_count: int = 0
     """The successes that asked nobody, as for an answer from a cache."""
     stalls_ms: deque[int] = field(default_factory=lambda: deque(maxlen=WINDOW_OUTCOMES))
-    """How long the latest handlers that asked nobody had run when they missed their deadlines. A host judges them."""
+    """How long the latest handlers had run without waiting for others at their deadlines. A host judges them."""
 
     @property
     def external_count(self) -> int:
@@ -112,11 +133,11 @@ class WorkTracker:
                 tally.totals["longestMs"] = max(handler.running_ms, tally.totals.get("longestMs", 0))
         except asyncio.CancelledError:
             if is_late():
-                alone_ms = handler.running_ms if handler.is_alone else 0
-                cause: Cause = "late" if alone_ms < HANG_MS else None
+                stall_ms = handler.stall_ms
+                cause: Cause = "late" if stall_ms < HANG_MS else None
                 self._record(name, "failed", "AMP-1505", "it missed its deadline", cause)
-                if STALL_MS_MIN <= alone_ms < HANG_MS:
-                    tally.stalls_ms.append(alone_ms)
+                if STALL_MS_MIN <= stall_ms < HANG_MS:
+                    tally.stalls_ms.append(stall_ms)
             raise
         except Exception as error:
             count_error(error)
