@@ -20,12 +20,22 @@ function isExcused(history: History, culprit: Action): boolean {
 
   // A broadcast is best effort.
   if (culprit.step.op === 'cast') return true;
-  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs) return false;
+  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs)
+    return hasOutlastedVote(history, culprit, fault);
 
   const failed = history.actions.filter(
     (one) => jobOf(one) === jobOf(culprit) && (one.error || !one.endedAt),
   );
   return failed.some((one) => hasNoSubstitute(history, one, fault));
+}
+
+/** A vote has waited until its deadline for a voter whose only machine has stalled for as long. */
+function hasOutlastedVote({ program }: History, vote: Action, { target, forMs }: Fault): boolean {
+  const { step, error, startedAt, endedAt, ballotsMs = Infinity } = vote;
+  if (forMs < ballotsMs || endedAt! - startedAt < ballotsMs) return false;
+
+  const isStalled = (at: number) => [program.agents[at]!.nodes].flat().every((node) => node === target);
+  return step.voters!.some((at) => isStalled(at) && error!.includes(`missing ['w${at}']`));
 }
 
 function hasNoSubstitute(

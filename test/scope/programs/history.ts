@@ -33,6 +33,8 @@ export interface Action {
   wasStopped?: boolean;
   /** Its deadline. */
   limitMs?: number;
+  /** How long a vote waits for ballots, if that is less than a short stall. */
+  ballotsMs?: number;
   key?: string;
   /** When it last held its agent's resource, or an LLM. */
   idleAt?: number;

@@ -333,6 +333,7 @@ class Interpreter:
     async def _decide(self, action: Action) -> str:
         step = action.step
         action.facts["limitMs"] = 315_000
+        action.facts["ballotsMs"] = 10_000
         vote = await action.frame.agent.decide(
             self._history.order(action, step["of"][0]),
             ["yes", "no"],
