@@ -35,7 +35,7 @@ function hasOutlastedVote({ program }: History, vote: Action, { target, forMs }:
   if (forMs < ballotsMs || endedAt! - startedAt < ballotsMs) return false;
 
   const isStalled = (at: number) => [program.agents[at]!.nodes].flat().every((node) => node === target);
-  return step.voters!.some((at) => isStalled(at) && error!.includes(`missing ['w${at}']`));
+  return step.voters!.some((at) => isStalled(at) && String(error).includes(`missing ['w${at}']`));
 }
 
 function hasNoSubstitute(
