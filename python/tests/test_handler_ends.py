@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from fakes import raises_code
 
-from ampmesh import Agent, Skill, TimedBid
+from ampmesh import Agent, AmpError, Skill, TimedBid, Usage
 from ampmesh.testing import Mesh
 from ampmesh.work.offers import FinishedPart
 
@@ -90,3 +90,36 @@ async def test_the_receipt_of_a_vote_has_a_slow_voter_but_no_abstention(mesh: Me
 
     vote = await mesh.user.decide("Print it?", ["yes", "no"], voters=[one.name for one in voters], record="print")
     assert vote.receipt["answers"] == {**{one.did: 0 for one in quick}, slow.did: 1}
+
+
+@pytest.mark.mesh(nodes=2, seed=1, timeout=10_000)
+@pytest.mark.parametrize(("has_branch", "unknown"), [(False, []), (True, ["writer"])])
+async def test_a_bill_names_a_failed_handler_only_if_a_branch_still_asks_an_llm(
+    mesh: Mesh, has_branch: bool, unknown: list[str]
+) -> None:
+    writer = Agent("writer")
+    bills: list[Usage] = []
+
+    async def think(count: int) -> None:
+        for _ in range(count):
+            await writer.llm("hello")
+
+    async def fail(seconds: float) -> None:
+        await asyncio.sleep(seconds)
+        raise ValueError("planned")
+
+    @writer.skill(draft)
+    async def write(seconds: str) -> str:
+        await think(1)
+        await asyncio.gather(think(12 if has_branch else 0), fail(float(seconds)))
+        return "done"
+
+    mesh.llm = lambda _: {"text": "yes", "tokens": 10}
+    await mesh.start_on(1, writer)
+
+    # The failures meet each phase of an LLM call, also its last report.
+    for step in range(1, 21):
+        with pytest.raises(AmpError, match="planned"):
+            await mesh.user.call(draft, str(step / 100), on_usage=bills.append)
+        await asyncio.sleep(10)
+    assert [one.unknown for one in bills] == [unknown] * 20
