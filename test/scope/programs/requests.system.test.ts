@@ -13,12 +13,12 @@ import { playProgram } from './play-program.ts';
 import { readHistory, type WrittenHistory } from './read-history.ts';
 
 const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 300 : isGate ? 2 : 12));
-/** A replica retires during a vote, a task or an offer, a budget's holder moves, or a participant leaves or stalls. */
+/** A replica retires during a vote, a task or an offer, a budget's holder moves, a participant leaves or stalls, or a part fails. */
 const pastFailures = isGate
   ? []
   : [
       10_090, 20_055, 20_201, 20_205, 20_235, 20_295, 30_031, 30_065, 30_137, 30_274, 31_059, 31_067, 31_108,
-      31_160, 31_169, 31_211, 32_296, 33_047, 33_118, 33_137,
+      31_160, 31_169, 31_211, 32_296, 33_047, 33_118, 33_137, 34_044, 34_175,
     ];
 const seeds = [...Array.from({ length }, (_, at) => readFirstSeed(10_000) + at), ...pastFailures];
 const rows = [...new Set(seeds)].map((seed) => {

@@ -123,5 +123,5 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
   const client = joinInProgram(node, { name, concurrency, budget, skills, handlers: replyNames }, handlers);
   const { did } = await client.welcome.promise;
   await sleep(settleMs);
-  return [{ did: String(did) }];
+  return [{ did: String(did), frames: client.frames }];
 }
