@@ -1,5 +1,4 @@
 /** Tails and quantiles of the normal, chi-squared and Student's t distributions, from jStat. */
-// @ts-expect-error jStat has no type declarations.
 import jStat from 'jstat';
 
 /** P(Z > z) for the standard normal distribution. */

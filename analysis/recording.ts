@@ -87,7 +87,7 @@ export function recordAnswer(path: string, question: RecordedQuestion, answer: R
 }
 
 function readLines(path: string, size: number, read: Read): void {
-  for (let length = partBytes; read.byteCount < size; ) {
+  for (let length = partBytes; read.byteCount < size;) {
     const isLast = read.byteCount + length >= size;
     const bytes = readBytes(path, read.byteCount, Math.min(length, size - read.byteCount));
     // Text after the last line end is still being written.

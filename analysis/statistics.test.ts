@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { chiSquaredTail, normalTail } from './distributions.ts';
 import {
@@ -28,8 +28,8 @@ function exactVariance(values: readonly number[]): number {
   return Number(n * squares - total * total) / Number(n * (n - 1n));
 }
 
-test('mean and deviation agree with exact integer arithmetic', () => {
-  fc.assert(
+test('mean and deviation agree with exact integer arithmetic', async () => {
+  await fc.assert(
     fc.property(lists, (values) => {
       expect(meanOf(values)).toBeCloseTo(Number(values.reduce((a, b) => a + b, 0)) / values.length, 6);
       expect(deviationOf(values) ** 2).toBeCloseTo(exactVariance(values), 2);
@@ -48,8 +48,8 @@ test('sums stay accurate under cancellation', () => {
   expect(sum(new Array(10).fill(0.1))).toBe(1);
 });
 
-test('the median has as many values below it as above', () => {
-  fc.assert(
+test('the median has as many values below it as above', async () => {
+  await fc.assert(
     fc.property(lists, (values) => {
       const middle = quantileOf(sortedOf(values), 0.5);
       expect(values.filter((value) => value < middle).length).toBeLessThanOrEqual(values.length / 2);
@@ -59,8 +59,8 @@ test('the median has as many values below it as above', () => {
   );
 });
 
-test('ranks with ties sum to n(n+1)/2, and equal values rank equal', () => {
-  fc.assert(
+test('ranks with ties sum to n(n+1)/2, and equal values rank equal', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 9 }), { minLength: 1, maxLength: 50 }), (values) => {
       const got = ranks(values);
       expect(sum(got)).toBeCloseTo((values.length * (values.length + 1)) / 2, 9);

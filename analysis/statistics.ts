@@ -78,7 +78,7 @@ export function fitLine(xs: Numbers, ys: Numbers): { slope: number; intercept: n
 export function ranks(values: Numbers): Float64Array {
   const order = Uint32Array.from(values, (_, index) => index).sort((a, b) => values[a]! - values[b]!);
   const result = new Float64Array(values.length);
-  for (let from = 0; from < order.length; ) {
+  for (let from = 0; from < order.length;) {
     let to = from + 1;
     while (to < order.length && values[order[to]!] === values[order[from]!]) to += 1;
     for (let at = from; at < to; at += 1) result[order[at]!] = (from + to + 1) / 2;
@@ -156,7 +156,7 @@ function rankTestP(groups: readonly Numbers[], all: Float64Array): number {
 function tieSizes(values: Numbers): number[] {
   const sorted = Float64Array.from(values).sort();
   const sizes: number[] = [];
-  for (let from = 0; from < sorted.length; ) {
+  for (let from = 0; from < sorted.length;) {
     let to = from + 1;
     while (to < sorted.length && sorted[to] === sorted[from]) to += 1;
     if (to - from > 1) sizes.push(to - from);

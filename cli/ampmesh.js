@@ -7,8 +7,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import module from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-if (major < 22 || (major === 22 && minor < 18)) {
+if (Number.parseInt(process.versions.node, 10) < 26) {
   await handOver();
 }
 if (process.env.AMPMESH_HANDED_OVER_BY === String(process.ppid)) {
@@ -18,7 +17,7 @@ if (process.env.AMPMESH_HANDED_OVER_BY === String(process.ppid)) {
   process.channel?.unref();
   delete process.env.AMPMESH_HANDED_OVER_BY;
 }
-module.enableCompileCache?.();
+module.enableCompileCache();
 // A clone has the source; the published package what was built from it, with a copy of this file beside it.
 const places = ['./main.ts', './main.js', '../dist/cli/main.js'].map(
   (path) => new URL(path, import.meta.url),
@@ -49,7 +48,7 @@ async function handOver() {
   const own = fileURLToPath(new URL('../node_modules/node/bin/node', import.meta.url));
   if (!existsSync(own) || realpathSync(own) === realpathSync(process.execPath)) {
     process.stderr.write(
-      `ampmesh needs Node 22.18 or newer; this is ${process.version}. In a clone, "npm ci" brings one.\n`,
+      `ampmesh needs Node 26 or newer; this is ${process.version}. In a clone, "npm ci" brings one.\n`,
     );
     process.exit(2);
   }

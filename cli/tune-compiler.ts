@@ -7,7 +7,7 @@ import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * V8 flags that make it optimise sooner, tuned on V8 13 (Node 24). Its defaults are 400, 500, inlining on, and 3,000.
+ * V8 flags that make it optimise sooner, chosen on V8 13. The defaults of V8 14 (Node 26) are the same: 400, 500, inlining on, and 3,000.
  */
 const compilerFlags = [
   '--invocation-count-for-maglev=100',
@@ -26,6 +26,6 @@ export function tuneCompiler(): void {
   flushCompileCache();
   const hasMaglev = Boolean(Reflect.get(process.config.variables, 'v8_enable_maglev'));
   const isSet = process.execArgv.some((flag) => /^--.*(maglev|turbofan)/.test(flag));
-  if (process.versions.v8.startsWith('13.') && hasMaglev && !isSet)
+  if (process.versions.v8.startsWith('14.') && hasMaglev && !isSet)
     setFlagsFromString(compilerFlags.join(' '));
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../protocol/bytes.ts';
 import { errorTable } from '../protocol/errors.ts';
@@ -164,11 +164,11 @@ const mutations: Record<string, Mutation> = {
 };
 
 describe(`${mutantCount} mutants`, () => {
-  test('of a record are refused with a known code, and none throws', () => {
+  test('of a record are refused with a known code, and none throws', async () => {
     const sealed = sealCapability(full, keys);
     const counts = new Map<string, number>();
     const names = Object.keys(mutations);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(names.length - 1), fc.nat(1 << 30), fc.nat(1 << 30), (which, random, other) => {
         const name = names[which]!;
         const bytes = mutations[name]!(sealed.bytes, sealed.body, random, other);
@@ -182,9 +182,9 @@ describe(`${mutantCount} mutants`, () => {
     expect([...counts.keys()].sort()).toEqual(names.sort());
   });
 
-  test('replayed and rolled back in any order never bring an old record back', () => {
+  test('replayed and rolled back in any order never bring an old record back', async () => {
     const line = Array.from({ length: 6 }, (_, at) => sealedOf(3, `text ${at}`, { seq: at + 1 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(5), { minLength: 1, maxLength: 12 }), (order) => {
         const memory = new SequenceMemory('test');
         let shown = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   createStandInKeys,
@@ -90,7 +90,7 @@ const decoders: Record<string, readonly [Uint8Array, Decoder]> = {
 };
 
 describe.each(Object.entries(decoders))('%s records', (_, [bytes, decode]) => {
-  test('are accepted as sealed, and refused with any byte changed, cut or added', () => {
+  test('are accepted as sealed, and refused with any byte changed, cut or added', async () => {
     expect(decode(bytes).ok).toBe(true);
     const property = fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(2), (at, byte, kind) => {
       const changed =
@@ -101,7 +101,7 @@ describe.each(Object.entries(decoders))('%s records', (_, [bytes, decode]) => {
             : Uint8Array.from([...bytes, byte]);
       if (Buffer.compare(changed, bytes) !== 0) expect(decode(changed).ok).toBe(false);
     });
-    fc.assert(property, { numRuns: mutantCount / 4, seed: 11 });
+    await fc.assert(property, { numRuns: mutantCount / 4, seed: 11 });
   });
 });
 
@@ -111,7 +111,7 @@ describe('index messages', () => {
       expect(readIndexMessage(writeIndexMessage(message))).toEqual({ ok: true, value: message });
   });
 
-  test('that are corrupt are parsed validly or rejected, and never throw', () => {
+  test('that are corrupt are parsed validly or rejected, and never throw', async () => {
     const property = fc.property(fc.nat(messages.length - 1), fc.nat(), fc.nat(255), (which, at, byte) => {
       const bytes = writeIndexMessage(messages[which]!);
       const read = readIndexMessage(bytes.with(at % bytes.length, byte));
@@ -119,7 +119,7 @@ describe('index messages', () => {
       if (read.value.kind === 'records') openEntries(read.value.records, context);
       if (read.value.kind === 'beacons') openBeacons(read.value.beacons, context);
     });
-    fc.assert(property, { numRuns: mutantCount, seed: 12 });
+    await fc.assert(property, { numRuns: mutantCount, seed: 12 });
   });
 
   test('keep the good records of a list that also holds bad ones, and count those', () => {

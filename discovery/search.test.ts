@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did } from '../protocol/brand.ts';
 import { createWordVectors, fakeNowMs, sealedOf, standInDid } from '../test/discovery/fakes.ts';
@@ -131,8 +131,8 @@ describe('the rank', () => {
   const fact = fc.double({ min: 0, max: 1, noNaN: true });
   const facts = fc.record({ load: fact, reputation: fact, affinity: fact, confidence: fc.option(fact) });
 
-  test('is the product of the factors that it shows, each between 0 and 1', () => {
-    fc.assert(
+  test('is the product of the factors that it shows, each between 0 and 1', async () => {
+    await fc.assert(
       fc.property(fact, facts, (similarity, { confidence, ...known }) => {
         const sure = confidence === null ? undefined : { raw: 1, calibrated: confidence };
         const factors = explainRank(similarity, { ...known, confidence: sure });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { cosine, FlatVectorIndex } from './vector-index.ts';
 
@@ -7,7 +7,7 @@ const vector = fc.int8Array({ minLength: dimensions, maxLength: dimensions });
 const change = fc.record({ key: fc.nat(40).map(String), vector, isGone: fc.boolean() });
 
 describe('a flat vector index', () => {
-  test('answers exactly as a naive search does, after any changes and with any weights', () => {
+  test('answers exactly as a naive search does, after any changes and with any weights', async () => {
     const run = fc.property(
       fc.array(change, { maxLength: 120, size: 'max' }),
       vector,
@@ -36,7 +36,7 @@ describe('a flat vector index', () => {
         for (const [key, row] of naive) expect(index.vectorOf(key)).toEqual(row);
       },
     );
-    fc.assert(run, { numRuns: 400, seed: 4 });
+    await fc.assert(run, { numRuns: 400, seed: 4 });
   });
 
   test('keeps two rows apart that share their numbers, at the largest values there are', () => {

@@ -51,8 +51,7 @@ export interface Refusal {
 }
 
 export type Checked<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly refusal: Refusal };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly refusal: Refusal };
 
 /** Build the refusing half of a {@link Checked}. */
 export function refuse(

@@ -48,7 +48,7 @@ async function bundleCode(): Promise<void> {
     splitting: true,
     platform: 'node',
     format: 'esm',
-    target: 'node22',
+    target: 'node26',
     minifyWhitespace: true,
     minifySyntax: true,
     charset: 'utf8',

@@ -21,7 +21,7 @@ jobs:
     # `.ci/run` installs Debian's packages as root. Tests create network namespaces and sandboxes, which need privileges,
     # and stop detached services, which an init process must reap.
     container:
-      image: node:24-bookworm
+      image: node:26-trixie
       options: --privileged --init --shm-size=1g
     timeout-minutes: 45
     steps:
@@ -46,7 +46,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - name: Build the npm package, both wheels, and the archive for servers
@@ -74,7 +74,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - name: Install the package, and search a folder through the service

@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import spawn from 'cross-spawn';
+import { spawn } from 'cross-spawn';
 import { limits } from '../../protocol/limits.ts';
 import { decodeText, decodeUtf8 } from '../../protocol/text/index.ts';
 import { createFileNames } from './file-names.ts';

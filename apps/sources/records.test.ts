@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findIdentifiers, hasWhole, readWindow, type SourceRequest } from '../../protocol/sources/index.ts';
 import { writeFiles } from '../../test/documents/owners.ts';
@@ -63,7 +63,7 @@ describe('identifiers', () => {
     ).toEqual(['SW-7.', '/sw-7.conf']);
   });
 
-  test('are located in a buffer wherever a plain search finds them', () => {
+  test('are located in a buffer wherever a plain search finds them', async () => {
     const text = (minLength: number, maxLength: number) =>
       fc.string({ unit: fc.constantFrom(...'abB1'), minLength, maxLength, size: 'max' });
     const agrees = (needles: string[], filler: string) => {
@@ -73,7 +73,7 @@ describe('identifiers', () => {
       );
       expect([...new Set(createNeedleFinder(needles)(Buffer.from(whole)))]).toEqual(expected);
     };
-    fc.assert(fc.property(fc.array(text(2, 30), { minLength: 1 }), text(0, 40), agrees), { seed: 1 });
+    await fc.assert(fc.property(fc.array(text(2, 30), { minLength: 1 }), text(0, 40), agrees), { seed: 1 });
   });
 });
 

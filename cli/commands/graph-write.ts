@@ -101,7 +101,7 @@ export async function findEntity(agent: Agent, { space }: MemoryFlags, said: str
   const memory = openMemory(agent, space);
   const isFull = said.startsWith('did:');
 
-  for (let page = await memory.query(isFull ? { ids: [said] } : { limit: 1_000 }); ; ) {
+  for (let page = await memory.query(isFull ? { ids: [said] } : { limit: 1_000 }); ;) {
     const found = page.find(({ id }) => id === said || shortEntity(id) === said);
     if (found !== undefined) return found;
     if (page.isCut !== true) break;

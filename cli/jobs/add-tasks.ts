@@ -23,17 +23,7 @@ import { checkSelector } from './check-selector.ts';
 import { showMoment } from './show-task.ts';
 
 type Worded =
-  | 'from'
-  | 'id'
-  | 'on'
-  | 'priority'
-  | 'delay'
-  | 'key'
-  | 'limit'
-  | 'tries'
-  | 'timeout'
-  | 'cron'
-  | 'timezone';
+  'from' | 'id' | 'on' | 'priority' | 'delay' | 'key' | 'limit' | 'tries' | 'timeout' | 'cron' | 'timezone';
 export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, string>>> {
   readonly attach?: readonly string[];
   readonly after?: string[];
@@ -219,7 +209,7 @@ export async function checkCapacity(
 /** `results` answers in order, leaves out open tasks, and stops when its page is full. */
 async function countUnknown(link: QueueLink, ids: readonly string[]): Promise<number> {
   let count = 0;
-  for (let at = 0; at < ids.length; ) {
+  for (let at = 0; at < ids.length;) {
     const some = ids.slice(at, at + queueLimits.batchMax);
     const { items } = await link.call<TaskEnded>('results', { ids: some });
     count += items.filter(({ state }) => state === 'unknown').length;

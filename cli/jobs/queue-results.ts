@@ -31,7 +31,7 @@ export async function printResults(asked: Asked): Promise<void> {
   let printedCount = 0;
 
   async function printNew(done: readonly string[]): Promise<void> {
-    for (const ids = done.filter((one) => !kept.has(one)); ids.length > 0; ) {
+    for (const ids = done.filter((one) => !kept.has(one)); ids.length > 0;) {
       const some = ids.splice(0, fetchedAtOnce);
       const fetching = some.filter((one) => !printed.has(one)).map((one) => fetchEnded(queue, one));
       for (const ended of await Promise.all(fetching)) {

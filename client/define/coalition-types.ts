@@ -6,8 +6,7 @@ import type { RequestOptions } from './request/types.ts';
 
 /** A part for the agents that fit a description best. A plain text is both the description and the input. */
 export type DescribedPart =
-  | string
-  | { readonly description: string; readonly input: string | Record<string, unknown> };
+  string | { readonly description: string; readonly input: string | Record<string, unknown> };
 
 type OutputOf<One> = One extends { readonly skill: unknown; readonly output?: infer Output }
   ? Output

@@ -16,8 +16,7 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 type Validated<Value> =
-  | { readonly value: Value; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] };
+  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
 export interface Schema<Given = unknown, Parsed = Given> {
   readonly '~standard': {

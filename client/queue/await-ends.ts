@@ -13,7 +13,7 @@ export function createEndWaiter(link: QueueLink): (id: string, signal?: AbortSig
 
   async function poll(all: readonly Wanted[]): Promise<void> {
     try {
-      for (let open = all; open.length > 0; ) {
+      for (let open = all; open.length > 0;) {
         const said = { ids: open.map(({ id }) => id), waitMs: queueLimits.waitMsMax };
         const ended = new Map(
           (await link.call<TaskEnded>('results', said)).items.map((one) => [one.id, one]),

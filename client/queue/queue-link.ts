@@ -120,7 +120,7 @@ export class QueueLink {
       ticket,
       owner: await this.#sign(),
     };
-    for (let untilMs = Date.now() + timeoutMs; ; ) {
+    for (let untilMs = Date.now() + timeoutMs; ;) {
       try {
         const found = (await this.#askOnce(message, untilMs)) as QueueFound<Item>;
         if (found.explain?.warning !== undefined) this.#init.onWarning?.(found.explain.warning);

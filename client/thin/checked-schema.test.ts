@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as z from 'zod';
 import { toCheckedSchema } from './checked-schema.ts';
@@ -54,7 +54,7 @@ test('a value fits the JSON Schema of a zod schema exactly if it fits that schem
   const counts = { fitting: 0, other: 0 };
 
   await fc.assert(
-    fc.asyncProperty(schemas, fc.array(values, { minLength: 20, maxLength: 20 }), async (schema, samples) => {
+    fc.property(schemas, fc.array(values, { minLength: 20, maxLength: 20 }), async (schema, samples) => {
       const { validate } = toCheckedSchema('The input', z.toJSONSchema(schema))['~standard'];
       for (const value of samples) {
         const fits = schema.safeParse(value).success;

@@ -88,7 +88,7 @@ async function untilClosed(
 ): Promise<'closed' | 'lost'> {
   await sleep(quickMs, signal);
 
-  for (let heardAt = Date.now(); Date.now() - heardAt < requesterAwayMs; ) {
+  for (let heardAt = Date.now(); Date.now() - heardAt < requesterAwayMs;) {
     const nextAt = Date.now() + thinkingLimits.reportMs;
     const delivery = await sendReport(agent, account, { step: 'watch' }, signal);
     signal.throwIfAborted();

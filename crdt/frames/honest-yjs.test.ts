@@ -1,5 +1,5 @@
 /** Our writer, our parser and Yjs must agree on every update, in both directions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import * as Y from 'yjs';
 import { isLong } from '../../test/tiers.ts';
@@ -72,8 +72,8 @@ function viewOf(index: GrammarIndex): Record<string, unknown> {
 }
 
 describe('Yjs and the grammar', () => {
-  test('every transaction of an honest Y.Map writer passes, and the parsed view equals the Y.Doc view', () => {
-    fc.assert(
+  test('every transaction of an honest Y.Map writer passes, and the parsed view equals the Y.Doc view', async () => {
+    await fc.assert(
       fc.property(transactions, (batches) => {
         const { doc, map, updates } = openWriter();
         const index = new GrammarIndex(client);
@@ -87,8 +87,8 @@ describe('Yjs and the grammar', () => {
     );
   });
 
-  test('our writer makes, byte for byte, the update that a Yjs transaction makes', () => {
-    fc.assert(
+  test('our writer makes, byte for byte, the update that a Yjs transaction makes', async () => {
+    await fc.assert(
       fc.property(transactions, (batches) => {
         const { doc, map, updates } = openWriter();
         const index = new GrammarIndex(client);

@@ -76,7 +76,7 @@ export class EarlierView {
     if (wide.ids !== undefined) return this.keep([...wide.ids, ...this.changed], filter).slice(0, limit);
 
     const found: string[] = [];
-    for (let { after } = filter; found.length < limit; ) {
+    for (let { after } = filter; found.length < limit;) {
       const ids = this.#parts.present.nodes.select({ ...wide, after }, pageIds);
       found.push(...this.keep(ids, filter));
       if (ids.length < pageIds || this.#isSpent()) break;

@@ -16,13 +16,7 @@ export const epochBytesMax = 64 * 1024 * 1024;
 const hashBytesKept = 16;
 
 export type ChainProblem =
-  | 'gap'
-  | 'duplicate'
-  | 'conflict'
-  | 'broken-chain'
-  | 'time-reversed'
-  | 'other-key'
-  | 'quota';
+  'gap' | 'duplicate' | 'conflict' | 'broken-chain' | 'time-reversed' | 'other-key' | 'quota';
 
 export class EpochLog {
   readonly author: Did;

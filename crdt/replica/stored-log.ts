@@ -53,7 +53,7 @@ export function readStoredLog(
   const readAll = <T>(bucket: string, read: (row: ReturnType<Store['scan']>[number]) => T | undefined) => {
     const found: T[] = [];
     const [first, end] = spaceRange(space);
-    for (let from = first; ; ) {
+    for (let from = first; ;) {
       const rows = store.scan(bucket, from, end, rowsMax);
       for (const row of rows) {
         const value = read(row);

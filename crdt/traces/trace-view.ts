@@ -186,7 +186,7 @@ export class TraceView {
   /** The index of the first location that is not before this one. */
   private placeOf(location: string): number {
     let low = 0;
-    for (let high = this.locations.length; low < high; ) {
+    for (let high = this.locations.length; low < high;) {
       const middle = (low + high) >> 1;
       if (this.locations[middle]! < location) low = middle + 1;
       else high = middle;

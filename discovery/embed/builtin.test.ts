@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lexiconSources, readLexicon } from '../lexicon/index.ts';
 import { hashText, mix } from './hash.ts';
@@ -14,8 +14,8 @@ function dot(a: Float32Array, b: Float32Array): number {
   return a.reduce((sum, value, d) => sum + value * b[d]!, 0);
 }
 
-test('a text with a word has unit length, and one without is all zeros', () => {
-  fc.assert(
+test('a text with a word has unit length, and one without is all zeros', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.string({ maxLength: 300 }), fc.string({ unit: 'grapheme' })), (text) => {
       const vector = embedder.embed(text);
       const length = Math.sqrt(dot(vector, vector));
@@ -29,8 +29,8 @@ test('a text with a word has unit length, and one without is all zeros', () => {
   }
 });
 
-test('a vector does not depend on what was embedded before, nor on the instance', () => {
-  fc.assert(
+test('a vector does not depend on what was embedded before, nor on the instance', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ maxLength: 60 }), { maxLength: 5 }), fc.string(), (before, text) => {
       const expected = createdOnce.embed(text);
       for (const other of before) embedder.embed(other);
@@ -148,8 +148,8 @@ test('other scripts have vectors of their own', () => {
   expect(similarity('Café Zürich', 'cafe zurich')).toBeGreaterThan(0.99);
 });
 
-test('eight bits keep a cosine within two hundredths', () => {
-  fc.assert(
+test('eight bits keep a cosine within two hundredths', async () => {
+  await fc.assert(
     fc.property(fc.lorem({ maxCount: 20 }), fc.lorem({ maxCount: 20 }), (a, b) => {
       const exact = similarity(a, b);
       const coarse = compareQuantized(quantize(embedder.embed(a)), quantize(embedder.embed(b)));

@@ -43,7 +43,7 @@ export function readWordTable(read: ReadTable): WordTable {
 
   function findRow(word: string): DataView | undefined {
     const wanted = hashWord(word);
-    for (let low = 0, high = count; low < high; ) {
+    for (let low = 0, high = count; low < high;) {
       const middle = (low + high) >>> 1;
       const hash = hashes.getUint32(4 * middle);
       if (hash === wanted) return read(headerBytes + 4 * count + middle * rowBytes, rowBytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../../test/discovery/fakes.ts';
@@ -97,7 +97,7 @@ describe('reputation', () => {
     expect(meanOf(book, standInDid(2), 'plan', fakeNowMs + 30 * dayMs)).toBeCloseTo(0.5, 6);
   });
 
-  test('does not depend on the order in which outcomes arrive', () => {
+  test('does not depend on the order in which outcomes arrive', async () => {
     const outcome = fc.record({ score: fc.constantFrom(0, 0.5, 1), day: fc.nat(20), rater: fc.nat(3) });
     const property = fc.property(
       fc.array(outcome, { maxLength: 20, size: 'max' }),
@@ -121,7 +121,7 @@ describe('reputation', () => {
         expect(means[0]).toBeCloseTo(means[1]!, 9);
       },
     );
-    fc.assert(property, { numRuns: 150, seed: 5 });
+    await fc.assert(property, { numRuns: 150, seed: 5 });
   });
 
   test('changes no more from any number of fake raters than from two own outcomes', () => {
@@ -188,7 +188,7 @@ describe('trust', () => {
     weight: fc.integer({ min: -2, max: 5 }),
   });
 
-  test('sums to at most one, is never negative, and does not depend on order', () => {
+  test('sums to at most one, is never negative, and does not depend on order', async () => {
     const property = fc.property(fc.array(edge, { maxLength: 30, size: 'max' }), (edges) => {
       const trust = computeTrust(edges, ['0', '1']);
       const again = computeTrust([...edges].reverse(), ['1', '0']);
@@ -197,7 +197,7 @@ describe('trust', () => {
       expect(values.reduce((sum, value) => sum + value, 0)).toBeCloseTo(1, 9);
       for (const [agent, value] of trust) expect(again.get(agent)).toBeCloseTo(value, 9);
     });
-    fc.assert(property, { numRuns: 300, seed: 6 });
+    await fc.assert(property, { numRuns: 300, seed: 6 });
   });
 
   test('is zero for agents that served no trusted agent', () => {
@@ -229,7 +229,7 @@ describe('calibration', () => {
     expect(calibration.calibrate(0.85, fakeNowMs)).toBeCloseTo(0.85, 1);
   });
 
-  test('always answers between 0 and 1', () => {
+  test('always answers between 0 and 1', async () => {
     const pair = fc.tuple(
       fc.double({ min: 0, max: 1, noNaN: true }),
       fc.double({ min: 0, max: 1, noNaN: true }),
@@ -244,7 +244,7 @@ describe('calibration', () => {
         expect(value >= 0 && value <= 1).toBe(true);
       },
     );
-    fc.assert(property, { numRuns: 200, seed: 8 });
+    await fc.assert(property, { numRuns: 200, seed: 8 });
   });
 });
 

@@ -15,7 +15,7 @@ export const coder = defineAgent({
   topics: [concerns.handle(({ task, text }) => interrupts.get(task)?.(text))],
   skills: [
     code.handle(async (task, self) => {
-      for (let approach = 'MD5'; ; ) {
+      for (let approach = 'MD5'; ;) {
         const concern = new Promise<string>((resolve) => interrupts.set(task, resolve));
         await self.publish(approaches, { task, text: approach });
         const advice = await Promise.race([concern, self.sleep(3_000)]); // The sleep stands for the work.

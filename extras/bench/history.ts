@@ -157,8 +157,7 @@ async function measure(mesh: Mesh, count: number): Promise<Record<string, number
       () => true,
       () => false,
     );
-  for (const endMs = Date.now() + waitMsMax; Date.now() < endMs && !(await isAnswered()); )
-    await sleep(1_000);
+  for (const endMs = Date.now() + waitMsMax; Date.now() < endMs && !(await isAnswered());) await sleep(1_000);
   await askMany(mesh, Math.ceil(count / 2));
   // This shows work that a process has put off until after its start.
   const startAndWarmUpCpuMs = readCpuMs(mesh.pids.slice(1));

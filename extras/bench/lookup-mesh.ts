@@ -163,7 +163,7 @@ export async function startMesh(
       (await agent.listAgents()).filter(
         (one) => one.name.startsWith('clerk') && one.isOnline && one.capabilities.length > 0,
       ).length;
-    for (const endMs = Date.now() + readyMsMax; (await countClerks()) < 2 && Date.now() < endMs; )
+    for (const endMs = Date.now() + readyMsMax; (await countClerks()) < 2 && Date.now() < endMs;)
       await sleep(200);
     return async (count: number, turn: number) => {
       const lines = Array.from(

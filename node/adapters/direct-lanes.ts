@@ -7,7 +7,6 @@ import type { NodeId } from '../../protocol/brand.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
 import { planRetryMs } from './dial-plan.ts';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
-import { spareWindowUpdates } from './libp2p-patches/small-packets.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Maximum size of a direct message, which is a batch of envelopes and records. Files use the blob protocol. */
@@ -246,7 +245,6 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
       return;
     }
     inbounds.add(inbound);
-    spareWindowUpdates(stream);
     watch();
     stream.addEventListener('message', (event) => read(inbound, event.data.subarray()));
     stream.addEventListener('end', () => closeQuietly(stream));

@@ -1,6 +1,6 @@
 /** Unit tests of the transport's helpers, with fake time and streams. */
 import { generateKeyPair } from '@libp2p/crypto/keys';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../protocol/brand.ts';
 import { encodeDid } from '../../protocol/identity/did.ts';
@@ -22,10 +22,10 @@ import { TokenBucket } from './token-bucket.ts';
 const nodeOf = (byte: number) => `did:key:z6Mk${byte}` as NodeId;
 
 describe('FrameReader', () => {
-  it('gives back what was framed, however the bytes are cut', () => {
+  it('gives back what was framed, however the bytes are cut', async () => {
     const anyMessages = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
     const anyCuts = fc.array(fc.nat({ max: 400 }), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessages, anyCuts, (messages, cuts) => {
         const bytes = encodeFrames(messages);
         const places = [0, ...cuts.filter((cut) => cut < bytes.length).sort((a, b) => a - b), bytes.length];
@@ -259,9 +259,9 @@ describe('PublishQueue', () => {
 });
 
 describe('cutByBytes', () => {
-  it('keeps every message once, in order, in runs under the limit', () => {
+  it('keeps every message once, in order, in runs under the limit', async () => {
     const anyLengths = fc.array(fc.integer({ min: 0, max: 120 }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyLengths, (lengths) => {
         const messages = lengths.map((length) => ({ data: new Uint8Array(length) }));
         const runs = cutByBytes(messages, 100);

@@ -155,7 +155,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
           throw doesNotFit(why, blobBytesMax);
         if (isLookDue) checkedAt = at;
         // `FileHandle.write` may write only part of the chunk.
-        for (let done = 0; done < chunk.length; )
+        for (let done = 0; done < chunk.length;)
           done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
         hash.update(chunk);
         at += chunk.length;

@@ -19,8 +19,7 @@ export interface GuardInit {
 }
 
 export type GuardVerdict =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly status: 403 | 421; readonly reason: string };
+  { readonly ok: true } | { readonly ok: false; readonly status: 403 | 421; readonly reason: string };
 
 export interface Guard {
   /** Checks the Host and Origin headers of a request. */

@@ -105,7 +105,7 @@ export function createPacedReader(socket: SessionSocket, init: PacedReaderInit):
 /** Beyond the limit, the rest stays in one piece, which is then refused as invalid JSON. */
 function splitBatch(frame: Buffer): readonly Buffer[] {
   const parts: Buffer[] = [];
-  for (let rest = frame; ; ) {
+  for (let rest = frame; ;) {
     const end = rest.indexOf(batchSeparator.charCodeAt(0));
     if (end < 0 || parts.length === batchMessagesMax - 1) return [...parts, rest];
     parts.push(rest.subarray(0, end));

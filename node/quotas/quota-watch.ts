@@ -6,14 +6,7 @@ import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { TokenThrottle } from './token-throttle.ts';
 
 export type Quota =
-  | 'mail'
-  | 'capabilities'
-  | 'memory'
-  | 'files'
-  | 'approvals'
-  | 'connections'
-  | 'messages'
-  | 'wrong tokens';
+  'mail' | 'capabilities' | 'memory' | 'files' | 'approvals' | 'connections' | 'messages' | 'wrong tokens';
 
 /** What the node knows about a caller's identity. */
 export interface Caller {

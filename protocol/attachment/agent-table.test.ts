@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Did } from '../brand.ts';
 import type { Attachment } from '../records.ts';
 import { AgentTable } from './agent-table.ts';
 
 describe('the table of attachments by agent', () => {
-  it('behaves like a Map', () => {
+  it('behaves like a Map', async () => {
     const step = fc.record({ agent: fc.nat(400), seq: fc.nat(9), isGone: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(300), fc.array(step, { maxLength: 200 }), (first, history) => {
         const [table, map] = [new AgentTable(), new Map<string, Attachment>()];
         const put = (agent: number, seq: number) => {

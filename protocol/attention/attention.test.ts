@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createAttention, scoreRelevance, volunteerDelayMs, wordSimilarity } from './index.ts';
 
@@ -6,8 +6,8 @@ const noticed = fc.array(fc.record({ id: fc.nat(60), relevance: fc.integer({ min
   maxLength: 120,
 });
 
-test('the inbox keeps the most relevant items up to its size, and counts those dropped', () => {
-  fc.assert(
+test('the inbox keeps the most relevant items up to its size, and counts those dropped', async () => {
+  await fc.assert(
     fc.property(noticed, fc.integer({ min: 1, max: 12 }), (all, capacity) => {
       const inbox = createAttention({ capacity });
       const best = new Map<string, number>();

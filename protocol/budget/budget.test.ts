@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Amount, addAmounts, amountKinds, createLedger, type Ledger, sumAmounts } from './index.ts';
 
@@ -31,8 +31,8 @@ describe('a ledger', () => {
     fc.record({ type: fc.constant('close-ledger') }),
   );
 
-  it('conserves the budget under any operations, also across a restart', () => {
-    fc.assert(
+  it('conserves the budget under any operations, also across a restart', async () => {
+    await fc.assert(
       fc.property(amounts, fc.array(operation, { maxLength: 40 }), (granted, operations) => {
         let ledger = createLedger({ key: 'k', granted });
         for (const input of operations) {
@@ -90,13 +90,13 @@ describe('a ledger', () => {
 
 describe('a tree of ledgers', () => {
   /** A coalition's ledger, its members', a sub-coalition's: every op on a random node. */
-  it('keeps to the root’s grant however deep the sub-coalitions and however much the leaves overspend', () => {
+  it('keeps to the root’s grant however deep the sub-coalitions and however much the leaves overspend', async () => {
     const op = fc.record({
       kind: fc.constantFrom('grow', 'spend', 'settle'),
       at: fc.nat(50),
       amount: amounts,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(amounts, fc.array(op, { maxLength: 60 }), (granted, operations) => {
         const nodes: { ledger: Ledger; parent: number; isOpen: boolean }[] = [
           { ledger: createLedger({ key: 'root', granted }), parent: -1, isOpen: true },

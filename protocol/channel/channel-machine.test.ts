@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type ChannelEffect,
@@ -74,8 +74,8 @@ const move = fc.oneof(
   fc.record({ do: fc.constant('read' as const), side }),
 );
 
-test('delivers everything once, in order and within the window, under any interleaving', () => {
-  fc.assert(
+test('delivers everything once, in order and within the window, under any interleaving', async () => {
+  await fc.assert(
     fc.property(fc.array(move, { maxLength: 80 }), (moves) => {
       const pair = createPair();
       const sent: Record<Side, string[]> = { opener: [], acceptor: [] };
@@ -168,7 +168,7 @@ function open(windowBytes: number): ChannelMessage {
   return { word: 'open', windowBytes };
 }
 
-test('no sequence of messages causes an exception or output after the end', () => {
+test('no sequence of messages causes an exception or output after the end', async () => {
   const word = fc.oneof(
     fc.record({ word: fc.constant('open' as const), windowBytes: fc.nat(2_000_000) }),
     fc.record({
@@ -179,7 +179,7 @@ test('no sequence of messages causes an exception or output after the end', () =
     }),
     fc.record({ word: fc.constant('close' as const), seq: fc.nat(4), reason: fc.string() }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom<Side>('opener', 'acceptor'),
       fc.array(word, { maxLength: 20 }),

@@ -53,9 +53,7 @@ export function contentCost(content: ChannelContent): number {
 }
 
 export type ChannelEnvelope =
-  | EnvelopeOf<'channel_open'>
-  | EnvelopeOf<'channel_data'>
-  | EnvelopeOf<'channel_close'>;
+  EnvelopeOf<'channel_open'> | EnvelopeOf<'channel_data'> | EnvelopeOf<'channel_close'>;
 
 export function isChannelEnvelope(envelope: Envelope): envelope is Extract<Envelope, ChannelEnvelope> {
   return isChannelType(envelope.type);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RandomStream } from '../../sim/clock/random.ts';
 import type { Did } from '../brand.ts';
@@ -68,8 +68,8 @@ function isFeasible(request: TeamRequest, team: readonly TeamCandidate[]): boole
 }
 
 describe('choosing a team', () => {
-  it('finds the best of all subsets, and none where there is none', () => {
-    fc.assert(
+  it('finds the best of all subsets, and none where there is none', async () => {
+    await fc.assert(
       fc.property(requestArb, (request) => {
         const best = bruteForce(request);
         const choice = chooseTeam(request);
@@ -116,8 +116,8 @@ describe('choosing a team', () => {
     expect(worst).toBeGreaterThan(0.7);
   });
 
-  it('does not depend on the order of the bids', () => {
-    fc.assert(
+  it('does not depend on the order of the bids', async () => {
+    await fc.assert(
       fc.property(requestArb, (request) => {
         const turned = chooseTeam({ ...request, candidates: [...request.candidates].reverse() });
         const choice = chooseTeam(request);

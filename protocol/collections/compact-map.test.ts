@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CompactMap, LongCompactMap } from './compact-map.ts';
 
@@ -16,8 +16,8 @@ function apply(map: Map<string, number> | CompactMap<string, number>, one: Step)
 }
 
 describe('CompactMap', () => {
-  it('behaves like a Map under any operations', () => {
-    fc.assert(
+  it('behaves like a Map under any operations', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (history) => {
         const [map, compact] = [new Map<string, number>(), new CompactMap<string, number>()];
         for (const one of history) {
@@ -36,13 +36,13 @@ describe('CompactMap', () => {
     );
   });
 
-  it('iterates like a Map while it is modified', () => {
+  it('iterates like a Map while it is modified', async () => {
     const entries = fc.uniqueArray(fc.tuple(key, fc.integer()), { selector: ([one]) => one, maxLength: 12 });
     // A key that is deleted and re-added is visited again, in a Map too, so such an iteration would never end.
     const changes = fc.array(
       fc.record({ atStep: fc.nat(14), added: fc.constantFrom(...'qrstuvw'), removed: key }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(entries, changes, (start, history) => {
         const walk = (map: Map<string, number> | CompactMap<string, number>) => {
           const seen: [string, number][] = [];

@@ -11,7 +11,7 @@ export function* walkRows(
   fromKey = '',
   toKey = '',
 ): Generator<StoredRow> {
-  for (let from = fromKey; ; ) {
+  for (let from = fromKey; ;) {
     const rows = store.scan(bucket, from, toKey, pageRows);
     yield* rows;
     if (rows.length < pageRows) return;

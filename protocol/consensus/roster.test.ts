@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Did } from '../brand.ts';
 import { bitCount, faultMax, quorum, rosterMax } from './quorum.ts';
@@ -30,8 +30,8 @@ test('Q = n - f = floor(2n / 3) + 1, and two quorums share more than f members',
   }
 });
 
-test('the bit count agrees with a plain loop', () => {
-  fc.assert(
+test('the bit count agrees with a plain loop', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0x7fffffff }), (mask) => {
       expect(bitCount(mask)).toBe(mask.toString(2).replaceAll('0', '').length);
     }),
@@ -59,9 +59,9 @@ test('the hash names the instance, the members version, nodes, owners and keys',
   expect(new Set([base, ...others].map((roster) => roster.hash)).size).toBe(6);
 });
 
-test('at most one per node, at most f per owner, at most 31, whoever applies', () => {
+test('at most one per node, at most f per owner, at most 31, whoever applies', async () => {
   const arbitrary = fc.array(fc.tuple(fc.nat(40), fc.nat(12)), { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitrary, (pairs) => {
       const members = pairs.map(([node, owner], i) => candidate(i, 100 + node, 200 + owner));
       const { record, hash } = selectRoster(keys, facts(members));

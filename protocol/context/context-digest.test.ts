@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Envelope } from '../messages.ts';
 import { type DigestFacts, digestContext, digestLengths, excerptOf, referencesOf } from './index.ts';
@@ -38,8 +38,8 @@ const facts: fc.Arbitrary<DigestFacts> = fc.record({
 
 const bytesOf = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)).length;
 
-test('a digest is never above its limit, and always says where the message belongs', () => {
-  fc.assert(
+test('a digest is never above its limit, and always says where the message belongs', async () => {
+  await fc.assert(
     fc.property(facts, fc.constantFrom(1_000, 4_000, 16_384), (given, bytesMax) => {
       const digest = digestContext(given, bytesMax);
       expect(bytesOf(digest)).toBeLessThanOrEqual(bytesMax);
@@ -50,8 +50,8 @@ test('a digest is never above its limit, and always says where the message belon
   );
 });
 
-test('what is dropped is dropped in the stated order, from the end, and counted', () => {
-  fc.assert(
+test('what is dropped is dropped in the stated order, from the end, and counted', async () => {
+  await fc.assert(
     fc.property(facts, fc.integer({ min: 1_000, max: 16_384 }), (given, bytesMax) => {
       const digest = digestContext(given, bytesMax);
       const open = given.view.requirements.filter((one) => one.state !== 'met');

@@ -1,5 +1,5 @@
 import { createHash, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import type { Did, MessageId } from '../brand.ts';
@@ -172,7 +172,7 @@ describe('the asker', () => {
     expect(bid(bob, { offer, nonce: '0123456789abcdef' })).toMatchObject([{}, { fault: 'bad-opening' }, {}]);
   });
 
-  it('never throws on any input, and reports an unknown timer', () => {
+  it('never throws on any input, and reports an unknown timer', async () => {
     const { machine } = openCall();
     const inputs = fc.record({
       type: fc.constantFrom('result-received', 'failure-received', 'progress-received', 'decline-received'),
@@ -184,7 +184,7 @@ describe('the asker', () => {
         spent: fc.constant(nothing),
       }),
     });
-    fc.assert(fc.property(inputs, (input) => machine.step(input as never).length > 0));
+    await fc.assert(fc.property(inputs, (input) => machine.step(input as never).length > 0));
     expect(types(machine.step({ type: 'timer-fired', atMs: 0, timer: 'x' }))).toEqual([
       'ignored foreign-timer',
     ]);

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Did } from '../brand.ts';
 import { fromBase64Url, toBase64Url } from '../bytes.ts';
@@ -181,9 +181,9 @@ const rankings = fc.array(fc.shuffledSubarray(['a', 'b', 'c', 'd'], { minLength:
   maxLength: 9,
 });
 
-test('ranked: whoever beats all others in pairs is elected, always', () => {
+test('ranked: whoever beats all others in pairs is elected, always', async () => {
   const options = ['a', 'b', 'c', 'd'];
-  fc.assert(
+  await fc.assert(
     fc.property(rankings, (lists) => {
       const ballots = lists.map((ranking) => ({ ranking, weight: 1 }));
       const place = (list: readonly string[], option: string) =>
@@ -202,9 +202,9 @@ test('ranked: whoever beats all others in pairs is elected, always', () => {
   );
 });
 
-test('ranked: lifting the winner to the top of a ballot never makes it lose', () => {
+test('ranked: lifting the winner to the top of a ballot never makes it lose', async () => {
   const options = ['a', 'b', 'c', 'd'];
-  fc.assert(
+  await fc.assert(
     fc.property(rankings, fc.nat(8), (lists, which) => {
       const elect = (all: readonly (readonly string[])[]) =>
         schulzeWinners(

@@ -140,7 +140,7 @@ export class RecentDeliveries {
 
   *#walk(): Generator<[MessageId, Recent]> {
     for (const [id, first] of this.#byId)
-      for (let recent: Recent | undefined = first; recent !== undefined; ) {
+      for (let recent: Recent | undefined = first; recent !== undefined;) {
         const { next }: Recent = recent;
         yield [id, recent];
         recent = next;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Did, MessageId } from '../brand.ts';
 import {
@@ -118,9 +118,9 @@ describe('a handoff', () => {
     expect(offer(eve, [ann])[2]).toMatchObject({ body: { answer: 'refuse' } });
   });
 
-  it('has exactly one side working once all messages have arrived, and never both', () => {
+  it('has exactly one side working once all messages have arrived, and never both', async () => {
     const schedule = fc.record({ steps: fc.array(fc.nat(9), { maxLength: 40 }), accepts: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(schedule, ({ steps, accepts }) => runPair(steps, accepts)),
       { numRuns: 1_000 },
     );

@@ -188,7 +188,7 @@ export function listHopeless(
         ),
     );
   };
-  for (let isNew = true; isNew; ) {
+  for (let isNew = true; isNew;) {
     isNew = false;
     for (const { id } of open)
       if (!hopeless.has(id) && isHopeless(id)) {

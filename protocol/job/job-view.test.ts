@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did } from '../brand.ts';
 import type { Envelope } from '../messages.ts';
@@ -180,7 +180,7 @@ describe('roles', () => {
   });
 });
 
-test('every member computes the same view, in whatever order the entries came and however often', () => {
+test('every member computes the same view, in whatever order the entries came and however often', async () => {
   const entries = [
     goal,
     ...Array.from({ length: 8 }, (_, at) =>
@@ -194,7 +194,7 @@ test('every member computes the same view, in whatever order the entries came an
     say(ben, 'concern', { content: 'hm', parent: goal.id }, 410),
   ].map((entry, at) => ({ ...entry, id: `id${at}` }) as Envelope);
   const expected = JSON.stringify(viewJob(entries));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.shuffledSubarray(entries, { minLength: entries.length }),
       fc.subarray(entries),

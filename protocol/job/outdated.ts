@@ -37,7 +37,7 @@ export function listOutdated(view: JobView): readonly Outdated[] {
 function newestOf(byId: ReadonlyMap<string, Contribution>, id: string): Contribution | undefined {
   let newest: Contribution | undefined;
   const seen = new Set([id]);
-  for (let next = byId.get(id)?.supersededBy; next !== undefined && !seen.has(next); ) {
+  for (let next = byId.get(id)?.supersededBy; next !== undefined && !seen.has(next);) {
     seen.add(next);
     newest = byId.get(next);
     next = newest?.supersededBy;

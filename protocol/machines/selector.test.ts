@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { foldNames, nameMachines, selectMachines } from './index.ts';
 
@@ -28,7 +28,7 @@ test.each(['web', 'web01,wbe02', 'web[1-2]', 'gpu&role=db', '', 'web[', '!nothin
   },
 );
 
-test('folded names select exactly the machines that they stand for', () => {
+test('folded names select exactly the machines that they stand for', async () => {
   const all = [
     'web',
     'web.eu',
@@ -38,7 +38,7 @@ test('folded names select exactly the machines that they stand for', () => {
   const property = fc.property(fc.subarray(all, { minLength: 1 }), (names) => {
     expect(selectMachines(fleet, foldNames(names, Infinity)).map(({ name }) => name)).toEqual(names);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
   expect(foldNames(['n1', 'n2', 'n3', 'n5', 'n7', 'n8'], 2)).toBe('n[1-3,5] and 2 more');
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fenceText } from './fence.ts';
 
@@ -9,7 +9,7 @@ test('the first line names origin and sender, and a name cannot add to it', () =
   );
 });
 
-test('no text closes its fence, however it hides its backticks', () => {
+test('no text closes its fence, however it hides its backticks', async () => {
   const piece = fc.constantFrom('`', '```', '｀', '\u200b', '\n', '\r', 'a', '\u{e0060}');
   const text = fc.string({ unit: piece, maxLength: 40 });
   const property = fc.property(text, text, (said, name) => {
@@ -18,7 +18,7 @@ test('no text closes its fence, however it hides its backticks', () => {
     const body = read.slice(read.indexOf('\n')).normalize('NFKC');
     expect(body.indexOf(fence)).toBe(body.length - fence.length);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('invisible text and end-of-turn tokens are removed, and ordinary text is kept', () => {

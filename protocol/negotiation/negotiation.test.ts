@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { isLong } from '../../test/tiers.ts';
@@ -27,8 +27,8 @@ describe('sharing a resource', () => {
     return (share.wins ? truth : 0) - share.pays + share.rebate;
   };
 
-  it('goes to the agents that value it most, and false bids do not pay', () => {
-    fc.assert(
+  it('goes to the agents that value it most, and false bids do not pay', async () => {
+    await fc.assert(
       fc.property(
         utilities,
         fc.integer({ min: 1, max: 4 }),
@@ -48,8 +48,8 @@ describe('sharing a resource', () => {
       { numRuns: 500 },
     );
   });
-  it('never pays out more than it takes in, leaves nobody worse off, and compensates losers', () => {
-    fc.assert(
+  it('never pays out more than it takes in, leaves nobody worse off, and compensates losers', async () => {
+    await fc.assert(
       fc.property(utilities, fc.integer({ min: 1, max: 4 }), (list, units) => {
         const shares = shareResource(bidsOf(list), units);
         const balance = shares.reduce((sum, share) => sum + share.pays - share.rebate, 0);

@@ -1,9 +1,9 @@
 import canonicalize from 'canonicalize';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toCanonicalJson } from './canonical.ts';
 
-test('the fast path writes the same text as the reference library of RFC 8785', () => {
+test('the fast path writes the same text as the reference library of RFC 8785', async () => {
   const key = fc.oneof(
     fc.constantFrom('a', 'B', '', '9', '10', '__proto__', 'toJSON', '\\ud', '€', '😀', 'דּ'),
     fc.string(),
@@ -13,7 +13,7 @@ test('the fast path writes the same text as the reference library of RFC 8785', 
     key,
     fc.constantFrom(undefined, -0, 1e21, new Date(0), () => 1),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.object({ key, values, maxDepth: 3 }), (value) => {
       expect(toCanonicalJson(value)).toBe(canonicalize(value));
     }),

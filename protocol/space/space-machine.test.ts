@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import type { Members } from '../records.ts';
@@ -133,8 +133,8 @@ test('two authors who use one id both keep what they said', () => {
   expect(machine.entries(space).map((one) => one.from)).toEqual([friend, owner]);
 });
 
-test('two holders that differ in any way end with the same entries and members', () => {
-  fc.assert(
+test('two holders that differ in any way end with the same entries and members', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 1, max: 300 }), fc.boolean(), fc.boolean()), { maxLength: 40 }),
       fc.boolean(),

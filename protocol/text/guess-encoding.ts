@@ -77,7 +77,7 @@ function windowsOf(name: string): readonly string[] {
 function foreignLines(bytes: Uint8Array): Uint8Array {
   const sample = new Uint8Array(2 * probeBytes);
   let size = 0;
-  for (let at = 0; at < bytes.length && size < probeBytes; ) {
+  for (let at = 0; at < bytes.length && size < probeBytes;) {
     const end = bytes.indexOf(10, at) + 1 || bytes.length;
     const line = bytes.subarray(at, Math.min(end, at + probeBytes));
     if (line.some((byte) => byte > 127)) {

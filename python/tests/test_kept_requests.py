@@ -4,7 +4,6 @@ import asyncio
 import copy
 import json
 import pickle
-import sys
 import time
 from collections.abc import AsyncIterator
 from typing import Any
@@ -15,7 +14,6 @@ from ampmesh import Agent, AmpError, Broadcast, Offer, Skill, State, Task, Topic
 from ampmesh.testing import Mesh
 
 pytestmark = pytest.mark.mesh(nodes=1, seed=1, timeout=7200)
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="TaskGroup needs Python 3.11")
 
 echo: Skill[str, str] = Skill("echo", "Repeats a text", read_only=True)
 work: Skill[str, str] = Skill("work", "Does some work")
@@ -118,7 +116,6 @@ async def test_a_given_trace_and_a_long_tracestate_reach_the_last_handler(mesh: 
     assert seen.startswith(f"00-{'a' * 32}-") and seen.endswith(f"-00 {tracestate}")
 
 
-@needs_groups
 @pytest.mark.parametrize("errors", [[KeyError("bug")], [SoldOut(), KeyError("bug")]], ids=["alone", "beside"])
 async def test_an_undeclared_error_in_a_group_is_a_failure(mesh: Mesh, errors: list[Exception]) -> None:
     order: Skill[str, str] = Skill("order", "Orders a part", errors=[SoldOut])
@@ -132,7 +129,6 @@ async def test_an_undeclared_error_in_a_group_is_a_failure(mesh: Mesh, errors: l
     assert raised.value.facts["outcome"] == "failed"
 
 
-@needs_groups
 async def test_a_handler_still_gets_the_group_that_its_step_raises(mesh: Mesh) -> None:
     order: Skill[str, str] = Skill("order", "Orders a part", errors=[SoldOut], state=State("orders"))
     shop = Agent("shop")

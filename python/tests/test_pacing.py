@@ -3,7 +3,7 @@
 import json
 import math
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from enum import Enum
 from pathlib import Path
 from typing import Any
@@ -47,7 +47,7 @@ def test_the_window_of_a_stream(name: str) -> None:
         assert sent == step["sent"]
 
 
-class Colour(str, Enum):
+class Colour(str, Enum):  # noqa: UP042 (programs define such enums too)
     RED = "red"
 
 
@@ -88,7 +88,7 @@ class Lenient(BaseModel):
         return True
 
 
-MOMENT = datetime(2026, 1, 1, tzinfo=timezone.utc)
+MOMENT = datetime(2026, 1, 1, tzinfo=UTC)
 CARGOES = [None, 1, 2**70, -0.0, math.inf, math.nan, "null", b"x", (1, 2), {1}, {1: 2}, MOMENT, Colour.RED, Row()]
 VALUES = [
     *[Table(numbers=[0.5, one]) for one in (1, 1e308, math.inf, -math.inf, math.nan)],

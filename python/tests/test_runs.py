@@ -125,7 +125,7 @@ async def test_a_handler_that_runs_again_takes_the_same_path(mesh: Mesh) -> None
             try:
                 await asyncio.wait_for(waiting(), 1.5)
                 await run.act("confirm")
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 await run.act("refund")
         await run.suspend()
 

@@ -1,7 +1,6 @@
 """Requests that share a queue, a thread pool or a lock, and requests that wait. All run in virtual time."""
 
 import asyncio
-import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import nullcontext
 from typing import Any
@@ -177,7 +176,6 @@ class NotFound(Exception):
     pass
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="Python 3.10 has no TaskGroup")
 async def test_a_task_group_passes_a_declared_error_on_but_hides_no_failure(mesh: Mesh) -> None:
     find: Skill[Any, Any] = Skill("find", "Finds an order", errors=[NotFound])
     worker = Agent("worker")

@@ -9,7 +9,7 @@ import { readPackageInfo } from '../../node/package-info.ts';
 const probe = `
 import importlib.util, json, sys
 missing = [name for name in ("websockets", "time_machine") if not importlib.util.find_spec(name)]
-print(json.dumps({"version": sys.version.split()[0], "isOld": sys.version_info < (3, 10), "missing": missing}))
+print(json.dumps({"version": sys.version.split()[0], "isOld": sys.version_info < (3, 13), "missing": missing}))
 `;
 
 /** The hash covers the file, the client and Python's version. Each run reports the other files that it has read. */
@@ -25,7 +25,7 @@ export function inspectPython(file: string): { python: string; hash: string } | 
     };
 
   const { version, isOld, missing } = JSON.parse(stdout);
-  if (isOld) return { problem: `${program} is Python ${version}, but agents need 3.10 or newer` };
+  if (isOld) return { problem: `${program} is Python ${version}, but agents need 3.13 or newer` };
   if (missing.length > 0)
     return { problem: `Python lacks a library. Run \`${program} -m pip install ${missing.join(' ')}\`` };
 

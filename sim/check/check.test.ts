@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimKernel } from '../clock/kernel.ts';
 import { RandomStream } from '../clock/random.ts';
@@ -182,8 +182,8 @@ describe('invariant checks', () => {
 });
 
 describe('the shrinker', () => {
-  it('finds exactly the culprits, wherever they are', () => {
-    fc.assert(
+  it('finds exactly the culprits, wherever they are', async () => {
+    await fc.assert(
       fc.property(
         fc
           .integer({ min: 1, max: 120 })

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RandomStream } from './random.ts';
 import { EventScheduler } from './scheduler.ts';
 
 describe('the event scheduler', () => {
-  it('hands events out by tick, and within a tick in the order of scheduling, near and far alike', () => {
-    fc.assert(
+  it('hands events out by tick, and within a tick in the order of scheduling, near and far alike', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(500), { maxLength: 300 }),
         fc.constantFrom(2, 16, 1024),

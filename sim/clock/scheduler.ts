@@ -133,7 +133,7 @@ export class EventScheduler {
 
   /** The first tick after the current one whose bucket is occupied, or `untilTick` if that is earlier. */
   #findNext(untilTick: number): number {
-    for (let tick = this.nowTick + 1; tick < untilTick; ) {
+    for (let tick = this.nowTick + 1; tick < untilTick;) {
       const bucket = tick & this.#mask;
       const bits = this.#occupied[bucket >> 5]! >> bucket;
       if (bits !== 0) return Math.min(untilTick, tick + 31 - Math.clz32(bits & ~((bits - 1) | 0)));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
@@ -24,10 +24,10 @@ function createNetwork(peerCount: number, seed = 1, bucketSize = 20) {
 const everyone = (count: number) => Array.from({ length: count }, (_, i) => i);
 
 describe('the key space', () => {
-  it('agrees with big integers on prefixes and distances', () => {
+  it('agrees with big integers on prefixes and distances', async () => {
     const word = fc.nat(0xffffffff);
     const big = (high: number, low: number) => (BigInt(high) << 32n) | BigInt(low);
-    fc.assert(
+    await fc.assert(
       fc.property(word, word, word, word, word, word, (ah, al, bh, bl, th, tl) => {
         const [a, b, target] = [big(ah, al), big(bh, bl), big(th, tl)];
         const left = a ^ target;

@@ -205,7 +205,7 @@ function fillBucket(
     for (const contact of all) tables.add(peer, contact);
     return;
   }
-  for (let added = 0; added < tables.bucketSize; ) {
+  for (let added = 0; added < tables.bucketSize;) {
     const before = sorted[low + random.below(size)]!;
     if (before !== peer && tables.add(peer, before)) added++;
   }

@@ -12,8 +12,7 @@ interface Call {
 }
 
 type Answer =
-  | { readonly id: number; readonly result: unknown }
-  | { readonly id: number; readonly error: string };
+  { readonly id: number; readonly result: unknown } | { readonly id: number; readonly error: string };
 
 export interface Worker<Served extends Methods> {
   call<Name extends keyof Served & string>(

@@ -90,7 +90,7 @@ export function connectAgents(
   else if (kind === 'scale-free') connectScaleFree(degree, agentCount, random, join);
   else if (kind === 'random') {
     const edgeCount = Math.min((agentCount * (agentCount - 1)) / 2, Math.round((agentCount * degree) / 2));
-    for (let made = 0; made < edgeCount; )
+    for (let made = 0; made < edgeCount;)
       if (join(random.below(agentCount), random.below(agentCount))) made++;
   } else connectRing(degree, agentCount, kind === 'ring' ? join : rewire);
   return sets.map((set) => [...set].sort((a, b) => a - b));
@@ -122,7 +122,7 @@ function connectScaleFree(degree: number, agentCount: number, random: RandomStre
   const ends: number[] = [];
   for (let agent = 1; agent < agentCount; agent++) {
     const wanted = Math.min(countOwnEdges(degree, agent), agent);
-    for (let made = 0; made < wanted; ) {
+    for (let made = 0; made < wanted;) {
       const other = agent === wanted ? made : ends[random.below(ends.length)]!;
       if (!join(agent, other)) continue;
       ends.push(agent, other);

@@ -30,8 +30,7 @@ export type TestFault =
   | { fault: 'slow_disk'; node: number; commitMs: number };
 
 export type TestAction =
-  | ({ type: 'fault' } & TestFault)
-  | { type: 'approval'; id: number; verdict: 'approve' | 'deny' };
+  ({ type: 'fault' } & TestFault) | { type: 'approval'; id: number; verdict: 'approve' | 'deny' };
 
 /** Gets the terms of the run first, and then the index of each machine that starts, or the setting of a clock. */
 export const mainReceiver = 0;

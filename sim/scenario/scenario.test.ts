@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it, describe as suite } from 'vitest';
 import { studentQuantile } from '../../analysis/distributions.ts';
 import { cliffsDelta, describe, hedgesG } from '../../analysis/intervals.ts';
@@ -459,7 +459,7 @@ suite('statistics', () => {
 });
 
 suite('sweeps', () => {
-  it('read seeds and ranges, and multiply out grids in a fixed order', () => {
+  it('read seeds and ranges, and multiply out grids in a fixed order', async () => {
     expect(parseSeeds('1..3,7')).toEqual([1, 2, 3, 7]);
     expect(() => parseSeeds('3..1')).toThrow(/AMP-1903/);
     expect(() => parseSeeds('x')).toThrow(/AMP-1903/);
@@ -474,7 +474,7 @@ suite('sweeps', () => {
       { a: 2, b: 'y' },
     ]);
     expect(expandGrid({})).toEqual([{}]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 50 }), fc.integer({ min: 1, max: 20 }), (count, scale) => {
         const values = parseValues(`0..${count * scale} step ${scale}`);
         expect(values).toHaveLength(count + 1);

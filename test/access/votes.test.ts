@@ -46,8 +46,10 @@ test.for([
     }),
 );
 
+type DeployOn = (place: number, agents?: typeof honest) => ReturnType<typeof startAgents>;
+
 /** The office (0) and two more machines are trusted, and machine 3 is Bob's. */
-function inTeam(play: (deploy: typeof deployOn) => Promise<void>) {
+function inTeam(play: (deploy: DeployOn) => Promise<void>) {
   let certify: NonNullable<StartAgentsInit['certify']>;
 
   async function deployOn(place: number, agents = honest) {

@@ -15,6 +15,7 @@ import {
 } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { isGate } from '../tiers.ts';
 
 const { mesh, atEnd, launch, carryJobs } = useIntegrationMesh();
@@ -156,7 +157,7 @@ test.skipIf(isGate)('MCP, A2A, Python and the web UI follow the same rule', asyn
     async python(query, fresh) {
       const program =
         'import ampmesh, asyncio, sys; print(asyncio.run(ampmesh.Agent("p").ask(sys.argv[1], fresh=sys.argv[2] == "true")))';
-      const { ended } = launch(['/usr/bin/python3', '-B', '-c', program, query, String(fresh)], {
+      const { ended } = launch([(await openSharedVenv()).python, '-B', '-c', program, query, String(fresh)], {
         PYTHONPATH: fromRoot('python'),
       });
       expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('Answer') });

@@ -7,6 +7,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { readGuide } from '../cli/guides.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from '../web-ui/browser.ts';
 import { startMcpClient } from './mcp-client.ts';
 import { createRepository, runGit } from './repositories.ts';
@@ -86,7 +87,7 @@ test('a person and a Python agent hand in tasks, and the web UI shows the board'
   for (const line of byHand!) printed.push(await run(line));
   expect(printed[3]).toMatch(/fencing number 2[\s\S]*Should -v work too\?[\s\S]*Yes/);
   writeFileSync(join(mesh.folder, 'example.py'), listBlocks('python')[0]!);
-  expect(await run(`/usr/bin/python3 -B ../example.py`)).toContain(
+  expect(await run(`${(await openSharedVenv()).python} -B ../example.py`)).toContain(
     "'verbose': 'held', 'verbose-docs': 'blocked', 'changelog': 'held'",
   );
   if (!hasChromium) return;

@@ -85,9 +85,7 @@ export interface ModelTurn {
 
 /** A final text, a shell command, or a call of one of ampmesh's MCP tools. */
 export type ModelStep =
-  | string
-  | { readonly shell: string }
-  | { readonly tool: string; readonly input: object };
+  string | { readonly shell: string } | { readonly tool: string; readonly input: object };
 
 interface ChatRequest {
   readonly messages: readonly {

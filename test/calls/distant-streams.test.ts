@@ -10,7 +10,7 @@ const words = defineSkill({ name: 'words', description: 'Writes words', stream: 
 async function startWriter(mesh: TestMesh, count: number) {
   const made = { count: 0 };
   const write = words.handle(async function* (everyMs, self) {
-    for (const startedAt = Date.now(); made.count < count; ) {
+    for (const startedAt = Date.now(); made.count < count;) {
       const leftMs = startedAt + made.count * Number(everyMs) - Date.now();
       if (leftMs > 0) await self.sleep(leftMs);
       yield String(++made.count);

@@ -1,7 +1,7 @@
 /** The names of an output's fields mean nothing to the library, on any path that a result can take. */
 import assert from 'node:assert/strict';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { type AmpError, defineAgent, defineSkill } from '../../client.ts';
@@ -61,7 +61,7 @@ const names = [
   ...['amp/call', 'amp/tool', 'amp/long', ''],
 ];
 const field = fc.tuple(fc.oneof(fc.constantFrom(...names), fc.string()), fc.jsonValue({ maxDepth: 1 }));
-const generated = fc.sample(fc.array(field, { maxLength: 4 }), { seed: readFirstSeed(1), numRuns: 20 });
+const generated = await fc.sample(fc.array(field, { maxLength: 4 }), { seed: readFirstSeed(1), numRuns: 20 });
 const outputs: readonly string[] = [
   ...names.map((name) => [[name, 'x']]),
   names.map((name) => [name, null]),

@@ -1,6 +1,6 @@
 /** What a call carries: values, streams, errors, and skills of different versions and schema libraries. */
 import { testMesh } from 'ampmesh/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
@@ -15,7 +15,7 @@ const workerOf = (name: string, ...skills: NonNullable<AgentDefinition['skills']
   defineAgent({ name, skills });
 
 describe.each([false, true])('with durable: %s', (durable) => {
-  test('random and large values arrive equal', () => {
+  test('random and large values arrive equal', async () => {
     const leaf = fc.oneof(
       fc.double(),
       fc.bigInt(),
@@ -35,7 +35,7 @@ describe.each([false, true])('with durable: %s', (durable) => {
     }));
     const words = Object.fromEntries(Array.from({ length: 2_000 }, (_, at) => [`w${at}`, at]));
     const values = [
-      ...fc.sample(tree, { seed: 1, numRuns: durable ? 60 : 300 }),
+      ...(await fc.sample(tree, { seed: 1, numRuns: durable ? 60 : 300 })),
       words,
       'é'.repeat(300_000),
       new Uint8Array(300_000).fill(255),

@@ -57,8 +57,8 @@ describe('ampmesh', () => {
           execFile(old, ['--version'], (_error, stdout) => resolve(stdout)),
         )
       : '';
-    if (!/^v(1\d|20)\./.test(version)) {
-      console.log('SKIPPED ampmesh on an old Node: /usr/bin/node is not older than 22');
+    if (!/^v(1\d|2[0-5])\./.test(version)) {
+      console.log('SKIPPED ampmesh on an old Node: /usr/bin/node is not older than 26');
       return;
     }
     const { code, stderr } = await run(['status'], { node: old });

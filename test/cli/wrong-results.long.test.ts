@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { bin, spawnNode } from '../harness/command.ts';
+import { openSharedVenv } from '../python/venv.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-wrong-results-'));
 const save = (name: string, content: string | Buffer) => writeFileSync(join(folder, name), content);
@@ -135,7 +136,7 @@ async def pay(task: Task) -> str:
 agent.run()
 `,
   );
-  const payer = launch(['/usr/bin/python3', '-B', 'payer.py']);
+  const payer = launch([(await openSharedVenv()).python, '-B', 'payer.py']);
   await untilListed('Pays salaries');
   void ask('Pay salaries');
   await payer.output;

@@ -143,7 +143,7 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
 
     // The direct path is tried again meanwhile.
     let longestMs = 0;
-    for (const untilMs = performance.now() + 90_000; performance.now() < untilMs; )
+    for (const untilMs = performance.now() + 90_000; performance.now() < untilMs;)
       longestMs = Math.max(longestMs, (await call!({ inputBytes: 4_000 })).callMs);
     console.log(`The longest of the later calls: ${Math.round(longestMs)} ms`);
     expect(longestMs).toBeLessThan(2_000);

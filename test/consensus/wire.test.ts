@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeConsensusMessage,
@@ -170,16 +170,16 @@ test('one vote less, a vote twice, or another roster: the file does not pass', (
   expect(verifyCertificateFile(JSON.stringify({ ...file, roster: smaller }), keys).ok).toBe(false);
 });
 
-test('no JSON value or broken text makes the decoder or the verifier throw', () => {
+test('no JSON value or broken text makes the decoder or the verifier throw', async () => {
   const keys = createCountedKeys();
   const good = JSON.stringify(decisionFile(decidedWorld(4)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       expect(decodeConsensusMessage(value).ok).toBe(false);
     }),
     { seed: 1, numRuns: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(good.length - 1), fc.nat(good.length), (from, length) => {
       const broken = good.slice(0, from) + good.slice(from + length + 1);
       expect(verifyCertificateFile(broken, keys).ok).toBe(false);

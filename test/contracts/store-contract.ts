@@ -1,5 +1,5 @@
 /** What every `Store` promises, whatever disk it is on. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Store, StoreValue, Write } from '../../protocol/ports.ts';
 
@@ -60,9 +60,9 @@ export function describeStoreContract(name: string, create: () => StoreWorld): v
         expect(keys('c', 'a')).toEqual([]);
       }));
 
-    it('orders keys by their UTF-8 bytes', () => {
+    it('orders keys by their UTF-8 bytes', async () => {
       const anyKey = fc.string({ unit: 'binary', maxLength: 6 });
-      fc.assert(
+      await fc.assert(
         fc.property(fc.uniqueArray(anyKey, { maxLength: 30 }), (keys) =>
           withStore((store) => {
             store.commit(keys.map((key) => write('b', key, '')));
@@ -96,14 +96,14 @@ export function describeStoreContract(name: string, create: () => StoreWorld): v
         expect(rows(store)).toEqual([['k', 'works again']]);
       }));
 
-    it('does what a map would do, over any history and through closing and crashing', () => {
+    it('does what a map would do, over any history and through closing and crashing', async () => {
       const anyWrite = fc.record({
         bucket: fc.constantFrom('a', 'b'),
         key: fc.constantFrom('k', 'l', 'm', 'n'),
         value: fc.option(fc.oneof(fc.string({ maxLength: 4 }), fc.uint8Array({ maxLength: 4 })), { freq: 3 }),
       });
       const anyStep = fc.oneof(fc.array(anyWrite, { maxLength: 5 }), fc.constantFrom('reopen', 'crash'));
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(anyStep, { maxLength: 12 }), (steps) => {
           const world = create();
           try {

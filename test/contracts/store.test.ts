@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { DatabaseSync } from 'node:sqlite';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import type { Store } from '../../protocol/ports.ts';
@@ -296,7 +296,7 @@ describe('SimDisk', () => {
     expect([...lostCounts].sort()).toEqual([0, 1, 2, 3]);
   });
 
-  it('the shared encoding round-trips names, numbers, any text and any bytes', () => {
+  it('the shared encoding round-trips names, numbers, any text and any bytes', async () => {
     const form = createSharedRows();
     const name = `did:key:z6Mk${'k7'.repeat(22)}`;
     const hex = '0123456789abcdef0123456789abcdef';
@@ -315,7 +315,7 @@ describe('SimDisk', () => {
       fc.string({ unit: 'binary' }),
       fc.string({ unit: 'binary-ascii' }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), (pieces) => {
         const text = pieces.join('').toWellFormed();
         expect(form.read(form.keep(text))).toBe(text);

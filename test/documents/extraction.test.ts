@@ -1,5 +1,5 @@
 import { utils, write } from '@e965/xlsx';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { citePassage } from '../../apps/documents/client/index.ts';
 import { extractDocument } from '../../apps/documents/host/extract/extract-document.ts';
@@ -133,12 +133,12 @@ test('each bad entry of an archive is named with its reason, and the others are 
   );
 });
 
-test('splitting loses no character and bounds every passage', () => {
+test('splitting loses no character and bounds every passage', async () => {
   const piece = fc.constantFrom('word ', 'End. ', '\n', '猫', '😀', 'x'.repeat(700));
   const block = fc.array(piece, { maxLength: 600, size: 'max' }).map((pieces) => ({ text: pieces.join('') }));
   const visible = (blocks: readonly { text: string }[]) =>
     blocks.map(({ text }) => text.replaceAll(/\s/g, '')).join('');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(block, { maxLength: 4 }), (blocks) => {
       const passages = splitPassages(blocks);
       expect(visible(passages)).toBe(visible(blocks));

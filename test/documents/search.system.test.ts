@@ -1,5 +1,3 @@
-/** Federated search on two real nodes, by words: no embedding model is loaded. */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -8,6 +6,7 @@ import type { Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import { type Agent, searchDocuments } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { startOwner, untilRankedFirst, writeFiles } from './owners.ts';
 import { writePdf } from './sample-files.ts';
 
@@ -248,16 +247,15 @@ test('`ampmesh share` serves until Ctrl-C, and the command, MCP and Python find 
     body: JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'tools/call', params }),
   });
   expect(await response.text()).toMatch(/``` Team notes-0: wifi.md, line 1.*Walrus/);
-  if (spawnSync('/usr/bin/python3', ['-c', 'import websockets']).status === 0) {
-    const script = join(mesh.folder, 'search.py');
-    writeFileSync(
-      script,
-      'import asyncio, ampmesh\nprint(asyncio.run(ampmesh.Agent("py").search("guest wifi")).passages[0].text)',
-    );
-    expect(
-      (await launch(['/usr/bin/python3', '-B', script], { PYTHONPATH: fromRoot('python') }).ended).stdout,
-    ).toContain('Walrus');
-  }
+  const script = join(mesh.folder, 'search.py');
+  writeFileSync(
+    script,
+    'import asyncio, ampmesh\nprint(asyncio.run(ampmesh.Agent("py").search("guest wifi")).passages[0].text)',
+  );
+  expect(
+    (await launch([(await openSharedVenv()).python, '-B', script], { PYTHONPATH: fromRoot('python') }).ended)
+      .stdout,
+  ).toContain('Walrus');
   owner.child.kill('SIGINT');
   expect((await owner.ended).code).toBe(130);
 });

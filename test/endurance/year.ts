@@ -165,7 +165,7 @@ export class Year {
 
     mesh.maintain(node, retentionMs);
     expireAgents(mesh.peer(node), mesh.place(node).store!, retention);
-    for (let count = 1; count > 0; ) count = mesh.peer(node).agents.expireHistory(fromMs);
+    for (let count = 1; count > 0;) count = mesh.peer(node).agents.expireHistory(fromMs);
   }
 
   async #attempt(name: string, work: Promise<unknown>): Promise<void> {

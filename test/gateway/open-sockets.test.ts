@@ -68,7 +68,7 @@ describe.skipIf(!existsSync('/proc/self/net/tcp'))('a running node', () => {
     agent = await joinAgent(second, 'agent');
     // The nodes are connected when one knows the other's agent.
     const other = await joinAgent(first, 'other');
-    for (let isKnown = false; !isKnown; ) {
+    for (let isKnown = false; !isKnown;) {
       const found = agent.next((message) => message.type === 'found');
       agent.say({ type: 'query', request: 'q', what: 'agents' });
       isKnown = ((await found).items as { did: string }[]).some(({ did }) => did === other.did);

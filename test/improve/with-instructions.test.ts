@@ -1,5 +1,5 @@
 /** New instructions change nothing else in an agent file. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { withInstructions } from '../../cli/improve/with-instructions.ts';
@@ -21,7 +21,7 @@ test.each(layouts)('comments and layout stay: %j', (before, after) => {
   expect(withInstructions('a.yaml', before, 'A.\n\nB.')).toBe(after);
 });
 
-test('any text stays the text of that one field', () => {
+test('any text stays the text of that one field', async () => {
   const pieces = fc.constantFrom(
     '\n',
     ' ',
@@ -37,7 +37,7 @@ test('any text stays the text of that one field', () => {
     '\u001b',
     '$&',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...layouts), fc.string({ unit: pieces }), ([before], instructions) => {
       expect(parse(withInstructions('a.yaml', before, instructions))).toEqual({
         ...parse(before),

@@ -1,8 +1,3 @@
-/**
- * The same questions through every interface. `differences` mirrors the table in docs/reference/jobs.md. The progress lines of
- * runners and members are reworded, so that an interface that decides by their text fails.
- */
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -25,8 +20,7 @@ import { batchSeparator } from '../../protocol/connections/batch-frame.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
-import { reportMissing } from '../tiers.ts';
-import { interfaces, python, type World } from './ask-interfaces.ts';
+import { interfaces, type World } from './ask-interfaces.ts';
 import { ampmesh, useIntegrationMesh } from './integration-mesh.ts';
 
 type Name = keyof typeof interfaces;
@@ -36,9 +30,7 @@ const differences: Readonly<Record<'detached' | 'uncached', readonly Name[]>> = 
   uncached: ['chat'],
 };
 
-const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
-if (!hasPython) reportMissing('the Python package needs python3-websockets');
-const names = (Object.keys(interfaces) as Name[]).filter((name) => hasPython || name !== 'python');
+const names = Object.keys(interfaces) as Name[];
 
 const [scripts, llms] = [useIntegrationMesh(), useIntegrationMesh()];
 

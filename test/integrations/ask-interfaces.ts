@@ -7,6 +7,7 @@ import type { AnswerVerdict } from '../../protocol/job/verdict.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { ChatTurn } from '../../server/web-api/browser/chat-types.ts';
 import { until } from '../harness/nodes.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { ampmesh, fromRoot, type useIntegrationMesh } from './integration-mesh.ts';
 
 export type World = ReturnType<typeof useIntegrationMesh>;
@@ -27,7 +28,7 @@ export interface Outcome {
   readonly verdict?: Partial<AnswerVerdict> | undefined;
 }
 
-export const python = '/usr/bin/python3';
+const { python } = await openSharedVenv();
 const pythonProgram = `
 import asyncio, json, signal, sys
 from ampmesh import Agent, AmpError

@@ -4,6 +4,7 @@ import { ask } from '../../client.ts';
 import { isSentenceModelInstalled, sentenceModels } from '../../node/adapters/embedders/index.ts';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { until } from '../harness/nodes.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { fromRoot, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
 const { mesh, launch } = useIntegrationMesh();
@@ -22,7 +23,9 @@ test.skipIf(!isSentenceModelInstalled())(
     const node = await mesh.start({ embedder: 'auto', embedderModelsFolder });
     const asker = await mesh.attach(node, 'asker');
     const worker = fromRoot('test/integrations/kinds/worker.py');
-    launch(['/usr/bin/python3', '-B', worker, cases.python.can], { PYTHONPATH: fromRoot('python') });
+    launch([(await openSharedVenv()).python, '-B', worker, cases.python.can], {
+      PYTHONPATH: fromRoot('python'),
+    });
     const params = { name: 'announce', arguments: { can: [cases.assistant.can] } };
     const headers = { 'content-type': 'application/json', accept: 'application/json, text/event-stream' };
     await fetch(`${node.httpUrl}/mcp?name=assistant`, {

@@ -1,15 +1,15 @@
 /** One streamed question through each programmatic interface. `onText` is called for each piece of the answer. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import OpenAI from 'openai';
 import { ask, composeAnswer } from '../../client.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import type { ChatScene } from '../web-ui/chat-scene.ts';
 
 type Streamer = (question: string, onText: () => void) => Promise<{ text: string; outcome: unknown }>;
 
-const python = '/usr/bin/python3';
-export const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
+const { python } = await openSharedVenv();
 const pythonProgram = `
 import asyncio, sys
 from ampmesh import Agent

@@ -9,6 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { makeFolder } from '../sources/local-share.ts';
 import { loadCount, sendLoad } from '../sources/web-servers.ts';
@@ -81,7 +82,7 @@ test('work goes on when one of five real machines freezes or dies', { timeout: 1
   await until(() => existsSync(join(spare.home, stateKey)));
   victim.write(stateKey, readFileSync(join(spare.home, stateKey)));
   await victim.run('add', victim.write('agent/worker.ts', writeWorker('victim', victim.home)));
-  const child = python.spawnProgram(['/usr/bin/python3', '-c', voter], {
+  const child = python.spawnProgram([(await openSharedVenv()).python, '-c', voter], {
     env: { ...python.env, PYTHONPATH: resolve('python') },
   });
   onTestFinished(() => void child.kill());

@@ -62,7 +62,7 @@ function testBill(name: string): void {
 
 test.for(coded)('%s waits for a reply for longer than its HTTP library would', async (name) => {
   // Node's limits of 300 s are shortened here, and Python's in `python_asker.py`.
-  const key = Symbol.for('undici.globalDispatcher.1');
+  const key = Symbol.for('undici.globalDispatcher.2');
   const usual = Reflect.get(globalThis, key);
   const dispatch = (options: { path: string }, handler: object) => {
     const limits = options.path.endsWith('/chat/completions') && { headersTimeout: 1, bodyTimeout: 1 };

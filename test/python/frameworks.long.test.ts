@@ -50,7 +50,8 @@ test.each(examples)('%s has at most ten lines', (name) => {
 test('agents of the four frameworks complete one job on two nodes, and each uses the mesh as a tool', {
   timeout: 1_800_000,
 }, async () => {
-  const venv = await installWheel(mesh.folder);
+  // CrewAI supports no later Python.
+  const venv = await installWheel(mesh.folder, process.env.CREWAI_PYTHON ?? 'python3.13');
   await venv.install('--requirement', join(folder, 'requirements.txt'));
   await mesh.startSome(2);
   carryJobs();

@@ -1,16 +1,12 @@
-/** The package in `python/` on a real node. The long tier also installs it without an index. */
-import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client.ts';
 import { until } from '../harness/nodes.ts';
 import { fromRoot, isLong, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
-import { reportMissing } from '../tiers.ts';
+import { openSharedVenv } from './venv.ts';
 
-const python = '/usr/bin/python3';
-const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
-if (!hasPython) reportMissing('the Python package needs python3-websockets');
+const { python } = await openSharedVenv();
 const { mesh, launch, carryJobs, restart } = useIntegrationMesh();
 const run = (...args: string[]) => launch([python, '-B', ...args], { PYTHONPATH: fromRoot('python') });
 const counter = fromRoot('examples/python/counter.py');
@@ -21,7 +17,7 @@ beforeAll(async () => {
   carryJobs();
 });
 
-describe.skipIf(!hasPython)('in Python', () => {
+describe('in Python', () => {
   test.concurrent('an agent of ten lines joins, works, and is the same after kill -9', async () => {
     const source = readFileSync(counter, 'utf8');
     expect(source.trim().split('\n')).toHaveLength(10);
@@ -83,9 +79,9 @@ agent.run()`;
     async () => {
       cpSync(fromRoot('python'), join(mesh.folder, 'copy'), { recursive: true });
       const inside = join(mesh.folder, 'venv/bin/python');
-      const install = [inside, '-m', 'pip', 'install', '--no-index', '--no-build-isolation'];
+      const install = [inside, '-m', 'pip', 'install'];
       for (const step of [
-        [python, '-m', 'venv', '--system-site-packages', '--without-pip', 'venv'],
+        [python, '-m', 'venv', 'venv'],
         [...install, `git+file://${fromRoot('')}#subdirectory=python`],
         [inside, '-c', 'import ampmesh'],
         [...install, './copy'],

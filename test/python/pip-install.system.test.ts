@@ -74,8 +74,8 @@ test('the command takes a suitable Node.js from the PATH, and otherwise that of 
       PATH=$PWD/other:$PATH ampmesh --version`);
 
   expect(await shell.type('command -v node || python -m ampmesh --version')).toContain(version);
-  expect(await pretend('v22.17.0')).toContain(version);
-  expect(await pretend('v22.18.0')).toContain('v22.18.0');
+  expect(await pretend('v25.9.0')).toContain(version);
+  expect(await pretend('v26.0.0')).toContain('v26.0.0');
 });
 
 test('the archive runs by itself', async () => {

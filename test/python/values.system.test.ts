@@ -1,6 +1,6 @@
 /** Seeded random values travel from TypeScript to Python and back, and the other way round. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
@@ -56,7 +56,7 @@ const { tree } = fc.letrec((tie) => ({
 
 test.each([false, true])('values from TypeScript return equal (durable: %s)', async (durable) => {
   const values = [
-    ...fc.sample(tree, { seed, numRuns: durable ? 50 : 300 }),
+    ...(await fc.sample(tree, { seed, numRuns: durable ? 50 : 300 })),
     new Uint8Array(300_000).fill(255),
   ];
   // Deep equality in vitest reads a key named `constructor`.

@@ -17,13 +17,13 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 
-export async function createVenv(folder: string) {
+export async function createVenv(folder: string, interpreter = 'python3') {
   const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: folder });
   const python = join(folder, 'venv/bin/python');
   const installer = await prepareInstaller();
   const pip = (...args: string[]) =>
     run(installer, '-m', 'pip', '--python', python, '--quiet', '--disable-pip-version-check', ...args);
-  await run('python3', '-m', 'venv', '--without-pip', 'venv');
+  await run(interpreter, '-m', 'venv', '--without-pip', 'venv');
   return { python, pip, install: (...args: string[]) => pip('install', '--no-compile', ...args) };
 }
 
@@ -35,8 +35,8 @@ export function copySource(folder: string): void {
   });
 }
 
-export async function installWheel(folder: string) {
-  const { pip, ...venv } = await createVenv(folder);
+export async function installWheel(folder: string, interpreter?: string) {
+  const { pip, ...venv } = await createVenv(folder, interpreter);
   copySource(folder);
   await pip('wheel', '--no-deps', '--wheel-dir', 'wheels', './source');
   await pip('install', join('wheels', readdirSync(join(folder, 'wheels'))[0]!));

@@ -1,7 +1,7 @@
 /** Real frameworks call a shared model through `self.modelClient`, on a real node. */
 import { createOpenAI } from '@ai-sdk/openai';
 import { ChatOpenAI } from '@langchain/openai';
-import { generateText, stepCountIs, streamText } from 'ai';
+import { generateText, type LanguageModel, stepCountIs, streamText } from 'ai';
 import OpenAI from 'openai';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { CallInit } from '../../client/define/index.ts';
@@ -59,7 +59,8 @@ async function ask(handler: Handler, text: string, init: CallInit = {}, options?
 const withAiSdk =
   (api: 'chat' | 'responses', isStreamed: boolean, access?: Partial<ModelClient>): Handler =>
   async (prompt, self) => {
-    const model = createOpenAI({ ...self.modelClient({ show: true }), ...access })[api]('scripted');
+    const openai = createOpenAI({ ...self.modelClient({ show: true }), ...access });
+    const model: LanguageModel = api === 'chat' ? openai.chat('scripted') : openai.responses('scripted');
     const init = { model, prompt, tools: { look: self.tool(look) }, stopWhen: stepCountIs(50) };
     return isStreamed
       ? streamText({ ...init, onError: () => undefined }).text

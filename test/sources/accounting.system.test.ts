@@ -142,7 +142,7 @@ test('an idle poll keeps its cursor, and notices a new line, file or gap', async
   let cursor: string | undefined;
   async function pollAfter(change: () => void) {
     // A full poll seals a new cursor.
-    for (let before: string | undefined = ''; before !== cursor; ) {
+    for (let before: string | undefined = ''; before !== cursor;) {
       before = cursor;
       ({ cursor } = await operate({ kind: 'follow', cursor }));
     }

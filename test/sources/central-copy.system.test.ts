@@ -3,7 +3,7 @@ import { appendFileSync, copyFileSync, readFileSync, renameSync, rmSync, writeFi
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connectSources, defineAgent, defineSource, type SourceQuery } from '../../client.ts';
 import { tier } from '../tiers.ts';
@@ -74,7 +74,7 @@ async function startOwners(firstCount: number) {
   const world = await startSourceMesh();
   const held = new Map<string, Visit[]>();
   for (const [at, name] of owners.entries()) {
-    held.set(name, fc.sample(visit, { seed: seed + at, numRuns: at === 0 ? firstCount : 50 }));
+    held.set(name, await fc.sample(visit, { seed: seed + at, numRuns: at === 0 ? firstCount : 50 }));
     await world.share(name, { 'access.log': held.get(name)!.map(toAccessLine).join('') });
   }
   const logOf = (name: string) => join(world.folderOf(name), 'access.log');
@@ -98,7 +98,8 @@ test('queries and a follower equal a central copy while logs grow and rotate', a
   });
   let { cursor } = await sources.follow();
 
-  for (const [at, one] of fc.sample(step, { seed, numRuns: tier === 'long' ? 60 : 10 }).entries()) {
+  const steps = await fc.sample(step, { seed, numRuns: tier === 'long' ? 60 : 10 });
+  for (const [at, one] of steps.entries()) {
     const log = logOf(one.owner);
     const { central, ...request } = questions[at % questions.length]!;
     const [first = 0, last = Infinity] = one.window ?? [];

@@ -4,7 +4,7 @@ import { copyFileSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { listFolder } from '../../apps/documents/host/list-folder.ts';
 import { maskFile } from '../../apps/host/release/mask-file.ts';
@@ -155,7 +155,7 @@ describe('a folder with masks', () => {
   );
 
   test('no marked value leaves, whatever happens to its schemas and files', async () => {
-    const runs = fc.sample(fc.array(step, { minLength: 5, maxLength: 5 }), {
+    const runs = await fc.sample(fc.array(step, { minLength: 5, maxLength: 5 }), {
       seed: readFirstSeed(1),
       numRuns: isLong ? 100 : 8,
     });
@@ -305,7 +305,7 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
   });
 
   test('no marked value leaves, whatever happens to the schema', async () => {
-    for (const steps of fc.sample(fc.array(migration, { minLength: 4, maxLength: 4 }), {
+    for (const steps of await fc.sample(fc.array(migration, { minLength: 4, maxLength: 4 }), {
       seed: readFirstSeed(1),
       numRuns: isLong ? 60 : 3,
     })) {

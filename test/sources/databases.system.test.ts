@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
 import { openSession } from '../../apps/sources/kinds/postgres/session.ts';
@@ -17,12 +17,10 @@ const order = fc.tuple(
   fc.constantFrom("'paid'", "'für Öz'", 'NULL', "'see ORD-101'"),
   fc.nat(9_999),
 );
-const values = fc
-  .sample(order, { seed: 1, numRuns: 90 })
-  .map(
-    ([ref, note, cents], id) =>
-      `(${id}, 'ord-${ref}', ${note}, ${cents}, '2026-03-09 ${10 + (id % 9)}:00:00Z', '2026-03-10 10:00:00Z')`,
-  );
+const values = (await fc.sample(order, { seed: 1, numRuns: 90 })).map(
+  ([ref, note, cents], id) =>
+    `(${id}, 'ord-${ref}', ${note}, ${cents}, '2026-03-09 ${10 + (id % 9)}:00:00Z', '2026-03-10 10:00:00Z')`,
+);
 const shop = `
   CREATE TABLE orders (id integer PRIMARY KEY, ref text, note text, cents integer, created_at timestamptz, updated_at timestamptz DEFAULT CURRENT_TIMESTAMP);
   INSERT INTO orders VALUES ${values.join()};

@@ -1,7 +1,7 @@
 /** Generated strings of `log_format`, which a real nginx writes, against what its clients saw. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bitOf, fields } from '../../apps/sources/kinds/log/requests/fields.ts';
 import { createRequestReader } from '../../apps/sources/kinds/log/requests/request-reader.ts';
 import { makeFolder } from './local-share.ts';
@@ -12,7 +12,7 @@ type Sent = Awaited<ReturnType<typeof sendLoad>>;
 export const formatCount = 400;
 
 /** Half are edits of the combined format, and half are arbitrary. */
-function generateFormats(seed: number, count: number): string[] {
+function generateFormats(seed: number, count: number): Promise<string[]> {
   const combined = [
     '$remote_addr',
     '-',
@@ -79,7 +79,7 @@ function judgeLog(lines: readonly string[], sent: Sent, logFormats: readonly str
 
 /** With an even seed, requests have users, a host name and forwarded addresses. */
 export async function judgeFormats(seed: number) {
-  const formats = generateFormats(seed, formatCount);
+  const formats = await generateFormats(seed, formatCount);
   const logs = makeFolder();
   const sent = await sendLoad('nginx', logs, formats, seed % 2 === 0);
 

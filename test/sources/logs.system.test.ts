@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openCommandShare } from '../../apps/sources/kinds/command/command-share.ts';
 import { createCommandRunner } from '../../apps/sources/kinds/command/run-command.ts';
@@ -25,9 +25,9 @@ test('every form of a generated log has the lines that rg -z finds, in every ope
     fc.integer({ min: 70_000, max: 70_020 }),
     fc.constantFrom('Köln', 'to=<a/b>', '"x"'),
   );
-  const messages = fc
-    .sample(message, { seed: 1, numRuns: 60 })
-    .map(([id, word]) => `${word} ord-${id} password=Kettle93x\n`);
+  const messages = (await fc.sample(message, { seed: 1, numRuns: 60 })).map(
+    ([id, word]) => `${word} ord-${id} password=Kettle93x\n`,
+  );
   const plain = messages.map((one) => `${stamp} ${one}`).join('');
   const colour = (text: string) => text.replaceAll('password=', '\x1b[36mpassword=\x1b[0m');
   const pieces = messages

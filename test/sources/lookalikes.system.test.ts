@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { linkSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { lacksData } from '../../protocol/sources/index.ts';
 import { writeFiles } from '../documents/owners.ts';
@@ -37,7 +37,7 @@ const logs = fc.uniqueArray(log, {
 
 test('queries and followers get the events that were written, whatever the logs have in common', () =>
   fc.assert(
-    fc.asyncProperty(logs, fc.constantFrom(1, 4, 80), async (all, length) => {
+    fc.property(logs, fc.constantFrom(1, 4, 80), async (all, length) => {
       const root = makeFolder();
       const written: string[] = [];
       for (const [at, { folder, name, statuses, rotation }] of all.entries()) {
@@ -60,7 +60,7 @@ test('queries and followers get the events that were written, whatever the logs 
 
       const followed: string[] = [];
       let cursor: string | undefined;
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         const reply = await operate({ kind: 'follow', since: 1, cursor });
         followed.push(...reply.records.map(({ text }) => text.slice(0, 34)));
         ({ cursor, hasMore } = reply);

@@ -1,7 +1,7 @@
 /** Shared history against git's own answers. All data is invented. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { describeToolResult, documentTools } from '../../apps/documents/client/document-tools.ts';
 import { findInclusions } from '../../apps/sources/folder/find-inclusions.ts';
@@ -43,12 +43,10 @@ test('a generated history gives what git log and git blame give, also after a fu
     fc.constantFrom('a.py', 'src/b.py', 'nö tes.md'),
     fc.array(line, { minLength: 1, maxLength: 3 }),
   );
-  const input = fc
-    .sample(step, { seed: 1, numRuns: 2_100, unbiased: true })
-    .map(
-      ([file, lines], at) =>
-        `commit refs/heads/main\ncommitter P${at % 7} <p@example.com> ${1e9 + at} +0000\ndata <<E\nStep ${at}\nE\nM 644 inline ${file}\ndata <<E\n${lines.join('')}E\n`,
-    );
+  const input = (await fc.sample(fc.noBias(step), { seed: 1, numRuns: 2_100 })).map(
+    ([file, lines], at) =>
+      `commit refs/heads/main\ncommitter P${at % 7} <p@example.com> ${1e9 + at} +0000\ndata <<E\nStep ${at}\nE\nM 644 inline ${file}\ndata <<E\n${lines.join('')}E\n`,
+  );
   run(['fast-import'], { input: input.join('') });
   git('reset', '--hard');
   const share = openLocalShare(folder, ['history']);

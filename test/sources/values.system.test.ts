@@ -1,7 +1,7 @@
 /** A value means the same in every kind of source, or the result says why it does not. */
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { createSourceKind } from '../../apps/launch/folder/source-kind.ts';
 import { openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
@@ -39,9 +39,9 @@ test.skipIf(!hasPostgres)(
   'one instant selects the same rows under any offset, in every kind of source',
   async () => {
     const instants = Array.from({ length: 36 }, (_, at) => Date.UTC(2026, 9, 5, 18 + Math.floor(at / 3)));
-    const times = fc
-      .sample(offsetMinutes, { seed, numRuns: 36 })
-      .map((minutes, at) => spell(instants[at]!, minutes));
+    const times = (await fc.sample(offsetMinutes, { seed, numRuns: 36 })).map((minutes, at) =>
+      spell(instants[at]!, minutes),
+    );
     const values = times.map((time, at) => `(${at + 1}, '${time}')`).join();
     const csv = `line,time\n${times.map((time, at) => `${at + 1},${time}\n`).join('')}`;
 
@@ -75,7 +75,7 @@ test.skipIf(!hasPostgres)(
       served: 'db',
     };
     const draw = fc.tuple(fc.constantFrom(...instants.slice(3, -3)), offsetMinutes, offsetMinutes);
-    const draws = fc.sample(draw, { seed, numRuns: conditions.length * (isLong ? 10 : 1) });
+    const draws = await fc.sample(draw, { seed, numRuns: conditions.length * (isLong ? 10 : 1) });
     for (const [round, [atMs, ...offsets]] of draws.entries()) {
       const [form, holds] = conditions[round % conditions.length]!;
       const condition = form.replaceAll('@', () => `'${spell(atMs, offsets.pop()!)}'`);

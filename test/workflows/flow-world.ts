@@ -97,7 +97,7 @@ export async function inFlowWorld<Value>(
     let isOver = false;
     const playing = settle(world, network.crashed, skewsMs, carriesFlows).then(play);
     void Promise.allSettled([playing]).then(() => (isOver = true));
-    for (const untilMs = world.nowMs + msMax; ; ) {
+    for (const untilMs = world.nowMs + msMax; ;) {
       // The next tick comes when all promises have run.
       if (hasClientRun) await new Promise((resolve) => process.nextTick(resolve));
       hasClientRun = false;

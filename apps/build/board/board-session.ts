@@ -97,7 +97,7 @@ export async function openBoardSession(
 
   async function claim({ id, waitMs = 0, leaseMs, signal }: TakeInit, freshPaths: readonly string[]) {
     const terms = { id, leaseMs, stage: stages.work, avoid: freshPaths.map(keyOfPath) };
-    for (const untilMs = Date.now() + waitMs; ; ) {
+    for (const untilMs = Date.now() + waitMs; ;) {
       const leftMs = Math.max(0, Math.min(queueLimits.waitMsMax, untilMs - Date.now()));
       const lease = await TaskLease.claim(board, { ...terms, waitMs: leftMs }).catch((error: unknown) => {
         hasResumed = false;

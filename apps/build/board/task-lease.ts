@@ -49,7 +49,7 @@ export class TaskLease {
     terms: QueueWith<'claim'>,
     signal: AbortSignal,
   ): Promise<TaskLease | undefined> {
-    for (const ticket = newTicket(); !signal.aborted; ) {
+    for (const ticket = newTicket(); !signal.aborted;) {
       try {
         return await TaskLease.claim(board, { waitMs: pollMs, ...terms }, ticket);
       } catch (error) {

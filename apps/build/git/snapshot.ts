@@ -49,7 +49,7 @@ export async function takeSnapshot(init: SnapshotInit): Promise<Snapshot> {
 
   for (const name of [...committed.keys(), ...stagedLinks.keys()])
     if (!(await isSubmodule(name))) await read(['update-index', '--force-remove', '--', name]);
-  for (let hasMoved = true; hasMoved; ) {
+  for (let hasMoved = true; hasMoved;) {
     hasMoved = false;
     // Git lists a nested repository as a folder, and does not look inside.
     for (const entry of (await read(['ls-files', '-z', '--others', '--exclude-standard'])).split('\0')) {

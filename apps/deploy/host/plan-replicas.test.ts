@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Deployment, Release } from '../plan/plan.ts';
 import { mergeVerdicts, planReplicas, type RolloutFacts, shouldPrepare } from './plan-replicas.ts';
@@ -289,9 +289,9 @@ test('a host cannot put a final version on probation, to reject it', () => {
   expect(mergeVerdicts(deployment, [verdicts, forged])).toEqual({ passed: [2, 1], rejected: [] });
 });
 
-test('after any upgrades, losses, joins and changes of scale, the newest working version has the wanted replicas', () => {
+test('after any upgrades, losses, joins and changes of scale, the newest working version has the wanted replicas', async () => {
   const event = fc.tuple(fc.constantFrom('good', 'bad', 'lose', 'join', 'scale'), fc.nat(6), fc.nat(8));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 8 }), (events) => {
       const world = new World(3, 3).settle(5);
       const bad = new Set<number>();

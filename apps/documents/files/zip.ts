@@ -13,7 +13,7 @@ export interface ZipEntry {
 
 /** Reads the central directory. @throws Error for a damaged archive */
 export function listZipEntries(buffer: Buffer): readonly ZipEntry[] {
-  const end = buffer.lastIndexOf('PK\x05\x06', undefined, 'latin1');
+  const end = buffer.lastIndexOf('PK\x05\x06', 'latin1');
   if (end < 0) throw new Error('the archive or office document is truncated');
   const entries: ZipEntry[] = [];
   let at = buffer.readUInt32LE(end + 16);

@@ -151,7 +151,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
 
   function add(path: string, ignores: readonly IgnoreFile[], file = relativeName(root, path)): void {
     // A temporary file can vanish after its folder was read. A log may have been rotated instead.
-    const info = lstatSync(path, { throwIfNoEntry: hasLogName(file) });
+    const info = hasLogName(file) ? lstatSync(path) : lstatSync(path, { throwIfNoEntry: false });
     if (info === undefined) return;
     if (info.isDirectory() && isSkipped?.(path)) return;
 

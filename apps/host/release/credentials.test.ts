@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { rules as vendorRules } from '@secretlint/secretlint-rule-preset-recommend';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { docker, encodings, forms, inventKeyLines, marker } from '../../../test/sources/planted.ts';
 import { isLong } from '../../../test/tiers.ts';
@@ -191,6 +191,9 @@ const vendorKeys = [
     'vcr',
     'vck',
   ].map((prefix) => `${prefix}_${random(36)}`),
+  ...['cfk', 'cfut', 'cfat'].map((prefix) => `${prefix}_${random(40)}0123abcd`),
+  ...['sk_live', 'sk_test', 'rk_live', 'rk_test'].map((prefix) => `${prefix}_${random(24)}`),
+  `tskey-auth-${random(12)}-${random(32)}`,
   `github_pat_${'a'.repeat(82)}`,
   `glsa_${random(32)}_0123abcd`,
   `gsk_${random(52)}`,
@@ -243,7 +246,7 @@ test('the prefilter changes no result, and every line break stays', async () => 
     expect(await findCredentials(text)).toEqual(await findCredentials(text, {}, true));
     expect((await maskCredentials(text)).match(/[\r\n]/g)).toEqual(text.match(/[\r\n]/g));
   }
-  await fc.assert(fc.asyncProperty(fc.array(part), agrees), { seed: 1, numRuns: isLong ? 5_000 : 150 });
+  await fc.assert(fc.property(fc.array(part), agrees), { seed: 1, numRuns: isLong ? 5_000 : 150 });
 });
 
 test('masked lines of JSON stay valid', async () => {

@@ -18,9 +18,7 @@ import { checkName, readNamedPaths, savedAnswer, type Withholding } from './with
 
 /** Who can get the files. `mesh` is every member, with any model, and a `rule` stands for the readers of a share. */
 export type Receivers =
-  | 'mesh'
-  | { readonly rule: AudienceRule }
-  | readonly (Identity & { readonly isHosted?: boolean })[];
+  'mesh' | { readonly rule: AudienceRule } | readonly (Identity & { readonly isHosted?: boolean })[];
 
 /** The share that sends the files. */
 export interface SendingShare {

@@ -370,7 +370,7 @@ async function joinJob(
     });
     if ((await within(answered.promise, Math.min(answerMs, endAtMs - Date.now()))) !== true) return undefined;
     let place: Awaited<typeof invited.promise>;
-    for (let untilMs = 0; place === undefined; ) {
+    for (let untilMs = 0; place === undefined;) {
       const nextMs = Math.min(heartbeatAtMs + spaceMs, endAtMs);
       // No heartbeat arrived: the first requester is gone, or its job is over.
       if (nextMs <= untilMs) return undefined;

@@ -66,7 +66,7 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
   asker.showRecords([from.members]);
   let restateAtMs = Date.now() + restateMs;
   try {
-    for (const untilMs = Date.now() + rejoinMs; Date.now() < untilMs; ) {
+    for (const untilMs = Date.now() + rejoinMs; Date.now() < untilMs;) {
       await sleep(lookMs);
       const { items, explain } = await asker.query('space', id);
       const entries = [...(items as Envelope[]), ...meanwhile.entries()];

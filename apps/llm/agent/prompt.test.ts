@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { clipToTokens, composePrompt, countTokens } from './prompt.ts';
 
@@ -24,9 +24,9 @@ test('short texts stay whole, and only the longest are cut', () => {
   expect(countTokens(prompt)).toBeLessThanOrEqual(500);
 });
 
-test('a prompt fits the window, in any script', () => {
+test('a prompt fits the window, in any script', async () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 2_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 6 }), fc.integer({ min: 400, max: 2_000 }), (texts, window) => {
       const prompt = composePrompt(
         ['Task.', ...texts.map((one, at) => ({ label: `text ${at}`, text: one }))],

@@ -73,7 +73,7 @@ test('a server may read a long prompt for longer than the idle timeout and the t
   const url = `http://127.0.0.1:${(slow.address() as AddressInfo).port}`;
   // The first fetch creates the global dispatcher, whose 300 s are shortened here.
   await fetch(`${server.url}/models`);
-  const key = Symbol.for('undici.globalDispatcher.1');
+  const key = Symbol.for('undici.globalDispatcher.2');
   const usual = Reflect.get(globalThis, key);
   const dispatch = (options: object, handler: object) =>
     usual.dispatch({ headersTimeout: 1, bodyTimeout: 1, ...options }, handler);

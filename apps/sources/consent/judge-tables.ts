@@ -79,7 +79,7 @@ export function listDerived(tables: readonly TableShape[], choices: Choices & Ma
   const found = new Map<string, ColumnName>();
   const isMasked = (name: ColumnName) => found.has(qualify(name)) || isChosen(name, choices);
 
-  for (let count = -1; count < found.size; ) {
+  for (let count = -1; count < found.size;) {
     count = found.size;
     for (const { from, ...name } of candidates)
       if (from === 'unknown' || from.some(isMasked)) found.set(qualify(name), name);

@@ -67,7 +67,7 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
     (seen.has(template) ? worth / 2 : 1 + worth) + Number(identifiers.some((one) => !seen.has(one)));
 
   const chosen: typeof rated = [];
-  for (let chars = 0; rated.length > 0 && chosen.length < shownMax.records; ) {
+  for (let chars = 0; rated.length > 0 && chosen.length < shownMax.records;) {
     const next = rated.sort((a, b) => rate(b) - rate(a)).shift()!;
     const alike = chosen.filter(({ template }) => template === next.template);
     if (next.record.isLog && !next.record.change && alike.length >= shownMax.alike) continue;

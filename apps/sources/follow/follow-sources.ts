@@ -53,7 +53,7 @@ export async function followSources(
 
   const found = starts.map(({ find }) => find.fact);
   const countMax = Math.min(factsMax.total, found.length + factsMax.followed);
-  for (let from = 0; from < found.length; ) {
+  for (let from = 0; from < found.length;) {
     const next = await search.step(found, from, countMax - found.length);
     from = found.length;
     found.push(...next);

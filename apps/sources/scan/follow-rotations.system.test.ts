@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Input } from '../kinds/index.ts';
 import { findCopies } from './find-copies.ts';
@@ -161,40 +161,35 @@ const step = fc.oneof(
 
 test('generated renames, copies, links and compressions neither repeat nor lose a line', () =>
   fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { maxLength: 24, size: 'max' }),
-      fc.boolean(),
-      async (steps, isNamedAfter) => {
-        const { pathOf, list, append, poll, written, received, gaps } = openFolder();
-        append('app.log', 5);
-        await poll();
+    fc.property(fc.array(step, { maxLength: 24, size: 'max' }), fc.boolean(), async (steps, isNamedAfter) => {
+      const { pathOf, list, append, poll, written, received, gaps } = openFolder();
+      append('app.log', 5);
+      await poll();
 
-        for (const [at, one] of steps.entries()) {
-          if (one === 'poll') await poll();
-          else if ('log' in one) append(one.log, one.count);
-          else {
-            const plain = list().filter(({ file }) => !file.endsWith('.gz'));
-            const from = plain[one.file % plain.length];
-            // Under another name, a follower knows a copy by the lines that it has read before.
-            while (!isNamedAfter && ['copy', 'compressAndKeep', 'link'].includes(one.move) && (await poll()));
-            if (from)
-              moves[one.move](from.path!, pathOf(isNamedAfter ? `${from.file}.${at}` : `old/@${at}.s`));
-          }
+      for (const [at, one] of steps.entries()) {
+        if (one === 'poll') await poll();
+        else if ('log' in one) append(one.log, one.count);
+        else {
+          const plain = list().filter(({ file }) => !file.endsWith('.gz'));
+          const from = plain[one.file % plain.length];
+          // Under another name, a follower knows a copy by the lines that it has read before.
+          while (!isNamedAfter && ['copy', 'compressAndKeep', 'link'].includes(one.move) && (await poll()));
+          if (from) moves[one.move](from.path!, pathOf(isNamedAfter ? `${from.file}.${at}` : `old/@${at}.s`));
         }
-        for (let hasMore = true; hasMore; ) hasMore = await poll();
-        expect([received.length, gaps]).toEqual([written.length - 5, []]);
-        expect(received.sort()).toEqual(written.slice(5));
+      }
+      for (let hasMore = true; hasMore;) hasMore = await poll();
+      expect([received.length, gaps]).toEqual([written.length - 5, []]);
+      expect(received.sort()).toEqual(written.slice(5));
 
-        const inputs = list();
-        const { copies, lookalikes } = await findCopies(inputs);
-        if (isNamedAfter) expect(lookalikes.size).toBe(0);
-        const texts = inputs
-          .filter((input) => !copies.has(input) && !lookalikes.has(input))
-          .map(({ path = '' }) =>
-            path.endsWith('.gz') ? gunzipSync(fs.readFileSync(path)) : fs.readFileSync(path),
-          );
-        expect(texts.join('').match(/.+/g)!.sort()).toEqual(written);
-      },
-    ),
+      const inputs = list();
+      const { copies, lookalikes } = await findCopies(inputs);
+      if (isNamedAfter) expect(lookalikes.size).toBe(0);
+      const texts = inputs
+        .filter((input) => !copies.has(input) && !lookalikes.has(input))
+        .map(({ path = '' }) =>
+          path.endsWith('.gz') ? gunzipSync(fs.readFileSync(path)) : fs.readFileSync(path),
+        );
+      expect(texts.join('').match(/.+/g)!.sort()).toEqual(written);
+    }),
     { seed: Number(process.env.AMPMESH_TEST_SEED ?? 1), numRuns: 80, endOnFailure: true },
   ));

@@ -85,7 +85,7 @@ async function* readBlocks(text: OpenText, start: number): AsyncGenerator<Block>
   let position = start;
   let filled = 0;
 
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     await yieldTurn();
     const count = await text.read(buffer.subarray(filled, end - position), position + filled);
     filled += count;

@@ -56,7 +56,6 @@ export async function yieldTurn(): Promise<void> {
 }
 
 function readCpuMs(): number {
-  // Node.js 22.18 has only the time of the whole process.
-  const { user, system } = process.threadCpuUsage?.() ?? process.cpuUsage();
+  const { user, system } = process.threadCpuUsage();
   return (user + system) / 1_000;
 }

@@ -81,7 +81,7 @@ export function retest(
     // One slow run must not end a clear claim.
     const isLarge = claimedShare > (spreadOf(reference) === 0 ? 0.1 : 0.3);
     const runsMin = isLarge ? accusingRuns : claimedShare < clearShare ? 1 : 3;
-    for (const own: number[] = []; ; ) {
+    for (const own: number[] = []; ;) {
       const runs = own.push(await measure());
       kept.add(attempt, own.at(-1)!);
       if (view.terms.exact) return { comparison: compareRuns(view, reference.slice(-1), own)!, reference };

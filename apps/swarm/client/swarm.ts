@@ -212,7 +212,7 @@ function originOf({ author, at, body: { value, viaNode: node, thread = '' } }: K
 }
 
 async function* readClaims(agent: Agent, filter: object): AsyncGenerator<Known> {
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const asked = {
       type: 'query',
       what: 'graph',

@@ -51,7 +51,7 @@ export async function keepStanding(
     today: beginDay(calendar.format(Date.now())),
     nextAt: on.every !== undefined || (flow.loop && !on.cron) ? Date.now() : findNextTime(on),
   };
-  for (const sinceDate = standing.today.date; ; ) {
+  for (const sinceDate = standing.today.date; ;) {
     if (standing.current !== undefined) {
       await runRound({ ...run, journal: store.journal }, flow, standing);
       await store.keep(standing);

@@ -39,7 +39,7 @@ export function writeNewProject(names: readonly string[], language: Language): v
               .replaceAll(/[^\w.-]/g, '-'),
             private: true,
             type: 'module',
-            engines: { node: '>=22.18' },
+            engines: { node: '>=26' },
             // Without the pattern, an older Node.js finds no test and reports success.
             scripts: { dev: 'ampmesh agent dev', test: 'tsc && node --test "**/*.test.ts"' },
             dependencies: { ampmesh: `file:${vendored}`, zod: dependencies?.zod },
@@ -67,7 +67,7 @@ export function writeNewProject(names: readonly string[], language: Language): v
       ? listPythonSteps(process.platform)
       : [command('npm', 'install'), command('npm', 'test')]),
     command('ampmesh', 'agent', 'dev'),
-    ...(language === 'python' ? [] : ['The test needs Node.js 22.18 or newer.']),
+    ...(language === 'python' ? [] : ['The test needs Node.js 26 or newer.']),
     `The guide is ${join(root, 'docs/write-agents.md')}`,
   );
 }

@@ -134,7 +134,7 @@ export class KeyedParts {
   async #replaceIfLost(part: OpenPart, award: KeyedAward, terms: AuctionTerms, signal: AbortSignal) {
     const { agent, directory } = this.#caller;
 
-    for (let seenAt = Date.now(); ; ) {
+    for (let seenAt = Date.now(); ;) {
       await sleep(checkMs, signal);
       const replicas = await readSurely(agent, signal, () => agent.listAgents([award.winner]));
       if (replicas.some(({ isOnline, verdict }) => isOnline && verdict === undefined)) seenAt = Date.now();

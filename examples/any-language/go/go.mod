@@ -1,5 +1,5 @@
 module survey
 
-go 1.21
+go 1.27
 
 require github.com/gorilla/websocket v1.5.3

@@ -67,7 +67,7 @@ const pieces: readonly (readonly [RegExp, (match: RegExpExecArray) => string])[]
 /** The pieces of a pattern with their meaning, left to right. */
 export function explainRegex(source: string): (readonly [string, string])[] {
   const found: (readonly [string, string])[] = [];
-  for (let rest = source.slice(0, 400); rest !== ''; ) {
+  for (let rest = source.slice(0, 400); rest !== '';) {
     for (const [pattern, meaning] of pieces) {
       const match = pattern.exec(rest);
       if (match === null) continue;

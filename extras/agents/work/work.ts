@@ -7,12 +7,7 @@ import type { TableReading } from '../../../apps/documents/files/table/table.ts'
 import type { FileForm } from './file-form.ts';
 
 export type JsonValue =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly JsonValue[]
-  | { readonly [key: string]: JsonValue };
+  null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /** A file's metadata from a message, available before its bytes are fetched. */
 export interface AttachmentFact {

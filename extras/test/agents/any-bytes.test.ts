@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../test/tiers.ts';
 import { readTable, workModules } from '../../agents/work/index.ts';
@@ -53,8 +53,8 @@ const files = fc.oneof(
   fc.json().map((text) => new TextEncoder().encode(text)),
 );
 
-test('no input makes a module throw, exceed its size limit or write a non-JSON number', () => {
-  fc.assert(
+test('no input makes a module throw, exceed its size limit or write a non-JSON number', async () => {
+  await fc.assert(
     fc.property(
       files,
       fc.constantFrom('a.csv', 'a.json', 'a.md', 'a.html', 'a.py', 'a.ts', 'a.sql'),
@@ -80,8 +80,8 @@ test('no input makes a module throw, exceed its size limit or write a non-JSON n
   );
 });
 
-test('a table has as many values as rows in every column, whatever was read', () => {
-  fc.assert(
+test('a table has as many values as rows in every column, whatever was read', async () => {
+  await fc.assert(
     fc.property(files, (bytes) => {
       const reading = readTable({ name: 'a.csv', bytes });
       if ('refused' in reading) return;

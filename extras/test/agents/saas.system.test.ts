@@ -29,7 +29,7 @@ function buildTogether(intent: string, team: readonly WorkModule[] = experts): R
   };
   const integrator = team.find((module) => module.kind === 'deployment');
   const waiting = new Set(team.filter((module) => module !== integrator));
-  for (let progress = true; progress; ) {
+  for (let progress = true; progress;) {
     progress = false;
     for (const module of waiting) {
       if (!(module.needs ?? []).every((kind) => heard.some((each) => each.kind === kind))) continue;

@@ -94,7 +94,7 @@ export async function startTeamProcesses(): Promise<TeamProcesses> {
           found.filter((one) => one.isOnline && one.capabilities.length > 0).map((one) => one.name),
         );
       };
-      for (const untilMs = Date.now() + 30_000; ; ) {
+      for (const untilMs = Date.now() + 30_000; ;) {
         const found = await known();
         const missing = names.filter((name) => !found.has(name));
         if (missing.length === 0) return;

@@ -139,7 +139,7 @@ export class SqliteChains implements ChainStore, EditHistory {
 
   *#slots({ id }: Chain, fromTail: number, toTail: number): Generator<Slot> {
     const where = `WHERE chain = ? AND isCurrent = 1 AND tail >= ? AND tail < ? ORDER BY tail LIMIT ${pageRows}`;
-    for (let from = fromTail; ; ) {
+    for (let from = fromTail; ;) {
       const page = this.#read(where, id, from, toTail);
       yield* page;
       if (page.length < pageRows) return;

@@ -1,8 +1,8 @@
-/** Patches that reduce the per-packet CPU cost of libp2p's signatures, Noise encryption and Yamux multiplexing. */
+/** Patches that reduce the per-packet CPU cost of libp2p's signatures and Noise encryption. */
 import { randomBytes } from 'node:crypto';
 import { type ICryptoInterface, noise } from '@chainsafe/libp2p-noise';
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
-import type { Ed25519PublicKey, MessageStream, Stream } from '@libp2p/interface';
+import type { Ed25519PublicKey, MessageStream } from '@libp2p/interface';
 import { findSodium } from '../sodium.ts';
 
 const tagBytes = 16;
@@ -85,20 +85,4 @@ function spareErrors({ decoder }: MessageStream & Decoded): void {
   const readLength = decoder.lengthDecoder;
   // If the two-byte length prefix is incomplete, returning any length makes the decoder wait for more data.
   decoder.lengthDecoder = (bytes) => (bytes.length < 2 ? 0 : readLength(bytes));
-}
-
-/** Internals of a Yamux stream. */
-interface Windowed {
-  readonly recvWindow: number;
-  readonly recvWindowCapacity: number;
-  sendWindowUpdate(): void;
-}
-
-/** Makes a Yamux stream send a window update per eighth of its window, instead of after every frame. */
-export function spareWindowUpdates(stream: Stream & Partial<Windowed>): void {
-  const update = stream.sendWindowUpdate?.bind(stream);
-  if (update === undefined) return;
-  stream.sendWindowUpdate = () => {
-    if ((stream.recvWindowCapacity ?? 0) <= (stream.recvWindow ?? 0) * 0.875) update();
-  };
 }

@@ -179,22 +179,6 @@ describe('small-packets.ts', () => {
     await a.libp2p.services.ping.ping(b.libp2p.peerId);
     expect(decode.mock.results.map(({ type }) => type)).toContain('throw');
   });
-
-  test('Yamux sends a window update for a frame of one byte', async () => {
-    const { b, connection } = await connectStockNodes();
-    const accepted = Promise.withResolvers<Stream & { sendFrame(header: object): void }>();
-    await b.libp2p.handle('/bytes', (stream) => accepted.resolve(stream as never));
-    const stream = await connection.newStream('/bytes');
-    const receiver = await accepted.promise;
-    const sendFrame = vi.spyOn(receiver, 'sendFrame');
-    let receivedCount = 0;
-    receiver.addEventListener('message', () => receivedCount++);
-    for (let count = 1; count <= 5; count++) {
-      stream.send(Uint8Array.of(count));
-      await until('the byte has arrived', () => receivedCount === count);
-    }
-    expect(sendFrame.mock.calls.length).toBeGreaterThanOrEqual(5);
-  });
 });
 
 describe('libp2p-inside.ts', () => {

@@ -20,13 +20,7 @@ const enteredMax = 3 * addressesMax;
 
 /** The progress of a dial, or the reason that it failed. */
 export type DialState =
-  | 'silent'
-  | 'refused'
-  | 'no-route'
-  | 'unknown-name'
-  | 'no-handshake'
-  | 'another-node'
-  | 'unusable';
+  'silent' | 'refused' | 'no-route' | 'unknown-name' | 'no-handshake' | 'another-node' | 'unusable';
 
 export interface RaceInit {
   readonly addresses: readonly string[];

@@ -47,7 +47,9 @@ export class SigningThread {
     this.#ring = openSlots();
     const program = new URL(`./signing-worker${extname(import.meta.url)}`, import.meta.url);
     new Worker(program, { workerData: this.#ring.memory, env: {}, execArgv: [] })
-      .on('error', (error) => process.emitWarning(`Signing stays on the main thread: ${error.message}`))
+      .on('error', (error: Error) =>
+        process.emitWarning(`Signing stays on the main thread: ${error.message}`),
+      )
       .on('exit', (code) => {
         // A worker that failed is not restarted.
         if (code === 0) this.#ring = undefined;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createConversations } from '../conversations.ts';
 import { readRequest } from '../inference-request.ts';
@@ -24,7 +24,7 @@ const { record } = fc.letrec<{ record: Record<string, unknown>; value: unknown }
 
 test.each(['/chat/completions', '/responses', '/messages'] as const)(
   'no malformed request or reply of %s throws, or counts less than nothing',
-  (route) => {
+  async (route) => {
     const property = fc.property(record, (value) => {
       const fields = { ...value, messages: [value, null], input: [value, null] };
       const request = readRequest(route, Buffer.from(JSON.stringify(fields)), fields);
@@ -36,7 +36,7 @@ test.each(['/chat/completions', '/responses', '/messages'] as const)(
       ];
       return counts.every((count) => count >= 0);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   },
 );
 

@@ -44,13 +44,13 @@ function createDisk() {
 const valueFor = (key: number, size = 1) => `{"key":${key}}\n{"text":"${'x'.repeat(size)}"}`;
 
 describe('MailLog', () => {
-  it('loads after a crash what was put and committed and not removed, whatever the order of events', () => {
+  it('loads after a crash what was put and committed and not removed, whatever the order of events', async () => {
     const change = fc.record({
       kind: fc.constantFrom('put', 'remove', 'commit', 'crash'),
       key: fc.nat(12),
       size: fc.constantFrom(1, 40_000),
     });
-    void fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
         const disk = createDisk();
         let { log, commit } = disk.open();

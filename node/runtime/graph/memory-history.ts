@@ -45,7 +45,7 @@ export function listStoredSpaces(store: Store): readonly SpaceId[] {
 /** Lists the authors of all stored frames. It reads one row for each author of each space. */
 export function listStoredAuthors(store: Store): ReadonlySet<string> {
   const authors = new Set<string>();
-  for (let from = ''; ; ) {
+  for (let from = ''; ;) {
     const [space, author] = store.scan(frameBucket, from, '', 1)[0]?.key.split('/') ?? [];
     if (author === undefined) return authors;
     authors.add(author);
@@ -59,7 +59,7 @@ export function listStoredKeys({ store, mesh, keys }: PeerCore): ReadonlySet<str
   const found = new Set<string>(rowsOf(checkpointBucket).flatMap((row) => readCheckpointRow(row)?.key ?? []));
   for (const { key } of rowsOf(proofBucket)) found.add(key.split('/')[1]!);
 
-  for (let from = ''; ; ) {
+  for (let from = ''; ;) {
     const [row] = store.scan(frameBucket, from, '', 1);
     if (row === undefined) return found;
 

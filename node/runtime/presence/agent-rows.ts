@@ -86,7 +86,7 @@ export class AgentRows {
   }
 
   *#scan(): Generator<SavedAgent> {
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const rows = this.#core.store.scan(agentsBucket, from, '', pageSize + 1);
       for (const { value } of rows.slice(0, pageSize)) yield JSON.parse(value as string) as SavedAgent;
       from = rows[pageSize]?.key;

@@ -33,7 +33,7 @@ export class StepRows {
   *list(task: TaskRecord, after: string | undefined): Generator<TaskPayload & { readonly step: string }> {
     const prefix = `${idOfSteps(task)}/step-`;
 
-    for (let last = after; ; ) {
+    for (let last = after; ;) {
       const page = this.#rows.scanPayloads(prefix, last, 100);
       if (page.length === 0) return;
 
@@ -99,7 +99,7 @@ export class StepRows {
 
   #remove(prefix: string): number {
     let total = 0;
-    for (let count = pageSize; count === pageSize; ) {
+    for (let count = pageSize; count === pageSize;) {
       const page = this.#rows.scanPayloads(prefix, undefined, pageSize);
       for (const { rest, payload } of page) {
         this.#rows.removeScanned(`${prefix}${rest}`, payload);

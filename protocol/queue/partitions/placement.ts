@@ -37,7 +37,7 @@ export function balance(partitions: readonly Placed[], nodes: readonly NodeId[])
       one.node = findLeast(counts);
       count(counts, one.node, 1);
     }
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const { own, counts } of queues) {
       const [from, to] = [findMost(counts), findLeast(counts)];

@@ -107,7 +107,7 @@ export function* deleteQueueRows(rows: LeaderRows, queue: string): Generator<voi
 }
 
 function* scanPages(rows: LeaderRows, prefix: string) {
-  for (let page = rows.scan(prefix, undefined, rowsPerStep); page.length > 0; ) {
+  for (let page = rows.scan(prefix, undefined, rowsPerStep); page.length > 0;) {
     yield page;
     page = rows.scan(prefix, page.at(-1)![0], rowsPerStep);
   }

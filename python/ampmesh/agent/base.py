@@ -32,7 +32,7 @@ from ..request.questions import OnQuestion
 from ..work.tasks import Task, Tasks
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
 
 Worker = TypeVar("Worker", bound=Callable[[Task], Any])

@@ -77,7 +77,7 @@ class AgentQuestions(AgentRequests):
             return await asyncio.wait_for(
                 ask(node, content, to and read_address(to), files, {"fresh": fresh, **settings}, listeners), timeout
             )
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise AmpError("AMP-1505", f"No answer came within {timeout} s.") from None
         finally:
             self._asking.remove(as_text(content))

@@ -49,7 +49,7 @@ from ..work.offers import Coalition, FinishedPart, Offer, collect_offers
 from .base import AgentBase
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
 
 class AgentRequests(AgentBase):

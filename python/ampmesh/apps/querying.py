@@ -10,7 +10,7 @@ from ..define.journal.recording import recorded
 from ..protocol.environment import read_environment
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
 Result = dict[str, Any]
 # Longer than the longest query with its merge.

@@ -1,13 +1,12 @@
 """Where an error arose, which decides whose fault it is. `protocol/calls/error-origin.ts` does the same."""
 
 import socket
-from typing import Literal, TypeVar, get_args
+from typing import Literal, get_args
 from urllib.error import URLError
 
 from ..protocol.wire import AmpError
 
 Origin = Literal["budget", "llm", "nested"]
-Marked = TypeVar("Marked", bound=BaseException)
 
 CAUSES_MAX = 8
 # With these statuses, a provider refuses one request, and would refuse it again.
@@ -22,7 +21,7 @@ def _read_origin(given: object) -> Origin | None:
     return next((one for one in get_args(Origin) if one == given), None)
 
 
-def mark_origin(error: Marked, origin: Origin | None) -> Marked:
+def mark_origin[Marked: BaseException](error: Marked, origin: Origin | None) -> Marked:
     if origin is not None:
         if isinstance(error, AmpError):
             error.facts["origin"] = origin

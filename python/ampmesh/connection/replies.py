@@ -31,7 +31,7 @@ async def read_replies(inbox: asyncio.Queue[Message], silent: set[str], seconds:
         try:
             left = ends_at - time.monotonic()
             reply = await asyncio.wait_for(inbox.get(), left) if inbox.empty() else inbox.get_nowait()
-        except asyncio.TimeoutError:
+        except TimeoutError:
             break
 
         senders = {reply["from"], identify_sender(reply)} & silent

@@ -37,8 +37,7 @@ class _Interrupt:
 
     @property
     def is_cancelled_by_others(self) -> bool:
-        # Python 3.10 does not count cancellations.
-        return bool(getattr(self._task, "cancelling", int)() > self._has_cancelled)
+        return self._task is not None and self._task.cancelling() > self._has_cancelled
 
     def request(self) -> None:
         """Any thread can call it."""
@@ -46,8 +45,8 @@ class _Interrupt:
             self._task.get_loop().call_soon_threadsafe(self._cancel)
 
     def end(self) -> None:
-        if self._has_cancelled:
-            getattr(self._task, "uncancel", int)()
+        if self._has_cancelled and self._task is not None:
+            self._task.uncancel()
         self._task = None
 
     def _cancel(self) -> None:

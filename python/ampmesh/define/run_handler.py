@@ -6,7 +6,6 @@ import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Generic, TypeVar
 
 from ..calls.outgoing import OutgoingCalls, start_span
 from ..connection.connection import Connection
@@ -16,8 +15,6 @@ from ..thinking.reports import REPORT_SECONDS, TOTAL_MS, report_unknown
 from .scope import Scope, living, raising_refusal
 from .tracing.handler_span import open_handler_span
 from .tracing.span import NoSpan
-
-Value = TypeVar("Value")
 
 # Most handlers end sooner, and then cost no message.
 QUICK_SECONDS = 0.5
@@ -41,7 +38,7 @@ def handling(scope: Scope) -> Iterator[NoSpan]:
         yield span
 
 
-class Reply(Generic[Value]):
+class Reply[Value]:
     """A bid, an offer or a ballot.
 
     Once its requester has enough, it is cancelled as soon as it or its nested work waits for an LLM or a person, and
@@ -113,7 +110,7 @@ class Reply(Generic[Value]):
         await asyncio.wait([self.task], timeout=ends_at - time.monotonic())
 
 
-async def run_reply(connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> Value:
+async def run_reply[Value](connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> Value:
     """For a request that came as a call. Cancelling this means that the requester no longer waits."""
     reply = Reply(connection, scope, run)
     try:
@@ -123,7 +120,7 @@ async def run_reply(connection: Connection, scope: Scope, run: Callable[[], Awai
         raise
 
 
-async def while_wanted(
+async def while_wanted[Value](
     outgoing: OutgoingCalls, scope: Scope, run: Callable[[], Awaitable[Value]], is_old: bool = False
 ) -> Value:
     """For a request that is no call. Raises `Unwanted` if the handler fails when its requester no longer waits.

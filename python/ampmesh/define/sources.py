@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any, Literal
 
 from .typed import Skill, misuse
@@ -141,7 +141,7 @@ async def _collect_data(
 
 def _to_text(cell: object) -> str | None:
     if isinstance(cell, datetime):
-        return cell.astimezone(timezone.utc).isoformat()
+        return cell.astimezone(UTC).isoformat()
     if isinstance(cell, bool | dict | list):
         return json.dumps(cell, default=str)
     return None if cell is None else str(cell)
@@ -169,4 +169,4 @@ def _to_record(given: str | Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _to_time(ms: float | None) -> datetime | None:
-    return None if ms is None else datetime.fromtimestamp(ms / 1_000, timezone.utc)
+    return None if ms is None else datetime.fromtimestamp(ms / 1_000, UTC)

@@ -8,12 +8,11 @@ import secrets
 import time
 import uuid
 from collections.abc import Iterable
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, quote_plus
 
 Message = dict[str, Any]
 Content = str | dict[str, Any]
-Value = TypeVar("Value")
 
 REMEMBERED_MAX = 4096
 MASKED_LENGTH_MIN = 6
@@ -90,7 +89,7 @@ def reason_of(error: BaseException) -> str:
     return mask_secrets(text).rstrip(".")[:500]
 
 
-def remember(known: dict[str, Value], key: str, value: Value) -> None:
+def remember[Value](known: dict[str, Value], key: str, value: Value) -> None:
     """Add an entry, and drop the oldest one beyond the limit."""
     known[key] = value
     if len(known) > REMEMBERED_MAX:

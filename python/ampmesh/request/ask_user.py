@@ -122,7 +122,7 @@ class _Asker:
                 asking = self._send({"id": id, "from": self.connection.name, **asked})
                 try:
                     return await asyncio.wait_for(asking, self.timeout)
-                except asyncio.TimeoutError:
+                except TimeoutError:
                     return None
 
     async def _send(self, question: Message) -> Any:

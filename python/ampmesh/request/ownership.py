@@ -12,7 +12,7 @@ from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from types import MethodType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ..define.scope import Scope, in_scope, peek_scope
 from ..protocol.origin import Origin
@@ -20,7 +20,6 @@ from ..protocol.origin import Origin
 if TYPE_CHECKING:
     from .run_reporter import RunReporter
 
-Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 
 # `inspect` takes any callable with these for a function.
 FUNCTION_FIELDS = ("__code__", "__defaults__", "__kwdefaults__")
@@ -122,6 +121,6 @@ class _BindingFunction:
         return run()
 
 
-def binding_request(method: Method) -> Method:
+def binding_request[Method: Callable[..., Coroutine[Any, Any, Any]]](method: Method) -> Method:
     """The method acts for the request of the code that calls it, also if `gather` runs it in another task."""
     return cast(Method, _BindingFunction(method))

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import spawn from 'cross-spawn';
+import { spawn } from 'cross-spawn';
 import type { Adapter, HookInput } from './adapter.ts';
 import { claude } from './claude.ts';
 

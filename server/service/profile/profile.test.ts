@@ -1,7 +1,7 @@
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { serviceFile } from '../service-client.ts';
 import { readServiceState, readServiceText } from '../service-file.ts';
@@ -49,7 +49,7 @@ test('after any profiles, a host has the last one and its own parts, and a repea
     service: fc.record({ cpuPercent: fc.constantFrom(5, 25) }, { requiredKeys: [] }),
   });
 
-  for (const profile of fc.sample(profiles, { seed: 1, numRuns: 25 })) {
+  for (const profile of await fc.sample(profiles, { seed: 1, numRuns: 25 })) {
     await apply(profile);
     expect(readServiceState().parts).toEqual({ own, ...profile.parts });
     expect(readServiceState().cpuPercent).toBe(profile.service.cpuPercent ?? 100);

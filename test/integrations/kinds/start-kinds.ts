@@ -9,6 +9,7 @@ import { answerInvitation, isVoteInvitation } from '../../../client/decisions/in
 import { type Agent, offerForAsks, onBallot, requestTask, serveWork } from '../../../client.ts';
 import { startModelServer } from '../../models/model-server.ts';
 import { callLine, obey } from '../../models/obedient-model.ts';
+import { openSharedVenv } from '../../python/venv.ts';
 import { ampmesh, fromRoot, untilAble, type useIntegrationMesh } from '../integration-mesh.ts';
 import { performOperation } from './perform-operation.ts';
 import { type KindName, skills, voterSkill } from './skills.ts';
@@ -47,7 +48,7 @@ export async function startKinds(world: World, observer: Agent, replicaCount?: n
   const script = [process.execPath, fromRoot('test/integrations/kinds/command.ts')];
   launch([...run, '--a2a', await serveA2a(world), '--vote'], second);
 
-  function startSingly() {
+  async function startSingly() {
     launch([...run, 'yaml.yaml']);
     launch(
       [
@@ -65,7 +66,7 @@ export async function startKinds(world: World, observer: Agent, replicaCount?: n
       ],
       second,
     );
-    const python = ['/usr/bin/python3', '-B', fromRoot('test/integrations/kinds/worker.py')];
+    const python = [(await openSharedVenv()).python, '-B', fromRoot('test/integrations/kinds/worker.py')];
     launch([...python, skills.Python, voterSkill], { ...second, PYTHONPATH: fromRoot('python') });
     launch([...ampmesh, 'queue', 'serve', 'command-queue', '--', 'tr', 'a-z', 'A-Z']);
     return startTypeScript(world);

@@ -105,7 +105,7 @@ async function extractOnThread(
       limit.abort(`it needs more than ${showMebibytes(memoryBytesMax)} of memory`);
   }, memoryCheckMs);
   try {
-    for (let message: ExtractRequest | ToolResult = request; ; ) {
+    for (let message: ExtractRequest | ToolResult = request; ;) {
       worker.postMessage(message);
       const reply: Extracted | ToolCall = (await once(worker, 'message', { signal: stopped }))[0];
       if ('excerpts' in reply) {

@@ -56,8 +56,7 @@ export type ToolCall =
 
 /** `extension` names the format of the output. `failure` is a clause such as "it took too long". */
 export type ToolResult =
-  | { readonly bytes: Uint8Array; readonly extension: string }
-  | { readonly failure: string };
+  { readonly bytes: Uint8Array; readonly extension: string } | { readonly failure: string };
 export type RunTool = (call: ToolCall) => Promise<ToolResult>;
 
 /** Commands by file extension, such as `{ wpd: 'libreoffice' }`. */

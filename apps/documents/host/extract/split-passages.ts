@@ -137,7 +137,7 @@ function* splitBlock(block: TextBlock): Generator<TextBlock> {
   const text = clean(block.text);
   const charsMax = Math.floor((passageBytesMax * text.length) / Buffer.byteLength(text));
   let { line } = block;
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     // Parts of equal size leave no scrap at the end.
     const rest = text.length - from;
     const size = Math.ceil(rest / Math.ceil(rest / charsMax));

@@ -196,7 +196,7 @@ function openLargeTable(given: Buffer): OpenTable {
     (mark === 'point' && Number(cell)) || readNumber(cell, mark);
 
   function* readPieces(): Iterable<readonly Row[]> {
-    for (let [from, offset] = [0, 0]; from < bytes.length; ) {
+    for (let [from, offset] = [0, 0]; from < bytes.length;) {
       const to = findCut(bytes, from);
       const parsed = parse(from === 0 ? head : bytes.toString('utf8', from, to));
       const isPart = to < bytes.length;

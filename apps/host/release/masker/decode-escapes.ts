@@ -51,7 +51,7 @@ export function decodeEscapes(original: string): DerivedText {
 /** The index of the last of the ascending `starts` that is not after `at`. */
 export function findSegment(starts: readonly number[], at: number): number {
   let low = 0;
-  for (let high = starts.length; high - low > 1; ) {
+  for (let high = starts.length; high - low > 1;) {
     const middle = (low + high) >>> 1;
     if (starts[middle]! <= at) low = middle;
     else high = middle;

@@ -8,6 +8,7 @@ import type { FoundCredential } from './found-credential.ts';
 export const vendorTriggers: Readonly<Record<string, readonly string[]>> = {
   '1password': ['ops_ey'],
   anthropic: ['sk-ant-'],
+  cloudflare: ['cfk_', 'cfut_', 'cfat_'],
   databricks: ['dapi'],
   docker: ['dckr_pat_'],
   figma: ['figd_'],
@@ -24,6 +25,8 @@ export const vendorTriggers: Readonly<Record<string, readonly string[]>> = {
   sendgrid: ['SG.'],
   shopify: ['shppa_', 'shpca_', 'shpat_', 'shpss_'],
   slack: ['xox', 'xapp-', 'hooks.slack'],
+  stripe: ['k_live_', 'k_test_'],
+  tailscale: ['tskey-'],
   vercel: ['vcp_', 'vci_', 'vca_', 'vcr_', 'vck_'],
 };
 

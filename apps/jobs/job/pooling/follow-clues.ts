@@ -118,7 +118,7 @@ export async function followClues<One extends Holder>(
       facts.findIndex(({ text }) => text === fact.text),
     );
   }
-  for (let followed = seeds.every(({ scores }) => scores) ? facts.length : 0; ; ) {
+  for (let followed = seeds.every(({ scores }) => scores) ? facts.length : 0; ;) {
     const size = askedCount === 0 ? roundSize.first : roundSize.later;
     const room = Math.min(size, asksMax - askedCount, factsMax - facts.length, parts.countAffordable());
     const round = [...waiting.values()].sort((a, b) => b.score - a.score).slice(0, Math.max(0, room));

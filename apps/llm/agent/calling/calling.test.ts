@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countTokens } from '../prompt.ts';
 import { judgeComplexity, type ModelOption, noRecord, rankModels } from './choose-model.ts';
@@ -36,7 +36,7 @@ test('reasoning and material make a request more complex', () => {
   ]);
 });
 
-test('prompt and results fit the context window, and the request and a short last result are not truncated', () => {
+test('prompt and results fit the context window, and the request and a short last result are not truncated', async () => {
   const text = fc.nat(9_000).map((count) => 'a 東\n'.repeat(count));
   const fits = (file: string, earlier: string[]) => {
     const turns = [...earlier, 'the last'].map((result) => ({
@@ -53,5 +53,5 @@ test('prompt and results fit the context window, and the request and a short las
     expect(countTokens(sent)).toBeLessThanOrEqual(2_800);
     expect(sent).toMatch(/Count it.*the last/s);
   };
-  fc.assert(fc.property(text, fc.array(text, { maxLength: 20 }), fits), { seed: 1, numRuns: 30 });
+  await fc.assert(fc.property(text, fc.array(text, { maxLength: 20 }), fits), { seed: 1, numRuns: 30 });
 });

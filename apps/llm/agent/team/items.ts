@@ -99,7 +99,7 @@ export async function workOnItems(
   try {
     const work = await open();
     let previous: number | undefined;
-    for (let failures = 0; failures < failuresMax; ) {
+    for (let failures = 0; failures < failuresMax;) {
       const traces = await graph.sense(location, true);
       const closed = listClosed(member, batch);
       if (closed.size >= work.count) return;

@@ -32,7 +32,7 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
     const tallyAll = followItems(member, items);
     const tried = new Set<number>();
     let wanted: number[] = [];
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       if (wanted.length === 0) {
         await notes.flush();
         await untilSpace(member, job.signal, () => {

@@ -80,5 +80,4 @@ export type Assembly = z.infer<typeof assemblySchema>;
 
 /** `invalidSenders` have sent a value of the wrong type, and are left out. */
 export type AssemblyReply =
-  | { readonly error: string }
-  | { readonly result: Rows; readonly invalidSenders: readonly number[] };
+  { readonly error: string } | { readonly result: Rows; readonly invalidSenders: readonly number[] };

@@ -21,7 +21,7 @@ export async function* readBlobs(
   /** Also consumes the line break that follows. */
   async function take(bytes: number): Promise<string | undefined> {
     const parts: Buffer[] | undefined = bytes <= blobBytesMax ? [] : undefined;
-    for (let left = bytes + 1; left > 0; ) {
+    for (let left = bytes + 1; left > 0;) {
       if (rest.length === 0) await readMore();
       const part = rest.subarray(0, left);
       parts?.push(part);

@@ -33,7 +33,7 @@ export function unwrapContainerLines(text: string): string {
 
 /** Moves a cut between lines back, so that it splits no message. A message that fills all of `bytes` is split anyway. */
 export function cutBetweenMessages(bytes: Buffer, cut: number): number {
-  for (let end = cut; end > 1; ) {
+  for (let end = cut; end > 1;) {
     const start = bytes.lastIndexOf('\n', end - 2) + 1;
     if (!readPiece(bytes.toString('utf8', start, end - 1))?.isPartial) return end;
     end = start;

@@ -1,6 +1,6 @@
 /** The two fast paths that a query runs for every line. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeLines } from '../../sql/encode-lines.ts';
 import { createRequestReader } from './requests/request-reader.ts';
@@ -14,8 +14,8 @@ const writers: readonly ((iso: string) => string)[] = [
   (iso) => `Mar  9 ${iso.slice(11, 19)} host cron: ran`,
 ];
 
-test.each(writers)('a line has the same time after other lines as alone (%#)', (write) => {
-  const offsets = fc.sample(fc.noBias(fc.nat(130_000)), { seed: 1, numRuns: 150 });
+test.each(writers)('a line has the same time after other lines as alone (%#)', async (write) => {
+  const offsets = await fc.sample(fc.noBias(fc.nat(130_000)), { seed: 1, numRuns: 150 });
   const lines = offsets.map((ms) => write(new Date(Date.UTC(2026, 2, 9, 8) + ms).toISOString()));
   const open = () => chooseTimeFormat(lines.slice(0, 3), Date.UTC(2026, 5))!;
   const format = open();

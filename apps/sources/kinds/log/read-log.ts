@@ -156,7 +156,7 @@ async function* readChunks(
   let position = start;
   let filled = 0;
 
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const count = await text.read(buffer.subarray(filled, end - position), position + filled);
     filled += count;
     isLast = count === 0;

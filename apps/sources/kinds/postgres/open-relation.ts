@@ -118,7 +118,7 @@ export async function openRelation(
           `DECLARE wanted NO SCROLL CURSOR FOR SELECT ${cells.join()} ${fetched} ${ending}`,
           values,
         );
-        for (let chars = 0; ; ) {
+        for (let chars = 0; ;) {
           const rows = await select(`FETCH ${batchRows} FROM wanted`);
           if (rows.length === 0) return;
           for (const row of rows) for (const cell of row) chars += cell?.length ?? 0;

@@ -74,7 +74,7 @@ export async function readTable(input: FileInput, text: OpenText, scan: Scan): P
   }
 
   async function* readPieces() {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       await addParsed();
       await yieldTurn();
       scan.checkTime();

@@ -30,7 +30,7 @@ export function placeAll(pieces: Pieces, table: TableWords): Pieces {
 
 function applyRule(pieces: Pieces, { pattern, place }: Rule): Pieces {
   let all = pieces;
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     pattern.lastIndex = from;
     const match = pattern.exec(all.map((piece) => piece.tag).join(''));
     if (match === null) return all;

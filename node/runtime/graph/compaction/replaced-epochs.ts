@@ -19,7 +19,7 @@ export function listReplacedEpochs({ store }: PeerCore, space: MemorySpace, auth
   const [first, end] = spaceRange(`${space.id}/${author}`);
   const found: ReplacedEpoch[] = [];
 
-  for (let from = first; ; ) {
+  for (let from = first; ;) {
     const epoch = store.scan(frameBucket, from, end, 1)[0]?.key.split('/')[2];
     if (epoch === undefined) return found;
 

@@ -132,7 +132,7 @@ export class QueueMover {
     const store = workStore!.openLog(log, queue);
     const sizes = { length: 0, liveLength: 0, rowBytes: 0 };
     const head = { group: log, absorbed: [], state: 'open' as const, start: 1, previousTerm: 1, ...sizes };
-    for (const untilMs = core.clock.nowMs() + failingMsMax; ; ) {
+    for (const untilMs = core.clock.nowMs() + failingMsMax; ;) {
       const againAtMs = core.clock.nowMs() + 1_000;
       const outcome = await store
         .append({ index: 1, head, entry: writeEntry(1, []) })

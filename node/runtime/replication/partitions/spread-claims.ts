@@ -50,7 +50,7 @@ export class SpreadClaims {
     try {
       const earlier = this.#isKnown(call) ? [] : await this.#findEarlier(call);
       if (earlier.length > 0 || terms.count === 0) return { items: earlier, finishMayClaim: true };
-      for (let triesLeft = this.#links.logs.length; !waiter.isReplaced && !call.isGone; ) {
+      for (let triesLeft = this.#links.logs.length; !waiter.isReplaced && !call.isGone;) {
         if (this.#links.isClosed) return moved;
         const isLate = clock.nowMs() >= waiter.untilMs;
         const chosen = isLate && --triesLeft < 0 ? undefined : this.dealer.pick(agentOf(call), clock.nowMs());

@@ -15,7 +15,7 @@ START_SECONDS = 120
 INSTALL_ADVICE = (
     "Install the wheel ampmesh_node of this release with `pip install FILE`."
     if sys.platform == "linux"
-    else "Install Node.js 22.18 or newer, and then this release's ampmesh-VERSION.tgz with `npm install --global FILE`."
+    else "Install Node.js 26 or newer, and then this release's ampmesh-VERSION.tgz with `npm install --global FILE`."
 )
 
 

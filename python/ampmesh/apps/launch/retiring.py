@@ -29,7 +29,7 @@ async def drain_within(agent: "Agent", seconds: float) -> bool:
 
     try:
         await asyncio.wait_for(finish(agent._joined.workload), seconds)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         return False
     return True
 

@@ -246,7 +246,7 @@ class Journal:
         await self.order_in(step.parent).await_turn(step.order)
         was_cancelled = self.init.recorded.notes.get(step.id, {}).get("error") == CANCELLED
         if was_cancelled or derive_id(step.id, "cancelled", step.order) in self.records:
-            raise asyncio.TimeoutError
+            raise TimeoutError
 
     async def _perform(self, step: Step, act: Act) -> Any:
         if self.init.is_replay_only:

@@ -108,7 +108,7 @@ async def ask_at_node(connection: Connection, asked: Message) -> Message:
     asking = ask_person(connection, asked["question"], asked.get("opinions", {}), asked.get("options"))
     try:
         answer = await asyncio.wait_for(asking, asked["timeoutMs"] / 1000 if "timeoutMs" in asked else None)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         return UNANSWERED
     return _require_approver(asked, answer)
 

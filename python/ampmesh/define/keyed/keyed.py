@@ -102,9 +102,9 @@ class KeyedCall:
         try:
             await asyncio.wait([replying], timeout=(self._options.delay or 0) + self._request.seconds)
             if not replying.done() and not await self._may_take_longer():
-                raise asyncio.TimeoutError
+                raise TimeoutError
             reply = await replying
-        except (AmpError, asyncio.TimeoutError, asyncio.CancelledError) as error:
+        except (TimeoutError, AmpError, asyncio.CancelledError) as error:
             is_restart = isinstance(error, AmpError) and error.facts.get("kind") == "stream-restarted"
             continues = is_restart or (self._journal is not None and self._journal.will_resume)
             if (
@@ -240,7 +240,7 @@ class KeyedCall:
         """It is empty if the keepers do not say."""
         try:
             return (await asyncio.wait_for(self._queue._call("follow", {"id": self._id}), STATUS_SECONDS))[0]
-        except (AmpError, asyncio.TimeoutError):
+        except (TimeoutError, AmpError):
             return {}
 
     async def _may_take_longer(self) -> bool:

@@ -4,7 +4,7 @@ import asyncio
 import concurrent.futures
 import functools
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from typing import Any, TypedDict, TypeVar
+from typing import Any, TypedDict
 
 from ...protocol.wire import Message
 from ...request.ownership import agreeing_with, find_current_task, find_own_scope
@@ -14,8 +14,6 @@ from ..typed import misuse
 from .llm import Llm
 from .model_call import ModelCall
 from .model_exchange import SHARED_URL, import_httpx
-
-Value = TypeVar("Value")
 
 
 class ModelClient(TypedDict):
@@ -102,13 +100,13 @@ def _derive(own: type, *bases: str) -> Any:
     return type(own.__name__, (own, *(getattr(import_httpx(), name) for name in bases)), {})
 
 
-async def _await_in(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Value]) -> Value:
+async def _await_in[Value](loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Value]) -> Value:
     if asyncio.get_running_loop() is loop:
         return await work
     return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, loop))
 
 
-def _block_on(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Value]) -> Value:
+def _block_on[Value](loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Value]) -> Value:
     if (task := find_current_task()) is not None and task.get_loop() is loop:
         work.close()
         raise misuse("A client with `sync=True` would block its agent. Use it in a regular handler.", "frameworks")

@@ -6,12 +6,9 @@ Servers differ in what they leave out, so a field that does not fit counts as ab
 import json
 from collections.abc import Callable
 from itertools import takewhile
-from typing import TypeVar
 
 from ...protocol.wire import Message
 from ..tracing.chat_span import ChatRequest
-
-Field = TypeVar("Field")
 
 LAST_EVENTS = ("response.completed", "response.incomplete", "response.failed")
 
@@ -136,7 +133,7 @@ def _to_completion_usage(usage: Message) -> Message:
     }
 
 
-def _read(fields: Message, name: str, kind: type[Field]) -> Field:
+def _read[Field](fields: Message, name: str, kind: type[Field]) -> Field:
     """The field, or else the empty value of its type."""
     value = fields.get(name)
     return value if isinstance(value, kind) else kind()

@@ -43,7 +43,7 @@ const formats: Readonly<Record<number, string>> = {
 
 function readProperties(list: Buffer, data?: Buffer): Properties {
   const properties = new Map<number, Buffer>();
-  for (let at = 0; at + 2 < list.length; ) {
+  for (let at = 0; at + 2 < list.length;) {
     const code = list.readUInt16LE(at);
     const bytes =
       operandBytes[code >> 13] || (code === tableDefinition ? list.readUInt16LE(at + 2) : list[at + 2]!) + 1;

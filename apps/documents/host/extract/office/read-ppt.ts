@@ -71,7 +71,7 @@ export function readPpt(streams: Streams, reading: Reading): Content {
     throw new Unreadable('is encrypted, or from PowerPoint 95 or older');
   // Each save appends the changed slides, and the newest position of a slide counts.
   const offsets = new Map<number, number>();
-  for (let [edit, before] = [lastEdit as Atom | undefined, stream.length]; edit !== undefined; ) {
+  for (let [edit, before] = [lastEdit as Atom | undefined, stream.length]; edit !== undefined;) {
     const directory = atomAt(edit.data.readUInt32LE(12))?.data ?? Buffer.alloc(0);
     for (let at = 0; at < directory.length; at += 4) {
       const [first, count] = [directory.readUInt32LE(at) & 0xfffff, directory.readUInt32LE(at) >>> 20];
@@ -187,14 +187,14 @@ function readText(atoms: readonly Atom[]): Block[] {
   const isTitle = [0, 6].includes(find(atoms, types.textHeader)?.[0] ?? -1);
   const style = find(atoms, types.textStyle) ?? Buffer.alloc(0);
   let at = 0;
-  for (let covered = 0; covered <= text.length && at + 10 <= style.length; ) {
+  for (let covered = 0; covered <= text.length && at + 10 <= style.length;) {
     const mask = style.readUInt32LE(at + 6);
     [covered, at] = [covered + style.readUInt32LE(at), at + 10];
     // The list of tab stops begins with its length.
     for (const [bits, bytes] of paragraphFields) if (mask & bits) at += bytes || 2 + 4 * (style[at] ?? 0);
   }
   const flow = new Flow();
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const [count, mask] =
       at + 8 <= style.length ? [style.readUInt32LE(at), style.readUInt32LE(at + 4)] : [text.length, 0];
     at += 8 + characterFields.reduce((sum, [bits, bytes]) => sum + (mask & bits ? bytes : 0), 0);

@@ -28,7 +28,7 @@ const columnsMax = 64;
 /** Replaces the rows of each table by a grid. `previous` is a table that ended the page before. */
 export function findTables(rows: readonly Row[], previous: Grid | undefined): (Row | Grid)[] {
   const found: (Row | Grid)[] = [];
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const end = findEnd(rows, at);
     const run = rows.slice(at, end);
     const isAtTop = found.length <= 2 && found.every((one) => 'cells' in one);
