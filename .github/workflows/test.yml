@@ -29,6 +29,9 @@ jobs:
         with:
           # Compatibility tests check out earlier releases.
           fetch-depth: 0
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       - uses: actions/setup-go@v5
         with:
           go-version: stable
@@ -76,6 +79,9 @@ jobs:
         with:
           node-version: 26
           cache: npm
+      - uses: actions/setup-python@v5
+        with:
+          python-version-file: .python-version
       - run: npm ci
       - name: Install the package, and search a folder through the service
         shell: bash

@@ -1,9 +1,10 @@
 /** Nodes with the default index beside a node of each earlier release. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { installEarlierDependencies } from '../package/unpack-release.ts';
 import { discover } from './discover.ts';
 
 // The first release refuses variables that it does not know.
@@ -20,7 +21,7 @@ test('every agent finds and reaches the agents at nodes of all three releases', 
     const release = join(mesh.folder, commit);
     mkdirSync(release);
     execFileSync('sh', ['-ec', 'git archive "$0" | tar x -C "$1"', commit, release]);
-    symlinkSync(resolve('node_modules'), join(release, 'node_modules'));
+    symlinkSync(installEarlierDependencies(), join(release, 'node_modules'));
     await mesh.start({ command: join(release, 'cli/ampmesh.js') });
   }
   const skills = ['Translate French contracts', 'Repair bicycles', 'Tune PostgreSQL queries'];

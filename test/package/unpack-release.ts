@@ -1,7 +1,7 @@
-/** The source of an earlier release, which runs with this tree's dependencies. */
+/** The source of an earlier release, which runs with the dependencies of 0.11.0. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
 const commits = {
   '0.3.0': '95d2d7fd',
@@ -20,24 +20,43 @@ const commits = {
  * because Node.js caches stripped and compiled code by path.
  */
 export function unpackRelease(release: keyof typeof commits, folder: string): string {
-  const shared = resolve('.scratch/releases', commits[release]);
-  if (!existsSync(shared)) unpackCommit(commits[release], shared);
+  const shared = prepareOnce(commits[release], (partial) => {
+    unpackCommit(commits[release], partial);
+    symlinkSync(installEarlierDependencies(), join(partial, 'node_modules'));
+  });
 
   symlinkSync(shared, folder);
   return join(folder, 'cli/ampmesh.js');
 }
 
-function unpackCommit(commit: string, folder: string): void {
+/** Returns the `node_modules` of 0.11.0, with which all earlier releases run. Later libraries have other exports. */
+export function installEarlierDependencies(): string {
+  const project = prepareOnce('dependencies', (partial) => {
+    const files = ['package.json', 'package-lock.json', '.npmrc', 'scripts/own-node'];
+    unpackCommit(commits['0.11.0'], partial, files);
+    execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: partial });
+  });
+  return join(project, 'node_modules');
+}
+
+function unpackCommit(commit: string, folder: string, paths: readonly string[] = []): void {
+  execFileSync('sh', ['-ec', 'git archive "$@" | tar x -C "$0"', folder, commit, ...paths]);
+}
+
+/** Returns the shared folder `name`, which `fill` has completed now or in an earlier test. */
+function prepareOnce(name: string, fill: (folder: string) => void): string {
+  const folder = resolve('.scratch/releases', name);
+  if (existsSync(folder)) return folder;
+
   mkdirSync(dirname(folder), { recursive: true });
   const partial = mkdtempSync(`${folder}-`);
-
   try {
-    execFileSync('sh', ['-ec', 'git archive "$1" | tar x -C "$0"', partial, commit]);
-    symlinkSync(relative(folder, 'node_modules'), join(partial, 'node_modules'));
+    fill(partial);
     renameSync(partial, folder);
   } catch (error) {
     rmSync(partial, { recursive: true });
     // Another test file may have been faster.
     if (!existsSync(folder)) throw error;
   }
+  return folder;
 }

@@ -49,7 +49,7 @@ function integrate(input: WorkInput): ReturnType<Parameters<typeof createExpert>
   for (const file of own) files.set(file.name, file);
   return {
     title: starts ? `“${plan.name}”, ready to start` : `“${plan.name}”, not startable yet`,
-    markdown: `A web app of ${files.size} files. \`npm start\` in their folder starts it (Node 24, no dependencies).${missing.length === 0 ? '' : `\n\nMissing: ${missing.join(', ')}.`}\n`,
+    markdown: `A web app of ${files.size} files. \`npm start\` in their folder starts it (Node 26, no dependencies).${missing.length === 0 ? '' : `\n\nMissing: ${missing.join(', ')}.`}\n`,
     data: {
       meets: starts ? appRequirementIds(plan, 'deployment') : [],
       missing,
@@ -80,7 +80,7 @@ function packageJson(plan: AppPlan): string {
       .replace(/[^a-z0-9]+/g, '-')
       .replace(/^-+|-+$/g, '')
       .slice(0, 60) || 'app';
-  return `${JSON.stringify({ name, version: '0.1.0', private: true, type: 'module', engines: { node: '>=24' }, scripts: { start: 'node start.js' } }, null, 2)}\n`;
+  return `${JSON.stringify({ name, version: '0.1.0', private: true, type: 'module', engines: { node: '>=26' }, scripts: { start: 'node start.js' } }, null, 2)}\n`;
 }
 
 const startJs = `// Starts the app: DATA (file, default data.sqlite), HOST (default 127.0.0.1), PORT (default 3000; 0 takes a free one).
@@ -111,7 +111,7 @@ function cannotStartJs(missing: readonly string[]): string {
   return `console.error(${JSON.stringify(`This app cannot start: nobody contributed ${missing.join(', ')}.`)});\nprocess.exit(1);\n`;
 }
 
-const dockerfile = `FROM node:24-slim
+const dockerfile = `FROM node:26-slim
 WORKDIR /app
 COPY . .
 USER node
@@ -133,7 +133,7 @@ function readme(
 
 Made for: ${plain(plan.intent, 300)}
 
-${told.starts ? '```sh\nnpm start            # Node 24, nothing to install; prints the address\n```' : 'It cannot start yet.'}
+${told.starts ? '```sh\nnpm start            # Node 26, nothing to install; prints the address\n```' : 'It cannot start yet.'}
 
 ## What is missing
 
