@@ -231,7 +231,7 @@ async def test_calls_undo_their_steps_and_stop_on_another_path(mesh: Mesh, caplo
         await mesh.until(lambda key=key: "undrain" in shop.acts[key])
         assert list_acts(key) == ["mail", "drain", "unlock 7", "undrain"], key
 
-    assert "undrain" in (await shop.read("failed"))["failure"]
+    assert "not in list" in (await shop.read("failed"))["failure"]
     await shop.queue._call("retry", {"id": shop.ids["failed"]})
     assert "error" not in json.loads(await shop.queue.result(shop.ids["failed"]))
     assert list_acts("failed")[4:] == ["drain"]
