@@ -34,10 +34,11 @@ async function cloneNewProject(language: string, ...prepare: readonly string[][]
   return { project, inClone: (...command: string[]) => run(project, command, { HOME: home }) };
 }
 
-test('a TypeScript project installs at most 60 MB, and passes its tests and those of the guides', async () => {
+test('a TypeScript project installs at most 30 MB besides the compiler, and passes its tests and those of the guides', async () => {
   const { project, inClone } = await cloneNewProject('typescript', ['npm', 'install', '--package-lock-only']);
   await inClone('npm', 'ci');
-  expect(Number.parseInt(await inClone('du', '-sk', 'node_modules'), 10) * 1024).toBeLessThan(60e6);
+  const used = await inClone('du', '-sk', '--exclude=typescript', '--exclude=@typescript', 'node_modules');
+  expect(Number.parseInt(used, 10) * 1024).toBeLessThan(30e6);
   expect(await inClone('find', 'node_modules', '-name', '*.node')).toBe('');
   expect(writeGuideFiles('ts', project)).toHaveLength(4);
   expect(await inClone('npm', 'test')).toMatch(/pass 4\n.*fail 0/);
