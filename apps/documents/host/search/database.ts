@@ -56,7 +56,10 @@ export class Database {
 
   /** Returns the id of the row that was inserted last. */
   run(sql: string, ...values: readonly SQLInputValue[]): number {
-    return Number(this.#prepare(sql).run(...values).lastInsertRowid);
+    const statement = this.#prepare(sql);
+    // A deletion in FTS5 inserts a row of its own with an id above 2^53, which Node.js refuses to return as a number.
+    statement.setReadBigInts(true);
+    return Number(statement.run(...values).lastInsertRowid);
   }
 
   inTransaction(write: () => void, mode: 'DEFERRED' | 'IMMEDIATE' = 'DEFERRED'): void {
