@@ -35,6 +35,7 @@ function build(source: string, name: string): string {
   const script = `const { buildCommand, copyAssets } = await import('./scripts/build-command.ts');
     await buildCommand(process.argv[1]); copyAssets(process.argv[1]);`;
   mkdirSync(place);
+  symlinkSync(resolve(source, 'node_modules'), join(place, 'node_modules'));
   execFileSync(process.execPath, ['--input-type=module', '-e', script, place], { cwd: source });
   return place;
 }
@@ -47,7 +48,6 @@ test('no call fails or runs twice', async () => {
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   });
 
-  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
   unpackRelease('0.6.0', join(folder, 'source'));
   const released = build(join(folder, 'source'), 'released');
   const current = build('.', 'current');
