@@ -7,7 +7,8 @@ import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * V8 flags that make it optimise sooner, chosen on V8 13. The defaults of V8 14 (Node 26) are the same: 400, 500, inlining on, and 3,000.
+ * Flags that make V8 optimise sooner. They were tuned on V8 13, whose defaults V8 14 (Node.js 26) keeps: in this order,
+ * 400, 500, inlining on, and 3,000.
  */
 const compilerFlags = [
   '--invocation-count-for-maglev=100',
