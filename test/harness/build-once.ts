@@ -2,12 +2,15 @@
 import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { buildCommand, copyAssets } from '../../scripts/build-command.ts';
-import { installEarlierDependencies } from '../package/unpack-release.ts';
+import { installDependencies } from '../package/unpack-release.ts';
 import { tier } from '../tiers.ts';
 
 export async function setup(): Promise<() => void> {
   // Inside a test, the installation would block its process while nodes wait for it.
-  if (tier !== 'quick') installEarlierDependencies();
+  if (tier !== 'quick') {
+    installDependencies('0.11.0');
+    installDependencies('0.12.0');
+  }
 
   const folder = resolve(`.scratch/built-${process.pid}`);
   await buildCommand(folder);

@@ -17,7 +17,7 @@ import {
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
-import { installEarlierDependencies } from './unpack-release.ts';
+import { installDependencies } from './unpack-release.ts';
 
 // The first release refuses variables that it does not know.
 vi.stubEnv('AMPMESH_MODEL_URLS', undefined);
@@ -31,7 +31,7 @@ test.each([
   const release = join(mesh.folder, commit);
   mkdirSync(release);
   execFileSync('sh', ['-ec', 'git archive "$0" | tar x -C "$1"', commit, release]);
-  symlinkSync(installEarlierDependencies(), join(release, 'node_modules'));
+  symlinkSync(installDependencies('0.11.0'), join(release, 'node_modules'));
   // The first release imports a formatter for terminals that is no longer a dependency. It is not called on a pipe.
   mkdirSync(join(mesh.folder, 'node_modules/pino-pretty'), { recursive: true });
   writeFileSync(join(mesh.folder, 'node_modules/pino-pretty/index.js'), 'module.exports = undefined;');

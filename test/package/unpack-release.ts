@@ -1,4 +1,4 @@
-/** The source of an earlier release, which runs with the dependencies of 0.11.0. */
+/** The source of an earlier release, with the libraries that it needs. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -13,6 +13,7 @@ const commits = {
   '0.9.0': 'c9350055',
   '0.10.0': '0de02f5b',
   '0.11.0': '7c88ff17',
+  '0.12.0': '4a157e5a7',
 } as const;
 
 /**
@@ -22,18 +23,19 @@ const commits = {
 export function unpackRelease(release: keyof typeof commits, folder: string): string {
   const shared = prepareOnce(commits[release], (partial) => {
     unpackCommit(commits[release], partial);
-    symlinkSync(installEarlierDependencies(), join(partial, 'node_modules'));
+    const libraries = installDependencies(release === '0.12.0' ? release : '0.11.0');
+    symlinkSync(libraries, join(partial, 'node_modules'));
   });
 
   symlinkSync(shared, folder);
   return join(folder, 'cli/ampmesh.js');
 }
 
-/** Returns the `node_modules` of 0.11.0, with which all earlier releases run. Later libraries have other exports. */
-export function installEarlierDependencies(): string {
-  const project = prepareOnce('dependencies', (partial) => {
+/** Returns the `node_modules` of a release. All releases before 0.11.0 run with its libraries too. */
+export function installDependencies(release: '0.11.0' | '0.12.0'): string {
+  const project = prepareOnce(`dependencies-${release}`, (partial) => {
     const files = ['package.json', 'package-lock.json', '.npmrc', 'scripts/own-node'];
-    unpackCommit(commits['0.11.0'], partial, files);
+    unpackCommit(commits[release], partial, files);
     execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: partial });
   });
   return join(project, 'node_modules');
