@@ -1,6 +1,7 @@
 /** Runs workflows and single patterns in-process. Such runs are not durable and end with the caller. */
 
 import type { Agent } from '../../client/connection/index.ts';
+import { neverAborted, readWorkScope, runInWorkScope, signalIn } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { checkFlow } from './definition/check-flow.ts';
 import type { StepKind, WrittenFlow, WrittenStep } from './definition/flow-fields.ts';
@@ -41,10 +42,14 @@ export async function runFlow(
     load: new WorkerLoad(),
     seeking: new Set<string>(),
   };
+  // A handler's Stop cancels the run. Its steps keep only the account, because those that undo must still run.
+  const scope = readWorkScope();
+  const cancelled = signalIn(scope, signal ?? neverAborted());
+  const forSteps = scope && { ...scope, signal: neverAborted(), deadlineAt: undefined };
+
   try {
-    const outcome = await runSteps(
-      { ...run, lost: lost.signal, cancelled: signal ?? new AbortController().signal },
-      flow,
+    const outcome = await runInWorkScope(forSteps, () =>
+      runSteps({ ...run, lost: lost.signal, cancelled }, flow),
     );
     const report = { ...reportFlow(flow, journal), ...outcome };
     if (outcome.end !== 'complete') throw new AmpError('AMP-2602', outcome.reason!, { report });

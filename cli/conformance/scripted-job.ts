@@ -1,6 +1,6 @@
 /** A budgeted job in which a script plays the requester and the lead, so that it can delay or refuse a grant. */
 import { type Agent, type Delivered, makeId } from '../../client/connection/index.ts';
-import { callForProposals } from '../../client/patterns/index.ts';
+import { callForProposals } from '../../client/internal.ts';
 import { connectSpace, followSpace, type Space } from '../../client/space/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import {
@@ -219,7 +219,6 @@ export class ScriptedJob {
         bidMs: observer.timeoutMs,
         leaseMs: limitMs,
         endMs: 2 * limitMs,
-        isClosedEarly: true,
       },
       signal: AbortSignal.any([this.#ended.signal, observer.signal]),
       content: { subtask: { space: this.space.id, kind: 'split', depth: 0, task } },

@@ -20,7 +20,13 @@ export async function billCall(
 
   async function routeOnAccount(request: CallRequest, options: CallOptions): Promise<CallOutput> {
     const { tracestate, signal, traceparent = startSpan(undefined, request.traceId).trace } = request;
-    const own = await openAccount(agent, { tracestate, budget, signal, within: options.within });
+    const own = await openAccount(agent, {
+      tracestate,
+      budget,
+      signal,
+      within: options.within,
+      ledger: options.ledger,
+    });
     // The keepers hold a call with a key. Any other call ends with this attempt, and may have gone on spending.
     const isLasting = options.key !== undefined;
     if (!isLasting && (options.within?.journal.init.task.attempt ?? 1) > 1)

@@ -9,7 +9,8 @@ import {
   writeChain,
 } from '../../protocol/calls/index.ts';
 import type { TaskChains } from '../queue/index.ts';
-import { endScope, neverAborted, openScope, readScope, runInScope, type Scope } from './scope.ts';
+import { endScope, neverAborted } from '../scope/index.ts';
+import { openScope, readScope, runInScope, type Scope } from './handler-scope.ts';
 import type { GraphClaim } from './types.ts';
 
 /** A call or a task with such a delay is scheduled work, such as a job that submits itself each minute. */

@@ -1,6 +1,5 @@
-/** The lower-level ways to share work: contract net, coalitions, handoffs and direct channels. */
+/** The worker of the lower layer, which bids and takes tasks by mail, and direct channels. */
 
-export { readPromisedMs } from './bidder-health.ts';
 export {
   acceptChannels,
   type Channel,
@@ -9,32 +8,25 @@ export {
   type CollaborateInit,
   collaborate,
 } from './channel/channel.ts';
-export { formCoalition, type ResumeInit, resumeCoalitions } from './coalition/coalition.ts';
-export {
-  type CoalitionHandler,
-  type CoalitionService,
-  serveCoalitions,
-} from './coalition/coalition-member.ts';
 export type {
   Coalition,
   CoalitionEnd,
   CoalitionEvent,
   CoalitionInit,
+  InnerCoalitionInit,
   ItemResult,
   ItemVerdict,
   JudgeItem,
-} from './coalition/coalition-types.ts';
-export { signOutcome } from './coalition/run-coalition.ts';
-export { openSeatBudget } from './coalition/seat-budget.ts';
-export { formNested, type InnerCoalitionInit, type ItemWork } from './coalition/team-seat.ts';
+} from './coalition-types.ts';
+export { expectSpace, type JoinedSpace } from './part-spaces.ts';
 export {
-  type CallInit,
-  type ContractEvent,
-  callForProposals,
-  resumeContracts,
-} from './contract-net/contract.ts';
-export { type ContractHandler, type ContractTask, serveContracts } from './contract-net/contract-worker.ts';
-export type { HandOnInit } from './handoff/hand-on.ts';
+  type CoalitionHandler,
+  type ContractHandler,
+  type ContractTask,
+  type ItemWork,
+  serveCoalitions,
+  serveContracts,
+} from './serve-bidding.ts';
 export {
   type HandedTask,
   type HandoffEnd,
@@ -42,12 +34,6 @@ export {
   type HandoffInit,
   type HandoffService,
   serveHandoffs,
-} from './handoff/handoff.ts';
-export {
-  type ServeWorkInit,
-  serveWork,
-  type Work,
-  type WorkAnswer,
-  type WorkHandler,
-  type WorkService,
-} from './serve-work.ts';
+} from './serve-handoffs.ts';
+export { serveWork } from './serve-work.ts';
+export type { HandOnInit, ServeWorkInit, Work, WorkAnswer, WorkHandler, WorkService } from './work-types.ts';

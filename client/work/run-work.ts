@@ -2,32 +2,11 @@
  * Runs one piece of work until it finishes, is cancelled, reaches its deadline, or would exceed its budget. In the last
  * case it returns the partial result, marked as incomplete.
  */
-import type { MessageId } from '../../protocol/brand.ts';
-import {
-  type Amount,
-  addAmounts,
-  amountMax,
-  type Ceiling,
-  fitsCeiling,
-  mapAmount,
-  nothing,
-  subtractAmounts,
-} from '../../protocol/budget/amount.ts';
+import { type Amount, nothing } from '../../protocol/budget/amount.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { reasonOf, type TeamContent } from '../connection/index.ts';
-
-export interface WorkBudget {
-  left(): Amount;
-  /**
-   * Charges an amount to a task. Returns false if it would exceed the grant; then this and all later charges are
-   * refused.
-   */
-  spend(task: MessageId, amount: Amount): boolean;
-  /** Returns a task's spending so far, including its nested teams. */
-  spentOn(task: MessageId): Amount;
-  /** If true, working time counts against the budget and ends the work when it is used up. */
-  readonly isTimed: boolean;
-}
+import type { TaskAccount } from './task-account.ts';
 
 /** The controls available to a work function. */
 export interface WorkHand {
@@ -37,12 +16,14 @@ export interface WorkHand {
   left(): Amount;
   /**
    * Charges the budget. Call it before using the resources.
-   * @throws AmpError AMP-1810 if it would exceed the grant. The work then stops, and the last `keep` value is
+   * @throws AmpError AMP-1810 if it would exceed the budget. The work then stops, and the last `keep` value is
    * submitted.
    */
   spend(amount: Partial<Amount>): void;
   /** Saves a partial result, which is submitted as incomplete if the budget runs out. */
   keep(content: TeamContent): void;
+  /** @internal Counts what the work has spent before a restart. */
+  readonly resume?: (spent: Spending) => void;
 }
 
 export interface WorkResult {
@@ -50,22 +31,15 @@ export interface WorkResult {
   readonly complete: boolean;
   /** Why it is not complete. */
   readonly reason?: string;
-  readonly spent: Amount;
 }
 
-export type WorkEnd = WorkResult | { readonly reason: string; readonly spent: Amount };
+export type WorkEnd = WorkResult | { readonly reason: string };
 
 export interface RunningWork {
+  readonly signal: AbortSignal;
+  /** Work that ignores its signal has ended too, and its late result is dropped. */
+  readonly ended: Promise<WorkEnd>;
   stop(reason: string): void;
-}
-
-export interface RunWorkInit {
-  readonly task: MessageId;
-  readonly budget: WorkBudget;
-  /** Integer Unix ms. */
-  readonly deadlineAt?: number | undefined;
-  /** Called once, never before `runWork` has returned. */
-  readonly onEnd: (end: WorkEnd) => void;
 }
 
 export const overBudget = 'over-budget';
@@ -82,95 +56,58 @@ export const truncationNote =
 /** The longest delay of the platform's timers, ms. */
 const delayMsMax = 2 ** 31 - 1;
 
+/** @param deadlineAt integer Unix ms */
 export function runWork(
-  { task, budget, deadlineAt, onEnd }: RunWorkInit,
+  account: TaskAccount,
+  deadlineAt: number | undefined,
   work: (hand: WorkHand) => Promise<TeamContent> | TeamContent,
 ): RunningWork {
   const abort = new AbortController();
-  const startedAtMs = Date.now();
+  const { signal } = abort;
+  const ended = Promise.withResolvers<WorkEnd>();
   let kept: TeamContent = '';
   let isExhausted = false;
-  let isOver = false;
-
-  function exhaust(): AmpError {
-    isExhausted = true;
-    const error = new AmpError('AMP-1810', 'The work would exceed its budget.', { left: budget.left() });
-    abort.abort(error);
-    return error;
-  }
 
   const hand: WorkHand = {
-    signal: abort.signal,
-    left: () => budget.left(),
+    signal,
+    left: () => account.left(),
+    resume: (spent) => account.resume(spent),
     spend(part) {
-      const amount = { ...nothing, ...part };
-      // An exhausted ledger accepts no more charges, so charge the elapsed time first.
-      if (!fitsCeiling(amount, budget.left())) settleTime();
-      if (isExhausted || !budget.spend(task, amount)) throw exhaust();
+      if (!isExhausted && account.spend({ ...nothing, ...part })) return;
+
+      isExhausted = true;
+      const error = new AmpError('AMP-1810', 'The work would exceed its budget.', { left: account.left() });
+      abort.abort(error);
+      throw error;
     },
     keep(content) {
       kept = content;
     },
   };
 
+  const stop = (reason: string) => abort.abort(new Error(reason));
   const leftMs = Math.max(0, (deadlineAt ?? Number.POSITIVE_INFINITY) - Date.now());
-  const timers = [
-    budget.isTimed ? setTimeout(exhaust, budget.left().timeMs) : undefined,
-    leftMs < delayMsMax ? setTimeout(() => stop(deadlineReason), leftMs) : undefined,
-  ];
+  const timer = leftMs < delayMsMax ? setTimeout(stop, leftMs, deadlineReason) : undefined;
 
-  function end(how: { readonly content: TeamContent } | { readonly error: unknown }): void {
-    if (isOver) return;
-    isOver = true;
-    for (const timer of timers) clearTimeout(timer);
-    const spent = settleTime();
-    if (isExhausted) onEnd({ content: kept, complete: false, reason: overBudget, spent });
-    else if ('content' in how) onEnd({ content: how.content, complete: true, spent });
-    else onEnd({ reason: reasonOf(how.error), spent });
+  function end(how: WorkEnd): void {
+    clearTimeout(timer);
+    ended.resolve(how);
+  }
+
+  function fail(error: unknown): void {
+    const isOverBudget = isExhausted || (account.hasRefused && !signal.aborted);
+    end(isOverBudget ? { content: kept, complete: false, reason: overBudget } : { reason: reasonOf(error) });
   }
 
   async function run(): Promise<void> {
     try {
-      // Reported in the very turn in which it is done: a program that stops then has not lost it.
-      end({ content: await work(hand) });
+      end({ content: await work(hand), complete: true });
     } catch (error) {
-      queueMicrotask(() => end({ error }));
+      fail(error);
     }
   }
 
-  /** Charges the elapsed time, minus the time already charged for nested teams. */
-  function settleTime(): Amount {
-    if (budget.isTimed) {
-      const booked = budget.spentOn(task).timeMs;
-      const timeMs = Math.max(0, Math.min(Date.now() - startedAtMs - booked, budget.left().timeMs));
-      budget.spend(task, { ...nothing, timeMs });
-    }
-    return budget.spentOn(task);
-  }
-
-  function stop(reason: string): void {
-    abort.abort(new Error(reason));
-  }
-
-  // The work may not listen to its signal: then its late answer is dropped.
-  abort.signal.addEventListener('abort', () => queueMicrotask(() => end({ error: abort.signal.reason })));
+  signal.addEventListener('abort', () => fail(signal.reason));
   void run();
-  return { stop };
-}
-
-/** Creates an in-memory budget for one task. It does not track time, which the deadline limits. */
-export function openGrant(granted: Ceiling): WorkBudget {
-  let left = mapAmount((kind) => granted[kind] ?? amountMax);
-  let spent = nothing;
-  return {
-    left: () => left,
-    spend(_task, amount) {
-      if (!fitsCeiling(amount, left)) return false;
-      left = subtractAmounts(left, amount);
-      spent = addAmounts(spent, amount);
-      return true;
-    },
-    spentOn: () => spent,
-    isTimed: false,
-  };
+  return { signal, ended: ended.promise, stop };
 }

@@ -13,7 +13,6 @@ export const chat = defineSkill({
 
 export const assistant = defineAgent({
   name: 'assistant',
-  boundSelf: true,
   skills: [
     chat.handle(async function* (text, self, work) {
       yield `This is turn ${work.state.turns.push(text)}.`;

@@ -5,7 +5,7 @@ const [input, output] = [z.object({ text: z.string() }), z.object({ words: z.num
 const description = 'Counts the words of a text';
 export const count = defineSkill({ name: 'count', description, input, output, readOnly: true });
 const countWords = count.handle(({ text }) => ({ words: text.split(' ').length }));
-export const counter = defineAgent({ name: 'counter', boundSelf: true, skills: [countWords] });
+export const counter = defineAgent({ name: 'counter', skills: [countWords] });
 export const reader = defineAgent({
   name: 'reader',
   async onStart(self) {

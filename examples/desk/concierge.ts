@@ -18,4 +18,4 @@ const answer = reply.handle(async (content, self, { key, state: { messages } }) 
   messages.push({ role: 'assistant', content: text });
   return text;
 });
-export const concierge = defineAgent({ name: 'concierge', boundSelf: true, skills: [openTurn, answer] });
+export const concierge = defineAgent({ name: 'concierge', skills: [openTurn, answer] });

@@ -37,4 +37,4 @@ const runTurn = chat.handle(async (text, self) => {
   }
 });
 
-export const gate = defineAgent({ name: 'gate', boundSelf: true, skills: [runTurn, taking] });
+export const gate = defineAgent({ name: 'gate', skills: [runTurn, taking] });

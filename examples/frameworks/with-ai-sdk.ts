@@ -11,4 +11,4 @@ const answer = advise.handle(async (prompt, self) => {
   return streamText({ model, prompt }).text;
 });
 
-export const adviser = defineAgent({ name: 'adviser', boundSelf: true, skills: [answer] });
+export const adviser = defineAgent({ name: 'adviser', skills: [answer] });

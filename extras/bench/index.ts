@@ -300,11 +300,6 @@ export const benches: Readonly<Record<string, Bench>> = {
         progress: flags.progress,
       }),
   },
-  teams: {
-    about: 'forming teams and awarding work',
-    run: async (flags) =>
-      (await import('./teams.ts')).runTeamsBench(ifTiny(flags, { instanceCount: 5, roundCount: 1 })),
-  },
   learning: {
     about: 'what a mesh learns from its outcomes',
     run: async (flags) => (await import('./learning.ts')).runLearningBench(ifTiny(flags, { worldCount: 3 })),

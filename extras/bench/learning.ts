@@ -20,11 +20,10 @@ import {
   type TeamRecord,
 } from '../../discovery/learning/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { nothing } from '../../protocol/budget/index.ts';
-import { dealItems } from '../../protocol/coalition/index.ts';
 import type { Verified } from '../../protocol/signing/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { rankWorkers } from '../sim/models/rank-workers.ts';
+import { dealItems } from './deal-items.ts';
 import { measureDrift } from './learning-drift.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from './report.ts';
 
@@ -278,7 +277,6 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
   ): [skill: number, agent: number][] {
     const candidates = field.map((i) => ({
       agent: agents[i]!,
-      cost: nothing,
       qualities: Object.fromEntries(
         skills.map((skill, s) => [
           skill,

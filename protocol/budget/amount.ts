@@ -1,4 +1,4 @@
-/** Amounts of the resources that agents consume, in which budgets are granted, split, spent and returned. */
+/** Amounts of the resources that agents consume, as bids and results state them. */
 import * as z from 'zod';
 
 /** No amount may reach 2^52, so that the sum of two is still exact. */
@@ -41,13 +41,6 @@ export function addAmounts(a: Amount, b: Amount): Amount {
 /** `a - b`, never below zero. */
 export function subtractAmounts(a: Amount, b: Amount): Amount {
   return combine(a, b, (x, y) => Math.max(0, x - y));
-}
-
-/** Returns the per-resource minimum of the amount and the ceiling. */
-export function capAmount(amount: Amount, ceiling: Ceiling): Amount {
-  const calls =
-    amount.calls === undefined ? {} : { calls: Math.min(amount.calls, ceiling.calls ?? amountMax) };
-  return { ...mapAmount((kind) => Math.min(amount[kind], ceiling[kind] ?? amountMax)), ...calls };
 }
 
 /** Whether `amount` is within the ceiling for every resource. */

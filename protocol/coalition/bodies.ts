@@ -12,7 +12,9 @@ import type { SignatureClaim } from '../signing/signing.ts';
 
 /** Largest team, equal to the largest BFT roster. Larger groups need nested teams. */
 export const coalitionSizeMax = 31;
-export const itemsMax = 16;
+/** The most items of one outcome, and the most skills of one call for bids. */
+export const teamSkillsMax = 16;
+const itemsMax = teamSkillsMax;
 
 const coalition = { coalition: taskField };
 
@@ -72,9 +74,7 @@ type Bodies = {
 export type Invite = Readonly<Bodies['invite']>;
 export type AcceptInvite = Readonly<Bodies['accept']>;
 export type Review = Readonly<Bodies['review']>;
-export type Dissolve = Readonly<Bodies['dissolve']>;
 export type WorkItem = Readonly<z.infer<typeof itemSchema>>;
-export type CoalitionMember = Readonly<z.infer<typeof memberSchema>>;
 
 /** A coalition's outcome, signed by its requester. Reputation and team history learn from it. */
 export const teamOutcomeSchema = z.strictObject({

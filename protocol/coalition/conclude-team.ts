@@ -19,8 +19,6 @@ export interface EndedTeam {
   readonly asker: Did;
   readonly goal: string;
   readonly members: readonly Did[];
-  /** All agents that coordinated the team, in order. */
-  readonly coordinators: readonly Did[];
   readonly items: readonly TeamItem[];
   readonly spent: Amount;
   /** True if the team was formed and began work. */
@@ -32,11 +30,8 @@ export interface EndedTeam {
   readonly atMs: number;
 }
 
-/** The maximum number of coordinators that an outcome names. The latest are kept. */
-const coordinatorsMax = 64;
-
 export function concludeTeam(team: EndedTeam): UnsignedOutcome {
-  const { mesh, coalition, asker, goal, members, coordinators, items, spent, startedAt, reason, atMs } = team;
+  const { mesh, coalition, asker, goal, members, items, spent, startedAt, reason, atMs } = team;
   const shortfall = items.find((item) => item.accepted && item.shortfall !== null)?.shortfall;
   return {
     record: 'team-outcome',
@@ -47,7 +42,7 @@ export function concludeTeam(team: EndedTeam): UnsignedOutcome {
     kind: kindOf(team, shortfall !== undefined),
     reason: reason === 'done' ? (shortfall ?? reason) : reason,
     members: [...members],
-    coordinators: coordinators.slice(-coordinatorsMax),
+    coordinators: [],
     items: items.map(describeItem),
     spent,
     startedAt,

@@ -3,7 +3,12 @@ import * as z from 'zod';
 import { amountSchema } from '../budget/amount.ts';
 import { didField, fencingField, taskField } from '../contract-net/bodies.ts';
 import * as f from '../message-fields.ts';
-import { contextEntrySchema } from './filter-context.ts';
+
+const contextEntrySchema = z.strictObject({
+  tags: z.array(f.line).max(32),
+  audience: z.enum(['any', 'team', 'private']),
+  content: f.content,
+});
 
 /** Maximum number of handoffs of one task, as recommended in the literature on agent design patterns. */
 export const handoffsMax = 10;
@@ -35,7 +40,3 @@ export const handoffBodies = {
     reason: f.line.optional(),
   },
 } as const;
-
-type Bodies = { [Type in keyof typeof handoffBodies]: z.infer<z.ZodObject<(typeof handoffBodies)[Type]>> };
-export type Handoff = Readonly<Bodies['handoff']>;
-export type HandoffResponse = Readonly<Bodies['handoff_response']>;

@@ -1,24 +1,19 @@
-/**
- * Converts a work message into the input form of the state machines in `contract-net/`, `coalition/` and `handoff/`. It
- * uses the full `terms` if present. For a plain message without them it fills in defaults, so that simple agents can
- * also bid, work and hand off.
- */
+/** Reads a work message. It uses the full `terms` if present, and else fills in defaults, so that simple agents can bid and work. */
 
 import * as z from 'zod';
 import type { Did, MessageId, Sha256 } from '../brand.ts';
-import { type Amount, amountMax, amountSchema, type Ceiling, mapAmount, nothing } from '../budget/amount.ts';
-import { type Bid, bidsPerCallMax, type Cfp, noBid } from '../contract-net/bodies.ts';
-import type { Handoff } from '../handoff/bodies.ts';
+import { type Amount, amountSchema, nothing } from '../budget/amount.ts';
+import { type Bid, bidsPerCallMax, type Cfp, noBid, offerSchema } from '../contract-net/bodies.ts';
 import { type DeliveredWithClock, toLocalTime } from '../machines/clocks.ts';
 import * as f from '../message-fields.ts';
-import type { Budget, Envelope, EnvelopeOf } from '../messages.ts';
-import { type IncomingWork, microsPerUnit, type OutgoingWork, workMark } from './work-messages.ts';
+import type { Envelope, EnvelopeOf } from '../messages.ts';
+import { toAmount, toCeiling, toMicros } from './convert-budgets.ts';
+import { type IncomingWork, type OutgoingWork, offerMark, workMark } from './work-messages.ts';
 
 /** Default lease and overall deadline (`plainWorkMs`) for a call without `terms`, in ms. Heuristic values. */
 const plainLeaseMs = 60_000;
 const plainWorkMs = 3_600_000;
-/** An `accept` without `terms` applies to the newest team version, whatever its number. */
-const newestVersion = 1_000_000_000;
+const statedOffer = offerSchema.pick({ cost: true, quality: true });
 
 /** The extra fields of a brief report, stored under {@link workMark}. */
 const restSchema = z.object({
@@ -45,18 +40,12 @@ export function readWork(
     from: message.from as Did,
     space: message.space as MessageId | undefined,
     isPlain: !takesBrief && !('terms' in message && message.terms !== undefined),
-    takesBrief,
   };
 }
 
 /** Converts the deadlines of a request to the receiver's clock. */
 function withLocalTimes(said: OutgoingWork, message: DeliveredWithClock): OutgoingWork {
-  if (message.delivery?.clockAheadMs === undefined) return said;
-  if (said.type === 'invite')
-    return { ...said, body: { ...said.body, endsAt: toLocalTime(message, said.body.endsAt) } };
-  if (said.type === 'handoff')
-    return { ...said, body: { ...said.body, answerBy: toLocalTime(message, said.body.answerBy) } };
-  if (said.type !== 'cfp') return said;
+  if (message.delivery?.clockAheadMs === undefined || said.type !== 'cfp') return said;
 
   const { deadlineAt, endsAt, openUntil } = said.body;
   const times = {
@@ -87,15 +76,8 @@ function readWorkBody(
     }
     case 'decline':
       return { type: 'decline', body: { task: task!, fencing: message.fencing, reason: message.reason } };
-    case 'progress': {
-      const { fencing, share = 0, content } = message;
-      const said = content === undefined ? {} : { content };
-      return { type: 'progress', body: { task: task!, fencing, share, ...said } };
-    }
-    case 'partial': {
-      const { fencing, content } = message;
-      return { type: 'partial', body: message.terms ?? { task: task!, fencing, content } };
-    }
+    case 'progress':
+      return { type: 'progress', body: { task: task!, fencing: message.fencing, share: message.share ?? 0 } };
     case 'result': {
       const { fencing, content, spent } = message;
       const rest = restSchema.safeParse(message.ext?.[workMark]).data ?? {};
@@ -110,44 +92,8 @@ function readWorkBody(
         body: message.terms ?? { task: task!, fencing, reason, spent: toAmount(spent) },
       };
     }
-    case 'cancel':
-      return { type: 'cancel', body: message.terms ?? { task: task!, reason: 'withdrawn' } };
-    default:
-      return readTeamMessage(message);
-  }
-}
-
-function readTeamMessage(message: Envelope): OutgoingWork | undefined {
-  const coalition = message.space as MessageId | undefined;
-  switch (message.type) {
-    case 'invite':
-      // An invitation without `terms` is only for reading or discussion, not for work.
-      return message.terms === undefined ? undefined : { type: 'invite', body: message.terms };
     case 'accept':
-      if (message.terms !== undefined) return { type: 'accept', body: message.terms };
-      return coalition && { type: 'accept', body: { coalition, version: newestVersion } };
-    case 'review': {
-      const { of, verdict, content } = message;
-      const said = content === undefined ? {} : { content };
-      // Without a fencing token a review can only accept, because a change request must name one specific result.
-      const plain = { of: of as MessageId, fencing: 0, verdict, ...said };
-      return { type: 'review', body: message.terms ?? plain };
-    }
-    case 'dissolve': {
-      const { reason, outcome } = message;
-      const said = outcome === undefined ? {} : { outcome };
-      return coalition && { type: 'dissolve', body: { coalition, reason, ...said } };
-    }
-    case 'handoff':
-      return { type: 'handoff', body: message.terms ?? readHandoff(message) };
-    case 'handoff_response': {
-      const { task, accepted, reason } = message;
-      const why = reason === undefined ? {} : { reason };
-      const answer = accepted ? 'accept' : 'refuse';
-      // A plain response names only the task. The agent that offered it knows which handoff is meant.
-      const plain = { task: task as MessageId, handoff: task as MessageId, answer, ...why } as const;
-      return { type: 'handoff_response', body: message.terms ?? plain };
-    }
+      return message.terms && { type: 'accept', body: message.terms };
     default:
       return undefined;
   }
@@ -178,39 +124,6 @@ function readBid(bid: EnvelopeOf<'bid'>, called: readonly string[], announced: r
   const price: Amount = { tokens: 0, moneyMicros: toMicros(cost), timeMs };
   const listed = bid.ext?.skills;
   const skills = called.filter((skill) => (Array.isArray(listed) ? listed : announced).includes(skill));
-  return { task, offer: { cost: price, quality: confidence, confidence, skills, ...plan } };
-}
-
-/** A handoff without `terms` is on offer until its message expires. */
-function readHandoff(handoff: EnvelopeOf<'handoff'>): Handoff {
-  const { id, from, task, content, full = true, at, ttlMs } = handoff;
-  return {
-    task: task as MessageId,
-    handoff: id as MessageId,
-    content,
-    full,
-    entries: [],
-    path: [from as Did],
-    fencing: 1,
-    grant: nothing,
-    answerBy: at + ttlMs,
-  };
-}
-
-/** Converts a message's budget into ledger units. */
-export function toCeiling({ tokens, money, timeMs }: Budget = {}): Ceiling {
-  return {
-    ...(tokens === undefined ? {} : { tokens }),
-    ...(money === undefined ? {} : { moneyMicros: toMicros(money.amount) }),
-    ...(timeMs === undefined ? {} : { timeMs }),
-  };
-}
-
-export function toAmount(budget: Budget | undefined): Amount {
-  const said = toCeiling(budget);
-  return mapAmount((kind) => said[kind] ?? 0);
-}
-
-function toMicros(money: number): number {
-  return Math.min(amountMax, Math.round(money * microsPerUnit));
+  const stated = statedOffer.safeParse(bid.ext?.[offerMark]).data;
+  return { task, offer: { cost: price, quality: confidence, ...stated, confidence, skills, ...plan } };
 }

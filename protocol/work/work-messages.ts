@@ -1,19 +1,7 @@
 /** The body of each type of work message, independent of how the worker was chosen. */
 import type { Did, MessageId } from '../brand.ts';
-import type { AcceptInvite, Dissolve, Invite, Review } from '../coalition/bodies.ts';
-import type {
-  Award,
-  Bid,
-  Cancel,
-  Cfp,
-  Decline,
-  Failure,
-  Partial,
-  Progress,
-  Refuse,
-  Result,
-} from '../contract-net/bodies.ts';
-import type { Handoff, HandoffResponse } from '../handoff/bodies.ts';
+import type { AcceptInvite } from '../coalition/bodies.ts';
+import type { Award, Bid, Cfp, Decline, Failure, Progress, Refuse, Result } from '../contract-net/bodies.ts';
 
 export interface WorkBodies {
   cfp: Cfp;
@@ -22,16 +10,9 @@ export interface WorkBodies {
   award: Award;
   decline: Decline;
   progress: Progress;
-  partial: Partial;
   result: Result;
   failure: Failure;
-  cancel: Cancel;
-  invite: Invite;
   accept: AcceptInvite;
-  review: Review;
-  dissolve: Dissolve;
-  handoff: Handoff;
-  handoff_response: HandoffResponse;
 }
 
 export type WorkType = keyof WorkBodies;
@@ -49,12 +30,13 @@ export type IncomingWork<Type extends WorkType = WorkType> = OutgoingWork<Type> 
   readonly space: MessageId | undefined;
   /** True if it was sent without `terms`. Its sender understands only the top-level message fields. */
   readonly isPlain: boolean;
-  /** True if its sender accepts brief reports, which have top-level fields and {@link workMark} instead of `terms`. */
-  readonly takesBrief: boolean;
 };
 
 /** The `ext` key that signals support for brief reports, and holds the data that their top-level fields cannot. */
 export const workMark = 'work';
 
-/** Messages state money in the mesh's currency, and ledgers in millionths of it. */
+/** The `ext` key of a plain bid that holds its whole offer. Such a bidder also sends heartbeats if an award asks for them. */
+export const offerMark = 'amp/offer';
+
+/** Messages state money in the mesh's currency, and offers in millionths of it. */
 export const microsPerUnit = 1_000_000;

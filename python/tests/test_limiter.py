@@ -18,7 +18,6 @@ from ampmesh.calls.place_claim import Claim
 from ampmesh.define.lending import (
     freeing_place,
     freeing_place_for,
-    holding_place,
     lending_to_listeners,
     lending_to_reader,
 )
@@ -137,12 +136,10 @@ async def test_the_reader_of_a_stream_holds_its_place_only_while_it_has_an_item(
         assert limiter.is_full
 
 
-@pytest.mark.parametrize(("around", "back_at"), [(nullcontext, 2), (holding_place, 10)])
+@pytest.mark.parametrize(("is_chosen", "back_at"), [(False, 1), (True, 10)])
 @with_fake_clock
-async def test_a_default_limit_is_exceeded_only_if_no_holder_waits_for_an_llm_or_a_timer(
-    around: Callable[[], Any], back_at: int
-) -> None:
-    limiter = Limiter(1, is_chosen=False)
+async def test_only_a_written_limit_delays_a_handler_whose_wait_has_ended(is_chosen: bool, back_at: int) -> None:
+    limiter = Limiter(1, is_chosen=is_chosen)
 
     async def call_another() -> float:
         async with handling_on(limiter):
@@ -152,8 +149,7 @@ async def test_a_default_limit_is_exceeded_only_if_no_holder_waits_for_an_llm_or
 
     async def hold() -> None:
         async with handling_on(limiter):
-            with around():
-                await asyncio.sleep(10)
+            await asyncio.sleep(10)
 
     assert await asyncio.gather(call_another(), hold()) == [back_at, None]
 

@@ -4,8 +4,8 @@
  *
  * @example
  *   const world = new LightWorld({ seed: 1, agentCount: 12, link: { latency: { kind: 'constant', ms: 40 } } });
- *   const team = new Team({ world, number: 1, asker: 0, candidates, skills: ['a', 'b'], … });
- *   world.run(600_000, () => team.outcome !== undefined);
+ *   world.send(0, 1, 'hello', {}, 'a thread');
+ *   world.run(600_000, () => false);
  */
 
 export { hashBytes } from '../shell/sim-keys.ts';
@@ -14,4 +14,3 @@ export { createOwnBook, type OwnBook } from './local-reputation.ts';
 export { MachineDriver } from './machine-driver.ts';
 export { SharedMemory } from './shared-memory.ts';
 export { taskId } from './task-id.ts';
-export { Team } from './team.ts';

@@ -13,15 +13,17 @@ class Timer {
 /** The longest timer delay. Node treats a longer one as 1 ms. */
 const delayMsMax = 2 ** 31 - 1;
 
-export function createTimers(loop: Loop) {
+/** @param keepContext lets a callback run in the asynchronous context that has set its timer */
+export function createTimers(loop: Loop, keepContext = (callback: Callback) => callback) {
   const start =
     (repeats: boolean) =>
     (callback: Callback, delayMs = 0, ...given: unknown[]): Timer => {
       const timer = new Timer();
+      const fire = keepContext(callback);
       const wait = (): void => {
         timer.cancel = loop.after(delayMs >= 1 && delayMs <= delayMsMax ? Number(delayMs) : 1, () => {
           if (repeats) wait();
-          callback(...given);
+          fire(...given);
         });
       };
       wait();

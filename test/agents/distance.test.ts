@@ -55,7 +55,9 @@ test('a coalition names a called agent that cannot be reached', () =>
     await mesh.sleep(5_000);
     const to: Did[] = [gone.agent.did];
     const team = await formCoalition(mesh.user.agent, { goal: 'Inventory', skills: [count.description], to });
-    expect(team.missing).toEqual([{ agent: to[0], name: 'gone', reason: 'unreachable', machine: 'n1' }]);
+    expect((await team.ended).missing).toEqual([
+      { agent: to[0], name: 'gone', reason: 'unreachable', machine: 'n1' },
+    ]);
   }));
 
 test('voters whose invitations take longer than the usual window still vote', () =>

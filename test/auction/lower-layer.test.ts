@@ -51,10 +51,10 @@ test.each([1, 2])('each item goes to its best bidder, with the seed %i', (seed) 
 );
 
 test.each([
-  ['refuses', ['render'], 1],
-  ['throws', ['render'], 2],
-  ['refuses', ['render', 'train'], 2],
-])('an item moves if the judge %s, with %j in a team of at most %i', (how, skills, sizeMax) =>
+  ['refuses', ['render']],
+  ['throws', ['render']],
+  ['refuses', ['render', 'train']],
+])('an item moves if the judge %s, with %j', (how, skills) =>
   onOneNode(async (mesh) => {
     const workers = await mesh.start(
       bidder('sloppy', { render: 0.9 }),
@@ -69,24 +69,17 @@ test.each([
       return { verdict: 'change' };
     };
 
-    expect((await listWorkers(mesh, workers, { skills, sizeMax, judge }))[0]).toBe('careful');
+    expect((await listWorkers(mesh, workers, { skills, judge }))[0]).toBe('careful');
     expect(returnCount).toBe(4);
   }),
 );
 
-test.each([
-  ['suspect', 'steady'],
-  ['lost', 'incomplete'],
-] as const)('with replaceWhen %s, a broken promise ends as %s', (replaceWhen, end) =>
+test('an item that takes longer than `itemMs` goes to the next bidder', () =>
   onOneNode(async (mesh) => {
     const skills = [render, train].map((skill) => skill.handle((_, self) => work('50000', self)));
-    const workers = await mesh.start(
-      gpu('boaster', { skills, onBid: () => ({ confidence: 1, timeMs: 5_000 }) }),
-      gpu('steady'),
-    );
-    expect(await listWorkers(mesh, workers, { skills: ['render'], replaceWhen })).toEqual([end]);
-  }),
-);
+    const workers = await mesh.start(gpu('boaster', { skills, onBid: () => 1 }), gpu('steady'));
+    expect(await listWorkers(mesh, workers, { skills: ['render'], itemMs: 5_000 })).toEqual(['steady']);
+  }));
 
 test('a full worker leaves a seat to another bidder within the budget, and takes it if there is none', () =>
   onOneNode(async (mesh) => {

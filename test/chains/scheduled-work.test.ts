@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { chainOfCall, openTaskChains } from '../../client/define/chains.ts';
-import { readScope } from '../../client/define/scope.ts';
+import { readScope } from '../../client/define/handler-scope.ts';
 
 const id = '0123456789abcdef';
 

@@ -83,7 +83,6 @@ test('with equal bids the better record wins, and the lead changes when the reco
       },
       onEvent(event) {
         if (event.kind === 'bid') bidCount += 1;
-        if (event.kind === 'ignored' && event.type === 'bid-received') bidCount -= 1;
       },
     });
     return bidCount === 2 && end.kind === 'result' ? end.winner : findWinner(bidMs * 4);

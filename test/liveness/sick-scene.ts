@@ -96,7 +96,7 @@ export const ways = {
       to,
       skills: [description],
       bidMs: 1_000,
-      isClosedEarly: true,
+
       leaseMs: 10_000,
       endMs: 60_000,
     };

@@ -118,7 +118,7 @@ describe('calls', () => {
         to: [worker.did],
         skills: ['report'],
         bidMs: 2_000,
-        isClosedEarly: true,
+
         leaseMs: 10_000,
       };
       const hire = (content: string) =>

@@ -15,7 +15,7 @@ import {
   serveCoalitions,
   startAgents,
 } from '../../client.ts';
-import { nothing } from '../../protocol/budget/index.ts';
+import { nothing } from '../../protocol/budget/amount.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';
 

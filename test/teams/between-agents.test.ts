@@ -16,7 +16,7 @@ import {
   serveHandoffs,
 } from '../../client.ts';
 import type { Did, MessageId } from '../../protocol/brand.ts';
-import { nothing } from '../../protocol/budget/index.ts';
+import { nothing } from '../../protocol/budget/amount.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { onVirtualNodes } from '../harness/virtual-nodes.ts';
@@ -150,23 +150,16 @@ describe('a handoff', () => {
     return { service, got, returned, next };
   }
 
-  test('moves the work with its shareable context, and returns it when it is refused or given back', async () => {
+  test('moves the work, and returns it when it is refused or given back', async () => {
     const [ann, bob, cid] = agents.map((agent, at) =>
       hold(agent, at === 2 ? () => ({ refuse: 'busy' }) : undefined),
     ) as [Holder, Holder, Holder];
     const task = makeId();
-    const entries = [
-      { tags: ['sales'], audience: 'any' as const, content: 'sums are in euro' },
-      { tags: ['people'], audience: 'any' as const, content: 'ask Kim' },
-      { tags: ['sales'], audience: 'private' as const, content: 'my own guess' },
-    ];
-    const filter = { full: false, tags: ['sales'] };
     const arrived = bob.next();
-    const moved = await ann.service.handOff(agents[1]!.did, { task, content: 'add up', entries, filter });
+    const moved = await ann.service.handOff(agents[1]!.did, { task, content: 'add up' });
     expect(moved).toEqual({ kind: 'handed', to: agents[1]!.did });
     const mine = await arrived;
-    expect(mine).toMatchObject({ task, from: agents[0]!.did, isFull: false, path: [agents[0]!.did] });
-    expect(mine.entries.map((entry) => entry.content)).toEqual(['sums are in euro']);
+    expect(mine).toMatchObject({ task, from: agents[0]!.did, path: [agents[0]!.did] });
 
     const { path } = mine;
     expect(await bob.service.handOff(agents[2]!.did, { task, content: 'add up', path })).toEqual({

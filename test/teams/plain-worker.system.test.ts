@@ -97,19 +97,16 @@ test('it handles an award, a call for proposals, a team and a handoff without he
   expect(errors).toEqual([]);
 });
 
-test('it works in a team with members that use the full protocol', async () => {
+test('it works in a team with members that use the library', async () => {
   const worker = await startPlainWorker('beside', () => 'plain');
   const member = await world.attach(world.nodes[1]!, 'member', [{ text: 'Draws charts' }]);
   await until(() => world.nodes[0]!.peer.nodeOf(member.did) !== undefined);
   const service = serveWork(member, { work: () => 'full' });
   const skills = ['draw charts', 'count words'];
   const wanted = { goal: 'a report', skills, ...times, bidMs: 10_000 };
-  const team = await formCoalition(asker, {
-    ...{ ...wanted, to: [worker.did, member.did] },
-    bonusOf: (did) => (did === member.did ? 1 : 0),
-  });
+  const team = await formCoalition(asker, { ...wanted, to: [worker.did, member.did] });
   const { outcome, results } = await team.ended;
-  expect(outcome).toMatchObject({ kind: 'result', coordinators: [member.did] });
+  expect(outcome.kind).toBe('result');
   expect(results.get('count words')).toMatchObject({ from: worker.did, content: 'plain' });
   expect(results.get('draw charts')?.content).toMatch(/full|plain/);
   service.stop();

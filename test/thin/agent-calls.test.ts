@@ -1,7 +1,7 @@
 /** The node's calls to a thin agent, without a node. */
 import { setImmediate as settle } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { openScope, runInScope, type ScopeTerms } from '../../client/define/scope.ts';
+import { openScope, runInScope, type ScopeTerms } from '../../client/define/handler-scope.ts';
 import { AgentCalls, type HandlerCall, writeFrame } from '../../client/thin/agent-calls.ts';
 import { ByteBudget } from '../../client/thin/byte-budget.ts';
 import type { Frame } from './thin-client.ts';
@@ -69,17 +69,14 @@ test.each([
 });
 
 test.each([
-  ['skill', true],
-  ['onBid', true],
-  ['onBallot', true],
-  ['onBroadcast', true],
-  ['onTopic', false],
-] as const)('a requester waits for %s: %s', async (method, hasRequests) => {
+  [undefined, false],
+  [`ampmesh=a1@did:key:z6Mk${'a'.repeat(44)}`, true],
+])('a handler with the tracestate %s has a bill: %s', async (tracestate, hasBill) => {
   const { calls, begin } = openCalls();
   await begin({ method: 'onStart' });
-  await begin({ method });
+  await begin({ method: 'skill' }, { tracestate });
 
-  expect(calls.hasRequests).toBe(hasRequests);
+  expect(calls.hasBilledWork).toBe(hasBill);
 });
 
 test.each([

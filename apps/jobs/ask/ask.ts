@@ -42,7 +42,10 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   // 2 to 4. Run the job, here or detached.
   const runner = await chooseRunner(agent, given, route.runner);
   const connect = async () => (await runner.reconnect?.()) ?? agent;
-  const runOnce = (request: AskInit) => chargeJob(agent, async () => runner.run(await connect(), request));
+  const runOnce = (request: AskInit) =>
+    chargeJob(agent, { request, isDetached: runner.isDetached }, async (own) =>
+      runner.run(await connect(), own),
+    );
   if (cache === undefined) return isGuest ? runOnce(init) : reportRequest(agent, init, runOnce(init));
 
   // 5. Fall back to other agents if nobody answers.

@@ -1,19 +1,40 @@
-/** Adds a job's usage to that of the coalition or vote whose handler has asked. */
+/** Runs a job in the scope of the handler that has asked. */
 import type { Agent } from '../../../client/connection/index.ts';
-import { thinkInHandler } from '../../../client/internal.ts';
-import type { JobResult } from '../job/index.ts';
+import { Account, deadlineIn, readWorkScope, signalIn, think } from '../../../client/internal.ts';
+import { findExcess } from '../../../protocol/budget/spending.ts';
+import { readAccount } from '../../../protocol/models/thinking.ts';
+import { type AskInit, askDeadlineMs, type JobResult } from '../job/index.ts';
 
-/** @throws AmpError AMP-2102 if the coalition's budget is used up */
-export function chargeJob(agent: Agent, run: () => Promise<JobResult>): Promise<JobResult> {
-  return thinkInHandler(agent, async (thought) => {
+/** An attached job ends with that handler's request, and its members ask that handler's account before each LLM call. */
+export async function chargeJob(
+  agent: Agent,
+  { request, isDetached }: { readonly request: AskInit; readonly isDetached: boolean },
+  run: (request: AskInit) => Promise<JobResult>,
+): Promise<JobResult> {
+  const scope = readWorkScope();
+  if (scope === undefined) return run(request);
+
+  const signal = signalIn(scope, request.signal);
+  const leftMs = Math.max(1, Math.floor(deadlineIn(scope) - Date.now()));
+  const hasDeadline = leftMs < (request.deadlineMs ?? askDeadlineMs);
+  const own = isDetached ? request : { ...request, signal, ...(hasDeadline && { deadlineMs: leftMs }) };
+  const outer = readAccount(scope.tracestate);
+  if (outer === undefined) return run(own);
+
+  return think(agent, { account: outer, signal }, async (thought) => {
+    // No job starts under a budget that is spent.
     await thought.admit();
-    let result: JobResult | undefined;
+    thought.withdraw();
 
+    const account = new Account(agent, { tracestate: scope.tracestate });
+    let result: JobResult | undefined;
     try {
-      result = await run();
-      thought.spend({ tokens: 0, ...result.spent });
+      result = await run(isDetached ? own : { ...own, tracestate: account.tracestate });
       return result;
     } finally {
+      await account.close(signal.aborted ? 'left' : 'closed');
+      // Bids, experts and the members of a detached job report only to the job.
+      thought.spend({ tokens: 0, ...findExcess(result?.spent ?? {}, account.spent) });
       if (result === undefined || !isFullyReported(result)) thought.spend({});
     }
   });

@@ -165,7 +165,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const key = keyOf(given, thought.step);
     const progress = journal.load<Progress>(key) ?? { turns: [], spent: {}, run };
     if (progress.run !== run && progress.answer === undefined) {
-      if (given.isBilledAtEnd === true) given.spend?.(progress.spent);
+      given.resume?.(progress.spent);
       journal.save(key, Object.assign(progress, { run }));
       given.onDoing?.(`resumes after step ${progress.turns.length}`);
     }

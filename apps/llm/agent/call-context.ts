@@ -25,11 +25,15 @@ export interface CallContext {
   left?(): Spending;
   /** Set if the work belongs to a defined agent's coalition or vote. */
   readonly thought?: Thought;
+  /** Set if a job belongs to such work. It wraps one LLM call. */
+  readonly think?: (<Value>(run: (thought: Thought) => Promise<Value>) => Promise<Value>) | undefined;
   /** Charges usage to the requester. */
   spend?(used: Spending): void;
   /** Tells the requester that a call is running, until the returned function is called. */
   readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
-  /** True if charges reach the requester only with the result. They are then charged again after a restart. */
+  /** Counts what the work has spent before a restart. */
+  readonly resume?: ((spent: Spending) => void) | undefined;
+  /** True if the bill reaches the requester with the result. */
   readonly isBilledAtEnd?: boolean;
   /** Reports the agent's current activity to the caller, in one line. */
   onDoing?(line: string): void;

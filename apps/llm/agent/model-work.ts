@@ -2,11 +2,11 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Answer, Question } from '../../../client/decisions/index.ts';
-import { abstainFor, readVoteBounds, think, whileWanted } from '../../../client/internal.ts';
+import { abstainFor, readVoteBounds, type Thought, think, whileWanted } from '../../../client/internal.ts';
 import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import type { AccountAddress } from '../../../protocol/models/thinking.ts';
+import { type AccountAddress, readAccount } from '../../../protocol/models/thinking.ts';
 import { errorTextOf, withRetries } from '../../jobs/job/index.ts';
 import type { DebateAnswer, DebateTurn } from '../../patterns/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
@@ -95,21 +95,13 @@ export function createModelWorker(
       };
     },
     async work(work) {
-      const callContext = callContextFor(
-        work,
-        agentLoop.journal.load(`trace ${work.from} ${work.id}`),
-        init.onNote,
-      );
+      const callContext = callContextFor(work, init.onNote);
+      const account = readAccount(work.mail?.facts.tracestate);
       init.onNote?.(`works on a task: ${oneLine(callContext.request, 60)}`);
       try {
         return (
           (await lendTools(work.content, callContext, { tools, callTool })) ??
-          (await thinkFor(
-            agent,
-            agentLoop.journal.load(`account ${work.from} ${work.id}`),
-            callContext,
-            (own) => answer(work, own),
-          ))
+          (await thinkFor(agent, account, callContext, (own) => answer(work, own)))
         );
       } catch (error) {
         if (!work.signal.aborted) init.onProblem?.(`failed at a task: ${errorTextOf(error)}`);
@@ -142,22 +134,18 @@ function splitRequest(content: Work['content']): readonly { label: string; text:
   ];
 }
 
-function callContextFor(
-  work: Work,
-  trace: string | undefined,
-  onNote: ModelAgentInit['onNote'],
-): CallContext {
+function callContextFor(work: Work, onNote: ModelAgentInit['onNote']): CallContext {
   let told = '';
   return {
     id: work.id,
     asker: work.from,
     request: wordsOf(work.content),
     space: work.space?.id,
-    trace,
+    trace: work.mail?.award.trace,
     signal: work.signal,
     isBilledAtEnd: true,
+    resume: work.resume,
     left: () => ({ tokens: work.left().tokens, cost: work.left().moneyMicros / 1e6 }),
-    spend: ({ tokens = 0, cost = 0 }) => work.spend({ tokens, moneyMicros: Math.round(cost * 1e6) }),
     onDoing(doing) {
       if (doing === told) return;
       told = doing;
@@ -178,7 +166,12 @@ function thinkFor<Value>(
 
   return think(agent, { account, signal: callContext.signal }, (thought) => {
     thought.announce();
-    return run({ ...callContext, thought });
+    // The account learns of each call at once, because `left` is a view of it.
+    const spend: Thought['spend'] = (used) => {
+      thought.spend(used);
+      thought.announce();
+    };
+    return run({ ...callContext, thought: { ...thought, spend } });
   });
 }
 

@@ -3,8 +3,6 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { answerBallots } from '../../../client/internal.ts';
 import { serveWork } from '../../../client/patterns/index.ts';
-import { callMark } from '../../../protocol/calls/index.ts';
-import { readAccount } from '../../../protocol/models/thinking.ts';
 import { type Expert, type StopServing, serveJobs } from '../../jobs/job/index.ts';
 import { onDebate } from '../../patterns/index.ts';
 import { answerBroadcasts } from './answer-broadcasts.ts';
@@ -23,13 +21,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);
   const endings = [
     stop,
-    // Save the trace context before `serveWork` receives the award, because a work item does not carry it.
     agent.on('message', (message) => {
-      if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
-        agentLoop.journal.save(`trace ${message.from} ${message.task}`, message.trace);
-      const account = readAccount(Object(message.ext?.[callMark]).tracestate);
-      if (account !== undefined && message.type === 'award')
-        agentLoop.journal.save(`account ${message.from} ${message.task}`, account);
       if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
         agentLoop.reanchor();
     }),

@@ -10,7 +10,7 @@ so relative imports end in \`.ts\`, and enums are not allowed. The package's dec
   formCoalition: 'formCoalition',
   readOnly: 'readOnly: true',
   sharing:
-    'Set `boundSelf: true` on each agent. Use the `self` that a handler is given, and do not keep it for other handlers.',
+    'Use the `self` that a handler is given, and create tools and model clients in the handler. Keep none of them for other handlers.',
 };
 
 const python = {

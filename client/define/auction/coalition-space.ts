@@ -1,9 +1,10 @@
 /** The requester's side of a coalition's space. It exists only once a winner needs it. */
 import { auctionMark } from '../../../protocol/auction/index.ts';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
-import { coalitionSizeMax, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import { coalitionSizeMax, outcomeDomain, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
+import { signingBytes } from '../../../protocol/signing/canonical.ts';
 import { type Agent, type Delivered, sendOrReport } from '../../connection/index.ts';
-import { signOutcome } from '../../patterns/index.ts';
 
 export class CoalitionSpace {
   /** Only these may ask for an invitation. */
@@ -11,12 +12,14 @@ export class CoalitionSpace {
   readonly #agent: Agent;
   readonly #id: MessageId;
   readonly #goal: string;
+  readonly #policy: Readonly<Record<string, unknown>> | undefined;
   readonly #invited = new Set<Did>();
   readonly #joined = new Set<string>();
   readonly #askers = new Set<Did>();
   readonly #endings: (() => void)[];
 
-  constructor(agent: Agent, id: MessageId, goal: string) {
+  constructor(agent: Agent, id: MessageId, goal: string, policy?: Readonly<Record<string, unknown>>) {
+    this.#policy = policy;
     this.#agent = agent;
     this.#id = id;
     this.#goal = goal;
@@ -43,6 +46,7 @@ export class CoalitionSpace {
       space: this.#id,
       thread: this.#id,
       goal: this.#goal,
+      ...(this.#policy && { policy: this.#policy }),
       ext: { [auctionMark]: this.#winners.size },
     });
   }
@@ -74,15 +78,17 @@ export class CoalitionSpace {
     this.#joined.add(from);
   }
 
-  /** The node derives the coalition's record from `outcome`. */
-  async close(reason: string, outcome: UnsignedOutcome | undefined): Promise<void> {
+  /** The node derives the coalition's record from the outcome. Resolves with that, signed if the agent has its key. */
+  async close(reason: string, unsigned: UnsignedOutcome | undefined, staysOpen = false) {
     for (const end of this.#endings) end();
-    if (!this.isOpen) return;
+    const sig = unsigned && (await this.#agent.sign(signingBytes(outcomeDomain, unsigned)));
+    const outcome = sig ? { ...unsigned, sig: toBase64Url(sig) } : unsigned;
+    if (!this.isOpen || staysOpen) return outcome;
 
-    const signed = outcome && { outcome: await signOutcome(this.#agent, outcome) };
-    const dissolve = { type: 'dissolve', space: this.#id, reason, ...signed } as const;
+    const dissolve = { type: 'dissolve', space: this.#id, reason, ...(outcome && { outcome }) } as const;
     for (const to of this.#invited)
       if (!this.#joined.has(to)) void sendOrReport(this.#agent, { ...dissolve, to });
     await sendOrReport(this.#agent, dissolve);
+    return outcome;
   }
 }

@@ -73,14 +73,12 @@ export function createConsider({ agent, signal }: Self, { match, makeBids }: Con
     const isSplit = team === undefined && bids.some(({ runner }) => runner !== bids[0]!.runner);
     if (bids.length === 0 || isSplit) return { refuse: isBusy ? bidRefusals.busy : bidRefusals.declined };
 
-    const confidences = bids.map((bid) => bid.confidence);
-    const confidence = Math.min(...confidences);
+    const confidence = Math.min(...bids.map((bid) => bid.confidence));
     const timeMs = Math.max(...bids.map((bid) => bid.timeMs ?? 0));
     return {
       skills: labels.length > 0 ? bids.map(({ label }) => label) : [],
       confidence,
       quality: confidence,
-      ...(team !== undefined && { confidences }),
       ...(timeMs > 0 && { cost: { ...modestCost(call), timeMs } }),
     };
   }

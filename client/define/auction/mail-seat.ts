@@ -1,23 +1,22 @@
 /**
- * Gives parts to a winner that speaks the team protocol, because only that gives an older client `work.space` and
- * `work.form`. The winner gets a roster in which it is the only member. It awards each listed item to itself, so the
+ * Gives parts to a winner of release 0.12.0 that bids by mail, because only its team protocol gives it `work.space`. The winner gets a roster in which it is the only member. It awards each listed item to itself, so the
  * auction still decides who works. All winners share the coalition's space.
  */
 import { replyMs } from '../../../protocol/auction/index.ts';
 import type { MessageId } from '../../../protocol/brand.ts';
-import type { Amount } from '../../../protocol/budget/index.ts';
+import type { Amount } from '../../../protocol/budget/amount.ts';
 import { type CallErrorKind, callMark } from '../../../protocol/calls/index.ts';
 import { type Invite, teamSkillsMax, type WorkItem } from '../../../protocol/coalition/index.ts';
 import type { Result } from '../../../protocol/contract-net/index.ts';
 import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
-import { type OutgoingWork, readWork, writeWork } from '../../../protocol/work/index.ts';
+import type { Draft } from '../../../protocol/messages.ts';
+import { readWork, writeInvite, writeReview } from '../../../protocol/work/index.ts';
 import { failureOf } from '../../calls/index.ts';
 import { type Delivered, makeId, waitFor } from '../../connection/index.ts';
 import { fromContent, toContent } from '../call-by-mail.ts';
 import type { SkillReplica } from '../directory.ts';
 import { type Auction, headOf } from './auction.ts';
 import type { OpenPart } from './open-part.ts';
-import { unlimitedMs } from './part-work.ts';
 
 interface RunInit {
   readonly timeoutMs: number;
@@ -38,7 +37,9 @@ interface OpenItem {
 /** A member sends three heartbeats in this time. */
 export const seatLeaseMs = 5_000;
 /** Longer than a stall that must make no part run twice. */
-const quietMsMax = lostAfterMs + seatLeaseMs;
+export const quietMsMax = lostAfterMs + seatLeaseMs;
+/** The longest delay of the platform's timers. A part's deadline limits its time. */
+const unlimitedMs = 2 ** 31 - 1;
 
 export class MailSeat {
   readonly #auction: Auction;
@@ -161,7 +162,7 @@ export class MailSeat {
 
     this.#closed = [...this.#closed, { task, skill: item.skill }].slice(-teamSkillsMax);
     if (result === undefined) this.#sendRoster();
-    else this.#send({ type: 'review', body: { of: task, fencing: result.fencing, verdict: 'accept' } });
+    else this.#send(writeReview({ of: task, fencing: result.fencing, verdict: 'accept' }));
   }
 
   #sendRoster(): void {
@@ -187,13 +188,12 @@ export class MailSeat {
       endsAt: Math.max(this.#endsAt, this.#auction.endsAt),
     };
     space.noteInvited(did);
-    this.#invitation = this.#send({ type: 'invite', body });
+    this.#invitation = this.#send(writeInvite(body));
   }
 
-  #send(outgoing: OutgoingWork): string {
+  #send(draft: Draft): string {
     const { agent, id: space } = this.#auction;
     const { credential, traceparent: trace, tracestate } = headOf(this.#auction, { fencing: 1 });
-    const draft = writeWork(outgoing);
     const facts = JSON.parse(JSON.stringify({ checked: true, credential, trace, tracestate }));
     const id = makeId();
 

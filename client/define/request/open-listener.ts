@@ -12,8 +12,9 @@ import {
   signUser,
   type UserQuestion,
 } from '../../request/index.ts';
+import { deadlineIn } from '../../scope/index.ts';
+import { runInScope, type Scope } from '../handler-scope.ts';
 import { aFunction, fail } from '../options.ts';
-import { deadlineIn, runInScope, type Scope } from '../scope.ts';
 import type { RequestOptions } from './types.ts';
 
 export const requestShape = {

@@ -3,9 +3,10 @@ import { type Origin, toRunId, writeOrigin } from '../../../protocol/calls/index
 import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
+import { signalIn } from '../../scope/index.ts';
+import type { Scope } from '../handler-scope.ts';
 import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';
-import { type Scope, signalIn } from '../scope.ts';
 import type { Waiting } from '../types.ts';
 import { addUser, openListener, takesQuestions } from './open-listener.ts';
 import { canReadStored, followStoredQuestions } from './stored-questions.ts';

@@ -4,8 +4,8 @@ import { CallRefusal } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import type { Work } from '../../patterns/index.ts';
 import { findPassFault, keyOfUser, RunReporter } from '../../request/index.ts';
+import type { HandlerRequest } from '../handler-scope.ts';
 import type { Journal } from '../journal/journal.ts';
-import type { HandlerRequest } from '../scope.ts';
 
 /** Returns the verified user. @throws CallRefusal */
 export async function requireUser(

@@ -4,7 +4,7 @@
  */
 export { isInInstrumentedLibrary, noteChatResult, openChatSpan } from './chat-span.ts';
 export { findCallerSpan, openHandlerSpan, type TracedHandler } from './handler-span.ts';
-export { readConsent, runAsOwner, withdrawConsent } from './own-consent.ts';
+export { readConsent, withdrawConsent } from './own-consent.ts';
 export { hasSdk, textsKey } from './sdk.ts';
 export { findParent } from './span.ts';
 export { traceWait } from './wait-span.ts';

@@ -3,19 +3,8 @@
  * in the context of another. So, like a user, the consent holds only where `self` and the context agree.
  */
 import type { TextConsent } from '../../calls/index.ts';
-import { familyOf, hasAmbientScope, readScope, runInScope, type Scope } from '../scope.ts';
-
-/** Wraps each method of the `self` of a handler that has consent. */
-export function runAsOwner<Value>(owner: Scope, run: () => Value): Value {
-  const ambient = readScope();
-  if (ambient !== undefined && familyOf(ambient) === familyOf(owner))
-    return runInScope({ ...ambient, isOwnSelf: true }, run);
-
-  // Nothing in the other context would tell the owner of a private result.
-  owner.consent?.withdraw();
-  ambient?.consent?.withdraw();
-  return run();
-}
+import { hasAmbientScope } from '../../scope/index.ts';
+import { readScope, type Scope } from '../handler-scope.ts';
 
 export function readConsent(scope: Scope | undefined): TextConsent | undefined {
   if (scope?.consent === undefined) return undefined;

@@ -9,14 +9,12 @@ import { allocationModel } from './allocation-model.ts';
 import { debateModel } from './debate-model.ts';
 import { discoveryModel } from './discovery-model.ts';
 import { driftModel } from './drift-model.ts';
-import { enterpriseModel } from './enterprise-model.ts';
 import { errorsModel } from './errors-model.ts';
 import { hypothesisModel } from './hypothesis-model.ts';
 import { jobModel } from './job-model.ts';
 import { knowledgeModel } from './knowledge-model.ts';
 import { negotiationModel } from './negotiation-model.ts';
 import { searchModel } from './search-model.ts';
-import { teamModel } from './team-model.ts';
 import { tracesModel } from './traces-model.ts';
 import { trustModel } from './trust-model.ts';
 import { votesModel } from './votes-model.ts';
@@ -26,17 +24,15 @@ export const mechanismModels: readonly ScenarioModel[] = [
   tracesModel,
   trustModel,
   allocationModel,
-  teamModel,
   knowledgeModel,
   hypothesisModel,
   searchModel,
   debateModel,
   negotiationModel,
-  enterpriseModel,
   errorsModel,
   driftModel,
   jobModel,
   discoveryModel,
 ];
 
-export { allocationModel, enterpriseModel, tracesModel, trustModel, votesModel };
+export { allocationModel, tracesModel, trustModel, votesModel };

@@ -1,6 +1,6 @@
 /**
  * Runs one job in four ways with the same agents: sequentially, through a central supervisor, by independent agents,
- * and by a mesh that uses the production contract net. Makespan, quality, message count and cost follow from the task
+ * and by a mesh that uses a contract net. Makespan, quality, message count and cost follow from the task
  * graph, the latencies and the agents' queues.
  */
 
@@ -28,7 +28,6 @@ type JobScenario = FewAgents & {
   readonly conventionShare: number;
 };
 
-const leaseMs = 30_000;
 /** The number of possible conventions on which an app's modules must agree. */
 const conventionCount = 4;
 
@@ -234,7 +233,6 @@ class JobRun {
       bidWindowMs,
       bidThinkMs,
       attempt,
-      leaseMs,
       onResult: () => this.#finish(part.number),
       onFailure: () => this.#callAgain(part, attempt),
     });

@@ -3,7 +3,6 @@ import { aggregation } from './aggregation.ts';
 import { antColony } from './ant-colony.ts';
 import { byzantineThird } from './byzantine-third.ts';
 import { condorcetMajority } from './condorcet-majority.ts';
-import { contractNetMessages } from './contract-net-messages.ts';
 import { correlatedJury } from './correlated-jury.ts';
 import { crashElection } from './crash-election.ts';
 import { gossipFanout } from './gossip-fanout.ts';
@@ -25,7 +24,6 @@ export const replications: readonly Replication[] = [
   condorcetMajority,
   correlatedJury,
   votingEfficiency,
-  contractNetMessages,
   twoChoices,
   antColony,
 ];

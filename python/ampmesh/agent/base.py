@@ -4,6 +4,7 @@ import asyncio
 import math
 import time
 from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
@@ -20,6 +21,7 @@ from ..define.handlers import Handlers
 from ..define.journal.steps import Steps
 from ..define.llm.llm import Script
 from ..define.llm.meter import AgentBudget, Meter, check_budget
+from ..define.scope import in_scope
 from ..define.serving import SkillHandler, check_shared_state
 from ..define.skills import DEFAULT_THRESHOLD, Bidder, Capability
 from ..define.sources import PER_MACHINE_TAG, FindRecords, ListChanges, ReadLog, SourceTable, define_source
@@ -158,6 +160,10 @@ class AgentBase(Handlers, Steps):
     @property
     def did(self) -> str:
         return self._connection.did
+
+    def scope(self) -> AbstractContextManager[None]:
+        """Within `with agent.scope():`, a thread or a task does the agent's own work, and belongs to no request."""
+        return in_scope(None)
 
     def _find_caller(self) -> SkillCaller:
         _ = self._connection

@@ -11,9 +11,8 @@ from itertools import chain
 from typing import Protocol
 
 from ..protocol.auction.assign_parts import UNKNOWN_TASK_MS
-from ..protocol.wire import Message, log, now_ms
+from ..protocol.wire import Message, now_ms
 from .place_claim import Claim
-from .stall_watch import StallWatch
 
 # The weight of the latest duration in the moving averages.
 LATEST_WEIGHT = 0.2
@@ -84,8 +83,7 @@ class Limiter:
     def __init__(self, concurrency: int, is_shared: bool = False, is_chosen: bool = True) -> None:
         self.concurrency = concurrency
         self.is_chosen = is_chosen
-        """The program has given the limit, so it may rely on it."""
-        self.stalls = StallWatch(lambda: bool(self._resuming) and not is_chosen, self._resume_suspect)
+        """The program has given the limit, so it may rely on it. The default limit only admits new work."""
         self.paused_count = 0
         """The streams that wait for their readers."""
         self.loans: dict[object, list[Loan]] = {}
@@ -105,7 +103,6 @@ class Limiter:
         self._holders: dict[Claim, float] = {}
         self._usual = _Durations()
         self._usual_by_skill: defaultdict[str | None, _Durations] = defaultdict(_Durations)
-        self._has_warned = False
         self._used_at = 0
 
     @property
@@ -128,28 +125,10 @@ class Limiter:
 
     async def resume(self, claim: Claim) -> None:
         """Takes a place for a handler that has waited for other work. It goes before the queue."""
-        if self.stalls.has_stalled and len(self._holders) + self._count_barred(claim.skill, ()) <= self.concurrency:
-            self._holders[claim] = time.monotonic()
-        else:
+        if self.is_chosen:
             await self.acquire(claim, is_resuming=True)
-
-    def _resume_suspect(self) -> bool:
-        """Returns whether a handler continues. The one that has returned last most likely holds the lock."""
-        suspects = [one for one in self._resuming.items() if self.stalls.may_exceed(one[1], self._holders)]
-        if not suspects:
-            return False
-
-        turn, claim = suspects[-1]
-        self._grant(turn, claim)
-        if not self._has_warned:
-            self._has_warned = True
-            log.warning(
-                "A handler of %s continues beside %d others, because those stand still and may wait for a lock that "
-                "it holds. For a strict limit, set `concurrency`.",
-                claim.skill or "this agent",
-                self.concurrency,
-            )
-        return True
+        else:
+            self._holders[claim] = time.monotonic()
 
     async def acquire(self, claim: Claim, is_resuming: bool = False) -> None:
         if self._has_room(claim):
@@ -159,8 +138,6 @@ class Limiter:
         turn = asyncio.get_running_loop().create_future()
         (self._resuming if is_resuming else self._queue)[turn] = claim
         self._count(claim, 1)
-        if is_resuming:
-            self.stalls.notice(has_moved=False)
         if claim.on_queued is not None:
             self._on_left[turn] = claim.on_queued(partial(self._refuse, turn))
 
@@ -186,7 +163,6 @@ class Limiter:
         """Does nothing if the claim has no place."""
         self._holders.pop(claim, None)
         self.admit()
-        self.stalls.notice(has_moved=True)
 
     def admit(self) -> None:
         """Gives free places to the work that waits."""
@@ -301,5 +277,3 @@ class Limiter:
         for usual in (self._usual, self._usual_by_skill[claim.skill]):
             usual.record(held, took, is_cut_short)
         self.admit()
-        if not self._holders and not self._queue:
-            self.stalls.has_stalled = False

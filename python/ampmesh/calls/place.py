@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 
 from .limiter import Limiter, Loan
 from .place_claim import Claim
@@ -52,10 +52,6 @@ class Place:
         if resumes and self._wait_count == 0 and not self._has_left:
             await self._regain()
 
-    def holding(self) -> AbstractContextManager[None]:
-        """Keeps the place during a wait that ends by itself."""
-        return nullcontext() if self._held_since is None else self.limiter.stalls.busy()
-
     @contextmanager
     def lending(self, borrower: str, for_all_after: float | None = None) -> Iterator[None]:
         """Keeps the freed place for the borrower's calls of other skills. All other work would see half-done changes.
@@ -99,8 +95,6 @@ class Place:
             origins=self._claim.origins,
             is_lender=self in self.limiter.loans,
             ends_at=self._claim.ends_at,
-            release_count=self._claim.release_count + 1,
-            held_seconds=self._held_seconds,
         )
         await self.limiter.resume(claim)
 

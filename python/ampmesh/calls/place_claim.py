@@ -28,7 +28,3 @@ class Claim:
     """It resumes on the place that it has lent."""
     ends_at: float = math.inf
     """Its deadline, on the monotonic clock."""
-    release_count: int = 0
-    """How often its handler has given up its place."""
-    held_seconds: float = 0
-    """How long its handler had held its place until then."""

@@ -1,12 +1,23 @@
 """`task.scope()`: lets a task or a thread that several requests share work for one of them."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
+from ..protocol.trace_context import read_account
 from ..protocol.wire import AmpError
 from ..request.ownership import choose_scope, find_current_task, owning
-from .scope import Scope
+from .scope import Scope, has_lost_context
+
+
+def require_owner(running: Iterable[Scope]) -> None:
+    """Refuses a paid or recorded call from a thread that may work for any of the running requests."""
+    if has_lost_context() and any(one.journal or read_account(one.tracestate) for one in [*running]):
+        raise AmpError(
+            "AMP-1502",
+            "This call comes from a thread that belongs to no request, while a request with a bill or with recorded "
+            "steps is running. Make it within `with task.scope():`, or for the agent's own work `with agent.scope():`.",
+        )
 
 
 @contextmanager

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 from ..calls.values import show
 from ..protocol.wire import AmpError
-from ..request.ownership import agreeing_with, find_own_scope
+from ..request.ownership import agreeing_with, note_maker
 from .calling import CallOptions, SkillCaller
 from .typed import Skill
 
@@ -18,7 +18,7 @@ def to_tool(
     """LLM frameworks read a function's name, docstring and signature."""
     fields: dict[str, Any] = {} if skill.input is str else skill.input.model_fields
     told: tuple[type[Exception], ...] = (AmpError, ValueError, *skill.options.get("errors", []))
-    made_in = find_own_scope()
+    made_in = note_maker()
 
     async def run(*given: Any, **named: Any) -> str:
         items: list[Any] = []
@@ -28,6 +28,8 @@ def to_tool(
 
         arguments = {**dict(zip(fields or ["text"], given, strict=False)), **named}
         own = dataclasses.replace(options, on_item=collect if skill.is_stream else None, on_restart=items.clear)
+        # A tool of another request is the program's mistake, which an LLM cannot repair.
+        in_request = agreeing_with(made_in)
         try:
             keys = {
                 name: one.validation_alias if isinstance(one.validation_alias, str) else name
@@ -38,7 +40,7 @@ def to_tool(
                 if skill.input is str
                 else skill.input(**{keys.get(k, k): v for k, v in arguments.items()})
             )
-            with agreeing_with(made_in):
+            with in_request:
                 output = await find_caller().call(skill, input, own)
         except told as error:
             return f"{type(error).__name__}: {error}"

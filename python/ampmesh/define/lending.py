@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
+from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from ..calls.outgoing import Request
@@ -32,11 +32,6 @@ async def freeing_place(resumes: bool = True) -> AsyncIterator[None]:
         finally:
             if place is not None:
                 await place.end_wait(resumes)
-
-
-def holding_place() -> AbstractContextManager[None]:
-    """Wraps a wait for an LLM or a timer."""
-    return nullcontext() if (place := _read_place()) is None else place.holding()
 
 
 @asynccontextmanager

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ..define.scope import Scope, in_scope, peek_scope
 from ..protocol.origin import Origin
+from ..protocol.wire import AmpError
 
 if TYPE_CHECKING:
     from .run_reporter import RunReporter
@@ -88,9 +89,26 @@ def acting_for(begun_in: Scope | None) -> AbstractContextManager[None]:
 
 
 def agreeing_with(made_in: Scope | None) -> AbstractContextManager[None]:
-    """Wraps each use of a tool or a client. A program may keep one for later requests, so the context must agree."""
+    """Wraps each use of a tool or a client. One that a handler has made belongs to that handler's request."""
     ambient = peek_scope()
-    return owning(ambient) if made_in is not None and made_in.is_akin(ambient) else nullcontext()
+    if made_in is None:
+        return nullcontext()
+    if ambient is None:
+        # A pool's thread may work for any request, so the call keeps the budget and carries no user.
+        return in_scope(replace(made_in, owner=None))
+    if not made_in.is_akin(ambient):
+        raise AmpError(
+            "AMP-1502",
+            "A tool or a model client belongs to one request, and was used inside another. Create it in each handler. "
+            "If a shared task runs the job, run it within `with task.scope():`.",
+        )
+    return owning(ambient) if made_in.owner is not None else nullcontext()
+
+
+def note_maker() -> Scope | None:
+    """The scope in which a tool or a client is made. It has an `owner` only if this code acts for its request."""
+    scope = peek_scope()
+    return scope and (find_own_scope() or replace(scope, owner=None))
 
 
 def choose_scope(scope: Scope) -> Scope:

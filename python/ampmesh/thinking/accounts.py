@@ -9,6 +9,7 @@ from typing import Any
 
 from ..calls.outgoing import OutgoingCalls
 from ..define.directory import list_agents
+from ..define.enter_scope import require_owner
 from ..define.journal.inner_records import InnerRecords
 from ..define.keyed.texts import derive_id
 from ..define.scope import read_scope
@@ -42,6 +43,7 @@ class Accounts:
         tracestate: str | None = None,
     ) -> AsyncIterator[Account]:
         """With the `records` of a durable step, it continues the account of earlier attempts."""
+        require_owner(self._connection.workload.scopes)
         scope = read_scope()
         traceparent = find_parent(scope.traceparent if scope else None)
         outer = tracestate or (scope.tracestate if scope else None)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from ..calls.outgoing import OutgoingCalls
 from ..define.keyed.texts import warn_once
-from ..define.lending import freeing_place, holding_place
+from ..define.lending import freeing_place
 from ..define.scope import read_scope, waiting_in_scope
 from ..protocol.trace_context import AccountAddress
 from ..protocol.wire import AmpError, Message, new_id, remember
@@ -118,7 +118,7 @@ async def thinking(outgoing: OutgoingCalls, account: AccountAddress | None) -> A
 
     reporting = spawn(report_regularly())
     try:
-        with waiting_in_scope(is_costly=True), holding_place():
+        with waiting_in_scope(is_costly=True):
             yield thought
     except asyncio.CancelledError:
         thought.is_unknown = True

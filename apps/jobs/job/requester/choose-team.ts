@@ -228,6 +228,7 @@ function writeBrief(
     ...(init.savedReplies?.length && { savedReplies: [...init.savedReplies] }),
     ...(isFrugal(init) && { isFrugal: true }),
     ...(listener && { listener }),
+    ...(init.tracestate && { tracestate: init.tracestate }),
     ...(init.onText && { isStreamed: true }),
   };
 }

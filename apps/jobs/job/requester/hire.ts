@@ -9,12 +9,14 @@ import {
   notItsDomain,
   onceGone,
   readRequesterIdentity,
+  sendAward,
   waitFor,
 } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
-import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
+import type { TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
-import { readSpending, type Spending } from '../../../../protocol/budget/spending.ts';
+import type { Amount } from '../../../../protocol/budget/amount.ts';
+import type { Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import { type ListenerAddress, writeOrigin } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -22,11 +24,12 @@ import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.t
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
+import { toAmount, toBudget, toSpending } from '../../../../protocol/work/index.ts';
 import { createHeartbeat } from '../member/heartbeat.ts';
 import { errorTextOf } from '../retry.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 
-export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation'> {
+export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation' | 'tracestate'> {
   readonly query: string;
   readonly files: readonly FileReference[];
   /** `context.known` of the job. */
@@ -88,10 +91,10 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
       content,
       attachments = [],
       confidence,
-      spent,
+      bill,
       isOverBudget,
     } = await workOff(agent, offer, init, onNotice);
-    init.onSpent(readSpending({ tokens: spent?.tokens, cost: spent?.money?.amount }));
+    init.onSpent(readBill(bill));
     if (isOverBudget === true) return await giveUp('used up the budget before it had finished', true);
     const posted = await space.post({
       type: 'proposal',
@@ -103,6 +106,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
     });
     untilChangeWanted(space, posted, init.signal, () => giveUp('does not revise what it made'));
   } catch (error) {
+    if (error instanceof AmpError && error.facts.spent) init.onSpent(readBill(toAmount(error.facts.spent)));
     // The agent's own words, without the advice that is meant for programs.
     const reason = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
     if (reason === notItsDomain) await giveUp(notItsDomain);
@@ -112,6 +116,12 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
     end();
     heartbeat.stop();
   }
+}
+
+/** A worker that states nothing has no entry in the job's spending. */
+function readBill(bill: Amount | undefined): Spending {
+  const isStated = bill !== undefined && (bill.calls !== undefined || bill.tokens + bill.moneyMicros > 0);
+  return isStated ? toSpending(bill) : {};
 }
 
 export function isDeclined({ reason }: JobResult['unmet'][number]): boolean {
@@ -165,20 +175,17 @@ async function workOff(
   const content = isCoder === true && conversation !== undefined ? { task: query, conversation } : query;
   // A skill with an audience needs to know who asks.
   const credential = (await readRequesterIdentity(agent))?.credential;
-  const tracestate = writeOrigin({ listener: init.listener }, agent.did, undefined);
+  const tracestate = writeOrigin({ listener: init.listener }, agent.did, init.tracestate);
+  const callsMax = budget?.calls;
   const task = makeId();
   for (let fencing = 1; ; fencing += 1) {
     const watch = watchAttachment(agent, did, init.signal);
     try {
-      return await requestTask(agent, did, content, {
-        ...((credential ?? tracestate) && { callFacts: { credential, tracestate } }),
+      return await sendAward(agent, did, content, {
+        callFacts: { credential, tracestate, callsMax },
         baseCommit,
         onNotice,
-        // XXX is the code of ISO 4217 for no currency.
-        budget: budget && {
-          ...(budget.tokens !== undefined && { tokens: Math.floor(budget.tokens) }),
-          ...(budget.cost !== undefined && { money: { amount: budget.cost, currency: 'XXX' } }),
-        },
+        budget: toBudget(budget ?? {}),
         task,
         fencing,
         deadlineMs: Math.max(1, init.deadlineAtMs - Date.now()),

@@ -9,13 +9,13 @@ import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import {
   type Amount,
+  addAmounts,
   amountMax,
-  capAmount,
-  createLedger,
   fitsCeiling,
   mapAmount,
   nothing,
-} from '../../../../protocol/budget/index.ts';
+  subtractAmounts,
+} from '../../../../protocol/budget/amount.ts';
 import { addSpending, findExcess, type Spending } from '../../../../protocol/budget/spending.ts';
 import { type JobMessage, jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
 
@@ -52,7 +52,9 @@ export function createJobBudget(
   limit: Spending | undefined,
   onProblem: (problem: unknown) => void,
 ): JobBudget {
-  const ledger = createLedger({ key: 'job', granted: toAmount(limit ?? {}, amountMax) });
+  /** What is neither spent nor granted. */
+  let available = toAmount(limit ?? {}, amountMax);
+  const granted = new Map<string, Amount>();
   const reports = new Map<Did, Spending>();
   let outside = new Map<Did, Spending>();
   /** The usage of each member's last call, which predicts its next call. */
@@ -75,18 +77,19 @@ export function createJobBudget(
 
   /** Charges spending that has already happened, even beyond the budget. */
   function charge(amount: Amount): void {
-    ledger.step({ type: 'spend', atMs: Date.now(), amount: capAmount(amount, ledger.view().available) });
+    available = subtractAmounts(available, amount);
   }
 
   function open(grant: string, amount: Amount): void {
-    ledger.step({ type: 'open-grant', atMs: Date.now(), grant, amount });
+    charge(amount);
+    granted.set(grant, amount);
     watchGrant(grant);
   }
 
   function watchGrant(grant: string): void {
     clearTimeout(timers.get(grant));
     const lose = (): void => {
-      ledger.step({ type: 'settle-grant', atMs: Date.now(), grant });
+      granted.delete(grant);
       grantNext();
     };
     timers.set(grant, setTimeout(lose, silentMs));
@@ -101,11 +104,8 @@ export function createJobBudget(
       reports.set(from, addSpending(reports.get(from) ?? {}, spent));
       lastCalls.set(from, amount);
     }
-    const effects = ledger.step({ type: 'settle-grant', atMs: Date.now(), grant, spent: amount });
-    for (const effect of effects) {
-      if (effect.type === 'note-settlement') charge(effect.overspent);
-      if (effect.type === 'ignored') charge(amount);
-    }
+    available = subtractAmounts(addAmounts(available, granted.get(grant) ?? nothing), amount);
+    granted.delete(grant);
     grantNext();
   }
 
@@ -116,10 +116,9 @@ export function createJobBudget(
   function grantNext(): void {
     while (waiting.length > 0) {
       const [request] = waiting;
-      const { available, open: granted } = ledger.view();
       const need = lastCalls.get(request!.from) ?? { ...nothing, calls: 1 };
       const isThere = fitsCeiling(need, available) && isSomethingLeft(available);
-      if (!isThere && Object.keys(granted).length > 0) return;
+      if (!isThere && granted.size > 0) return;
       waiting.shift();
       const amount: Amount = {
         ...mapAmount((kind) => Math.max(need[kind], Math.floor(available[kind] / 2))),

@@ -133,7 +133,12 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     }
   }
 
-  async function callOne(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
+  function callOne(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
+    const run = (own: CallContext) => callAdmitted(model, wanted, own);
+    return callContext.think?.((thought) => run({ ...callContext, thought })) ?? run(callContext);
+  }
+
+  async function callAdmitted(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
     const { name, endpoint, window = windowTokensDefault } = model;
     const { system, tools = [], form } = wanted;
     const images = listImages(wanted.blocks);

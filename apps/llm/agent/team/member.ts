@@ -1,6 +1,6 @@
 /** The state and helpers that an LLM member uses in one job: its membership, its LLM calls and the team's view. */
 
-import { waitFor } from '../../../../client/internal.ts';
+import { think as reportThought, waitFor } from '../../../../client/internal.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -8,6 +8,7 @@ import type { Contribution } from '../../../../protocol/job/job-view.ts';
 import type { Subtask, TeamNote } from '../../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { TeamView } from '../../../../protocol/job/team.ts';
+import { readAccount } from '../../../../protocol/models/thinking.ts';
 import { BudgetUsedUp, type GrantedCall, type Membership, withRetries } from '../../../jobs/job/index.ts';
 import type { AgentLoop, Thought } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
@@ -117,8 +118,10 @@ export function writeText(
 }
 
 export function contextOf(member: Member, granted: GrantedCall): JobCallContext {
+  const account = readAccount(granted.view.team?.tracestate);
   return {
     ...callContextForJob(granted, member.loop.journal, member.init.onNote),
+    think: account && ((run) => reportThought(member.job.agent, { account, signal: granted.signal }, run)),
     attached: toAttachedFiles(granted.view.files, member.job.read, member.init),
     ...(member.origin !== undefined && { origin: member.origin }),
     onSharedModel(writtenBy) {

@@ -5,7 +5,8 @@
 
 import * as z from 'zod';
 import { openMemory } from '../../../../client/graph/index.ts';
-import { callForProposals, serveContracts } from '../../../../client/patterns/index.ts';
+import { callForProposals } from '../../../../client/internal.ts';
+import { serveContracts } from '../../../../client/patterns/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { didField } from '../../../../protocol/contract-net/bodies.ts';
 import type { Subtask } from '../../../../protocol/job/messages.ts';
@@ -91,7 +92,7 @@ export function serveSubtasks(member: Member): () => void {
       if (!job.space.members().includes(from)) return { refuse: 'not a member of this job' };
       const quality = order.task.agent === self ? 1 : 0.1 + similarity(init.can, order.task.text) / 2;
       // The requester's budget pays through grants, not through the contract.
-      const cost = { tokens: 1, moneyMicros: 1, timeMs: endsAt - deadlineAt };
+      const cost = { tokens: 0, moneyMicros: 0, timeMs: endsAt - deadlineAt };
       return { cost, quality: Math.min(1, Math.max(0, quality)), confidence: 1, skills: [] };
     },
     work: async ({ content }) => ({ done: (await doSubtask(member, readOrder(content)!)).length }),
@@ -165,7 +166,7 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
       throw new Error(told.join('; ') || `${nameOf(member, task.agent)} does not answer`);
     }
     const outcome = await callForProposals(job.agent, {
-      ...{ to, skills: [], bidMs, leaseMs, endMs, isClosedEarly: true, signal: job.signal },
+      ...{ to, skills: [], bidMs, leaseMs, endMs, signal: job.signal },
       content: { subtask: { ...order, space: job.space.id } },
       onEvent(event) {
         if (event.kind === 'awarded') award(event.to).catch(job.onProblem);

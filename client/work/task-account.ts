@@ -1,0 +1,107 @@
+/**
+ * The account of one task, which its worker holds. The award's budget then also limits `self.llm` and all nested work,
+ * and outlives a requester that moves. `work.spend` and `work.left` are views of it.
+ */
+import {
+  type Amount,
+  addAmounts,
+  amountMax,
+  type Ceiling,
+  fitsCeiling,
+  mapAmount,
+  nothing,
+} from '../../protocol/budget/amount.ts';
+import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
+import { nothingSpent, readAccount, type Spent } from '../../protocol/models/thinking.ts';
+import { toSpending, toStatedAmount } from '../../protocol/work/index.ts';
+import { type Agent, makeId } from '../connection/index.ts';
+import { Account, sendReport } from '../thinking/index.ts';
+
+export interface TaskAccountInit {
+  /** The requester's. If it names an account, that one gets all reports too. */
+  readonly tracestate?: string | undefined;
+  /** Without it, the work reports only to the requester's account. */
+  readonly ceiling?: Ceiling | undefined;
+  /** The handler reports all its LLM calls. Any other has an unknown bill, unless it calls `spend`. */
+  readonly isMetered?: boolean | undefined;
+}
+
+const noUsage = { calls: 0, unknown: [] };
+
+export class TaskAccount {
+  /** For the handler's scope. */
+  readonly tracestate: string | undefined;
+  readonly #agent: Agent;
+  readonly #ceiling: Ceiling;
+  readonly #account: Account | undefined;
+  readonly #init: TaskAccountInit;
+  /** What the handler has stated with `spend`, as one thought. */
+  #stated = nothing;
+  #thought: string | undefined;
+
+  constructor(agent: Agent, init: TaskAccountInit) {
+    const { tracestate, ceiling } = init;
+    this.#init = init;
+    this.#agent = agent;
+    this.#ceiling = ceiling ?? {};
+    this.#account = ceiling && new Account(agent, { tracestate, budget: toSpending(ceiling) });
+    this.tracestate = this.#account?.tracestate ?? tracestate;
+  }
+
+  /** Whether this budget, or an outer one, has refused an LLM call. */
+  get hasRefused(): boolean {
+    return this.#account?.hasRefused === true;
+  }
+
+  left(): Amount {
+    const spent = this.#spent;
+    return mapAmount((kind) => Math.max(0, (this.#ceiling[kind] ?? amountMax) - spent[kind]));
+  }
+
+  /** Returns false, and charges nothing, if the amount exceeds what is left. */
+  spend(amount: Amount): boolean {
+    if (!fitsCeiling(amount, this.left())) return false;
+
+    this.state(addAmounts(this.#stated, amount));
+    return true;
+  }
+
+  /** The outer accounts have had the reports of the earlier process. */
+  resume(spent: Spending): void {
+    this.#account?.resume(addSpending(this.#account.spent, spent) as Spent, {});
+  }
+
+  /** Charges the total that the handler has spent by itself, even beyond the budget. */
+  state(total: Amount): void {
+    this.#stated = total;
+    this.#thought ??= makeId();
+    void this.#report('alive');
+  }
+
+  /** Resolves when the outer accounts have the whole bill. It has `calls` only if it is known to be exact. */
+  async close(isCancelled = false): Promise<Amount> {
+    const { tracestate, isMetered } = this.#init;
+    const account = this.#account;
+    if (!isMetered) account?.addUnmetered(this.#agent.name);
+    // The requester takes a worker that has never reported for unknown.
+    else if (account !== undefined && readAccount(tracestate) !== undefined) this.#thought ??= makeId();
+
+    if (this.#thought !== undefined) await this.#report('end');
+    if (account === undefined) return this.#stated;
+
+    const { calls, unknown } = (await account.close(isCancelled ? 'left' : 'closed')) ?? noUsage;
+    return { ...this.#spent, ...(unknown.length === 0 && { calls }) };
+  }
+
+  get #spent(): Amount {
+    if (this.#account === undefined) return this.#stated;
+    return { ...toStatedAmount(this.#account.spent), timeMs: this.#stated.timeMs };
+  }
+
+  #report(step: 'alive' | 'end'): Promise<unknown> | undefined {
+    const address = readAccount(this.tracestate);
+    const spent: Spent = { ...nothingSpent, ...toSpending(this.#stated) };
+    const report = { step, thought: this.#thought!, name: this.#agent.name, spent };
+    return address && sendReport(this.#agent, address, { ...report, isLimited: address.isLimited });
+  }
+}
