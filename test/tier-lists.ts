@@ -49,7 +49,6 @@ export const slowFiles = [
   'extras/test/cli/readme.test.ts',
   'extras/test/replications/models.test.ts',
   'node/adapters/libp2p-transport.test.ts',
-  'protocol/coalition/choose-team.test.ts',
   'test/agents/on-call.test.ts',
   'sim/behaviour/behaviour.test.ts',
   'sim/calibrate/calibration.test.ts',
