@@ -1,11 +1,5 @@
 /** What a node does for its agents so that the cost of a crowd grows linearly. */
 
-/**
- * A node with this feature takes `brief`, `among` and `rival` in a search, pages its lists of agents and traces, pushes
- * traces, takes broadcasts directly from other nodes, and passes on a call's `tracestate`.
- */
-export const crowdsFeature = 'crowds';
-
 /** The hits of one brief search. They take about 2 MB, half of what a node buffers for an agent. */
 export const briefHitsMax = 5_000;
 

@@ -1,6 +1,5 @@
 /** The simulated nodes of one Python test, for `python/ampmesh/testing/virtual_mesh.py`. */
 import { setImmediate as yieldToPromises } from 'node:timers/promises';
-import { listFeatures } from '../node/gateway/features.ts';
 import { LockStep, mainReceiver, Pipe, type TestAction, type TestFault } from '../sim/python/index.ts';
 import { answerOldest } from './test-approvals.ts';
 import { testIndexes } from './test-index.ts';
@@ -52,7 +51,6 @@ export async function servePythonTest(words: readonly string[]): Promise<void> {
     pipe: new Pipe(input, output),
     world,
     witness: {},
-    features: listFeatures(),
     act: (action) => (action.type === 'fault' ? inject(action) : void answer(action.id, action.verdict)),
     onEnd() {
       isOver = true;

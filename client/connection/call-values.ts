@@ -20,7 +20,6 @@ export function openCallValues(
   transfers: BlobTransfers,
   whileConnected: <Result>(work: () => Promise<Result>) => Promise<Result>,
   mayLoseNode: boolean,
-  canPace: () => boolean,
 ): CallValues & { restore(): Promise<void>; close(): void } {
   /** Each with the timer of its call's deadline. */
   const sent = new Map<SentValue, ReturnType<typeof setTimeout>>();
@@ -56,7 +55,7 @@ export function openCallValues(
   return {
     until: (endsAt) => ({ keep: (bytes) => keep(bytes, endsAt) }),
     admit: (bytes) =>
-      canPace() && performance.now() - burstsRefusedAtMs > burstPauseMs ? budget.admit(bytes) : undefined,
+      performance.now() - burstsRefusedAtMs > burstPauseMs ? budget.admit(bytes) : undefined,
     inBurst: (endsAt) => ({
       keep: (bytes) =>
         keep(bytes, endsAt, '&burst').catch((error: unknown) => {

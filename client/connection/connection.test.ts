@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
+import { listFeatures } from '../../protocol/connections/features.ts';
 import { openConnection } from './connection.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -18,7 +19,7 @@ function connectTo(welcomeAfterMs: number | undefined, host = '127.0.0.1', reach
     constructor() {
       super();
       if (welcomeAfterMs === undefined) return;
-      const data = JSON.stringify({ type: 'welcome', did: 'did:key:a', seq: 1 });
+      const data = JSON.stringify({ type: 'welcome', did: 'did:key:a', seq: 1, features: listFeatures() });
       this.#timer = setTimeout(
         () => this.dispatchEvent(new MessageEvent('message', { data })),
         welcomeAfterMs,

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { listFeatures } from '../../protocol/connections/features.ts';
 import { connectAgent } from './connect-agent.ts';
 
 test('a message that arrives together with the welcome reaches a listener that is added after connecting', async () => {
@@ -11,7 +12,9 @@ test('a message that arrives together with the welcome reaches a listener that i
   server.on('connection', (socket, request) =>
     socket.once('message', () => {
       request.socket.cork();
-      socket.send(JSON.stringify({ type: 'welcome', did: 'did:key:b', name: 'b', seq: 1 }));
+      socket.send(
+        JSON.stringify({ type: 'welcome', did: 'did:key:b', name: 'b', seq: 1, features: listFeatures() }),
+      );
       socket.send(mail('first'));
       request.socket.uncork();
       socket.on('message', (text) => String(text).includes('"withdraw"') && socket.send(mail('second')));

@@ -28,8 +28,3 @@ export {
   scopesIn,
 } from './space-policy.ts';
 export { writeBody, writeFrameBodies } from './write-body.ts';
-
-/** Among a node's features: writes accept `afterMs` and `base`, and their answers have `at` and `base`. */
-export const ownEntriesFeature = 'own-entries';
-/** Among a node's features: it takes the frames of a space from a node that no longer has a member. */
-export const handoverFeature = 'frame-handover';

@@ -3,8 +3,6 @@ import type { Checkpoint } from './checkpoint.ts';
 import type { EntryValue } from './entry-value.ts';
 
 export const copyTimesKey = 't/copied';
-/** Among a node's features: it reads these times, and accepts any number of checkpoints. */
-export const timedCopiesFeature = 'timed-copies';
 /** A checkpoint has no room for a new field, so the id of its new epoch says that the copy was checked. */
 const checkedSuffix = 'c0b1ed01';
 

@@ -17,7 +17,7 @@ export {
   sealCheckpoint,
   supersededMax,
 } from './checkpoint.ts';
-export { copyTimesKey, isCheckedCopy, timedCopiesFeature, toCopyEpoch } from './copy-times.ts';
+export { copyTimesKey, isCheckedCopy, toCopyEpoch } from './copy-times.ts';
 export {
   type ForkProof,
   forkProofSignatures,

@@ -18,7 +18,6 @@ export {
 } from './claim-texts.ts';
 export {
   digestText,
-  erasableFeature,
   hasExpired,
   readSeal,
   type Seal,

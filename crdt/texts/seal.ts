@@ -8,8 +8,6 @@ import type { Frame, HashBytes } from '../frames/frame.ts';
 import { parseUpdate, updateBytesMax } from '../frames/update-parser.ts';
 import type { EntityBody } from '../graph/graph-entry.ts';
 
-/** Among a node's features: it reads and erases sealed texts. */
-export const erasableFeature = 'erasable-claims';
 /** The salt is erased with the text, so the hash cannot confirm a guess. */
 export const saltBytes = 16;
 /** Earlier releases show the stub as a claim with this text. */

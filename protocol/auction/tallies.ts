@@ -2,9 +2,6 @@
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
 
-/** The node stores a requester's pass rates: `report_work` takes them, and the query `health` returns them. */
-export const passRatesFeature = 'pass-rates';
-
 /** Further bidders count as newcomers, the least recently judged first. */
 export const talliesMax = 256;
 

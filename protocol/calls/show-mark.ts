@@ -7,8 +7,6 @@
  */
 import { tracestateLengthMax } from './trace-context.ts';
 
-/** Among a node's features: it takes `shown` and `waits` in the frames of calls, `showTexts` in a vote, and `declined` in `report_work`. */
-export const causesFeature = 'causes';
 /** Among the features of one connection: the node enforces an audience for this agent. */
 export const audienceFeature = 'has-audience';
 /** In the `ext` of a ballot, a broadcast and an offer, which have no `tracestate`. */

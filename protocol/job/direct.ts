@@ -16,8 +16,6 @@ import { listLeads } from './coordination.ts';
 import type { JobView } from './job-view.ts';
 import { jobMessageSchema, teamSizeMax } from './messages.ts';
 
-/** The feature of a node that stores job records, signs ballots without a space, and lists standing bids. */
-export const directJobsFeature = 'direct-jobs';
 export const directSkills = { bid: 'amp:bid', job: 'amp:job', entries: 'amp:job-entries' } as const;
 
 const entries = z.array(z.record(z.string(), z.unknown()));

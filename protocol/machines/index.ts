@@ -16,7 +16,6 @@ export {
   type MachinesExplain,
   type MemberMachine,
   nameMachines,
-  rosterFeature,
   selectorMark,
 } from './machine.ts';
 export { parseSelector, selectMachines, selectorCharsMax } from './selector.ts';

@@ -1,9 +1,6 @@
 /** A node's verdict on another node, and the event that brings it to agents. */
 import type { Did, NodeId } from '../brand.ts';
 
-/** The node takes subscriptions with the filter `liveness`, and `closeEarly` in `decide`. */
-export const livenessFeature = 'liveness';
-
 /**
  * Work that another agent may do can leave a `suspect` machine. An answer that only this machine has is still worth
  * waiting for, at least until it is `lost`.

@@ -2,8 +2,6 @@
 import type { Did } from '../brand.ts';
 import { AmpError } from '../errors.ts';
 
-/** Among a node's features: it keeps the roster, and answers the query `machines`. */
-export const rosterFeature = 'roster';
 /** In a broadcast's `ext`: the request's selector. Other machines do not wake their sources. */
 export const selectorMark = 'amp/1/on';
 /** A host of deployments tells its own node the labels of its pass in this capability. */

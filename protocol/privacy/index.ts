@@ -52,7 +52,6 @@ export {
   guestPrefix,
   type Identity,
   personNamePattern,
-  privacyFeature,
   privacyGuarantee,
   readGuestName,
   signatureField,
@@ -65,7 +64,6 @@ export {
   sourceRuleSchema,
 } from './label.ts';
 export {
-  accessFeature,
   attachPartRule,
   dailySchema,
   type PartRule,
@@ -75,7 +73,6 @@ export {
 export {
   ownServeOnlyRefusal,
   type ServerGrant,
-  serveOnlyFeature,
   serveOnlyOwner,
   serveOnlyReason,
   serveOnlyRefusal,

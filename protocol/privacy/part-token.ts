@@ -12,9 +12,6 @@ export interface PartRule {
   readonly daily?: number | undefined;
 }
 
-/** Among a node's features: it enforces the rules of parts and queues, and the limits of personal machines. */
-export const accessFeature = 'access';
-
 export const dailySchema = z.int().min(1).max(1_000_000_000);
 
 /** The fields of a part in the state file. */

@@ -3,9 +3,6 @@ import * as z from 'zod';
 import type { Refusal } from '../errors.ts';
 import { labelPattern } from '../machines/index.ts';
 
-/** Among a node's features: it enforces the limits of serve-only machines. */
-export const serveOnlyFeature = 'serve-only';
-
 /** The `machineOwner` of a server. Releases 0.7.0 and 0.8.0 therefore apply the limits of a personal machine. */
 export const serveOnlyOwner = 'serve.only';
 

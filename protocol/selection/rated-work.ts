@@ -3,9 +3,6 @@ import * as z from 'zod';
 import { optionsMax } from '../decisions/records.ts';
 import * as f from '../message-fields.ts';
 
-/** Among a node's features: it takes `rate_work`, and tells the merits of bidders and the weights of voters. */
-export const ratingsFeature = 'ratings';
-
 /** Among the `guarantees` of a skill, before the version of its code. The field `version` would split searches. */
 export const versionMark = 'amp/code:';
 

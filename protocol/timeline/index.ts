@@ -10,9 +10,7 @@ export { formatEntry, isRoutine, type LoggedEvent, type TimelineEntry } from './
 export {
   type AwardReason,
   listedMax,
-  llmUseFeature,
   type ReportedBid,
   stepTextMax,
-  timelineFeature,
   type WorkStep,
 } from './work-step.ts';

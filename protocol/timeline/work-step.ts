@@ -5,10 +5,6 @@ import { talliesForm } from '../auction/tallies.ts';
 import * as f from '../message-fields.ts';
 import { usageForm } from '../models/thinking.ts';
 
-/** The node takes `report_work`, and `filter.hops` in the query `discover`. */
-export const timelineFeature = 'timeline';
-/** The node takes the step `llm`, and sums it for its web UI and metrics. */
-export const llmUseFeature = 'llm-use';
 /** The bids or ballots that the timeline lists one by one. It counts the others. */
 export const listedMax = 8;
 /** As long as the excerpts of other events. */

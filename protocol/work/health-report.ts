@@ -2,9 +2,6 @@
 import { printableLine } from '../formatting/printable.ts';
 import type { Avoidance } from './worker-health.ts';
 
-/** The node takes `track_work`, and answers the query `health`. */
-export const healthFeature = 'health';
-
 /** An item of the query `health`. Without a `reason`, the worker is no longer avoided, and is on trial. */
 export interface WorkerReport extends Partial<Avoidance> {
   /** The kind of work, such as a skill's name. */

@@ -1,6 +1,6 @@
 /** Describes skills in OpenAPI 3.1. */
 import type { SkillContract } from '../../client/define/index.ts';
-import { release } from '../../node/maintenance/node-card.ts';
+import { release } from '../../protocol/connections/releases.ts';
 
 const text = { type: 'string' } as const;
 const whole = { type: 'integer', minimum: 0 } as const;

@@ -11,8 +11,6 @@ export interface VirtualNetworkComponents {
   readonly witness: Witness;
   readonly loop: Loop;
   readonly module: Pick<FreshModule, 'refuse'>;
-  /** The features that the nodes' welcome lists. @default no list */
-  readonly features?: readonly string[] | undefined;
 }
 
 /** The one-way delay between an agent and its node. */
@@ -28,7 +26,7 @@ export function addressOfPlace(place: number): { readonly url: string; readonly 
   return { url: `ws://n${place}.invalid/amp/mesh`, token: 'simulated' };
 }
 
-export function createVirtualNetwork({ world, witness, loop, features, module }: VirtualNetworkComponents) {
+export function createVirtualNetwork({ world, witness, loop, module }: VirtualNetworkComponents) {
   /** The node index of each open socket. */
   const sockets = new Map<Socket, number>();
   /** Blobs by path, shared by all nodes. File transfer is not modelled. */
@@ -96,7 +94,6 @@ export function createVirtualNetwork({ world, witness, loop, features, module }:
         peer,
         place,
         program: this.#program,
-        features,
         send: (data) => this.#whenNodeRuns(() => this.#emit('message', { data })),
         close: (reason) => this.end(closeCodes.refused, reason),
       });

@@ -12,6 +12,8 @@ import {
 } from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
+import { batchSeparator } from '../../protocol/connections/batch-frame.ts';
+import { listFeatures } from '../../protocol/connections/features.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';
 import type { Checked, Refusal } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -27,8 +29,6 @@ export interface VirtualSessionInit {
   /** The index of the node. */
   readonly place: number;
   readonly program: number;
-  /** The features that the node's welcome lists. */
-  readonly features?: readonly string[] | undefined;
   /** Sends a message to the agent. */
   send(text: string): void;
   close(reason: string): void;
@@ -55,7 +55,11 @@ export class VirtualSession {
     this.#init = init;
   }
 
-  receive(text: string): void {
+  receive(frame: string): void {
+    for (const text of frame.split(batchSeparator)) this.#receiveMessage(text);
+  }
+
+  #receiveMessage(text: string): void {
     const { peer, witness } = this.#init;
     const read = readAgentMessage(text);
     const edge = read.ok && read.value.kind === 'edge' ? read.value.message : undefined;
@@ -72,9 +76,8 @@ export class VirtualSession {
         'The first message to a simulated node must be a `join` with a `name` and `acknowledge: true`.';
       return this.#refuse({ code: 'AMP-1201', message, path: 'type' });
     }
-    // A test may run the node of an earlier release, which admits every join.
-    const admitted = peer.agents.admitJoin?.(edge);
-    if (admitted?.ok === false) return this.#refuse(admitted.refusal);
+    const admitted = peer.agents.admitJoin(edge);
+    if (!admitted.ok) return this.#refuse(admitted.refusal);
     this.#join = edge;
     if (edge.did === undefined) this.#attach(peer.local.attachHosted(edge.name, edge.resume));
     else this.#askToSign(edge.did as Did, edge.name, edge.seq ?? 0);
@@ -131,11 +134,7 @@ export class VirtualSession {
         hosted,
         resume,
         seq,
-        features: this.#init.features && [
-          ...this.#init.features,
-          // Tests also simulate the nodes of earlier releases, which lack this method.
-          ...(peer.agents.listJoinFeatures?.(agent, this.#join.features) ?? []),
-        ],
+        features: [...listFeatures(), ...peer.agents.listJoinFeatures(agent, this.#join.features)],
       }),
     );
     const { capabilities, threshold, features } = this.#join;

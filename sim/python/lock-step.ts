@@ -15,8 +15,6 @@ export interface LockStepInit<Other> {
   readonly pipe: Pipe;
   readonly world: PeerWorld;
   readonly witness: Witness;
-  /** The features that the nodes' welcome lists. */
-  readonly features: readonly string[];
   /** Gets the actions that only a program or only a test takes. */
   act(action: Other, machine: number): void;
   /** The process has closed the pipe. */
@@ -35,7 +33,7 @@ export class LockStep<Other> {
   readonly #timers = new Map<number, () => void>();
 
   constructor(init: LockStepInit<Other>) {
-    const { world, witness, features } = init;
+    const { world, witness } = init;
     const loop: Loop = {
       current: noMachine,
       Promise,
@@ -48,7 +46,7 @@ export class LockStep<Other> {
 
     this.#init = init;
     this.#loop = loop;
-    this.network = createVirtualNetwork({ world, witness, loop, features, module: { refuse: refuseCall } });
+    this.network = createVirtualNetwork({ world, witness, loop, module: { refuse: refuseCall } });
   }
 
   /** Sends one event, and performs the actions that it causes. */

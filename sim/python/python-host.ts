@@ -3,7 +3,6 @@ import { execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { listFeatures } from '../../node/gateway/features.ts';
 import { findPython } from '../../node/local/find-python.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type BehaviourSettings, fitSettings } from '../../protocol/programs/behaviour.ts';
@@ -23,7 +22,6 @@ export interface PythonHostInit {
   readonly witness?: Witness;
   /** Records the files and environment variables that the program reads. */
   readonly outside?: OutsideReader;
-  readonly features?: readonly string[];
 }
 
 export class PythonHost {
@@ -39,14 +37,13 @@ export class PythonHost {
 
   /** Loads the file. @throws AmpError AMP-1905, AMP-1907 */
   constructor(init: PythonHostInit) {
-    const { program, world, seed, settings = {}, witness = {}, features = listFeatures() } = init;
+    const { program, world, seed, settings = {}, witness = {} } = init;
     this.#init = init;
     this.#pipe = startProcess(program, seed);
     this.#steps = new LockStep({
       pipe: this.#pipe,
       world,
       witness,
-      features,
       act: (action, machine) => this.#act(action, machine),
       onEnd() {
         const what = `The Python process of ${program.path} ended during the run.`;

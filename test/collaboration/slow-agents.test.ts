@@ -11,7 +11,6 @@ import {
   type ExpertInit,
   runExpert,
 } from '../../client.ts';
-import { listFeatures } from '../../node/gateway/features.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { untilKnown } from '../harness/nodes.ts';
 import { inFlowWorld, pass } from '../workflows/flow-world.ts';
@@ -26,7 +25,7 @@ function testVirtually(name: string, run: () => Promise<void>): void {
         asker = owner;
         return run();
       },
-      { features: listFeatures(), carriesFlows: false },
+      { carriesFlows: false },
     ),
   );
 }

@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import type { Known } from '../../client.ts';
+import { ClaimTexts } from '../../crdt/texts/index.ts';
 import { openViewFolder, type SqliteViewFolder } from '../../node/adapters/graph-view/index.ts';
-import type { SpaceId } from '../../protocol/brand.ts';
+import type { Did, SpaceId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { createSimMesh, type SimMeshInit, type TestAgent } from '../mesh/sim-mesh.ts';
 import { ask } from './team.ts';
@@ -46,13 +47,26 @@ export function createDiskMesh(
       const listMembers = () => mesh.peers.filter((_, other) => other !== at).map(({ self }) => self);
       return {
         ...more,
-        graphHost: { views, writesPlainClaims: plain.includes(at), listMembers, listOlderNodes: () => [] },
+        graphHost: { views, listMembers },
       };
     },
   });
 
+  const plainWriters = new Set<Did>();
+  const joinAgent: typeof mesh.join = (at, ...more) => {
+    const agent = mesh.join(at, ...more);
+    if (plain.includes(at)) plainWriters.add(agent.did);
+    return agent;
+  };
+
   function request(agent: TestAgent, message: Record<string, unknown>) {
+    // Current nodes only read the plain format, which has the body in place of the stub.
+    const seal = plainWriters.has(agent.did)
+      ? vi.spyOn(ClaimTexts.prototype, 'seal').mockImplementation((_entity, body) => body)
+      : undefined;
     const answer = ask(mesh, agent, message);
+    seal?.mockRestore();
+
     agent.heard.length = 0;
     if (answer.type !== 'found')
       throw Object.assign(new Error(JSON.stringify(answer)), { code: answer.code });
@@ -64,6 +78,7 @@ export function createDiskMesh(
 
   return {
     ...mesh,
+    join: joinAgent,
     write,
     viewFile: (at: number, space = commons) => join(root, String(at), `${space}.graph-view`),
     spaceAt: (at: number) => mesh.peers[at]!.memory.space(commons)!,

@@ -2,6 +2,7 @@
 import { cpSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { textBucket } from '../../crdt/texts/index.ts';
+import { encodePacket, readPacket } from '../../node/runtime/core/packets.ts';
 import type { TestAgent } from '../mesh/sim-mesh.ts';
 import { commons, createDiskMesh, type DiskMeshInit } from './disk-mesh.ts';
 import { space } from './team.ts';
@@ -93,7 +94,7 @@ test('a plain text is hidden from queries, history and earlier times, and its id
 });
 
 test('a claim expires on every node unless it is renewed, also on one that is down and alone', () => {
-  const { mesh, ann, countTexts } = createThree({ plain: [0] });
+  const { mesh, ann, countTexts } = createThree();
   const expiresAt = mesh.peers[0]!.nowMs() + 10_000;
   mesh.claim(ann, { text: 'Short-lived' }, { expiresAt });
   mesh.claim(ann, { id: 'used', text: 'Useful' }, { expiresAt });
@@ -139,12 +140,22 @@ test('a view that has missed an erasure drops the claim at the next start, and f
   expect(mesh.look(1, 'graph').items).toMatchObject([{ id: ids[1], status: 'fact', conflicts: [] }]);
 });
 
+function withoutTexts(bytes: Uint8Array): Uint8Array {
+  const read = readPacket(bytes);
+  if (!read.ok || read.value.packet !== 'machine' || read.value.machine !== 'memory') return bytes;
+
+  const { texts: _texts, ...body } = Object(read.value.body);
+  return encodePacket({ ...read.value, body });
+}
+
 test('texts that did not come with their frames are reported, and fetched after a restart', () => {
-  let features: string[] | undefined = [];
+  let dropsTexts = true;
   const { mesh, ann } = createThree({
-    addComponents: (_at, { transport }) => ({
-      transport: Object.assign(transport, { featuresOf: () => features }),
-    }),
+    addComponents(_at, { transport }) {
+      const send = transport.send.bind(transport);
+      transport.send = (to, bytes, ...more) => send(to, dropsTexts ? withoutTexts(bytes) : bytes, ...more);
+      return {};
+    },
   });
   for (let n = 0; n < 300; n++) mesh.claim(ann, { text: `Claim ${n}` });
   mesh.run(5_000);
@@ -152,7 +163,7 @@ test('texts that did not come with their frames are reported, and fetched after 
   mesh.restart(1);
   expect(mesh.look(1, 'graph')).toMatchObject({ items: [], explain: { missingTexts: 300 } });
 
-  features = undefined;
+  dropsTexts = false;
   mesh.run(60_000);
   for (const at of [1, 2]) expect(mesh.look(at, 'graph')).toEqual(mesh.look(0, 'graph'));
 });

@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { sleep } from '../../client/connection/index.ts';
 import { type AgentDefinition, createAgentKey, defineAgent, defineSkill, startAgents } from '../../client.ts';
-import { listFeatures } from '../../node/gateway/features.ts';
 import { readProgram } from '../../sim/behaviour/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { PythonHost } from '../../sim/python/index.ts';
@@ -56,7 +55,6 @@ export function servePool(kind: PoolKind, load: PoolLoad, arrivals: readonly Arr
         world,
         seed,
         settings: { plan: JSON.stringify(plan) },
-        features: listFeatures(),
         witness: { logged: (_node, _name, text, isWarning) => void (isWarning || times.push(Number(text))) },
       });
       for (const { index } of world.places) python.start(index);

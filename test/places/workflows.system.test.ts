@@ -1,7 +1,6 @@
 /** Workflow steps move to idle workers, and runs that wait for a person block nothing. Time is virtual. */
 import { expect, test } from 'vitest';
 import { carryFlows, connectAgent, createAgentKey, defineAgent, startAgents } from '../../client.ts';
-import { listFeatures } from '../../node/gateway/features.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
 import { range, report, Scene } from './scene.ts';
@@ -94,42 +93,36 @@ test.each([
   ['ask', { ask: '10000', who: report.description, with: [], tries: 1 }],
   ['call', { call: 'report', input: '10000' }],
 ])('added workers take waiting %s steps, which uses no try', (_, step) =>
-  inFlowWorld(
-    async ({ run }) => {
-      const scene = new Scene(undefined as never);
-      const connect = async () => ({ key: await createAgentKey(), nodes });
-      const hire = (name: string) =>
-        startAgents([defineAgent({ name, concurrency: 1, skills: [report.handle(scene.work())] })], {
-          connect,
-        });
+  inFlowWorld(async ({ run }) => {
+    const scene = new Scene(undefined as never);
+    const connect = async () => ({ key: await createAgentKey(), nodes });
+    const hire = (name: string) =>
+      startAgents([defineAgent({ name, concurrency: 1, skills: [report.handle(scene.work())] })], {
+        connect,
+      });
 
-      await hire('first');
-      const running = Promise.all(range(9, () => run({ steps: { step } })));
-      await pass(3_000);
-      await Promise.all([hire('second'), hire('third')]);
-      expect((await running).map(({ end }) => end)).toEqual(range(9, () => 'complete'));
-      expect(Object.values(scene.counts)).toEqual([3, 3, 3]);
-    },
-    { features: listFeatures() },
-  ),
+    await hire('first');
+    const running = Promise.all(range(9, () => run({ steps: { step } })));
+    await pass(3_000);
+    await Promise.all([hire('second'), hire('third')]);
+    expect((await running).map(({ end }) => end)).toEqual(range(9, () => 'complete'));
+    expect(Object.values(scene.counts)).toEqual([3, 3, 3]);
+  }),
 );
 
 test('twelve runs that call a pool of four use each worker three times', () =>
-  inFlowWorld(
-    async ({ run }) => {
-      const scene = new Scene(undefined as never);
-      const connect = async () => ({ key: await createAgentKey(), nodes });
-      await startAgents(
-        range(4, (at) => scene.worker(`w${at}`)),
-        { connect },
-      );
-      await pass(3_000);
+  inFlowWorld(async ({ run }) => {
+    const scene = new Scene(undefined as never);
+    const connect = async () => ({ key: await createAgentKey(), nodes });
+    await startAgents(
+      range(4, (at) => scene.worker(`w${at}`)),
+      { connect },
+    );
+    await pass(3_000);
 
-      const runs = await Promise.all(
-        range(12, () => run({ steps: { step: { call: 'report', input: '120000' } } })),
-      );
-      expect(runs.map(({ end }) => end)).toEqual(range(12, () => 'complete'));
-      expect(Object.values(scene.counts)).toEqual([3, 3, 3, 3]);
-    },
-    { features: listFeatures() },
-  ));
+    const runs = await Promise.all(
+      range(12, () => run({ steps: { step: { call: 'report', input: '120000' } } })),
+    );
+    expect(runs.map(({ end }) => end)).toEqual(range(12, () => 'complete'));
+    expect(Object.values(scene.counts)).toEqual([3, 3, 3, 3]);
+  }));

@@ -1,7 +1,6 @@
 /** The company on simulated nodes, in virtual time. */
 import { expect } from 'vitest';
 import { connectAgent, createAgentKey } from '../../client.ts';
-import { listFeatures } from '../../node/gateway/features.ts';
 import type { Access } from '../../node/permissions/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { Did } from '../../protocol/brand.ts';
@@ -81,7 +80,7 @@ export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Pr
   }
 
   return inFlowWorld((world) => play({ ...company, ...control(world) }), {
-    ...{ seed, nodeCount: 3, msMax: 3_600_000, carriesFlows: false, features: listFeatures() },
+    ...{ seed, nodeCount: 3, msMax: 3_600_000, carriesFlows: false },
     makePeer,
   });
 }

@@ -7,7 +7,7 @@ import { openMemory, runExpert } from '../../client.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { office, replyAsOffice } from './office.ts';
-import { type Call, directFeatures, inTeamWorld, quoted, task } from './team-world.ts';
+import { type Call, inTeamWorld, quoted, task } from './team-world.ts';
 
 const alone = { plan: { action: 'answer' } };
 const split = (tasks: object[], more = {}) => ({
@@ -77,33 +77,24 @@ test('a trip plan names one hotel, and its one review is waited for', () => {
   });
 });
 
-test.each([
-  ['pooled', directFeatures, 8],
-  ['gathered', [], 7],
-])(
-  'contradictory %s claims become a conflict, a signed vote settles it, and the answer names the rejected values',
-  (_, features, callCount) =>
-    inTeamWorld(
-      { roles: office, features, reply: replyAsOffice },
-      async ({ ask, calls, owner, world, join }) => {
-        const { end, text, team, space } = await ask('How many vacation days do I get?');
-        expect([end, calls.length]).toEqual(['complete', callCount]);
-        expect(text).toMatch(
-          /^You get 30 vacation days.*Vote: “30 days” \(3 votes.*No dissent\. Rejected: “20 days” \(0 votes; stated by law\)/s,
-        );
-        expect(text).not.toContain('CONFLICT');
-        expect(team.conflicts[0]!.sides.map(({ value }) => value)).toEqual(['30 days', '20 days', '25 days']);
-        expect(verifyBallotCertificate(world.agentKeys, team.vote!.certificate).ok).toBe(true);
-        const graph = openMemory(owner, space);
-        expect(await graph.conflicts()).toHaveLength(2);
-        const [old] = (await graph.query({ types: ['hypothesis'] })).filter(({ body }) =>
-          body.text.includes('2019'),
-        );
-        expect([old!.body.evidence, old!.dispute > 0]).toEqual([['payroll'], true]);
-        await expect(openMemory(await join('outsider'), space).query()).rejects.toThrow('AMP-1401');
-      },
-    ),
-);
+test('contradictory claims become a conflict, a signed vote settles it, and the answer names the rejected values', () =>
+  inTeamWorld({ roles: office, reply: replyAsOffice }, async ({ ask, calls, owner, world, join }) => {
+    const { end, text, team, space } = await ask('How many vacation days do I get?');
+    expect([end, calls.length]).toEqual(['complete', 8]);
+    expect(text).toMatch(
+      /^You get 30 vacation days.*Vote: “30 days” \(3 votes.*No dissent\. Rejected: “20 days” \(0 votes; stated by law\)/s,
+    );
+    expect(text).not.toContain('CONFLICT');
+    expect(team.conflicts[0]!.sides.map(({ value }) => value)).toEqual(['30 days', '20 days', '25 days']);
+    expect(verifyBallotCertificate(world.agentKeys, team.vote!.certificate).ok).toBe(true);
+    const graph = openMemory(owner, space);
+    expect(await graph.conflicts()).toHaveLength(2);
+    const [old] = (await graph.query({ types: ['hypothesis'] })).filter(({ body }) =>
+      body.text.includes('2019'),
+    );
+    expect([old!.body.evidence, old!.dispute > 0]).toEqual([['payroll'], true]);
+    await expect(openMemory(await join('outsider'), space).query()).rejects.toThrow('AMP-1401');
+  }));
 
 test('the job completes when the lead and a member are killed, and no finished subtask is done again', async () => {
   const roles = { ...office, spare: { ...office.contracts }, clerk: { can: 'Files papers' } };

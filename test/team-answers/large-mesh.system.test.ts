@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { copiesOf, inTeamWorld } from './team-world.ts';
 
-/** Without calls, the request is a broadcast. */
-const init = { nodeCount: 2, features: [], delayMs: () => 3_000, reply: () => 'Porto' };
+const init = { nodeCount: 2, delayMs: () => 3_000, reply: () => 'Porto' };
 
 test('in a large mesh only a shortlist bids, and an agent outside it that knows the answer', () =>
   inTeamWorld(

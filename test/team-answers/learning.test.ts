@@ -16,7 +16,6 @@ import {
 import { teamRecordSchema } from '../../discovery/learning/team-record.ts';
 import { gradeJob } from '../../node/runtime/reputation/grade-job.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
-import { learningFeature } from '../../protocol/selection/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { type Call, copiesOf, inTeamWorld, quoted } from './team-world.ts';
@@ -36,7 +35,6 @@ const replyOf = (honest: readonly string[]) => (call: Call) =>
   call.kind === 'plan'
     ? { plan: { action: 'answer' } }
     : String(sumOf(call) + Number(!honest.includes(call.by)));
-const features = [learningFeature];
 const quick = { nodeCount: 1, delayMs: () => 10 };
 
 async function learn(agent: Agent, count: number): Promise<void> {
@@ -81,7 +79,7 @@ test('after a trial, each of two agents leads in the subject that it is right ab
       : prompt.includes('moons') === (by === 'member-0')
         ? '1000'
         : '7000';
-  return inTeamWorld({ ...quick, roles: copiesOf(2), features, reply }, async ({ ask, owner }) => {
+  return inTeamWorld({ ...quick, roles: copiesOf(2), reply }, async ({ ask, owner }) => {
     for (let number = 0; number < 5; number++)
       for (const write of Object.values(subjects))
         await tryAgents(owner, { ...toCase(0), ask: write(number) }, { source: 'known' });
@@ -106,7 +104,7 @@ test.each([4, 'auto'] as const)('two liars among six lose their seats in votes o
 
 test('what one node has learned lets a strong agent outvote three weak ones on another, also after both restart', () =>
   inTeamWorld(
-    { roles: copiesOf(4), nodeCount: 2, features, delayMs: () => 10, reply: replyOf(['member-3']) },
+    { roles: copiesOf(4), nodeCount: 2, delayMs: () => 10, reply: replyOf(['member-3']) },
     async (world) => {
       const before = await world.ask(question(99), { vote: 'auto' });
       expect([before.body, before.team.vote?.confidence]).toEqual(['1100', null]);

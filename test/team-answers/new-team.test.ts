@@ -53,20 +53,14 @@ test('an offer of bare passages does not shut out an LLM that bids two seconds l
     expect((await ask('What is the capital of France?')).text).toContain('Paris');
   }));
 
-test.each([
-  ['standing bids', {}],
-  ['a broadcast', { features: [] }],
-])('with %s, an expert at a round trip of 1.2 s leads, not the generalist beside the requester', (_, way) => {
+test('an expert at a round trip of 1.2 s leads, not the generalist beside the requester', () => {
   const roles = {
     general: { can: 'Answers general questions about contracts and the office', node: 0 },
     expert: { can: 'Answers questions about the termination notice period of employment contracts', node: 1 },
   };
-  return inTeamWorld(
-    { ...way, roles, delayMs, roundTripMs: 1_200, reply: () => 'Three months.' },
-    async (team) => {
-      await pass(10_000);
-      await team.ask('What is the termination notice period of employment contracts?');
-      expect(team.calls[0]?.by).toBe('expert');
-    },
-  );
+  return inTeamWorld({ roles, delayMs, roundTripMs: 1_200, reply: () => 'Three months.' }, async (team) => {
+    await pass(10_000);
+    await team.ask('What is the termination notice period of employment contracts?');
+    expect(team.calls[0]?.by).toBe('expert');
+  });
 });

@@ -14,8 +14,6 @@ import {
   serveModel,
 } from '../../client.ts';
 import type { createMeshPeer, MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
-import { callsFeature } from '../../protocol/calls/index.ts';
-import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { findJobMessageFault } from '../../protocol/job/messages.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
@@ -45,15 +43,11 @@ export interface TeamWorldInit {
   readonly nodeCount?: number;
   readonly seed?: number;
   readonly roundTripMs?: number;
-  /** What the nodes' welcome lists. @default {@link directFeatures} */
-  readonly features?: readonly string[];
   readonly makePeer?: typeof createMeshPeer;
   readonly peers?: Readonly<Record<number, Partial<MeshPeerInit>>>;
 }
 
 export type TeamWorld = Awaited<ReturnType<typeof startTeam>>;
-
-export const directFeatures = [callsFeature, directJobsFeature];
 
 const delaysMs = [2_000, 90_000, 31_000, 7_000, 55_000];
 const kinds = { plan: 'plan', choice: 'ballot', verdict: 'review', notes: 'notes', facts: 'facts' } as const;
@@ -69,7 +63,6 @@ export async function inTeamWorld(
     nodeCount,
     peers,
     seed,
-    features: init.features ?? directFeatures,
     roundTripMs: init.roundTripMs,
     makePeer: init.makePeer,
     carriesFlows: init.makePeer === undefined,

@@ -7,7 +7,6 @@ import type { UnitReply } from '../../cli/labels/progress-file.ts';
 import { connectAgent, createAgentKey } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { LabelledItem } from '../../protocol/job/labels.ts';
-import { learningFeature } from '../../protocol/selection/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { type Call, copiesOf, inTeamWorld, quoted } from './team-world.ts';
@@ -85,7 +84,6 @@ test('each label has its own confidence, and another task has none', () =>
     {
       ...quick,
       roles: copiesOf(2),
-      features: [learningFeature],
       reply: ({ prompt }) => ({
         choice:
           prompt.includes('red') && prompt.includes('blue')

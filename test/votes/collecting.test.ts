@@ -1,7 +1,7 @@
 /** How nodes open a vote, collect its ballots and keep its outcome. */
 import { expect, test } from 'vitest';
 import { createDecisionStore } from '../../node/runtime/decisions/decision-store.ts';
-import { closeDecision, keptSpaceMs, voteTermsMark } from '../../protocol/decisions/index.ts';
+import { closeDecision, keptSpaceMs } from '../../protocol/decisions/index.ts';
 import { partial } from '../harness/partial.ts';
 import { decision, dids, keys, openVote, otherId, space, VoteNodes } from './vote-nodes.ts';
 
@@ -32,16 +32,6 @@ test.for<[number, number[]]>([
   for (const did of dids.slice(1, 4)) nodes.identities.set(did, 'same');
   nodes.ask(asker === 0 ? { invited: [dids[3]] } : {}, asker);
   expect(nodes.record.voters.map(({ did }) => did)).toEqual(expected.map((at) => dids[at]));
-});
-
-test('beside an older node, invited voters count only as absent weight', () => {
-  const nodes = new VoteNodes();
-  nodes.older.add(1);
-  nodes.ask({ invited: dids.slice(3), weights: { [dids[3]!]: 5 }, closeEarly: { absentWeight: 2 } });
-  expect([nodes.record.voters.length, nodes.posted[0]!.ext]).toMatchObject([
-    3,
-    { [voteTermsMark]: { absentWeight: 8 } },
-  ]);
 });
 
 test.for<[string, string, string]>([

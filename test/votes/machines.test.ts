@@ -6,7 +6,6 @@ import { replaceVoters } from '../../client/define/lost-voters.ts';
 import { judgeMachines, spreadVoters, type Voter } from '../../client/define/vote-machines.ts';
 import { VoteSpaces } from '../../client/define/vote-spaces.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { voteTermsFeature } from '../../protocol/decisions/index.ts';
 import { partial } from '../harness/partial.ts';
 
 /** @param text such as `a1 a2? b1!`: instances of a and b on the machines 1 and 2, of which one is suspect and one offline */
@@ -28,7 +27,6 @@ function list(text: string) {
   });
   const agent = partial<Agent>({
     isUp: true,
-    nodeFeatures: [voteTermsFeature],
     on: () => () => undefined,
     listAgents: async () => listed,
   });

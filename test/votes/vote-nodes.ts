@@ -42,7 +42,6 @@ export class VoteNodes {
   members = dids.slice(0, 3);
   /** These nodes get no packets and entries. */
   readonly cut = new Set<number>();
-  readonly older = new Set<number>();
   readonly verdicts = new Map<number, 'suspect' | 'lost'>();
   readonly identities = new Map<unknown, string>();
   readonly liveness = {
@@ -163,7 +162,6 @@ export class VoteNodes {
       servers: { separates: () => false },
       transport: {
         peers: () => dids.filter((_, node) => !this.cut.has(node)),
-        featuresOf: (node: Did) => (this.older.has(dids.indexOf(node)) ? [] : undefined),
         send: (node: Did, bytes: Uint8Array) => {
           const to = dids.indexOf(node);
           if (!this.cut.has(to)) this.send(at, to, JSON.parse(Buffer.from(bytes).toString()).body);

@@ -39,7 +39,6 @@ export async function inFlowWorld<Value>(
     nodeCount = 1,
     msMax = 1_800_000,
     peers = {} as Readonly<Record<number, Partial<MeshPeerInit>>>,
-    features = undefined as readonly string[] | undefined,
     makePeer = createMeshPeer,
     carriesFlows = true,
     roundTripMs = undefined as number | undefined,
@@ -77,7 +76,7 @@ export async function inFlowWorld<Value>(
       }),
   } as EventLoop;
   const random = world.random.split('client');
-  const network = createVirtualNetwork({ world, loop, features, witness: {}, module: {} as FreshModule });
+  const network = createVirtualNetwork({ world, loop, witness: {}, module: {} as FreshModule });
   const { queueMicrotask, setImmediate, clearImmediate, ...timers } = createTimers(loop);
   const globals = {
     ...timers,

@@ -8,8 +8,8 @@
  * requester who may use a private folder.
  */
 import type { Agent, Delivered, Saying } from '../../../client/connection/index.ts';
-import { sha256, within } from '../../../client/internal.ts';
-import { followSpace, type Space } from '../../../client/space/index.ts';
+import { followSpace, sha256, within } from '../../../client/internal.ts';
+import type { Space } from '../../../client/space/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
 import { AmpError } from '../../../protocol/errors.ts';

@@ -3,8 +3,8 @@
  */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import { sleep } from '../../../client/internal.ts';
-import { followSpace, type Space } from '../../../client/space/index.ts';
+import { followSpace, sleep } from '../../../client/internal.ts';
+import type { Space } from '../../../client/space/index.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
-import { openAiAccessOf } from '../../../client/models/index.ts';
+import { openAiAccessOf } from '../../../client/internal.ts';
 import { createWordSimilarity } from '../../../node/internal.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { privacyGuarantee } from '../../../protocol/privacy/index.ts';

@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
-import { openAiAccessOf } from '../../../client/models/index.ts';
+import { openAiAccessOf } from '../../../client/internal.ts';
 import { openSandbox, type SandboxSettings } from '../../build/sandbox/index.ts';
 import { type Builder, createBuilder, type WorkspaceSettings } from '../../build/team/index.ts';
 import { type AgentFile, commandTimeoutSeconds, meshUrl } from '../../llm/agent-file/agent-fields.ts';

@@ -1,8 +1,7 @@
 /** The agent that shares one MCP server. It announces each tool, and runs calls under the owner's audience and approvals. */
 
 import { type Agent, connectAgent, createAgentKey, readAgentKey } from '../../../client/connection/index.ts';
-import { describeTool, describeToolServer, reasonOf } from '../../../client/internal.ts';
-import { openAiAccessOf } from '../../../client/models/index.ts';
+import { describeTool, describeToolServer, openAiAccessOf, reasonOf } from '../../../client/internal.ts';
 import { restrictedTag, toAudienceTags } from '../../../protocol/privacy/index.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { type AgentTool, serveTools } from '../agent/index.ts';

@@ -34,8 +34,7 @@ class _Sent:
 
 
 class CallValues:
-    def __init__(self, find_node: Callable[[], Node], can_pace: Callable[[], bool] = lambda: False) -> None:
-        self._can_pace = can_pace
+    def __init__(self, find_node: Callable[[], Node]) -> None:
         self.budget = InlineBudget()
         self._bursts_refused_at = -math.inf
         # A slow download must not occupy the threads in which handlers run.
@@ -46,11 +45,11 @@ class CallValues:
 
     def admit(self, size: int) -> Passage | None:
         """For a long payload. Returns nothing if the node cannot pace it."""
-        may_pace = self._can_pace() and time.monotonic() - self._bursts_refused_at > BURST_PAUSE_SECONDS
+        may_pace = time.monotonic() - self._bursts_refused_at > BURST_PAUSE_SECONDS
         return self.budget.admit(size) if may_pace else None
 
     async def keep_in_burst(self, data: bytes, ends_at: float) -> str | None:
-        """Like `keep`. A node without room for values, or beside an older one, takes the payload only in a message."""
+        """Like `keep`. A node without room for values takes the payload only in a message."""
         try:
             return await self.keep(data, ends_at, "&burst")
         except AmpError:

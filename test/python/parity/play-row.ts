@@ -1,6 +1,5 @@
-/** Runs a player on simulated nodes that have all features of real ones, and compares two timelines. */
+/** Runs a player on simulated nodes, and compares two timelines. */
 import { join } from 'node:path';
-import { listFeatures } from '../../../node/gateway/features.ts';
 import { FreshModule, OutsideReader, readProgram } from '../../../sim/behaviour/index.ts';
 import { PeerWorld } from '../../../sim/peers/index.ts';
 import { RunTimeline } from '../../../sim/peers/run-timeline.ts';
@@ -42,10 +41,9 @@ export function playRow(player: string, row: Row): Played {
 
   const program = read.value;
   const settings = { row: JSON.stringify(row) };
-  const features = listFeatures();
   const host = program.python
-    ? new PythonHost({ program, world, seed, settings, witness, features })
-    : new ProgramHost(new FreshModule(program, new OutsideReader()), world, witness, features);
+    ? new PythonHost({ program, world, seed, settings, witness })
+    : new ProgramHost(new FreshModule(program, new OutsideReader()), world, witness);
 
   try {
     for (const place of world.places) {

@@ -23,7 +23,14 @@ export function linkAgents() {
         return handler(request);
       },
     };
-    return { did, name, calls, on: () => undefined, send: async () => undefined } as unknown as Agent;
+    return {
+      did,
+      name,
+      calls,
+      on: () => undefined,
+      tellNode: () => undefined,
+      send: async () => undefined,
+    } as unknown as Agent;
   }
 
   const worker = join('worker');

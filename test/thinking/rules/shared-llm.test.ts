@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Agent } from '../../../client/connection/index.ts';
 import { callSharedLlm, type LlmRequest } from '../../../client/define/llm/shared-llm.ts';
-import { modelHeaders, sharedModelsFeature } from '../../../protocol/models/shared-models.ts';
+import { modelHeaders } from '../../../protocol/models/shared-models.ts';
 import { partial } from '../../harness/partial.ts';
 
 const models = [
@@ -21,7 +21,6 @@ const refuse = (status: number, headers = {}) => new Response('no', { status, he
 function call(request: Partial<LlmRequest>, ...responses: Response[]) {
   const sent: { headers: Record<string, string>; body: Record<string, unknown> }[] = [];
   const agent = partial<Agent>({
-    nodeFeatures: [sharedModelsFeature],
     blobs: { address: () => ({ url: 'http://node.invalid/blobs/', authorization: 'Bearer key' }) },
     async fetch(url: string, { headers, body }: { headers: Record<string, string>; body: string }) {
       if (url.includes('/shared-models')) return Response.json(models);

@@ -1,7 +1,8 @@
 /** Stores the jobs that an expert takes part in, so that it resumes them after a restart. */
 
 import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
-import { followSpace, type Space } from '../../../../client/space/index.ts';
+import { followSpace } from '../../../../client/internal.ts';
+import type { Space } from '../../../../client/space/index.ts';
 import type { Envelope } from '../../../../protocol/messages.ts';
 import { membersSchema } from '../../../../protocol/records.ts';
 

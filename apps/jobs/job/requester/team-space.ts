@@ -1,8 +1,8 @@
 /** The team's space: opens it, states the goal, and adds the agents that offer later. */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import { teamContext } from '../../../../client/internal.ts';
-import { connectSpace, inviteTo, type Space } from '../../../../client/space/index.ts';
+import { inviteTo, teamContext } from '../../../../client/internal.ts';
+import { connectSpace, type Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { jobMessage, type TeamBrief } from '../../../../protocol/job/messages.ts';
 import { chooseOffers, type JobOffer, mergeRequirements } from '../../../../protocol/job/offer.ts';
