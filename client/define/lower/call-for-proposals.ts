@@ -10,7 +10,7 @@ import type { ItemResult } from '../../patterns/index.ts';
 import { neverAborted, readWorkScope } from '../../scope/index.ts';
 import { type HiredItem, type HireEvent, hire } from './hire.ts';
 
-export interface CallInit {
+export interface ContractInit {
   /** The agents to send the call to. */
   readonly to: readonly Did[];
   readonly content: TeamContent;
@@ -69,7 +69,7 @@ const awardBucket = 'contract-initiator';
 const bidMsDefault = 2_000;
 
 /** Calls for proposals, awards the best bid, and waits for the end: a result, a failure, or `void`. */
-export function callForProposals(agent: Agent, init: CallInit): Promise<ContractOutcome> {
+export function callForProposals(agent: Agent, init: ContractInit): Promise<ContractOutcome> {
   const {
     to,
     content,
@@ -89,7 +89,7 @@ export function callForProposals(agent: Agent, init: CallInit): Promise<Contract
 /** After a restart: calls again for every unfinished contract in the store, under its task id. */
 export function resumeContracts(
   agent: Agent,
-  init: Pick<CallInit, 'onEvent'> & { readonly store: AgentStore },
+  init: Pick<ContractInit, 'onEvent'> & { readonly store: AgentStore },
 ): readonly Promise<ContractOutcome>[] {
   const { store } = init;
   return store
@@ -100,7 +100,7 @@ export function resumeContracts(
 async function runCall(
   agent: Agent,
   { cfp: { task, skills, endsAt, ...call }, to, bidMs = bidMsDefault }: SavedCall,
-  { store, onEvent, signal = neverAborted() }: Pick<CallInit, 'onEvent' | 'store' | 'signal'>,
+  { store, onEvent, signal = neverAborted() }: Pick<ContractInit, 'onEvent' | 'store' | 'signal'>,
   isResumed: boolean,
 ): Promise<ContractOutcome> {
   const { fencing = 0 } = JSON.parse(store?.load(awardBucket, task) ?? '{}') as { fencing?: number };

@@ -10,8 +10,8 @@ import * as patterns from '../../patterns/index.ts';
 import { formInside } from './form-coalition.ts';
 
 export {
-  type CallInit,
   type ContractEvent,
+  type ContractInit,
   type ContractOutcome,
   callForProposals,
   resumeContracts,
