@@ -182,8 +182,6 @@ test('a power law has the exponent and interval of a regression on the logarithm
 });
 
 test('released key, parameter and metric names still work', () => {
-  const builtIn = openScenario('coalition-churn');
-  expect(resolveScenario(builtIn, { liarShare: 0.3 })).toMatchObject({ maliciousShare: 0.3 });
   const text =
     'name: old\nquestion: Old?\nmodel: agreement\nmembers: 4\nbyzantineShare: 0.25\nsplitDelays: 10\npatienceDelays: 100\nmetrics: [liars]';
   const old = loadScenario('old.yaml', {

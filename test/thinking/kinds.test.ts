@@ -84,8 +84,12 @@ test('work that a part passes on is counted, or somebody is named for it', () =>
     const ways: [(self: Self) => Promise<unknown>, number, string[]][] = [
       [(self) => self.call('Book a flight', 'Rome'), 1, []],
       [(self) => self.call('Count words', 'New York'), 0, ['counter']],
-      [({ agent }) => ask(agent, { query: 'Count the words of New York', only: [counter.did] }), 0, ['ada']],
-      [({ agent }) => requestTask(agent, counter.did, 'New York'), 0, ['ada']],
+      [
+        ({ agent }) => ask(agent, { query: 'Count the words of New York', only: [counter.did] }),
+        0,
+        ['ada', 'counter'],
+      ],
+      [({ agent }) => requestTask(agent, counter.did, 'New York'), 0, ['counter']],
       [({ agent }) => agent.queue('drafts').add('Rome'), 0, ['ada']],
     ];
     const skill = draft.handle((at, self) => ways[Number(at)]![0](self).then(() => 'done'));

@@ -2,6 +2,8 @@
  * Common behaviour of external programs as workers: they offer for matching requests, and get a temporary folder for
  * each task.
  */
+
+import { serveWork } from '../../../client/define/index.ts';
 import {
   findOwnSkills,
   offerAsCoder,
@@ -13,7 +15,7 @@ import {
   unknownOutcomeReason,
   wakeShare,
 } from '../../../client/internal.ts';
-import { serveWork, type Work, type WorkHandler } from '../../../client/patterns/index.ts';
+import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { offerForAsks } from '../../../client/work/index.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { limits } from '../../../protocol/limits.ts';

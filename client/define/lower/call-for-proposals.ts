@@ -5,6 +5,7 @@
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { type Amount, type Ceiling, nothing } from '../../../protocol/budget/amount.ts';
 import type { BidOffer, Cfp, Partial, Progress, Result } from '../../../protocol/contract-net/index.ts';
+import { cutText } from '../../../protocol/text/cut-text.ts';
 import { type Agent, type AgentStore, makeId, type TeamContent } from '../../connection/index.ts';
 import type { ItemResult } from '../../patterns/index.ts';
 import { neverAborted, readWorkScope } from '../../scope/index.ts';
@@ -63,8 +64,12 @@ interface SavedCall {
   readonly bidMs?: number;
 }
 
+interface SavedAward {
+  readonly fencing?: number;
+  readonly award?: { readonly winner: Did } | null;
+}
+
 const callBucket = 'contract-call';
-/** Has the `fencing` of the latest award. */
 const awardBucket = 'contract-initiator';
 const bidMsDefault = 2_000;
 
@@ -86,7 +91,7 @@ export function callForProposals(agent: Agent, init: ContractInit): Promise<Cont
   return runCall(agent, { cfp, to, bidMs }, init, false);
 }
 
-/** After a restart: calls again for every unfinished contract in the store, under its task id. */
+/** After a restart: awaits the winner of every unfinished contract in the store, or else calls again under its task id. */
 export function resumeContracts(
   agent: Agent,
   init: Pick<ContractInit, 'onEvent'> & { readonly store: AgentStore },
@@ -103,8 +108,17 @@ async function runCall(
   { store, onEvent, signal = neverAborted() }: Pick<ContractInit, 'onEvent' | 'store' | 'signal'>,
   isResumed: boolean,
 ): Promise<ContractOutcome> {
-  const { fencing = 0 } = JSON.parse(store?.load(awardBucket, task) ?? '{}') as { fencing?: number };
-  const item: HiredItem = { task, skills, content: call.content, fencing, spent: nothing, rivals: new Set() };
+  const { fencing = 0, award }: SavedAward = JSON.parse(store?.load(awardBucket, task) ?? '{}');
+  const { content } = call;
+  const item: HiredItem = {
+    task,
+    skills,
+    content,
+    fencing,
+    holder: award?.winner,
+    spent: nothing,
+    rivals: new Set(),
+  };
   let accepted: ItemResult | undefined;
   let partial: TeamContent | undefined;
 
@@ -113,7 +127,11 @@ async function runCall(
     else if ('result' in event) accepted = event.result;
     else if (event.kind !== 'awarded') onEvent?.({ kind: 'fault', about: event.worker, fault: event.kind });
     else {
-      store?.save(awardBucket, task, JSON.stringify({ fencing: item.fencing }));
+      store?.save(
+        awardBucket,
+        task,
+        JSON.stringify({ fencing: item.fencing, award: { winner: event.worker } }),
+      );
       onEvent?.({ kind: 'awarded', to: event.worker, fencing: item.fencing });
     }
   }
@@ -128,7 +146,8 @@ async function runCall(
 
   const { failures, isWithdrawn } = await hire(agent, {
     id: task as MessageId,
-    goal: skills.join(', ') || 'A contract',
+    goal: (typeof content === 'string' ? cutText(content, 1_000) : skills.join(', ')) || 'A contract',
+    isStored: store !== undefined,
     items: [item],
     itemCount: 1,
     scope: readWorkScope(),

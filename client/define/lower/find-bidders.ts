@@ -43,10 +43,10 @@ export async function findBidders(
 
   called.delete(agent.did);
   const listed = called.size === 0 ? [] : await agent.listAgents([...called]);
-  const names = new Map(listed.map(({ did, name }) => [did, name]));
+  const known = new Map(listed.map((one) => [one.did, one]));
   const workers = [...called].map((did) => ({
     did,
-    name: names.get(did) ?? did,
+    name: known.get(did)?.name ?? did,
     readsText: false,
     reputation: reputations.get(did),
   }));

@@ -41,6 +41,7 @@ interface SavedCall
 interface SavedProgress {
   readonly items?: readonly {
     readonly fencing: number;
+    readonly holder?: Did | undefined;
     readonly accepted?: { readonly fencing: number } | null;
   }[];
 }
@@ -128,6 +129,7 @@ function runCoalition(
       fencing: earlier?.fencing ?? 0,
       spent: result?.spent ?? nothing,
       rivals: new Set(),
+      holder: earlier?.holder,
     };
   });
 
@@ -152,8 +154,9 @@ function runCoalition(
   }
 
   function save(): void {
-    const rows = items.map(({ task, fencing }) => ({
+    const rows = items.map(({ task, fencing, holder }) => ({
       fencing,
+      holder,
       accepted: accepted.has(task) ? { fencing } : null,
     }));
     store?.save(progressBucket, id, JSON.stringify({ items: rows } satisfies SavedProgress));
@@ -198,6 +201,7 @@ function runCoalition(
       conclude: (reason, counted) => (isStopped ? undefined : conclude(reason, counted)),
       onEvent: note,
       isResumed,
+      isStored: store !== undefined,
       scope,
       judge,
     }).finally(() => space.forget());
@@ -208,7 +212,9 @@ function runCoalition(
       if (key.startsWith(`${id}/`)) store?.save(resultBucket, key, null);
 
     const outcome = end.outcome ?? conclude('done', []);
-    const results = new Map(accepted.values().map((result) => [result.skill, result]));
+    const results = new Map(
+      items.flatMap(({ task }) => accepted.get(task) ?? []).map((result) => [result.skill, result]),
+    );
     onEvent?.({ kind: 'ended', outcome });
     return { outcome, results, missing: await new Replies(agent, end.missing).listMissing() };
   }
