@@ -48,7 +48,6 @@ export const hostOrderSchema = z.object({
   ...work,
   head: z.string(),
   link: z.string(),
-  /** A head of release 0.7.0 sends none. */
   cluster: z
     .object({
       name: z.string().regex(namePattern),
@@ -75,7 +74,7 @@ export const hostHealthSchema = z.object({
   warnings: words.optional(),
   lacksAgents: z.boolean().optional(),
   release: z.string().optional(),
-  /** What `cluster up` has changed. A host of release 0.7.0 reports none. */
+  /** What `cluster up` has changed. */
   changes: words.optional(),
   /** The rollout stopped before this host. */
   isSkipped: z.boolean().optional(),

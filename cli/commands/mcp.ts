@@ -95,9 +95,7 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     });
   mcp
     .command('hook')
-    .summary(
-      'notify an assistant that messages or tasks are waiting. Installations of release 0.6.0 and earlier run this command',
-    )
+    .summary('notify an assistant that messages or tasks are waiting')
     .addArgument(
       new Argument(
         '<event>',

@@ -83,7 +83,7 @@ export async function followRollout(
     return print(`Version ${version} of ${name} does not work. ${shown.problem}`, logs);
   if (shown.replicas.length === 0)
     return print(
-      `Version ${version} of ${name} is stored, but no admitted host with free memory${shown.environment ? ' and a release after 0.6.0' : ''} answers. It starts when one does.`,
+      `Version ${version} of ${name} is stored, but no admitted host with free memory answers. It starts when one does.`,
     );
   print(`Version ${version} of ${name} has ${where}, of ${shown.wanted}. The hosts keep trying. ${logs}`);
 }

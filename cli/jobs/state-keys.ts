@@ -71,14 +71,7 @@ async function findAdmitted([link, ...others]: readonly QueueLink[]): Promise<Qu
   } catch (error) {
     const { code } = Object(error);
     if (code === 'AMP-1212' && others.length > 0) return findAdmitted(others);
-    if (code !== 'AMP-1005') throw error;
-    throw new AmpError(
-      'AMP-1005',
-      'This needs release 0.7.0 on this node and on the keepers.',
-      {},
-      error,
-      'Upgrade them.',
-    );
+    throw error;
   }
 }
 
@@ -144,7 +137,7 @@ async function eraseKey(link: QueueLink, key: string | undefined, flags: KeyFlag
   if (explain.external !== undefined)
     note('The NATS servers keep the text in their files until they free those blocks.');
   note(
-    'The keepers now rewrite their files, which takes up to two minutes. One that is offline or runs 0.6.0 does so once it is back or upgraded.',
+    'The keepers now rewrite their files, which takes up to two minutes. One that is offline does so once it is back.',
     'Not changed: backups, logs, and the archive of an earlier Raft group, which "ampmesh compact --history" deletes.',
   );
 }

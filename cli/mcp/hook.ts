@@ -1,7 +1,6 @@
 /**
  * `ampmesh mcp hook`: tells an assistant about waiting work at the start of a session and at the end of a turn. It mentions
- * each item once per session, prints nothing otherwise, and never fails the assistant's turn. Installations of release 0.6.0
- * and earlier run it. Later ones run `ampmesh-hook.cjs`.
+ * each item once per session, prints nothing otherwise, and never fails the assistant's turn.
  */
 
 import { createHash } from 'node:crypto';

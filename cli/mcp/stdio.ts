@@ -29,7 +29,7 @@ import { isAnsweredByNotes, openPeer } from './open-peer.ts';
 import { publishWaitingWork } from './waiting-work.ts';
 
 export interface McpFlags extends NodeChoice, ConsentFlags {
-  /** The product whose hooks this server answers. Installations of release 0.6.0 and earlier name none. */
+  /** The product whose hooks this server answers. */
   readonly assistant?: string | undefined;
   readonly tools?: 'few' | 'all' | undefined;
   readonly name?: string;

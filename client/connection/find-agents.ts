@@ -1,7 +1,6 @@
 /** Discovery that returns agents instead of capability records. */
 
 import type { Did } from '../../protocol/brand.ts';
-import { isSameEnvironment } from '../../protocol/identity/environment.ts';
 import type { Agent } from './agent-types.ts';
 import { discoverAll } from './discover-all.ts';
 
@@ -50,8 +49,6 @@ export async function findAgents(
   const own = known.get(agent.did)?.identity ?? agent.did;
   const online = hits
     .filter((hit) => known.get(hit.agent)?.isOnline !== false)
-    // A node of 0.6.0 knows no environments.
-    .filter((hit) => isSameEnvironment(agent, known.get(hit.agent) ?? agent))
     .filter((hit) => tags !== undefined || hit.identity !== own);
   const keyOf = (hit: (typeof hits)[number]) => hit.identity ?? hit.agent;
   const min = stated ?? bestShare * Math.max(...online.map(({ factors }) => factors.similarity));

@@ -23,7 +23,7 @@ export async function postToSources<Result>(
   const isJson = response.headers.get('content-type')?.includes('json');
   const { code, error } = (isJson ? await response.json() : {}) as { code?: ErrorCode; error?: string };
   if (response.status === 404 || code === undefined) {
-    const todo = 'It needs release 0.8.0, and must be started by the command or from "ampmesh/server".';
+    const todo = 'It must be started by the command or from "ampmesh/server".';
     throw new AmpError(
       'AMP-1502',
       `This node does not serve /sources (${response.status}).`,

@@ -3,7 +3,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { type BallotTopic, generalTopic } from '../../protocol/decisions/index.ts';
 import { thinkingLimits, toAccountAddress } from '../../protocol/models/thinking.ts';
 
-/** In an invitation: the vote's id. Voters up to 0.9.0 read it only there. */
+/** In an invitation: the id of a vote that may be held again with another replica. */
 export const voteMark = 'amp/vote';
 
 /** Carries that id in the ballot, because a kept space has one invitation for many votes. */

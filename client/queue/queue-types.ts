@@ -74,7 +74,7 @@ export interface QueuedTask<Value = unknown, State = unknown>
 export type SuspendTerms = Omit<QueueWith<'suspend'>['tasks'][number], 'id' | 'fencing'>;
 
 /** One attempt at a task of a state queue. */
-export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat' | 'hasHistory'> {
+export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat'> {
   /** The call was cancelled or has missed its deadline, and this attempt only undoes its steps. */
   readonly isUndoing: boolean;
   /** Aborts with `signal`, and when the attempt begins to undo its steps. */

@@ -22,7 +22,7 @@ export function openCensus({ limit = 0, filter }: SearchQuery, skillCount: numbe
   return { bucket: nameBuckets(filter)[0]!, unasked: new Set(), listed: 'unknown', hasOverflowed: false };
 }
 
-/** Takes the list of nodes from a holder's reply. A holder up to 0.10.0 has none. */
+/** Takes the list of nodes from a holder's reply. */
 export function noteHolder(ask: DhtQuery, search: Search, reply: BucketFacts): void {
   const { census } = ask;
   if (census?.bucket !== search.bucket || search.ring > 0 || search.isPage) return;

@@ -1,6 +1,5 @@
 /**
- * The backward-compatible wire encoding of a query vector. DHT nodes of release 0.1.0 reject unknown fields and
- * embedding spaces, and read only the first of `buckets`. So `vector` has only the lexicon embedding, and the other
+ * The wire encoding of a query vector, as nodes of 0.12.0 read it. `vector` has only the lexicon embedding, and the other
  * embeddings follow the bucket name.
  */
 import type { IndexMessageOf } from '../index-messages.ts';

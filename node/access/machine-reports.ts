@@ -61,7 +61,7 @@ export async function openMachineReports(
       );
       return { machine, report };
     } catch {
-      return { machine, problem: 'it is offline, or older than release 0.8.0' };
+      return { machine, problem: 'it is offline' };
     }
   }
 

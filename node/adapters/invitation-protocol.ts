@@ -20,7 +20,7 @@ const requestSchema = z.object({
   node: f.did,
   name: f.name,
   proof: z.string().max(64),
-  /** Proves the invitation to an operator node that does not hold its secret. Releases before 0.9.0 send none. */
+  /** Proves the invitation to an operator node that does not hold its secret. */
   signature: z.string().max(128).optional(),
   /** Instead of an invitation: the signed notice of a machine that has a copied key. */
   copy: z.string().max(1_024).optional(),

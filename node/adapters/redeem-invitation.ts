@@ -74,7 +74,6 @@ export async function reportCopy(
   copy: string,
 ): Promise<void> {
   const request = { id: '', node, name: 'copy', proof: '', copy };
-  // A release before 0.9.0 refuses it.
   await present(addresses, swarmKey, request, reportMs, ({ refusal }) => refusal === undefined);
 }
 

@@ -8,7 +8,7 @@ import { componentsOf } from './libp2p-patches/libp2p-inside.ts';
 
 /** In a node's features, followed by the UDP port on which it answers STUN requests. */
 export const stunFeature = 'stun:';
-/** In the features of a node that has loaded WebRTC. Releases up to 0.5.0 do not state it. */
+/** In the features of a node that has loaded WebRTC. */
 export const webRtcFeature = 'webrtc';
 
 export class WebRtc {

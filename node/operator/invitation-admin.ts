@@ -97,7 +97,7 @@ export async function openInvitationAdmin(
     const secret = randomBytes(16).toString('base64url');
     const id = idOfInvitation(secret);
     const publicKey = publicKeyOfInvitation(secret);
-    // Release 0.8.0 ignores `serveOnly`. After a downgrade, it must not admit a trusted machine.
+    // The record of a server names this owner.
     const role = wanted.serveOnly && { person: serveOnlyOwner };
     table.save({ ...wanted, ...role, id, secret, publicKey, issuer: peer.self, uses: [], transfers: {} });
     if (!wanted.isUndivided) await sync();

@@ -39,7 +39,7 @@ export interface TokenKey {
   sign(bytes: Uint8Array): Uint8Array;
 }
 
-/** The only permission in a guest's token record. Release 0.3.0 does not know it, and so allows a guest nothing. */
+/** The only permission in a guest's token record. */
 export const guestRight = 'guest';
 
 export const noAccess: Access = { name: 'nobody', may: [] };

@@ -14,8 +14,7 @@ export async function listCallApprovals(peer: MeshPeer): Promise<Checked<readonl
 
   do {
     const { items = [], next, refusal } = (await askKeepers(peer, 'approvals', { after })) ?? {};
-    // A leader of release 0.6.0 suspends no call.
-    if (refusal !== undefined && refusal.code !== 'AMP-1005') return { ok: false, refusal };
+    if (refusal !== undefined) return { ok: false, refusal };
     all.push(...(items as PendingApproval[]));
     after = next;
   } while (after !== undefined);

@@ -16,7 +16,7 @@ export const movesMax = 8;
 
 /** Followed by a skill's name: asks a replica whether it has a free place. */
 export const vacancySkill = 'amp:vacancy/';
-/** A skill's guarantee that it answers those. The brief search of 0.10.0 keeps only guarantees with this prefix. */
+/** A skill's guarantee that it answers those. A brief search keeps only guarantees with this prefix. */
 export const vacancyGuarantee = 'amp/bids-vacancy';
 /** Stands for a skill's name, for the tasks of an agent without skills. */
 export const tasksName = 'amp:tasks';
@@ -54,8 +54,7 @@ export function readMoveScope(mark: unknown): MoveScope | undefined {
 }
 
 /**
- * Returns the id of a call, which also says whether the call may move. Nodes of 0.10.0 refuse a frame with a new field,
- * but pass any id. Workers of 0.10.0 read the part after the dot as a number, so leading zeros change nothing for them.
+ * Returns the id of a call, which also says whether the call may move. Workers of 0.12.0 read that from the leading zeros.
  * The `~` keeps other clients' ids from being taken for a mark.
  */
 export function writeCallId(session: string, number: number, scope: MoveScope | undefined): string {

@@ -3,7 +3,7 @@
  * says whether it still holds. Whatever loses either of them shows no texts. `python/ampmesh/protocol/show_mark.py`
  * does the same.
  *
- * Agents of 0.11.0 pass the entry on, also past an `audience`. So it names the end of its sender's DID.
+ * An agent on the raw protocol may pass the entry on, also past an `audience`. So it names the end of its sender's DID.
  */
 import { tracestateLengthMax } from './trace-context.ts';
 

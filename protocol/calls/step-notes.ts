@@ -4,7 +4,7 @@ import { parseJsonObject } from '../json.ts';
 
 const text = z.string().max(1_000);
 
-/** The field `about` at the start of a record. Release 0.7.0 neither writes nor reads it. */
+/** The field `about` at the start of a record. */
 export const stepNoteSchema = z.object({
   /** The method of `self`, or `undo` or `warning`. */
   kind: text,

@@ -9,7 +9,7 @@ import { rosterMax } from './quorum.ts';
 
 /** The highest round that a message may name. Heuristic: with growing timeouts, the deadline comes long before. */
 export const roundMax = 10_000;
-/** The longest value as canonical JSON. A count of 256 ballots needs about 140,000 characters. Up to 0.6.0 it was 64 Ki. */
+/** The longest value as canonical JSON. A count of 256 ballots needs about 140,000 characters. */
 export const valueLengthMax = 192 * 1024;
 /** Maximum number of justifying polkas in one message, lowest round first. Heuristic: each takes one failed round. */
 export const polkasMax = 32;

@@ -4,7 +4,7 @@ import { type Identity, isInAudience } from '../privacy/index.ts';
 import type { Approver } from './approval-answer.ts';
 
 /**
- * In a request's `opinions`: the people, groups and DIDs that may answer. Releases before 0.9.0 pass it on unread, so the
+ * In a request's `opinions`: the people, groups and DIDs that may answer. The
  * requester accepts only an approval whose approver `isListed`.
  */
 export const approversMark = 'amp/approvers';

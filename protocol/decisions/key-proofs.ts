@@ -1,6 +1,6 @@
 /**
  * A ballot is signed with a key that the requester has listed for its voter. The voter's attachment record proves that
- * it has authorized this key. Certificates carry these records where releases up to 0.9.0 tolerate them.
+ * it has authorized this key. Certificates carry these records.
  */
 import * as z from 'zod';
 import { rosterMax } from '../consensus/quorum.ts';

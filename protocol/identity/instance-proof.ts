@@ -85,7 +85,7 @@ export function listSignatures({ grant, instance }: InstanceProof, did: string):
   return [ofOwner, { signer: instance.issuer as Did, bytes, sig: instance.sig }];
 }
 
-/** The proof as a capability. With the tag of tools, nodes of 0.6.0 pass it on, and neither list nor match it. */
+/** The proof as a capability. With the tag of tools, it is neither listed nor matched. */
 export function describeProof(proof: InstanceProof) {
   const capability = proof.instance ? instanceCapability : `${instanceCapability}:${proof.grant.deployment}`;
   return { capability, text: 'Instance', tags: [toolsTag, 'instance'], input: proof };

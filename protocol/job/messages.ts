@@ -129,7 +129,7 @@ const outcomeSchema = z.object({
   sources: z.array(evidenceSchema),
   /** Warnings for the reader, written by code. */
   notes: lines.optional(),
-  /** The same with their kinds. Release 0.8.0 has neither this nor `isUnsourced`. */
+  /** The same with their kinds. */
   typedNotes: z.array(typedNoteSchema).max(64).optional(),
   /** One of `missing` is that an LLM's reply rests on no source. */
   isUnsourced: z.boolean().optional(),

@@ -37,7 +37,7 @@ export type Reader = z.infer<typeof readerSchema>;
 /** The part that the requester chooses. */
 export const grantSchema = z.strictObject({
   job: f.name,
-  /** The beginning of the request. Members of release 0.7.0 send its words to any owner. */
+  /** The beginning of the request. */
   request: z.string().max(2_000),
   /** The private folders that the job may use. It is empty for an open job. */
   owners: privateOwnersSchema,

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Refusal } from '../errors.ts';
 import { labelPattern } from '../machines/index.ts';
 
-/** The `machineOwner` of a server. Releases 0.7.0 and 0.8.0 therefore apply the limits of a personal machine. */
+/** The `machineOwner` of a server. It therefore also has the limits of a personal machine. */
 export const serveOnlyOwner = 'serve.only';
 
 /** The record of a server holds 32 words, and the first is its name. */

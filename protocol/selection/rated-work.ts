@@ -6,7 +6,7 @@ import * as f from '../message-fields.ts';
 /** Among the `guarantees` of a skill, before the version of its code. The field `version` would split searches. */
 export const versionMark = 'amp/code:';
 
-/** The `source` of their team records. Nodes up to 0.10.0 ignore it. They would book a `rating` under all of an agent's skills. */
+/** The `source` of their team records. */
 export const ratedSource = 'task-rating';
 
 /** A team record has no more members. */

@@ -30,11 +30,11 @@ export const sourceRequestSchema = z.object({
   text: z.string().max(2_000).optional(),
   /** For `lookup`. Each matches only as a whole token, in any case. */
   identifiers: z.array(z.string().min(2).max(200)).max(identifiersMax).optional(),
-  /** For `lookup` in a folder: only its documents are wanted. Release 0.7.0 ignores it. */
+  /** For `lookup` in a folder: only its documents are wanted. */
   skipsRecords: z.boolean().optional(),
-  /** For `lookup`: only tables and documents are wanted, and no logs, history or commands. Release 0.7.0 ignores it. */
+  /** For `lookup`: only tables and documents are wanted, and no logs, history or commands. */
   skipsLogs: z.boolean().optional(),
-  /** For `lookup` in a history: these identifiers are wanted only in messages and file names. Release 0.7.0 ignores it. */
+  /** For `lookup` in a history: these identifiers are wanted only in messages and file names. */
   skipsDiffsFor: z.array(z.string().max(200)).max(identifiersMax).optional(),
   since: time.optional(),
   until: time.optional(),
@@ -78,7 +78,7 @@ export const sourceReplySchema = z.object({
   coverage: coverageSchema.nullish(),
   /** From a source in code: the reply to an announced operation, as JSON. */
   result: z.string().optional(),
-  /** The texts of the coverage's gaps. Release 0.7.0 sends and reads only these. */
+  /** The texts of the coverage's gaps. A source in code may send only these. */
   notices: z.array(line).max(16).optional(),
 });
 export type SourceReply = z.infer<typeof sourceReplySchema>;

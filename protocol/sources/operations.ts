@@ -158,7 +158,7 @@ export const operationSchemas = {
           }),
         )
         .optional(),
-      /** Set if the SQL has a time with an offset. A source before release 0.10.0 ignores that offset. */
+      /** Set if the SQL has a time with an offset. Without it, an asker of 0.12.0 warns that the offset was ignored. */
       readsOffsets: z.boolean().optional(),
     },
   ),
@@ -189,6 +189,6 @@ export type OperationReply<Name extends OperationName = OperationName> = z.infer
 
 export const operationRequestSchema = z.union(Object.values(operationSchemas).map(({ request }) => request));
 
-/** Among the guarantees of a source that answers this operation. Release 0.7.0 rejects them all. */
+/** Among the guarantees of a source that answers this operation. */
 export const operationTag = (kind: string) => `amp/source:${kind}`;
 export const operationTags = Object.keys(operationSchemas).map(operationTag);

@@ -198,8 +198,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     // Sync again soon only if this node had something to send. A node whose member has moved away lacks entries
     // permanently, and would otherwise exchange its whole list twice a second.
     const isGiving = answer.some((one) => one.type === 'send-packet' && one.packet.kind !== 'pull');
-    // A node of 0.9.0 never stores the entries in the reserve.
-    return isGiving && this.hasRoom(space.id, 0) ? [...this.#wake(space, atMs), ...answer] : answer;
+    return isGiving ? [...this.#wake(space, atMs), ...answer] : answer;
   }
 
   #compare(node: NodeId, digest: SpaceDigest, atMs: number): readonly SpaceEffect[] {

@@ -63,11 +63,11 @@ test('at 200 calls a second, a killed replica, a frozen one and a stopped node f
   expect(ends.filter((end) => end === 'ok').length).toBeGreaterThan(ends.length / 2);
 });
 
-test('agents of 0.5.0 and of this release call each other while both nodes are upgraded', async () => {
+test('agents of 0.12.0 and of this release call each other while both nodes are upgraded', async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const command = unpackRelease('0.5.0', join(mesh.folder, 'release'));
-  const old = { client: join(dirname(command), '../client/index.ts') };
+  const command = unpackRelease('0.12.0', join(mesh.folder, 'release'));
+  const old = { client: join(dirname(command), '../client.ts') };
   const startOld = async () => mesh.start({ command, port: (await findFreePorts(1))[0]! });
   const [near, far] = [await startOld(), await startOld()];
   const workers = await Promise.all([startProgram('old-worker', far, old), startProgram('new-worker', far)]);

@@ -7,8 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, startAgents } from '../../client.ts';
 import { addressOf } from '../calls/start-program.ts';
 import { bin } from '../harness/command.ts';
-import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until } from '../harness/nodes.ts';
 import { joinThin } from '../thin/join-thin.ts';
 import type { HandlerContext } from '../thin/thin-client.ts';
 import { defineMember, type Member, wake } from './circles.ts';
@@ -83,27 +82,4 @@ test("a thin agent's budget ends one chain, and the next one is served", async (
     expect(seen.thoughts).toBe(4 * round);
   }
   expect(seen.refusals).toMatchObject([{ code: 'AMP-2102' }, { code: 'AMP-2102' }]);
-});
-
-test.for([
-  ['its own node', 0],
-  ["the keepers' leader", 1],
-] as const)('a reaction adds a task although %s runs 0.11.0', async ([, at]) => {
-  const mesh = openMesh();
-  await mesh.start({ command: unpackRelease('0.11.0', join(mesh.folder, 'release')) });
-  const founder = await mesh.attach(0, 'founder');
-  await founder.queue('first').add('');
-  await mesh.start();
-
-  const done = Promise.withResolvers<void>();
-  const [user] = await start(mesh.nodes[at]!, [
-    defineAgent({ name: 'user' }),
-    defineMember({ name: 'clerk', kind: 'topic' }, (self) => wake(self, writer).catch(done.reject)),
-    defineMember(writer, async () => done.resolve()),
-  ]);
-  await untilKnown(user!.agent, [founder]);
-  await wake(user!, { name: 'clerk', kind: 'topic' });
-  await done.promise;
-
-  expect(await founder.queue(writer.name).stats()).toMatchObject({ totals: { added: 1 } });
 });

@@ -62,7 +62,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   choose: 'test/agents/guide-programs.system.test.ts',
   checks: 'test/merit/nodes.system.test.ts',
   'any-language': 'test/thin/examples.system.test.ts',
-  votes: 'test/votes/certified-machines.system.test.ts',
+  votes: 'test/votes/upgrade.system.test.ts',
   memory: 'test/graph/memory-cli.test.ts',
   swarm: 'test/swarm/search.system.test.ts',
   'build#the-task-board': 'test/board/guide.system.test.ts',

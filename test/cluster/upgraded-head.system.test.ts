@@ -36,8 +36,8 @@ test.skipIf(whyNoHosts() !== undefined).each(['0.8.0', '0.9.0'] as const)(
     const { profile } = await sendOrder('--profile', 'linux-server');
 
     head.command = bin;
+    await head.run('up', '--detach');
     const isOutdated = release === '0.8.0';
-    if (isOutdated) expect((await head.try('invite', '--serve-only')).said).toContain('needs release 0.9.0');
     expect(await sendOrder()).toEqual({ profile, hasNotice: isOutdated });
     if (!isOutdated) return;
 

@@ -3,10 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admitPass, openDeployment } from '../../apps/deploy/plan/change-plan.ts';
-import { checkPlan, createEmptyPlan, listAdmitted, signPlan } from '../../apps/deploy/plan/plan.ts';
-import { createAgentKey } from '../../client.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-neighbours-'));
@@ -57,19 +53,4 @@ test('`deploy` and `status` name the other deployment that has a skill of the sa
     said: expect.stringContaining(`Warning: ${warning}`),
   });
   expect((await machine.try('status')).out).toContain(warning);
-});
-
-test('a host of 0.10.0 finds no pass admitted to a deployment with its own graph', async () => {
-  unpackRelease('0.10.0', join(folder, 'release'));
-  const older = await import(join(folder, 'release/apps/deploy/plan/plan.ts'));
-  const key = await createAgentKey();
-  const plan = createEmptyPlan('mesh', key.did);
-  await admitPass(plan, key, 'lab');
-  Object.assign(openDeployment(plan, 'chat'), { environment: 'staging', hasOwnGraph: true, label: 'lab' });
-
-  const signed = await signPlan(plan, key);
-  const terms = { mesh: 'mesh', deployer: key.did, serialMin: 0 };
-  const read = older.checkPlan(signed, terms);
-  expect(listAdmitted(read, read.deployments[0])).toEqual([]);
-  expect(checkPlan(signed, terms)).toEqual(plan);
 });

@@ -6,11 +6,11 @@ import { erasureBucket } from '../../crdt/texts/index.ts';
 import { describeDropped } from '../../node/maintenance/graph-problems.ts';
 import { forkedFrameBucket } from '../../node/runtime/graph/moves/dropped-writes.ts';
 import { type AgingMesh, type AgingMeshInit, playMesh, sleep, thisRelease } from './aging-mesh.ts';
+import { importRelease } from './import-release.ts';
 import { allowJumps } from './jumping-clock.ts';
-import { importLastRelease } from './last-release.ts';
 import { repeat } from './writes.ts';
 
-const lastRelease = await importLastRelease();
+const lastRelease = await importRelease('0.12.0');
 const listDropped = (mesh: AgingMesh, node: number) => mesh.peer(node).memory.upkeep.dropped.list();
 
 function play(scene: (mesh: AgingMesh) => Promise<void>, init: Partial<AgingMeshInit> = {}) {
@@ -256,8 +256,10 @@ test('writing a retracted id succeeds with one warning', () =>
     expect([mesh.standing(0), mesh.hints]).toEqual([[], [expect.stringContaining('was retracted')]]);
   }));
 
-test('an upgrade restores the facts that a move had demoted, and demotes those that only a move had made', () => {
-  const releases = [lastRelease, lastRelease, lastRelease];
+const earlier = await importRelease('0.10.0');
+
+test('an upgrade from 0.10.0 restores the facts that a move had demoted, and demotes those that only a move had made', () => {
+  const releases = [earlier, earlier, earlier];
   return play(
     async (mesh) => {
       const author = await mesh.connect('author', 0);
@@ -280,9 +282,9 @@ test('an upgrade restores the facts that a move had demoted, and demotes those t
         (await (await mesh.connect('reader', node)).graph.query({ status: 'fact' })).map(({ text }) => text);
       expect(await listFacts(0)).toEqual(['local']);
 
-      mesh.crash(0);
-      releases[0] = thisRelease;
-      mesh.boot(0, 3);
+      for (const node of [0, 1, 2]) mesh.crash(node);
+      releases.fill(thisRelease);
+      mesh.boot(0, 1, 2, 3);
       await sleep(20_000);
       const copy = await author.memory.follow();
       await copy.untilCurrent();
@@ -290,7 +292,7 @@ test('an upgrade restores the facts that a move had demoted, and demotes those t
       expect([await listFacts(0), await listFacts(3), await listFacts(1)]).toEqual([
         ['sound'],
         ['sound'],
-        ['local'],
+        ['sound'],
       ]);
       expect(copy.query({ statuses: ['fact'] }).map(({ body }) => body.text)).toEqual(['sound']);
     },

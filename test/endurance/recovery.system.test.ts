@@ -1,24 +1,14 @@
-/** Crashes during a compaction, and stores that the code of release 0.9.0 has damaged, at the real thresholds. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createAgentKey } from '../../client.ts';
 import { defaultThresholds } from '../../node/runtime/graph/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Write } from '../../protocol/ports.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
-import { type AgingMesh, dayMs, playMesh, type Release, sleep, thisRelease } from './aging-mesh.ts';
+import { type AgingMesh, dayMs, playMesh, sleep, thisRelease } from './aging-mesh.ts';
 import { readAnswers } from './answers.ts';
+import { importRelease } from './import-release.ts';
 import { countPages, fillPages, repeat, tick, valveIs } from './writes.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-recovery-'));
-afterAll(() => rmSync(folder, { recursive: true }));
-unpackRelease('0.9.0', join(folder, 'release'));
-const earlier: Release = {
-  ...(await import(join(folder, 'release/node/runtime/mesh-peer.ts'))),
-  ...(await import(join(folder, 'release/node/adapters/graph-view/index.ts'))),
-};
+const earlier = await importRelease('0.9.0');
 
 /** Two nodes run 0.9.0 until `upgrade`, which checks that no frame is deleted. */
 function playUpgrade(play: (mesh: AgingMesh, upgrade: (days: number) => Promise<void>) => Promise<void>) {
@@ -184,18 +174,6 @@ test('epochs that piled up after checkpoint 64 are merged after an upgrade', () 
     expect(mesh.space(1).replica.heads()).toHaveLength(1);
     expect(mesh.space(1).classic.counter('ticks')).toBe(tickCount + 1);
     expect([...lossesOf(mesh, 0), ...lossesOf(mesh, 1)]).toEqual([]);
-    expect(await mesh.measureIdle()).toBeLessThan(1_000);
-  }));
-
-test('beside a 0.9.0 node that is past its last checkpoint, traffic returns to idle', () =>
-  playMesh({ nodes: 2, releases: [earlier, thisRelease], isOnDisk: true }, async (mesh) => {
-    mesh.boot(0, 1);
-    const writer = await mesh.connect('writer', 0);
-    await tick(writer, 1);
-    await useUpCheckpoints(mesh, writer.agent.did);
-    await tick(writer);
-
-    expect(mesh.space(1).replica.heads()).toEqual(mesh.space(0).replica.heads());
     expect(await mesh.measureIdle()).toBeLessThan(1_000);
   }));
 

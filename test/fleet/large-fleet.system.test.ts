@@ -1,13 +1,8 @@
-/** Checks on small fleets that a host's costs do not grow with the fleet. `closed-fleet.long.test.ts` has 1,000 hosts. */
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createMeshPeer, type MeshPeer, type MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
+import type { MeshPeer, MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { encodeDid } from '../../protocol/identity/did.ts';
 import { createSimRng } from '../../sim/shell/index.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
-import { makeFolder } from '../sources/local-share.ts';
 import { runClosedFleet } from './closed-fleet.ts';
 import { quietLog } from './host-logs.ts';
 import { countSql, type Fleet, pass, runFleet } from './simulated-fleet.ts';
@@ -109,48 +104,5 @@ test('an asker that lacks the rest of a long entry says so', () => {
     expect(await fleet.ask('What happened to ord-999111?').catch(String)).toContain(
       'Further sources may exist',
     );
-  });
-});
-
-test.each([
-  [['calls', 'roster'], 0],
-  [['calls'], 3],
-])('beside a node with the features %j, a host places %i of its 3 logs in the DHT', (features, count) => {
-  const onPeer = (host: number, { transport }: MeshPeerComponents) =>
-    host === 0 && Object.assign(transport, { featuresOf: () => features });
-  return runFleet({ hostCount: 2, sourcesEach: 3, index: 'dht', onPeer }, async ({ world }) => {
-    await pass(70_000);
-    expect(world.places[1]!.peer!.capabilities.dhtSizes().announcedCount).toBe(count);
-  });
-});
-
-test('a node of release 0.8.0 gets a missed removal from a greeting, and the first part of a long entry', async () => {
-  const folder = join(makeFolder(), 'release');
-  unpackRelease('0.8.0', folder);
-  const older: { createMeshPeer: typeof createMeshPeer } = createRequire(import.meta.url)(
-    join(folder, 'node/runtime/mesh-peer.ts'),
-  );
-  const createPeer: typeof createMeshPeer = (components, init) =>
-    init.nodeName === 'web000'
-      ? older.createMeshPeer({ ...components, decoding: undefined }, init)
-      : createMeshPeer(components, init);
-
-  await runClosedFleet({ hostCount: 1, createPeer }, async (fleet) => {
-    const host = fleet.world.places[0]!.peer!;
-    const [member] = admitFurther(fleet, 100);
-    await pass(1_000);
-    fleet.world.gossip.partition([]);
-    fleet.peer.tokens.admit([{ node: member!.node, admitted: false }]);
-    await pass(1_000);
-    expect(host.tokens.admissions.admits(member!.node)).toBe(true);
-
-    fleet.world.gossip.heal();
-    await pass(1_000);
-    expect(host.tokens.admissions.admits(member!.node)).toBe(false);
-
-    for (let source = 0; source < 80; source++) await fleet.share(1, `ops/more${source}`, quietLog);
-    await pass(5_000);
-    expect(host.roster.entries.get(fleet.peer.self)!.body.sources.length).toBeGreaterThan(50);
-    expect(host.roster.findGap()).toBeDefined();
   });
 });

@@ -1,4 +1,4 @@
-/** A Python and a TypeScript reporter take turns on three real nodes, through an upgrade from 0.10.0 and a `kill -9`. */
+/** A Python and a TypeScript reporter take turns on three real nodes, through an upgrade from 0.12.0 and a `kill -9`. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -11,7 +11,7 @@ import { openSharedVenv } from '../python/venv.ts';
 
 const mesh = nodesAsProcesses({ isShared: true });
 afterAll(() => mesh.stop());
-const lastRelease = unpackRelease('0.10.0', join(mesh.folder, 'release'));
+const lastRelease = unpackRelease('0.12.0', join(mesh.folder, 'release'));
 const patience = { timeout: 60_000, interval: 100 };
 
 async function start(definition: AgentDefinition, places: readonly number[], errors: unknown[]) {
@@ -63,17 +63,9 @@ test('each of 30 changes is read and heard by both reporters', { timeout: 900_00
     await start(checker, [at], errors);
   }
 
-  const refusals: unknown[] = [];
-  const early = await start(
-    defineAgent({ name: 'early', onBelief: { level: () => undefined } }),
-    [0],
-    refusals,
-  );
-  await expect(early.graph.get('tank', 'level')).rejects.toMatchObject({ code: 'AMP-1007' });
-  await expect(early.graph.set('tank', 'level', 0)).rejects.toMatchObject({ code: 'AMP-1007' });
+  const early = await start(defineAgent({ name: 'early' }), [0], errors);
   await early.graph.claim('The tank is empty', { subject: 'tank', predicate: 'level', value: 0 });
   await expect.poll(async () => (await early.graph.query())[0]?.status, patience).toBe('fact');
-  expect(refusals).toMatchObject([{ code: 'AMP-1007' }]);
 
   await upgrade(0);
   const heard: string[] = [];

@@ -12,6 +12,7 @@ import {
 import { localSwarmKey, type NodeProcess, type SpawnNodeInit } from '../../node/local/spawn-node.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { importClientOfOldNode } from '../package/unpack-release.ts';
 import { spawnNode } from './command.ts';
 import { type ReservedPort, reservePort } from './reserve-port.ts';
 
@@ -122,8 +123,11 @@ function createNodes<Node extends RunningNode | NodeProcess, Init>(kind: {
   }
 
   async function connect(node: Node | number, init: Omit<AgentInit, 'nodes'>): Promise<Agent> {
+    const at = typeof node === 'number' ? node : nodes.indexOf(node);
     const { agentUrl: url, agentToken: token } = typeof node === 'number' ? nodes[node]! : node;
-    const agent = await connectAgent({ nodes: [{ url, token }], ...init });
+    const { command }: { command?: string } = settings[at] ?? {};
+    const client = (await importClientOfOldNode(command)) ?? { connectAgent };
+    const agent = await client.connectAgent({ nodes: [{ url, token }], ...init });
     agents.push(agent);
     return agent;
   }

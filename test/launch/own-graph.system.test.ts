@@ -5,8 +5,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 import { defineAgent, defineSkill, type Self, startAgents } from '../../client.ts';
-import { bin, spawnNode } from '../harness/command.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
+import { bin } from '../harness/command.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { useScene } from '../sharing/scene.ts';
 import { startOn } from '../thinking/trio.ts';
@@ -92,36 +91,4 @@ test('Python is refused beside agents that disagree, and `ampmesh tools call` is
 
   expect(await run([python, 'draft.py'], { AMPMESH_ENVIRONMENT: 'staging' })).toContain('AMP-1229');
   expect(await run(ampmesh('tools', 'call', 'ping', '--environment', 'staging'))).toContain('pong');
-});
-
-test('at a node of 0.10.0, both clients fail with that reason', async () => {
-  const command = unpackRelease('0.10.0', join(folder, 'release'));
-  const older = await spawnNode({
-    command,
-    name: 'older',
-    mesh: 'older',
-    data: join(folder, 'older'),
-    port: 0,
-    bootstrap: [],
-  });
-  scene.atEnd(() => older.kill());
-
-  const nodes = [{ url: older.agentUrl, token: older.agentToken }];
-  const starting = startAgents([defineAgent({ name: 'early' })], {
-    nodes,
-    environment: 'staging',
-    graph: 'own',
-  });
-  await expect(starting).rejects.toMatchObject({
-    code: 'AMP-1229',
-    message: expect.stringContaining('too old'),
-  });
-
-  const variables = {
-    AMPMESH_NODE: older.httpUrl,
-    AMPMESH_TOKEN: older.agentToken,
-    AMPMESH_ENVIRONMENT: 'staging',
-    AMPMESH_GRAPH: 'own',
-  };
-  expect(await run([python, 'draft.py'], variables)).toMatch(/AMP-1229.*too old/);
 });

@@ -3,10 +3,9 @@ import { expect, test } from 'vitest';
 import { defineSkill } from '../../client.ts';
 import { pause } from '../liveness/scene.ts';
 import { isLong } from '../tiers.ts';
-import { type LargeMesh, loadPreviousPeer, onLargeMesh, range } from './large-mesh.ts';
+import { type LargeMesh, onLargeMesh, range } from './large-mesh.ts';
 
 const label = defineSkill({ name: 'label', description: 'Labels a photo', readOnly: true });
-const previous = await loadPreviousPeer();
 
 /** Each worker is the expert for the goal that is its name. */
 async function startPool(mesh: LargeMesh, count: number) {
@@ -70,14 +69,6 @@ test.runIf(isLong)('beyond 1,000 workers, the result says that it is cut', () =>
     expect(mesh.warnings.filter(isCutWarning)).toHaveLength(1);
   }),
 );
-
-test('with half the nodes on 0.10.0, all workers bid, or the requester is warned', () =>
-  onLargeMesh({ nodes: 20, index: 'dht', createOdd: previous }, async (mesh) => {
-    const { award } = await startPool(mesh, 120);
-
-    const { bidCount } = await award(0);
-    expect(bidCount === 120 || mesh.warnings.some(isCutWarning)).toBe(true);
-  }));
 
 test('voters without skills are found by name, also after one has restarted elsewhere', () =>
   onLargeMesh({ nodes: isLong ? 66 : 40, index: isLong ? 'auto' : 'dht' }, async (mesh) => {

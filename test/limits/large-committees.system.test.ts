@@ -5,16 +5,17 @@ import { type ConsensusMessage, faultMax } from '../../protocol/consensus/index.
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { pause } from '../liveness/scene.ts';
+import { importPeer } from '../package/unpack-release.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
 import { compareWithPaper, type HeldVote } from '../votes/count-on-paper.ts';
 import { drawScene } from '../votes/draw-vote.ts';
-import { loadPreviousPeer, onLargeMesh, range } from './large-mesh.ts';
+import { onLargeMesh, range } from './large-mesh.ts';
 
-const previous = await loadPreviousPeer();
+const previous = await importPeer('0.12.0');
 const seeds = range(isLong ? 3 : 1, (at) => readFirstSeed(1) + at);
 const meshes = (isLong ? [4, 10, 31] : [4, 10]).flatMap((nodes) => [
   { nodes, releases: 'one release', createOdd: undefined },
-  { nodes, releases: 'half on 0.10.0', createOdd: previous },
+  { nodes, releases: 'half on 0.12.0', createOdd: previous },
 ]);
 
 function withoutValue(message: ConsensusMessage): ConsensusMessage {

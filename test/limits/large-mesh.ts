@@ -1,7 +1,3 @@
-/** A simulated mesh of any size with the agent API, which counts its traffic and may mix releases. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import {
   type AgentDefinition,
   createAgentKey,
@@ -14,7 +10,6 @@ import type { Store, Transport } from '../../protocol/ports.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { isAboutToSwitch, runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';
 import { pause } from '../liveness/scene.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
 
 export interface LargeMeshInit {
   readonly nodes: number;
@@ -40,14 +35,6 @@ export interface Traffic {
 
 export const range = <Item>(length: number, make: (at: number) => Item) =>
   Array.from({ length }, (_, at) => make(at));
-
-export async function loadPreviousPeer(): Promise<typeof createMeshPeer> {
-  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-limits-'));
-  unpackRelease('0.10.0', join(folder, 'release'));
-  const previous = await import(join(folder, 'release/node/runtime/mesh-peer.ts'));
-  rmSync(folder, { recursive: true });
-  return previous.createMeshPeer;
-}
 
 export function onLargeMesh<Value>(
   init: LargeMeshInit,

@@ -1,4 +1,4 @@
-/** Checks and ratings on a real node, beside a real node of 0.10.0. */
+/** Checks and ratings on a real node, beside a real node of 0.12.0. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,7 +13,6 @@ const oldNode = 0;
 const newNode = 1;
 const running: today.RunningAgent[] = [];
 let released: typeof today;
-let oldRequester: today.RunningAgent;
 let rater: today.RunningAgent;
 
 const skillOf = (name: string) =>
@@ -43,15 +42,14 @@ async function listWinners(by: today.RunningAgent, skill: string): Promise<reado
 }
 
 beforeAll(async () => {
-  await mesh.start({ command: unpackRelease('0.10.0', join(mesh.folder, 'old')) });
+  await mesh.start({ command: unpackRelease('0.12.0', join(mesh.folder, 'old')) });
   await mesh.start();
-  released = await import(join(mesh.folder, 'old/client/index.ts'));
+  released = await import(join(mesh.folder, 'old/client.ts'));
 
   for (const [name, confidence] of Object.entries({ thorough: 0.95, terse: 0.6 })) {
     const skills = ['draft', 'title', 'translate'].map((one) => skillOf(one).handle(() => name));
     await start(released, oldNode, { name, skills, onBid: () => confidence });
   }
-  oldRequester = await start(released, oldNode, { name: 'released' });
   rater = await start(today, newNode, { name: 'rater' });
   for (const skill of ['draft', 'title']) await rater.find(skill, { count: 2 });
 });
@@ -61,27 +59,15 @@ afterAll(async () => {
   await mesh.stop();
 });
 
-test('checks and ratings change no award at a node of 0.10.0', async () => {
+test('checks and ratings change the awards among workers of 0.12.0', async () => {
   for (let round = 0; round < 20; round++) {
     await rater.formCoalition({ ...order('draft'), check: isTerse, attempts: 9 });
     const team = await rater.formCoalition(order('title'));
     await rater.rate(team, isTerse(team.results.text));
   }
-  // Ratings travel in batches, every three seconds. No route of the old node shows that it has them.
-  await rater.sleep(5_000);
 
   expect((await listWinners(rater, 'title')).filter(isTerse).length).toBeGreaterThan(15);
-  for (const skill of ['translate', 'draft', 'title'])
-    expect(await listWinners(oldRequester, skill)).toEqual(Array(20).fill('thorough'));
-});
-
-test('at a node of 0.10.0, `rate` and `record` fail at once', async () => {
-  const visitor = await start(today, oldNode, { name: 'visitor', onBallot: () => 'yes' });
-  const team = await visitor.formCoalition(order('title'));
-  const poll = { question: 'Ship?', options: ['yes', 'no'], voters: ['visitor'], record: 'triage' };
-
-  await expect(visitor.rate(team, 1)).rejects.toThrow('needs a node of 0.11.0');
-  await expect(visitor.decide(poll)).rejects.toThrow('needs a node of 0.11.0');
+  expect(await listWinners(rater, 'translate')).toEqual(Array(20).fill('thorough'));
 });
 
 test('`status` lists the records, and `rate --reset` removes one agent’s or all', async () => {

@@ -11,9 +11,11 @@ import { unpackRelease } from './unpack-release.ts';
 
 const mesh = nodesInProcess({ openIntegrations });
 const released = join(mesh.folder, 'release');
+const lastReleased = join(mesh.folder, 'last-release');
 
 beforeAll(async () => {
   unpackRelease('0.10.0', released);
+  unpackRelease('0.12.0', lastReleased);
   await mesh.start();
 });
 afterAll(() => mesh.stop());
@@ -54,7 +56,7 @@ test.each(['typescript', 'python'])('no recorded step repeats in %s', async (lan
     onWaiting: ({ approvals }) => approvals.map(({ id }) => asked.add(id)),
   });
 
-  for (const [round, release] of [fromRoot('.'), released].entries()) {
+  for (const [round, release] of [fromRoot('.'), lastReleased].entries()) {
     await Promise.race([result, until(() => asked.size > round)]);
     await stop();
     stop = await startWorker(language, release);

@@ -121,7 +121,7 @@ async function expectImportsLoad(installed: string): Promise<void> {
   );
   // Network libraries must stay visible to `npm audit`. The WebRTC transport is bundled because it depends on
   // React Native, and the metrics library because it reads no network input.
-  const isExempt = (name: string) => /^@libp2p\/(webrtc|keychain|noise|prometheus-metrics)$/.test(name);
+  const isExempt = (name: string) => /^@libp2p\/(webrtc|keychain|prometheus-metrics)$/.test(name);
   expect(
     bundled.filter((name: string) => /libp2p|^(express|ws|undici)$/.test(name) && !isExempt(name)),
   ).toEqual([]);

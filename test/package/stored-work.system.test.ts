@@ -1,6 +1,6 @@
 /** Work that a release left unfinished is completed after the node and the agents are upgraded. */
-import { execFile, execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -17,25 +17,19 @@ import {
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
-import { installDependencies } from './unpack-release.ts';
+import { unpackRelease } from './unpack-release.ts';
 
 // The first release refuses variables that it does not know.
 vi.stubEnv('AMPMESH_MODEL_URLS', undefined);
 
 test.each([
-  ['0c10ee5', false],
-  ['5c722ab', true],
-])('work stored by %s is finished', async (commit, hasQueues) => {
+  ['0.1.0', false],
+  ['0.2.0', true],
+] as const)('work stored by %s is finished', async (version, hasQueues) => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const release = join(mesh.folder, commit);
-  mkdirSync(release);
-  execFileSync('sh', ['-ec', 'git archive "$0" | tar x -C "$1"', commit, release]);
-  symlinkSync(installDependencies('0.11.0'), join(release, 'node_modules'));
-  // The first release imports a formatter for terminals that is no longer a dependency. It is not called on a pipe.
-  mkdirSync(join(mesh.folder, 'node_modules/pino-pretty'), { recursive: true });
-  writeFileSync(join(mesh.folder, 'node_modules/pino-pretty/index.js'), 'module.exports = undefined;');
-  const old = await mesh.start({ command: join(release, 'cli/ampmesh.js') });
+  const release = join(mesh.folder, 'release');
+  const old = await mesh.start({ command: unpackRelease(version, release) });
   const program = join(import.meta.dirname, 'released/leave-work.ts');
   await promisify(execFile)(process.execPath, [program, release, mesh.folder, old.agentUrl, old.agentToken]);
   await old.stop();

@@ -1,9 +1,14 @@
 /** The source of an earlier release, with the libraries that it needs. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import type * as Client from '../../client.ts';
+import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
+import { oldestRelease } from '../../protocol/connections/releases.ts';
 
 const commits = {
+  '0.1.0': '0c10ee5',
+  '0.2.0': '5c722ab',
   '0.3.0': '95d2d7fd',
   '0.4.0': '9bf99ce7',
   '0.5.0': '8bbe645e',
@@ -16,19 +21,64 @@ const commits = {
   '0.12.0': '4a157e5a7',
 } as const;
 
+export type Release = keyof typeof commits;
+export const releases = Object.keys(commits) as Release[];
+
+const releaseOfCommand = new Map<string, Release>();
+
 /**
  * Makes `folder` a link to the release, and returns the path of its command. Do not write there. All tests share one copy,
  * because Node.js caches stripped and compiled code by path.
  */
-export function unpackRelease(release: keyof typeof commits, folder: string): string {
-  const shared = prepareOnce(commits[release], (partial) => {
+export function unpackRelease(release: Release, folder: string): string {
+  symlinkSync(prepareRelease(release), folder);
+
+  const command = join(folder, 'cli/ampmesh.js');
+  releaseOfCommand.set(command, release);
+  return command;
+}
+
+export function importFromRelease<Module>(release: Release, path: string): Promise<Module> {
+  return import(join(prepareRelease(release), path));
+}
+
+export function importClient(release: Release): Promise<typeof Client> {
+  const hasRootFile = existsSync(join(prepareRelease(release), 'client.ts'));
+  return importFromRelease(release, hasRootFile ? 'client.ts' : 'client/index.ts');
+}
+
+/** Returns the release's own client if this command runs a node that the current client refuses. */
+export function importClientOfOldNode(command = ''): Promise<typeof Client> | undefined {
+  const release = releaseOfCommand.get(command);
+  const isRefused = release !== undefined && releases.indexOf(release) < releases.indexOf(oldestRelease);
+  return isRefused ? importClient(release) : undefined;
+}
+
+/** The node of a release for a simulated mesh, which refuses no release. */
+export async function importPeer(release: Release): Promise<typeof createMeshPeer> {
+  const module = await import(join(prepareRelease(release), 'node/runtime/mesh-peer.ts'));
+
+  return (components, init) => {
+    const graphHost = components.graphHost && { ...components.graphHost, listOlderNodes: () => [] };
+    const peer = module.createMeshPeer({ ...components, graphHost }, init);
+    // The simulator calls these, and releases before 0.11.0 lack them.
+    peer.agents.admitJoin ??= () => ({ ok: true });
+    peer.agents.listJoinFeatures ??= () => [];
+    return peer;
+  };
+}
+
+function prepareRelease(release: Release): string {
+  return prepareOnce(commits[release], (partial) => {
     unpackCommit(commits[release], partial);
     const libraries = installDependencies(release === '0.12.0' ? release : '0.11.0');
     symlinkSync(libraries, join(partial, 'node_modules'));
-  });
 
-  symlinkSync(shared, folder);
-  return join(folder, 'cli/ampmesh.js');
+    if (release !== '0.1.0') return;
+    // It imports a formatter for terminals that is no longer a dependency, but does not call it on a pipe.
+    mkdirSync(join(partial, 'cli/node_modules/pino-pretty'), { recursive: true });
+    writeFileSync(join(partial, 'cli/node_modules/pino-pretty/index.js'), 'module.exports = undefined;');
+  });
 }
 
 /** Returns the `node_modules` of a release. All releases before 0.11.0 run with its libraries too. */

@@ -1,4 +1,4 @@
-/** Tasks that release 0.3.0 has stored, on Raft and on NATS, are all there after a rolling upgrade. */
+/** Tasks that release 0.3.0 has stored, on Raft and on NATS, are all there after an upgrade. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey } from '../../client.ts';
@@ -32,12 +32,8 @@ test.each(await listStores())('tasks stored by release 0.3.0 on %s are finished'
   });
   const ids = await Promise.all(values.map((at) => stored.add(at, at % 10 === 0 ? { key: 'tens' } : {})));
 
-  async function upgrade(at: number) {
-    await mesh.nodes[at]!.stop();
-    await mesh.restart(at, { command: bin });
-  }
-  await upgrade(0);
-  await upgrade(1);
+  for (const node of mesh.nodes) await node.stop();
+  for (const at of [0, 1]) await mesh.restart(at, { command: bin });
   const agent = await mesh.attach(0, 'upgraded');
   const queue = agent.queue('stored', { owner });
   const expected = {
@@ -48,30 +44,22 @@ test.each(await listStores())('tasks stored by release 0.3.0 on %s are finished'
     schedules: [{ name: 'yearly' }],
   };
   expect(await queue.stats()).toMatchObject(expected);
-  let worker = agent;
   if (nats !== undefined) {
-    // A node of release 0.3.0 that could lead would take a queue with partitions for empty.
-    const older = await mesh.start(old);
-    await untilRedundant(agent, 3);
-    await expect(queue.configure({ partitions: 4 })).rejects.toThrow('n2 runs a release without partitions');
-    await older.stop();
     await untilRedundant(agent, 2);
     await queue.configure({ partitions: 4 });
     await untilBalanced(queue, 2);
     expect(await queue.stats()).toMatchObject(expected);
-    // It can still use the queue through the leader.
-    worker = await mesh.attach(await mesh.restart(2), 'older');
   }
 
   const tens: unknown[] = [];
-  worker.queue('stored').serve(
+  agent.queue('stored').serve(
     async ({ value, files }) => {
       if (Number(value) % 10 === 0) tens.push(value);
-      return files[0] === undefined ? value : [...(await worker.blobs.get(files[0]))];
+      return files[0] === undefined ? value : [...(await agent.blobs.get(files[0]))];
     },
     { concurrency: 50 },
   );
-  expect(await Promise.all(ids.map((id) => worker.queue('stored').result(id)))).toEqual(values);
+  expect(await Promise.all(ids.map((id) => agent.queue('stored').result(id)))).toEqual(values);
   expect(tens).toEqual(values.filter((at) => at % 10 === 0));
   expect([await queue.result(done!), await queue.result(filed)]).toEqual(['done', [9]]);
   expect(await queue.show(dead!)).toMatchObject({ state: 'dead', reason: 'no' });

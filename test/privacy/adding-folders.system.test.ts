@@ -47,6 +47,15 @@ test('a private answer is saved for its reader only, also inside a shared folder
   ]);
 });
 
+test('`access set` refuses an unknown name unless it is forced', async () => {
+  const set = ['access', 'set', 'pay', '--with', 'dana,finanse'];
+  expect(await machine.try(...set)).toMatchObject({
+    code: 2,
+    said: expect.stringContaining('no person or group "finanse"'),
+  });
+  expect(await machine.run(...set, '--force')).toContain('dana, finanse');
+});
+
 test('adding a folder again sets the audience that was typed, but not an unknown name', async () => {
   await machine.run('access', 'set', 'pay', '--with', 'dana');
   const add = ['add', 'office/pay', '--with', 'finance,eric'];

@@ -1,10 +1,9 @@
-/** Users, events and questions on real nodes: with people's tokens, thin agents, the command, and release 0.11.0. */
+/** Users, events and questions on real nodes: with people's tokens, thin agents, the command, and release 0.12.0. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import * as z from 'zod';
-import type * as Client from '../../client.ts';
 import type { RunningAgent, Self, SkillWork } from '../../index.ts';
 import { spawnNode } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
@@ -12,7 +11,7 @@ import { ampmesh } from '../integrations/integration-mesh.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { joinThin } from '../thin/join-thin.ts';
 import { useRealNodes } from './real-nodes.ts';
-import { agent, keyed, openQueue, outcome, skill } from './rig.ts';
+import { agent, keyed, outcome, skill } from './rig.ts';
 
 const nodes = useRealNodes();
 const { scene } = nodes;
@@ -21,18 +20,17 @@ const book = skill('book', { usersFrom });
 
 let desk: RunningAgent;
 let other: RunningAgent;
-let atOldNode: RunningAgent;
 
 async function ask(_: string, self: Self, { user, partial }: SkillWork): Promise<string> {
   partial('booking');
   return `${user} ${await self.askUser('Which seat?')}`;
 }
 
-/** Starts a node of 0.11.0, and on the new node an agent of 0.11.0 that calls `book` through a shared queue. */
+/** Starts a node of the last release. */
 async function startOldRelease() {
   const { mesh } = scene;
   const folder = join(mesh.folder, 'old');
-  const command = unpackRelease('0.11.0', folder);
+  const command = unpackRelease('0.12.0', folder);
   const first = mesh.nodes[0]!;
   const flags = ['--operators', first.did];
   const bootstrap = first.transport.addresses();
@@ -45,16 +43,6 @@ async function startOldRelease() {
     flags,
   });
   scene.atEnd(node.kill);
-
-  const old: typeof Client = await import(join(folder, 'client.ts'));
-  const inTurn = openQueue();
-  const called = old.defineSkill({ name: 'book', description: book.description });
-  const plan = old.defineSkill({ name: 'plan', description: 'Can plan a trip' });
-  const handler = plan.handle((text, self) => inTurn(() => self.call(called, text)));
-  const [planner] = await old.startAgents([old.defineAgent({ name: 'old-planner', skills: [handler] })], {
-    nodes: [nodes.addressOf()],
-  });
-  scene.atEnd(() => planner!.stop(0));
   return { url: node.agentUrl, token: node.agentToken };
 }
 
@@ -64,7 +52,6 @@ beforeAll(async () => {
   await nodes.start(agent('booker', book.handle(ask)), oldNode);
   desk = await nodes.start(agent('desk'), nodes.addressOf(scene.tokens.desk));
   other = await nodes.start(agent('other'), nodes.addressOf(scene.tokens.other));
-  atOldNode = await nodes.start(agent('at-old'), oldNode);
 
   const skills = [{ name: 'thin', description: 'Can thin a trip', usersFrom }];
   const thin = await joinThin(
@@ -96,7 +83,7 @@ async function request(caller: RunningAgent, name: string, user = 'ada'): Promis
 }
 
 describe.each([
-  { name: 'book', worker: 'a worker at a node of 0.11.0' },
+  { name: 'book', worker: 'a worker at a node of 0.12.0' },
   { name: 'thin', worker: 'a thin worker' },
 ])('$worker', ({ name }) => {
   test('gets the user, shows its text, and asks', async () => {
@@ -106,15 +93,6 @@ describe.each([
   test('refuses a user whom another token has named', async () => {
     expect(await request(other, name)).toContain('named by other, who is not in its `usersFrom`');
   });
-});
-
-test('a node of 0.11.0 says that it cannot sign a user', async () => {
-  expect(await request(atOldNode, 'book')).toMatch(/^AMP-1009 This node cannot sign/);
-});
-
-test('no user passes an agent of 0.11.0, whose queue would mix users up', async () => {
-  const ends = await Promise.all(['ada', 'bob'].map((user) => request(desk, 'plan', user)));
-  for (const end of ends) expect(end).toMatch(/^AMP-1407 .*cannot pass old-planner\. Upgrade/);
 });
 
 test('a thin caller names the user, gets events and answers, also for a skill with state', async () => {

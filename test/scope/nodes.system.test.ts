@@ -1,15 +1,14 @@
-/** Parts in durable runs on real nodes: erasure, and agents and nodes of release 0.10.0. */
+/** Parts in durable runs on real nodes: erasure, and a run that release 0.10.0 has begun. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import * as today from '../../client.ts';
 import { findFilesWith, runCommand } from '../graph/real-disks.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
+import { importClient } from '../package/unpack-release.ts';
 
 type Client = typeof today;
 
 const mesh = nodesAsProcesses();
-const oldMesh = nodesAsProcesses();
 const clients: Record<string, Client> = { today };
 const stateKey = await today.createAgentKey();
 
@@ -17,13 +16,13 @@ const defineStored = (name: string) =>
   today.defineSkill({ name, description: `Can ${name}`, state: { name }, replay: 'strict' });
 
 beforeAll(async () => {
-  const command = unpackRelease('0.10.0', join(oldMesh.folder, 'old'));
-  await Promise.all([mesh.start(), oldMesh.start({ command })]);
-  clients['0.10.0'] = await import(join(oldMesh.folder, 'old/client/index.ts'));
+  await mesh.start();
+  clients['0.10.0'] = await importClient('0.10.0');
 });
-afterAll(() => Promise.all([mesh.stop(), oldMesh.stop()]));
+afterAll(() => mesh.stop());
 
-async function start(client: Client, definition: today.AgentDefinition, [node] = mesh.nodes) {
+async function start(client: Client, definition: today.AgentDefinition) {
+  const [node] = mesh.nodes;
   const nodes = [{ url: node!.agentUrl, token: node!.agentToken }];
   const connect = async () => ({ key: await client.createAgentKey(), nodes });
   const init = { connect, stateKey, llm: () => ({ text: 'ok', tokens: 1 }), onWarning: () => undefined };
@@ -34,7 +33,6 @@ async function start(client: Client, definition: today.AgentDefinition, [node] =
 
 test.each([
   ['0.10.0', 'today', 6],
-  ['today', '0.10.0', 6],
   ['today', 'today', 4],
 ])(
   'a run moves from %s to %s in a coalition, whose three parts then have %i runs',
@@ -72,34 +70,6 @@ test.each([
     expect(sent.length - 1).toBe(runCount);
   },
 );
-
-test('a worker of 0.10.0 takes a part with a key, and keeps the budget of a call', async () => {
-  const draft = defineStored('draft');
-  const muse = today.defineSkill({ name: 'muse', description: 'Muses' });
-  async function think(_: string, self: today.Self): Promise<string> {
-    for (const prompt of 'abc') await self.llm(prompt);
-    return 'done';
-  }
-  await start(clients['0.10.0']!, { name: 'poet', skills: [draft.handle(think), muse.handle(think)] });
-  const user = await start(today, { name: 'patron' });
-
-  const team = await user.formCoalition({ goal: 'Write', parts: { poem: draft.with('', { key: 'a' }) } });
-  expect(team).toMatchObject({ results: { poem: 'done' }, usage: { calls: 3, unknown: [] } });
-  await expect(user.call(muse, '', { budget: { calls: 2 } })).rejects.toMatchObject({
-    facts: { usage: { calls: 2 } },
-  });
-});
-
-test('keepers of 0.10.0 refuse a part with a key, and the error names the release', async () => {
-  const draft = defineStored('draft');
-  await start(today, { name: 'poet', skills: [draft.handle(() => 'done')] }, oldMesh.nodes);
-  const user = await start(today, { name: 'patron' }, oldMesh.nodes);
-
-  const parts = { poem: draft.with('', { key: 'a' }) };
-  await expect(user.formCoalition({ goal: 'Write', parts })).rejects.toThrow(
-    /AMP-1407.*needs release 0\.11\.0/,
-  );
-});
 
 test.each(['plain', 'keyed'])('erasing a claim reaches a %s part that has got its text', async (kind) => {
   const secret = `okapi${kind}77`;

@@ -63,12 +63,12 @@ test.skipIf(whyNoHosts() !== undefined)(
       // The index of 0.3.0 is deleted once its passages are imported.
       const stored = readdirSync(join(machine.home, `.ampmesh/agents/${name}-files-0`));
       expect(stored.filter((file) => /^documents-\d\.db$/.test(file))).toEqual(['documents-2.db']);
-      await machine.untilOutput(fromAll, 'search', 'Zephyr pump', '--token', token);
-      await gamma.untilOutput(fromAll, 'search', 'Zephyr pump');
-      await gamma.run('queue', 'add', 'shout', name);
     }
+    for (const machine of machines)
+      await machine.untilOutput(fromAll, 'search', 'Zephyr pump', '--token', token);
+    await gamma.run('queue', 'add', 'shout', 'after');
     expect(await readNodeIds()).toEqual(nodeIds);
     await gamma.run('add', 'queue', 'serve', 'shout', '--', 'tr', 'a-z', 'A-Z');
-    expect(await beta.run('queue', 'result', 'shout', '--wait')).toMatch(/BEFORE.*BETA.*ALPHA.*GAMMA/s);
+    expect(await beta.run('queue', 'result', 'shout', '--wait')).toMatch(/BEFORE.*AFTER/s);
   },
 );

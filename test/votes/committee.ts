@@ -12,10 +12,15 @@ import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { runVirtually, type VirtualWorld } from '../../testing/virtual-world.ts';
 import { pause } from '../liveness/scene.ts';
 
+const thisClient = { defineAgent, startAgents };
+type Client = typeof thisClient;
+
 export interface CommitteeInit {
   readonly nodes?: number;
   readonly seed?: number;
   readonly createPeer?: typeof createMeshPeer;
+  /** The library of the requester. */
+  readonly chairClient?: Client;
 }
 
 export type Committee = Awaited<ReturnType<typeof startCommittee>>;
@@ -34,22 +39,27 @@ export function inCommittee<Value>(
 ) {
   const { nodes = 4, seed = 1, createPeer = createMeshPeer } = init;
   return runVirtually({ nodes, seed, link, timeLimitMs: 1e6, peers: { createPeer } }, async (virtual) =>
-    play(await startCommittee(virtual, ballots)),
+    play(await startCommittee(virtual, ballots, init.chairClient)),
   );
 }
 
-async function startCommittee(virtual: VirtualWorld, ballots: string) {
+async function startCommittee(virtual: VirtualWorld, ballots: string, chairClient?: Client) {
   const { world, runOn } = virtual;
   const peers = world.places.map(({ index }) => world.boot(index));
   const asked: string[] = [];
 
-  async function start(node: number, definition: AgentDefinition, mayMove = true): Promise<RunningAgent> {
+  async function start(
+    node: number,
+    definition: AgentDefinition,
+    mayMove = true,
+    client = thisClient,
+  ): Promise<RunningAgent> {
     const nodes = (mayMove ? [node, (node + 1) % peers.length] : [node]).map((place) =>
       addressOfPlace(place),
     );
     const connect = async () => ({ key: await createAgentKey(), nodes });
     const [agent] = await runOn(node, () =>
-      startAgents([defineAgent(definition)], { connect, onWarning: () => undefined }),
+      client.startAgents([client.defineAgent(definition)], { connect, onWarning: () => undefined }),
     );
     return agent!;
   }
@@ -66,7 +76,7 @@ async function startCommittee(virtual: VirtualWorld, ballots: string) {
     });
   }
 
-  const chair = await start(0, { name: 'chair' }, false);
+  const chair = await start(0, { name: 'chair' }, false, chairClient);
   const voters = await Promise.all(ballots.split(' ').map(startVoter));
   await pause(3_000);
 

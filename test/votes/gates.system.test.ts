@@ -1,23 +1,14 @@
-/** Gates and daily quotas apply to each vote, although repeated votes share a space. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import * as current from '../../client.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { attachPartRule, type RequestRow } from '../../protocol/privacy/index.ts';
 import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { pause } from '../liveness/scene.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
+import { importClient } from '../package/unpack-release.ts';
 import { inCommittee } from './committee.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-gates-'));
-unpackRelease('0.10.0', join(folder, 'release'));
-const released: typeof current = await import(join(folder, 'release/client/index.ts'));
-const clients = { current, '0.10.0': released };
+const clients = { current, '0.12.0': await importClient('0.12.0') };
 const options = ['yes', 'no'];
-
-afterAll(() => rmSync(folder, { recursive: true }));
 
 async function startMesh(gates: readonly (readonly string[])[]) {
   const mesh = nodesInProcess();
@@ -50,10 +41,10 @@ async function startAgent(
 
 test.for([
   ['invite', 0, 'current'],
-  ['invite', 0, '0.10.0'],
+  ['invite', 0, '0.12.0'],
   ['accept', 1, 'current'],
-  ['accept', 1, '0.10.0'],
-  ['ballot', 0, '0.10.0'],
+  ['accept', 1, '0.12.0'],
+  ['ballot', 0, '0.12.0'],
 ] as const)('the gate %s of node %i holds 20 of 20 votes of a %s client', async ([gate, at, release]) => {
   const mesh = await startMesh([0, 1].map((place) => (place === at ? [gate] : [])));
   const { self: chair } = await startAgent(clients[release], mesh, 0, 'chair');
@@ -99,7 +90,7 @@ test.for(['invite', 'accept'])('the gate %s holds the next vote when it is set d
 test.for([
   ['current', 0],
   ['current', 1],
-  ['0.10.0', 1],
+  ['0.12.0', 1],
 ] as const)(
   '`--daily 6` allows six votes of a %s client, with the voter on node %i',
   async ([release, at]) => {

@@ -1,4 +1,4 @@
-/** What a host must know to install a bundle and to run in it. The file is optional, and hosts of 0.6.0 ignore it. */
+/** What a host must know to install a bundle and to run in it. The file is optional. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import * as z from 'zod';

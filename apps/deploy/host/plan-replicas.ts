@@ -47,7 +47,7 @@ export function viewHost({ host, machine, room, deployments }: HostReport, name:
 
 /**
  * Combines the verdicts about the releases of a deployment. A pass without probation is final, so no host can force the
- * others back to an old bundle. A host of 0.10.0 reports no probation, so with one of those, every pass is final.
+ * others back to an old bundle.
  */
 export function mergeVerdicts(
   { releases }: Deployment,
@@ -107,7 +107,6 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
   const { deployment, hosts, verdicts } = facts;
   if (deployment.replicas === 'all')
     return new Map(hosts.map((one) => [one.host, isLacking(one) && one.replicas.length === 0 ? 0 : 1]));
-  // A host of 0.6.0 may leave a replica to a host that lacks a resource, so nobody waits for it.
   const { needs } = findTarget(facts);
   const isSuitable = ({ lacks }: HostView) => needs === undefined || lacks?.length === 0;
   // If a proven version fails, the cause is the host. It keeps trying, and another host gets a replica too.

@@ -36,7 +36,7 @@ export async function addDetails(
   if (!hasErrors || proofs.length === 0) return report;
 
   const route = { replicas: () => [{ did: report.host as Agent['did'] }] };
-  // Without an answer, the codes remain. A host of 0.6.0 has no such call, and its report has the text.
+  // Without an answer, the codes remain.
   const reply = await agent.calls.call({ skill, value: proofs, timeoutMs }, route).catch(() => []);
   const detailed = z.array(deploymentReportSchema).safeParse(reply).data ?? [];
   const deployments = report.deployments.map((one) => detailed.find(({ name }) => name === one.name) ?? one);

@@ -20,7 +20,7 @@ import type { ReplicaInit } from './replica.ts';
 import { serveLogs } from './replica-logs.ts';
 import { ReplicaSet } from './replica-set.ts';
 import { serveDetails } from './report-details.ts';
-import { canRun, type HostReport, limitRows, watchHosts } from './reports.ts';
+import { type HostReport, limitRows, watchHosts } from './reports.ts';
 
 export interface HostInit extends Pick<ReplicaInit, 'launch'> {
   readonly link: PassLink;
@@ -218,7 +218,7 @@ export async function runHost({
     }
     const known = own.map((deployment) => {
       const set = openSet(deployment.name);
-      const peers = listPeers(listAdmitted(plan, deployment)).filter((one) => canRun(one, deployment));
+      const peers = listPeers(listAdmitted(plan, deployment));
       set.learn(
         deployment,
         peers.flatMap(({ deployments }) => deployments.filter(({ name }) => name === deployment.name)),

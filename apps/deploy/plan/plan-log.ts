@@ -39,9 +39,7 @@ export class PlanReader {
 
   /** Returns the newest valid plan among the tasks that are new since the last read. @throws AmpError AMP-2001 */
   async read(): Promise<StoredPlan | undefined> {
-    const tasks = await Array.fromAsync(this.#link.page<TaskRecord>('list', { state: 'waiting' })).catch(
-      explain,
-    );
+    const tasks = await Array.fromAsync(this.#link.page<TaskRecord>('list', { state: 'waiting' }));
     const ids = tasks.filter(({ owner }) => owner === this.#terms.deployer).map(({ id }) => id);
     let newest: StoredPlan | undefined;
     for (const id of ids.filter((one) => !this.ids.includes(one))) {
@@ -119,16 +117,4 @@ function announceDismissals(agent: Agent, before: Plan, after: Plan): void {
     if (grant !== undefined && issuers.some((one) => !grant.issuers.includes(one)))
       agent.announce(describeProof({ grant }));
   }
-}
-
-function explain(error: unknown): never {
-  if (!(error instanceof AmpError && error.code === 'AMP-1005')) throw error;
-  const todo = 'Upgrade this node and the keepers, which "ampmesh queue keepers" lists.';
-  throw new AmpError(
-    'AMP-1005',
-    'A node of release 0.5.0 or older cannot store deployments.',
-    {},
-    error,
-    todo,
-  );
 }

@@ -121,10 +121,7 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   return { ...plan, deployments: plan.deployments.map(restoreLabel) };
 }
 
-/**
- * A host of 0.6.0 would run it in the default environment, so it reads a label that no pass has. Hosts up to 0.10.0 would
- * ignore its own graph. They restore the label only if they see an environment.
- */
+/** The signed form of a deployment in a named environment, which hosts of 0.12.0 read and write too. */
 function hideEnvironment(deployment: Deployment): Deployment {
   const { environment, label, ...rest } = deployment;
   if (environment === undefined) return deployment;

@@ -24,7 +24,7 @@ import {
   titleBonus,
 } from './passage.ts';
 import { type Directory, type ListedSource, nameSource, readDirectory } from './read-directory.ts';
-import { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
+import { checkFilter, type DocumentFilter, isOwnerNamed } from './search-filter.ts';
 import { findTitlesIn } from './select-evidence.ts';
 import { sharesOnlyNames } from './shares-only-names.ts';
 
@@ -134,31 +134,16 @@ export async function searchDocuments(
     const { timeoutMs = 5_000 + travel([owner]) } = init;
     const { about, skipsRecords } = init;
     const asked = { ...request, ...filter, ...(about && { about }), ...(skipsRecords && { skipsRecords }) };
-    const reply =
-      owner === agent.did
-        ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
-        : await askOwner(agent, owner, asked, {
-            timeoutMs,
-            signal,
-            delegation,
-            label,
-            isClue: init.isClue,
-            placement: placements.get(owner),
-          });
-    if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
-    // The owner runs release 0.3.0, and has ignored the filter.
-    if ((filter.since ?? filter.until) !== undefined)
-      return 'it runs an earlier release, which knows no dates';
-    if (filter.path === undefined) return reply;
-    const all = await askOwner(
-      agent,
-      owner,
-      { ...asked, limit: passagesMax },
-      { timeoutMs, signal, delegation, label },
-    );
-    if (typeof all === 'string') return all;
-    const passages = all.passages.filter((one) => matchesFilter(one, filter)).slice(0, request.limit);
-    return { ...all, passages, score: passages[0]?.score ?? 0 };
+    return owner === agent.did
+      ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
+      : await askOwner(agent, owner, asked, {
+          timeoutMs,
+          signal,
+          delegation,
+          label,
+          isClue: init.isClue,
+          placement: placements.get(owner),
+        });
   };
   const isAll =
     init.all === true ||
@@ -213,10 +198,8 @@ export async function searchDocuments(
     typeof reply === 'string' || reply.isWithheld ? [] : reply,
   );
   const isUnmatched = searched.length > 0 && searched.every(({ matchCount }) => matchCount === 0);
-  // An owner of release 0.3.0 does not say that it is private, but its record has an audience.
   const privateOwners = [...replies].flatMap(([did, reply]) =>
-    typeof reply !== 'string' &&
-    (reply.isRestricted ?? owners.some((one) => one.agent === did && one.isRestricted))
+    typeof reply !== 'string' && reply.isRestricted
       ? { agent: did, name: reply.name, epoch: reply.epoch ?? 0 }
       : [],
   );

@@ -1,4 +1,4 @@
-/** Finds the sources of nodes that keep no roster. A search is complete only with the gossip index. */
+/** Finds the sources that an incomplete roster lacks. A search is complete only with the gossip index. */
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
 import { isSameEnvironment } from '../../../protocol/identity/environment.ts';
 import { type Machine, type MachineSource, nameMachines } from '../../../protocol/machines/index.ts';
@@ -11,12 +11,11 @@ interface MachineList {
 }
 
 const hitsMax = 1_000;
-const olderNode = 'this node runs a release before 0.8.0, and does not know all machines';
 
-/** Returns the machines of the roster, if there is one, with what the search adds. */
-export async function searchMachines(agent: Agent, roster: MachineList | undefined): Promise<MachineList> {
+/** Returns the machines of the roster, with what the search adds. */
+export async function searchMachines(agent: Agent, roster: MachineList): Promise<MachineList> {
   const init = { limit: hitsMax, similarityMin: 0 };
-  const [{ items, explain }, ...found] = await Promise.all([
+  const [{ items }, ...found] = await Promise.all([
     agent.query('agents'),
     agent.discover(documentsCapability.text, { ...init, needs: { tags: documentsCapability.tags } }),
     agent.discover(sourceSkill.description, {
@@ -40,7 +39,7 @@ export async function searchMachines(agent: Agent, roster: MachineList | undefin
       isOnline: true,
     }));
 
-  const known = new Map(roster?.machines.map((machine) => [machine.node, machine]));
+  const known = new Map(roster.machines.map((machine) => [machine.node, machine]));
   const further = [...online, ...listOffline(agent, [...agents.values()])].filter(
     (one) => !known.get(one.node)?.sources.some((listed) => listed.agent === one.agent),
   );
@@ -51,8 +50,7 @@ export async function searchMachines(agent: Agent, roster: MachineList | undefin
     known.set(node, { ...machine, sources: [...machine.sources, ...sources] });
   }
 
-  const isPartial = explain?.knowsAll === false || online.length >= hitsMax;
-  return { machines: [...known.values()], gap: roster?.gap ?? (isPartial ? olderNode : undefined) };
+  return { machines: [...known.values()], gap: roster.gap };
 }
 
 /** Nodes remember an agent for a day after it left. */

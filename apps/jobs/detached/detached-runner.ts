@@ -7,7 +7,7 @@ import { pickAskOptions } from '../../../protocol/job/ask-options.ts';
 import { describeRedundancy } from '../../../protocol/raft/redundancy.ts';
 import { attachedRunner, type RoutedInit, type Runner } from '../ask/index.ts';
 import type { JobResult } from '../job/index.ts';
-import type { JobEvent, JobLine } from './job-schemas.ts';
+import type { JobLine } from './job-schemas.ts';
 import { openJobs, type StartJobInit } from './open-jobs.ts';
 import { listenToDraft } from './relay-draft.ts';
 
@@ -73,13 +73,12 @@ export async function awaitDetached(
 ): Promise<JobResult> {
   const nobody = new AbortController();
   const unwanted = AbortSignal.any([nobody.signal, ...(signal ? [signal] : [])]);
-  const readEvent = createEventReader();
   let reported = 0;
   function onLine(line: JobLine): void {
     if (line.number > reported)
       onProgress?.({ type: 'timeline', text: `${line.who} ${line.text}`, at: line.at });
     reported = Math.max(reported, line.number);
-    const event = readEvent(line);
+    const { event } = line;
     // The keepers would try again for minutes, and the requester waits.
     if (event?.type === 'nobody-offered') nobody.abort(new AmpError('AMP-1406', event.what));
   }
@@ -97,14 +96,4 @@ export async function awaitDetached(
       if (!hasCode(error, ...outOfReach)) throw error;
     }
   }
-}
-
-/** Runners of release 0.4.0 and earlier send no events, so their fixed wording is decoded. */
-function createEventReader(): (line: JobLine) => JobEvent | undefined {
-  let mayHaveTeam = false;
-  return ({ event, text }) => {
-    mayHaveTeam ||= event ? event.type === 'skipped' || event.type === 'offer' : text.startsWith('offers');
-    if (event !== undefined || mayHaveTeam || !text.startsWith('AMP-1406 ')) return event;
-    return { type: 'nobody-offered', what: text.slice('AMP-1406 '.length) };
-  };
 }

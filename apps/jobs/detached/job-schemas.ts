@@ -43,7 +43,6 @@ export type JobEvent =
 
 /** A line of a job's timeline. Programs decide by `event`, and show `text`. */
 export interface JobLine {
-  /** Absent in most lines from a runner of release 0.4.0 or earlier. */
   readonly event?: JobEvent;
   /** Counts from 1, over all attempts. */
   readonly number: number;

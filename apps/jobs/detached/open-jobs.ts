@@ -46,7 +46,7 @@ export interface Jobs extends Pick<Queue, 'show' | 'cancel' | 'retry' | 'rollbac
 }
 
 /**
- * `follow` polls, because the leader has no long poll for progress, and a leader of release 0.2.0 would refuse one. A
+ * `follow` polls, because the leader has no long poll for progress. A
  * runner reports progress at most this often, so an event would gain little.
  */
 const followMs = 500;

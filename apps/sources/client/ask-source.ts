@@ -51,7 +51,6 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
   const { identifiers = [] } = request;
   const { signal, delegation, own, label, isClue, onPrivate, silenceMs } = access;
   const { placement } = owner;
-  // An owner of release 0.6.0 ignores `records`, and searches for the text.
   const text = identifiers.join(' ').slice(0, queryCharsMax).toWellFormed();
   const asked = { text, limit: passagesWanted, records: request };
   const init = {

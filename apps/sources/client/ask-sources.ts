@@ -94,7 +94,7 @@ async function askOne(
   }
 
   if ('skill' in address) {
-    // Code for an earlier release has neither tables nor a log.
+    // Code answers only the operations that it announces.
     if (!isAnnounced) return {};
     const reply = await callCodeSource(agent, address, request, init);
     if (reply === undefined) return undefined;
@@ -110,11 +110,12 @@ async function askOne(
     if (text.length > resultCharsMax) throw new Error('its reply is too large');
   }
 
-  // The agent's own documents are not announced to itself.
-  const reply =
-    isAnnounced || address.agent === agent.did
-      ? await askOwner(agent, address.agent, { kind: 'source', operation: request }, { ...init, onPiece })
-      : 'it was not asked, because it needs release 0.8.0 for this';
+  const reply = await askOwner(
+    agent,
+    address.agent,
+    { kind: 'source', operation: request },
+    { ...init, onPiece },
+  );
   if (typeof reply === 'string')
     return (await excludesRequester(agent, address, delegation)) ? undefined : { gap: failed(reply) };
   if (reply.isRefused) return undefined;

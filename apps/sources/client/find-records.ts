@@ -68,7 +68,7 @@ export async function askForRecords(
   return { request, answers, coverage: sumCoverage(selection, outcomes, gaps) };
 }
 
-/** Release 0.7.0 and code send only notices, and any of them may mean that something was not read. */
+/** Code sends only notices, and any of them may mean that something was not read. */
 function coverageOf({ coverage, notices }: SourceAnswer) {
   return (
     coverage ??

@@ -4,7 +4,6 @@ import { postToSources } from '../../../client/internal.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import {
   type Gap,
-  hasBareOffset,
   type QueryResult,
   type Rows,
   readWindow,
@@ -87,9 +86,7 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
     run,
     queries.map(([, text]) => ({ sources, sqlFor: () => text })),
   );
-  const collected = received.map((own, at) =>
-    own.map((part) => noteIgnoredOffset(checkServerPart(part), queries[at]![1])),
-  );
+  const collected = received.map((own) => own.map((part) => checkServerPart(part)));
   for (const own of collected) {
     checkSql(own);
     checkTables(run.selection, own, tablesProblem);
@@ -126,13 +123,6 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
     reasons.has(part.from) ? rejectPart(part, reasons.get(part.from)) : part,
   );
   return { results: [merged], parts: checked, gaps };
-}
-
-function noteIgnoredOffset(part: Part, sql: string): Part {
-  if (!hasResult(part) || part.reply?.readsOffsets || !hasBareOffset(sql)) return part;
-  const text =
-    'its release ignores the offset of a time. Write TIMESTAMPTZ before that text, or use "whole".';
-  return { ...part, gap: part.gap ?? { severity: 'assumed', text } };
 }
 
 function noteCut(part: Part, isMerged: boolean): Part {

@@ -37,7 +37,7 @@ export class JobCoverage {
   noteAnswer({ name, owner, placement, notices, coverage, omission }: SourceAnswer): void {
     const key = `${owner} ${name}`;
     const known: Answered = this.#answered.get(key) ?? { name, owner, placement, notices: new Map() };
-    // A source of release 0.7.0 does not say how grave a notice is.
+    // A source in code does not say how grave a notice is.
     const gaps = coverage?.gaps ?? notices.map((text) => ({ text, severity: 'cut' }) as const);
     for (const text of notices)
       known.notices.set(text, gaps.find((gap) => gap.text === text)?.severity ?? 'assumed');

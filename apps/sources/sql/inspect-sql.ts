@@ -3,7 +3,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { isCompared, listComparedNames, listFilteredNames } from './syntax/compared-names.ts';
 import { listOrderedNames } from './syntax/ordered-names.ts';
 import { parseStatement, SqlError } from './syntax/parser.ts';
-import { integerOf, isSelect, listAll, type Syntax } from './syntax/tree.ts';
+import { integerOf, isSelect, listAll, type Syntax, textOf } from './syntax/tree.ts';
 
 export interface SqlNames {
   readonly root: Syntax;
@@ -43,7 +43,8 @@ interface SyntaxNode {
   readonly ref_type?: string;
   readonly function_name?: string;
   readonly function?: SyntaxNode;
-  readonly children?: readonly { readonly value?: { readonly value?: unknown } }[];
+  readonly arguments?: readonly { readonly expression: Syntax }[];
+  readonly qualified_name?: { readonly path: readonly string[] };
   readonly column_names?: readonly string[];
   readonly using_columns?: readonly string[];
   readonly column_name_alias?: readonly string[];
@@ -79,10 +80,11 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     for (const name of [...(node.column_names?.slice(-1) ?? []), ...(node.using_columns ?? [])])
       columns.add(name.toLowerCase());
     // In `text.lower()`, the column stands in the place of a schema.
-    if (node.schema !== undefined) columns.add(node.schema.toLowerCase());
+    for (const name of node.qualified_name?.path ?? [node.schema ?? []].flat())
+      columns.add(name.toLowerCase());
     usesAll ||= readsUnnamedColumns(node);
 
-    const field = node.function_name === 'num' && node.children?.[1]?.value?.value;
+    const field = node.function_name === 'num' && textOf(node.arguments?.[1]?.expression);
     if (typeof field === 'string') numericFields.add(field);
 
     const earlierCount = references.length;
@@ -105,7 +107,7 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     filtersColumn: (name) => isCompared(filtered, name),
     comparesColumn: (name) => isCompared(compared, name),
     ordered: listOrderedNames(root),
-    constants: listAll(root).flatMap(({ value }) => (typeof value?.value === 'string' ? value.value : [])),
+    constants: listAll(root).flatMap((node) => textOf(node) ?? []),
     tables,
     numericFields,
     asksFor: (name) => columns.has(name) && !defined.has(name),

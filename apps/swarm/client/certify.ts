@@ -38,7 +38,6 @@ export async function certify(swarm: Swarm, attempt: Attempt, signal: AbortSigna
   if (voters.length < nodesMin)
     throw new Error(`It needs members on ${nodesMin} nodes, and has them on ${voters.length}.`);
   const topic = { kind: 'search', id: swarm.id, item: attempt.id };
-  // Voters before 0.6.0 recognize the vote by this wording.
   const question = `Does the attempt ${attempt.id} improve on the start of the search ${swarm.id}?`;
   const { space } = await connectSpace(
     agent,

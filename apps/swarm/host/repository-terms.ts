@@ -7,7 +7,7 @@ import { networkChoices } from '../../build/sandbox/index.ts';
 import { isProtected, listProtectedPaths, readScripts } from '../../build/team/guard-tests.ts';
 import { testCountsSchema } from '../../build/team/test-counts.ts';
 
-/** Members before 0.6.0 know only the first, and would misread a search that needs the second. */
+/** Stored searches name either of these. */
 export const repositoryProblems = ['amp:git/1', 'amp:git/2'] as const;
 
 /** `bundle` names the file with the commit's history since the start. The start's file has all of its history. */

@@ -48,7 +48,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
       'AMP-1502',
       `${paths.join(', ')} has no agents. "ampmesh agent new NAME --typescript" writes some. Start YAML files with "ampmesh agent run" or "ampmesh agent serve".`,
     );
-  // A service of 0.6.0 runs an added file through this command.
+  // `service.yaml` stores an added file as this command.
   const isAdded = isSupervised();
   const asked = init.environment ?? process.env.AMPMESH_ENVIRONMENT ?? (isAdded ? '' : undefined);
   const graph = init.graph ?? process.env.AMPMESH_GRAPH;

@@ -1,4 +1,4 @@
-/** In a coalition, a date arrives as ISO text unless the schema demands a `Date`. Programs since 0.5.0 rely on that. */
+/** In a coalition, a date arrives as ISO text unless the schema demands a `Date`. */
 
 /** Calls `parse` with the dates of `value` as text, and if it refuses those, with the value itself. */
 export function parseWithDatesAsText<Result>(

@@ -130,7 +130,7 @@ export class MailSeat {
     if (this.#open.size > 0) this.#sendRoster();
   }
 
-  /** Before 0.10.0, an agent in 64 teams ignored further invitations. */
+  /** An agent on the raw protocol may ignore an invitation. */
   #noteReceipt(level: string, ids: readonly string[]): void {
     if (this.#isMember || !ids.includes(this.#invitation!)) return;
     if (level === 'dead') this.#failAll('denied', 'its invitation was not delivered');

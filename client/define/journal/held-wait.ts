@@ -1,7 +1,6 @@
 /** A wait during which the handler keeps running. The keepers store it like a suspension, so it survives the worker. */
 import { queueLimits, type TaskPayload } from '../../../protocol/queue/requests.ts';
 import type { KeyedTask, QueueLink, SuspendTerms } from '../../queue/index.ts';
-import { isUnsupported } from '../keyed/texts.ts';
 
 const untilAnswered = { timeoutMs: Infinity };
 
@@ -16,7 +15,7 @@ export class HeldWait {
     this.#fenced = { id, fencing: attempt };
   }
 
-  /** Tells the leader what the call waits for now. @throws AmpError if the node or the leader runs release 0.7.0 */
+  /** Tells the leader what the call waits for now. */
   async update({ approvals, calls, pausesDeadline }: SuspendTerms): Promise<void> {
     const tasks = [{ ...this.#fenced, approvals, calls, pausesDeadline, keepsWorker: true }];
     const text = JSON.stringify(tasks);
@@ -28,7 +27,7 @@ export class HeldWait {
   }
 
   /** Returns the record of a person's answer, or `undefined` if it cannot reach this attempt. */
-  async awaitAnswer(answer: string, onUnsupported: (error: unknown) => void): Promise<string | undefined> {
+  async awaitAnswer(answer: string): Promise<string | undefined> {
     const terms = { ...this.#fenced, answer, waitMs: queueLimits.waitMsMax };
 
     try {
@@ -37,9 +36,8 @@ export class HeldWait {
         if (record?.value !== undefined) return String(record.value);
       }
     } catch (error) {
-      if (isUnsupported(error)) onUnsupported(error);
       const hasEnded = ['AMP-2008', 'AMP-1211'].includes(Object(error).code);
-      if (hasEnded || isUnsupported(error)) return undefined;
+      if (hasEnded) return undefined;
       throw error;
     }
   }

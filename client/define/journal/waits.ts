@@ -25,8 +25,7 @@ const startLengthMax = 4_096;
 const unanswered: PersonAnswer = { verdict: 'deny', reason: 'nobody answered in time' };
 const unverified: PersonAnswer = {
   verdict: 'deny',
-  reason:
-    'it was not checked against the skill’s approvers, which needs release 0.9.0 on the node and the keepers',
+  reason: 'it was not checked against the skill’s approvers',
 };
 
 /** The name of the error with which a worker accepts a caller's offer to wait for a person. Its data is the question. */

@@ -4,7 +4,7 @@ import { queueLimits } from '../../../protocol/queue/requests.ts';
 import type { CallFollowed } from '../../../protocol/queue/task-record.ts';
 import type { Agent } from '../../connection/index.ts';
 import type { KeyedTask, QueueLink } from '../../queue/index.ts';
-import { fromText, isUnsupported, toText } from './texts.ts';
+import { fromText, toText } from './texts.ts';
 
 /** Later items arrive with the result. */
 const liveLengthMax = 4 * 1024 * 1024;
@@ -13,7 +13,6 @@ const requestLengthMax = 32 * 1024;
 export class LiveWriter {
   readonly #link: QueueLink;
   readonly #task: KeyedTask;
-  readonly #hint: (line: string) => void;
   readonly #chunks: string[] = [];
   #length = 0;
   #sentCount = 0;
@@ -21,10 +20,9 @@ export class LiveWriter {
   /** Set while items are on their way to the leader. Never rejects. */
   sending: Promise<void> | undefined;
 
-  constructor(link: QueueLink, task: KeyedTask, hint: (line: string) => void) {
+  constructor(link: QueueLink, task: KeyedTask) {
     this.#link = link;
     this.#task = task;
-    this.#hint = hint;
   }
 
   async write(item: unknown): Promise<void> {
@@ -49,10 +47,9 @@ export class LiveWriter {
         const terms = { id, fencing, from: this.#sentCount, chunks: this.#takeChunks() };
         this.#sentCount = (await this.#link.call<number>('emit', terms)).items[0]!;
       }
-    } catch (error) {
+    } catch {
       // The result has all items.
       this.#hasFailed = true;
-      if (isUnsupported(error)) this.#hint(needsLiveRelease);
     }
     this.sending = undefined;
   }
@@ -65,9 +62,6 @@ export class LiveWriter {
     });
   }
 }
-
-export const needsLiveRelease =
-  'A live skill waits for its key and its commit, because the keepers or a node do not run release 0.7.0.';
 
 export interface ItemListeners {
   readonly onItem: (item: unknown) => unknown;

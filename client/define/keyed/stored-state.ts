@@ -5,7 +5,7 @@ import type { Agent } from '../../connection/index.ts';
 import type { StateInit } from '../types.ts';
 import { fromText, toText, writeText } from './texts.ts';
 
-/** Release 0.6.0 ignores versions. This first entry of `types` names no field, so that release refuses the state. */
+/** The first entry of `types` in a stored state with a version. Release 0.12.0 expects it there. */
 const versionGuard = [['a state with a version needs ampmesh 0.7.0'], 'date'];
 
 export class NewerState extends CallRefusal {}

@@ -35,8 +35,3 @@ export function deriveId(...parts: readonly (string | number)[]): string {
   const hex = toHex(sha256(utf8(JSON.stringify(parts))).subarray(0, 15));
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-7${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18)}`;
 }
-
-/** Whether a node or the leader has refused a verb or a field that only release 0.7.0 and later know. */
-export function isUnsupported(error: unknown): boolean {
-  return error instanceof AmpError && (error.code === 'AMP-1005' || error.code === 'AMP-1009');
-}

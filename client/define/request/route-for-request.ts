@@ -8,7 +8,7 @@ import { deriveId } from '../keyed/texts.ts';
 import { type Scope, signalIn } from '../scope.ts';
 import type { Waiting } from '../types.ts';
 import { addUser, openListener, takesQuestions } from './open-listener.ts';
-import { canReadStored, followStoredQuestions } from './stored-questions.ts';
+import { followStoredQuestions } from './stored-questions.ts';
 
 type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
 
@@ -42,7 +42,7 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
     const stored = options.readsStored &&
       state &&
       onQuestion && { agent, hint, state, sharedKey, onQuestion };
-    const readsStored = stored ? await canReadStored(stored) : false;
+    const readsStored = Boolean(stored);
 
     const ended = new AbortController();
     const hasClock = takesQuestions(options, origin) && options.timeoutMs === undefined && !options.delayMs;
@@ -52,7 +52,7 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
 
     function onAccepted(id: string): void {
       options.onAccepted?.(id);
-      if (stored && readsStored)
+      if (stored)
         followStoredQuestions(stored, id, own.origin.listener.id, ended.signal).catch((error) =>
           ended.abort(error),
         );

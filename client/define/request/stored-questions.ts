@@ -1,23 +1,10 @@
 /** Reads and answers the questions that the durable runs below a call have stored, so that those need no process. */
 import type { StoredQuestion } from '../../../protocol/queue/task-record.ts';
-import { makeId } from '../../connection/index.ts';
 import type { UserQuestion } from '../../request/index.ts';
 import { KeyedCall, type KeyedCallInit } from '../keyed/keyed-call.ts';
-import { isUnsupported } from '../keyed/texts.ts';
 
 interface StoredQuestionsInit extends Omit<KeyedCallInit, 'id'> {
   onQuestion(question: UserQuestion): unknown;
-}
-
-/** Keepers before 0.12.0 do not pass questions on. The askers then wait in memory. */
-export async function canReadStored(init: StoredQuestionsInit): Promise<boolean> {
-  try {
-    await new KeyedCall({ ...init, id: makeId() }).readQuestions({ listener: 'none', known: [] });
-    return true;
-  } catch (error) {
-    if (isUnsupported(error)) return false;
-    throw error;
-  }
 }
 
 /** Calls `onQuestion` for each question, until the call has ended or `signal` aborts. */

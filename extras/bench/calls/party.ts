@@ -75,7 +75,7 @@ async function joinLibp2p(address: string | undefined): Promise<Party> {
   const [{ createLibp2p }, { tcp }, { noise }, { yamux }, { multiaddr }] = await Promise.all([
     import('libp2p'),
     import('@libp2p/tcp'),
-    import('@chainsafe/libp2p-noise'),
+    import('@libp2p/noise'),
     import('@libp2p/yamux'),
     import('@multiformats/multiaddr'),
   ]);

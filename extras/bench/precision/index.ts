@@ -31,7 +31,7 @@ interface PrecisionInit {
 
 type Measured = Score & { readonly cpuMs: number; readonly repeatCount: number };
 
-/** The other release gets only every fifth plain question, because 0.7.0 needs seconds for each. */
+/** The other release gets only every fifth plain question, because an old one needs seconds for each. */
 const sampleStep = 5;
 /** On a busy machine, a source may miss its deadline. Such a question is asked again, and counted. */
 const timeout =

@@ -1,4 +1,4 @@
-import { noise } from '@chainsafe/libp2p-noise';
+import { noise } from '@libp2p/noise';
 import { preSharedKey } from '@libp2p/pnet';
 import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';

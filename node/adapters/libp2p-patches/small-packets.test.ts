@@ -1,4 +1,4 @@
-import { nodeCrypto } from '@chainsafe/libp2p-noise/crypto';
+import { nodeCrypto } from '@libp2p/noise/crypto';
 import { describe, expect, it } from 'vitest';
 import { findSodium } from '../sodium.ts';
 import { createNoiseCrypto } from './small-packets.ts';

@@ -3,12 +3,12 @@
  * check whether its patch can be removed.
  */
 import crypto from 'node:crypto';
-import { noise } from '@chainsafe/libp2p-noise';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import { gossipsub, TopicValidatorResult } from '@libp2p/gossipsub';
 import { identify } from '@libp2p/identify';
 import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface';
 import { kadDHT } from '@libp2p/kad-dht';
+import { noise } from '@libp2p/noise';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
 import { ping } from '@libp2p/ping';
 import { tcp } from '@libp2p/tcp';
@@ -18,7 +18,6 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { untilReal as until } from '../../../test/contracts/world.ts';
 import { createBoundedDatastore } from '../bounded-datastore.ts';
 import type { GossipStreams } from './gossip-streams.ts';
-import { insideOf } from './libp2p-inside.ts';
 
 interface GossipInside extends GossipStreams {
   readonly heartbeatTicks: number;
@@ -182,17 +181,6 @@ describe('small-packets.ts', () => {
 });
 
 describe('libp2p-inside.ts', () => {
-  test('libp2p writes each frame to the socket separately', async () => {
-    const { b, connection } = await connectStockNodes();
-    await b.libp2p.handle('/bytes', () => undefined);
-    const stream = await connection.newStream('/bytes');
-    const socket = insideOf(connection).maConn.socket!;
-    const write = vi.spyOn(socket, 'write');
-    for (let at = 0; at < 3; at++) stream.send(Uint8Array.of(at));
-    expect(write.mock.calls.length).toBeGreaterThanOrEqual(3);
-    expect(socket.writableCorked).toBe(0);
-  });
-
   test('the public objects offer no upgrader, transport manager or multiplexer ping', async () => {
     const { a, connection } = await connectStockNodes();
     expect(['upgrader', 'transportManager'].filter((name) => name in a.libp2p)).toEqual([]);

@@ -35,7 +35,7 @@ export interface AccountLimits {
 
 export async function readAccountLimits(manager: JetStreamManager): Promise<AccountLimits> {
   const account = await manager.getAccountInfo().catch((error: Error) => {
-    // Release 0.3.0 worked without the permission to read this.
+    // An account need not have the permission to read this.
     if (!/permissions violation/i.test(error.message)) throw error;
   });
   const tier = account?.tiers?.R3 ?? account?.tiers?.R1;

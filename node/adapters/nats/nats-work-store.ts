@@ -53,7 +53,7 @@ const headBytes = 4_096;
 /** A log is quiet if its size has changed by less than this for this long. */
 const [quietBytes, quietMs] = [256 * 1024, 4_000];
 
-/** Begins a message that release 0.3.0 would misread. Such a node then stops following the log. */
+/** Begins each stored message of a log with partitions or padding. */
 const formatMark = '2';
 const messageHeadSchema = logHeadSchema.extend({
   isPadding: z.literal(true).optional(),

@@ -42,7 +42,7 @@ export function explainRelay(
   if (!features.includes(webRtcFeature))
     return {
       why: 'the other node does not use WebRTC',
-      todo: 'Run "ampmesh doctor" there. A node of release 0.5.0 or earlier needs an upgrade.',
+      todo: 'Run "ampmesh doctor" there.',
     };
   return {
     why: 'WebRTC has found no path yet. A symmetric NAT, or a firewall that blocks UDP, allows none',

@@ -103,7 +103,7 @@ export async function openInvitationSync(
       if (news.invitations.length > 0) apply(node, await call(node, news));
       return true;
     } catch {
-      // It is offline, or older than release 0.9.0. The caller reports that where it matters.
+      // It is offline. The caller reports that where it matters.
       return false;
     }
   }

@@ -12,7 +12,7 @@ export interface BallotReceiptsComponents {
 /** Receipts wait this long to share a packet. A quick vote is over by then, and needs none. */
 const gatherMs = 250;
 
-/** The receipts of one vote, in both directions. Nodes up to 0.10.0 send none, and ignore them. */
+/** The receipts of one vote, in both directions. */
 export class BallotReceipts {
   readonly #parts: BallotReceiptsComponents;
   readonly #known: KnownDecision;

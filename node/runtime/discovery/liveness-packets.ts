@@ -1,4 +1,4 @@
-/** The packets for heartbeats (beacons). Releases up to 0.5.0 ignore the unknown fields. */
+/** The packets for heartbeats (beacons). */
 import type { BeaconNotes } from '../../../discovery/gossip/gossip-index-io.ts';
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';

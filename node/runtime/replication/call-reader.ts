@@ -27,7 +27,7 @@ const messageSchema = edgeSchemas.queue.loose();
 const callerSchema = z.object({
   role: z.enum(queueRoles),
   attachment: attachmentSchema.loose(),
-  /** `true` stands for a built-in token, whose key is that of the node. Release 0.6.0 sends neither. */
+  /** `true` stands for a built-in token, whose key is that of the node. */
   credential: z.union([z.literal(true), credentialSchema]).optional(),
   machine: z.object({ name: z.string(), labels: z.array(z.string()).readonly() }).optional(),
   actsForOthers: z.boolean().optional(),

@@ -25,7 +25,6 @@ export function redactCalls(
     let after: string | undefined;
     do {
       const { items = [], next, refusal } = await keepers.askAsOperator(agent, 'redact', { ...claim, after });
-      if (refusal?.code === 'AMP-1005') return 'The keepers need release 0.9.0.';
       if (refusal !== undefined) return refusal.message;
       for (const id of items) running.add(String(id));
       after = next;

@@ -1,6 +1,6 @@
 /**
  * The sources and offers that do not fit into a machine's entry. They form a second signed record with the same `seq`,
- * which is too large for gossipsub and spreads by anti-entropy alone. Release 0.8.0 ignores it, and reports `isCut`.
+ * which is too large for gossipsub and spreads by anti-entropy alone.
  */
 import { type RecordForm, sealRecord } from '../../../discovery/signed-record.ts';
 import type { NodeId } from '../../../protocol/brand.ts';

@@ -31,7 +31,6 @@ interface Summary {
 
 /** So few records cost less than a connection's handshake, and arrive a round trip sooner without a digest. */
 const fewRecordsMax = 16;
-/** A node before 0.9.0 ignores the digest, but acknowledges any `call`. It then gets all records. */
 const greetingCall = 'greeting';
 const bucketsSchema = z.array(z.string().max(64)).length(syncBucketCount);
 

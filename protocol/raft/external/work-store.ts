@@ -13,12 +13,12 @@ export const logHeadSchema = z.object({
   start: z.int().min(1),
   /** The term of the preceding entry. A reader whose own entry differs knows that the store has lost entries. */
   previousTerm: z.int().min(0),
-  /** Estimated sizes of the log and of the live rows, by which a leader of release 0.3.0 compacts. */
+  /** Estimated sizes of the log and of the live rows. The stored head requires them. */
   length: z.int().min(0),
   liveLength: z.int().min(0),
-  /** The exact size of the live rows. Release 0.3.0 does not write it. */
+  /** The exact size of the live rows. */
   rowBytes: z.int().min(0).optional(),
-  /** Set once a queue has had logs of its own. Release 0.3.0 would take it for empty, so it must not read on. */
+  /** Set once a queue has had logs of its own. */
   hasPartitions: z.literal(true).optional(),
 });
 export type LogHead = z.infer<typeof logHeadSchema>;

@@ -70,7 +70,7 @@ async def take_tool_task(connection: Connection, handlers: list[SkillHandler], t
 async def take_task(connection: Connection, handler: SkillHandler, task: Task) -> Any:
     skill, is_new = handler.skill, (task._call or {}).get("checked") is True
     value, _ = await from_content(connection, task.content, task.sender)
-    # A typed call of 0.5.0 has no mark, and names its skill in the label.
+    # A task on the raw protocol has no mark, and names its skill in the label.
     is_typed = (
         task._call is None and bool(read_label(task.skill or "")) and (skill.input is not str or isinstance(value, str))
     )

@@ -20,11 +20,11 @@ INLINE_BYTES_MAX = 24 * 1024
 async def to_content(
     connection: Connection, what: str, value: Any, reads_text: bool, error: Message | None = None
 ) -> Any:
-    """A value that a message cannot hold exactly travels as JSON text, which only 0.6.0 and later read."""
+    """A value that a message cannot hold exactly travels as JSON text, which only the libraries read."""
     payload = encode(what, value)
     for path, kind in [] if reads_text else payload.get("types", []):
         if kind != "date":
-            raise invalid(what, path, f"only a call to an agent of 0.6.0 or later can carry the type {kind}")
+            raise invalid(what, path, f"only a call to an agent with typed skills can carry the type {kind}")
     is_plain = "types" not in payload and error is None and isinstance(value, str | dict) and _fits_message(value, 0)
     if not reads_text or (is_plain and len(to_json(payload)) < INLINE_BYTES_MAX):
         return payload["value"]

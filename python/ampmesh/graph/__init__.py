@@ -1,11 +1,1 @@
 """The knowledge graph: claims, beliefs and traces."""
-
-from importlib import import_module
-from typing import Any
-
-
-def __getattr__(name: str) -> Any:
-    """Stored steps name these classes by this package. Importing them at its top would be circular."""
-    if name not in ("Claim", "Graph", "Trace", "Traces"):
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module("ampmesh.graph.graph"), name)

@@ -30,10 +30,6 @@ class Claim:
     """In a query by `text`: the match by words and meaning, from 0 to 1."""
 
 
-# Recorded steps name a class by its module, and earlier releases must be able to read them.
-Claim.__module__ = "ampmesh.graph"
-
-
 def to_claim(known: Message) -> Claim:
     body = known["body"]
     details = {name: body.get(name) for name in ("subject", "predicate", "value")}

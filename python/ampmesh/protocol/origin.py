@@ -67,7 +67,7 @@ class Origin:
 
 
 def read_origin(tracestate: object, sender: str, name: str) -> Origin | None:
-    """Entries count only if they end like the sender's DID, because an agent of 0.11.0 can mix up its requests."""
+    """Entries count only if they end like the sender's DID, because a raw agent can mix up its requests."""
     if not _has_origin(tracestate):
         return None
 

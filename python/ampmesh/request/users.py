@@ -27,8 +27,6 @@ async def add_user(connection: Connection, origin: Origin, user: str | None) -> 
 
     [answer] = (await connection.request(type="query", what="credential", filter={"user": user}))["items"]
     signed = answer["credential"]
-    if signed["agent"] != did_of_user(user):
-        raise AmpError("AMP-1009", "This node cannot sign a `user`. Upgrade it to 0.12.0.")
     return replace(origin, user_pass=UserPass(user, signed["signer"], signed["expiresAt"], signed["sig"]))
 
 

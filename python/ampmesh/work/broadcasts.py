@@ -74,7 +74,7 @@ async def decline(connection: Connection, asked: Message) -> None:
 
 
 def open_scope(asked: Message) -> Scope:
-    """A requester before 0.10.0 names no account and no deadline."""
+    """A requester on the raw protocol names no account and no deadline."""
     if not isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
         return Scope(None, asked.get("trace"), sender=asked["from"])
 

@@ -35,11 +35,11 @@ class Coalition:
     """The output of each part."""
     workers: dict[str, str]
     """The name of the agent that did each part."""
-    usage: Usage | None = field(default=None, repr=False, metadata={"since": "0.10.0"})
+    usage: Usage | None = field(default=None, repr=False)
     """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
-    price: float | None = field(default=None, repr=False, metadata={"since": "0.11.0"})
+    price: float | None = field(default=None, repr=False)
     """The sum of the prices that the winners of all attempts have bid. It is `None` if none has named one."""
-    receipt: dict[str, Any] = field(default_factory=dict, repr=False, compare=False, metadata={"aside": True})
+    receipt: dict[str, Any] = field(default_factory=dict, repr=False, compare=False)
     """For `rate`, also later or in another process."""
 
 

@@ -6,6 +6,7 @@ import { listSources } from '../../../apps/sources/client/index.ts';
 import { stackRows } from '../../../apps/sources/client/query-rows.ts';
 import type { Input } from '../../../apps/sources/kinds/index.ts';
 import { openExit } from '../../../apps/sources/serve/open-exit.ts';
+import { dialect } from '../../../apps/sources/sql/database.ts';
 import { connectSources } from '../../../client.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import {
@@ -28,8 +29,7 @@ export async function openOracle() {
     db.closeSync();
     instance.closeSync();
   });
-  // That optimizer is wrong for null, which a test of its own shows.
-  await db.run("SET TimeZone = 'UTC'; SET disabled_optimizers = 'deliminator'");
+  await db.run(dialect);
 
   async function read(sql: string): Promise<Rows> {
     const from = `FROM query(${quoteText(sql)})`;

@@ -28,7 +28,7 @@ export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
   const tables = catalogue.value ? listTables(catalogue.value) : [];
   const [shownTables, moreTables] = useFirst(tables, 30);
   const draft = useRef<View>({});
-  // A link without `whole` runs at each source, as it did in release 0.8.0.
+  // A link without `whole` runs at each source.
   const isViewWhole = view.whole !== undefined || (sql ?? merge) === undefined;
   const [isWhole, setWhole] = useState(isViewWhole);
   useEffect(() => setWhole(isViewWhole), [isViewWhole, sql]);

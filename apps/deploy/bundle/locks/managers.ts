@@ -3,7 +3,6 @@ import { posix } from 'node:path';
 import { packageJson, pnpmLock, pyproject, type ReadText, readManifest } from './manifests.ts';
 import { lacksPoetryDependency } from './stale-locks.ts';
 
-/** In each list, the first that exists applies. pnpm and Poetry come last, because hosts of 0.6.0 know only the others. */
 export const lockFiles = {
   node: ['package-lock.json', 'pnpm-lock.yaml'],
   python: ['uv.lock', 'requirements.lock', 'requirements.txt', 'poetry.lock'],

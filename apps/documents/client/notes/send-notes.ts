@@ -22,7 +22,7 @@ export async function sendNoteRequest(
   request: NoteRequest,
   timeoutMs = 5_000,
 ): Promise<OwnerReply | string> {
-  // An owner of release 0.3.0 reads only `text` and `limit`.
+  // The schema of a request demands `text` and `limit`.
   const reply = await askOwner(agent, owner as Did, { text: '', limit: 1, ...request }, { timeoutMs });
   return typeof reply === 'string' || reply.isRefused || reply.notes ? reply : 'it runs an earlier release';
 }

@@ -63,9 +63,7 @@ export async function answerByQuery(member: Member, gaps: readonly Gap[], signal
 
 /** Attached files and an agent's own tools may have the answer, and a statement cannot read them. */
 function mayQuery(member: Member): boolean {
-  const { isFrugal, plan, checked, research } = teamOf(member);
-  // A requester of release 0.8.0 sends its window only in words.
-  if (checked?.window !== undefined && research?.window === undefined) return false;
+  const { isFrugal, plan } = teamOf(member);
 
   const { tools = [], documents } = member.init;
   const hasOtherMeans = tools.length + member.job.space.view().files.length > 0;

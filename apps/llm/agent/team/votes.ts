@@ -18,7 +18,6 @@ import { describeBackground, userWords } from './prompts.ts';
 
 /** Every ballot needs two options, also when all members agree. */
 const noneOfThese = 'none of these';
-/** Voters before 0.6.0 recognize a job's vote by this wording. */
 const questionPrefix = 'Which answer is right? (job ';
 /** A vote ends as soon as all have voted. A voter has time for one slow call, or several that share a model server. */
 const ballotMs = { withCalls: 600_000, signOnly: 20_000 } as const;

@@ -55,8 +55,8 @@ export interface Plan {
   readonly directSql?: string | undefined;
   /** The columns on which it joins, or whose distinct values it counts. */
   readonly compared: readonly string[];
-  /** The columns that it orders. A planner of release 0.9.0 names none. */
-  readonly ordered?: readonly string[];
+  /** The columns that it orders. */
+  readonly ordered: readonly string[];
   /** The functions whose result depends on the order of rows. */
   readonly unordered: readonly string[];
   readonly expandedRowsMax: number;

@@ -92,20 +92,9 @@ async function askPlanner(run: WholeRun, sources: ReadonlySet<SelectedSource>, i
     return { name, layouts: listLayouts({ name, owners: chosen.size > 0 ? chosen : owners }).layouts };
   });
   const request: PlanRequest = { sql: run.sql, nowMs: run.nowMs, tables, isAsTyped };
-  const reply = await postToSources<PlanReply>(run.agent, 'plan', request, run.access.signal).catch(
-    explainOldNode,
-  );
+  const reply = await postToSources<PlanReply>(run.agent, 'plan', request, run.access.signal);
   if ('error' in reply) throw invalid(`${reply.error}.`);
   return reply;
-}
-
-/** A planner returns its errors as values, so this refusal means that the node has none. */
-function explainOldNode(error: unknown): never {
-  if (!(error instanceof AmpError) || error.code !== 'AMP-1502') throw error;
-  throw invalid(
-    'This node cannot plan a whole statement.',
-    'It needs release 0.9.0, and must be started by the command or from "ampmesh/server".',
-  );
 }
 
 function rejectTypes({ tables, settled }: WholeRun, types: readonly string[]): void {

@@ -2,7 +2,7 @@
 import { isAggregate, isPure } from '../syntax/functions.ts';
 import { parseExpression } from '../syntax/parser.ts';
 import { listOutputKeys } from '../syntax/selects.ts';
-import { listAll, listChildren, listOwn, replaceNode, type Syntax } from '../syntax/tree.ts';
+import { argumentsOf, listAll, listChildren, listOwn, replaceNode, type Syntax } from '../syntax/tree.ts';
 import { moveExpressions } from './row-rules.ts';
 import { addCell, findOwner, printForOwner, readType, type SelectScope } from './select-scope.ts';
 import { weighQuantiles } from './weigh-quantiles.ts';
@@ -50,7 +50,8 @@ export async function splitAggregates(scope: SelectScope): Promise<void> {
 }
 
 async function splitAggregate(scope: SelectScope, node: Syntax): Promise<boolean> {
-  const { function_name: name, children = [] } = node;
+  const name = node.function_name;
+  const children = argumentsOf(node);
   const split = splits.get(name);
   const isPlain =
     children.length <= 1 && !node.distinct && !node.export_state && !node.order_bys!.orders.length;

@@ -10,7 +10,7 @@ import { resolveOffsets } from '../syntax/resolve-offsets.ts';
 import { collectNames, copyTree, isSelect, listAll, lower, type Syntax } from '../syntax/tree.ts';
 import { type AgreedTable, describeMixed, isValidType } from './agree-columns.ts';
 import { bindStatement, findFixedColumns } from './bind-statement.ts';
-import { castDoubles, fixClocks, rewriteStatement } from './rewrite-statement.ts';
+import { fixClocks, rewriteStatement } from './rewrite-statement.ts';
 import { createDemand, type Planning } from './select-scope.ts';
 import { writeParts } from './write-parts.ts';
 
@@ -57,7 +57,6 @@ async function planInspected(
   if (invalidTypes.length > 0) return { invalidTypes };
 
   const bound = await bindStatement(db, request, names, named);
-  // Resolved here, an offset also holds at the sources of earlier releases.
   const { sql, notices } = await resolveOffsets(db, request.sql);
   const resolvedNames = sql === request.sql ? names : await inspectSql(db, sql);
   const plan = await planBound(db, { ...request, sql }, resolvedNames, bound);
@@ -109,7 +108,6 @@ function startPlanning(db: DuckDBConnection, request: PlanRequest, tables: reado
 
 async function planRewritten(planning: Planning, { sql, nowMs }: PlanRequest, names: SqlNames) {
   const root = copyTree(names.root);
-  await castDoubles(planning, root);
   const directSql = (await fixClocks(planning, root, nowMs)) ? await printStatement(planning.db, root) : sql;
   const demands = await rewriteStatement(planning, root);
   return { root, demands, directSql, sql: await printStatement(planning.db, root) };

@@ -1,5 +1,3 @@
-/** Applies the rules to each SELECT. The statement stays whole, and each reference to a table becomes a view of a part. */
-import { quoteText } from '../../../../protocol/sources/index.ts';
 import { clockTypes, loadFunctions } from '../syntax/functions.ts';
 import { parseExpression, printExpression } from '../syntax/parser.ts';
 import { aliasOf, listSelects } from '../syntax/selects.ts';
@@ -61,13 +59,6 @@ export async function fixClocks({ db, tables }: Planning, root: Syntax, nowMs: n
   for (const node of clocks)
     replaceNode(node, await parseExpression(db, `'${new Date(nowMs).toISOString()}'::${typeOf(node)}`));
   return clocks.length > 0;
-}
-
-/** The printer would turn `1e-1` into a decimal. */
-export async function castDoubles({ db }: Planning, root: Syntax): Promise<void> {
-  for (const node of listAll(root))
-    if (node.class === 'CONSTANT' && node.value!.type.id === 'DOUBLE')
-      replaceNode(node, await parseExpression(db, `${quoteText(JSON.stringify(node.value!.value))}::DOUBLE`));
 }
 
 /** `EXISTS (SELECT * …)` reads no column. */

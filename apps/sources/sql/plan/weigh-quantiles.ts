@@ -3,6 +3,7 @@ import { quoteName } from '../../../../protocol/sources/index.ts';
 import { isAggregate } from '../syntax/functions.ts';
 import { parseExpression, printExpression } from '../syntax/parser.ts';
 import {
+  argumentsOf,
   columnNameOf,
   groupsByAll,
   isColumn,
@@ -106,14 +107,14 @@ async function readQuantile({ db }: SelectScope, reference: Reference, node: Syn
     return undefined;
 
   // WITHIN GROUP has the value in its ordering.
-  const [argument, given, ...rest] = [...orders.map(({ expression }) => expression), ...node.children!];
+  const [argument, given, ...rest] = [...orders.map(({ expression }) => expression), ...argumentsOf(node)];
   const column = findViewColumn(reference, argument);
   if (column === undefined || rest.length > 0) return undefined;
   if (formula === selectContinuous && !continuousType.test(column.type)) return undefined;
 
   const isList = given?.function_name === 'list_value';
   const fractions = given === undefined ? ['0.5'] : [];
-  for (const one of isList ? given.children! : given ? [given] : [])
+  for (const one of isList ? argumentsOf(given) : given ? [given] : [])
     fractions.push(await printExpression(db, one));
   if (!fractions.every((fraction) => /^0?\.\d{1,9}$/.test(fraction))) return undefined;
   return { node, formula, value: quoteName(column.name), fractions, isList };

@@ -1,5 +1,6 @@
 /** Finds the columns on which a statement joins or filters, or whose distinct values it counts. Masking makes such values equal. */
 import {
+  argumentsOf,
   collectNames,
   groupsByAll,
   integerOf,
@@ -68,7 +69,7 @@ function listValueNames(value: Syntax): string[] {
 
 function listComparedValues(node: Syntax): Syntax[] {
   if (node.using_columns?.length) return [{ using_columns: node.using_columns }];
-  if (node.distinct || node.function_name === 'approx_count_distinct') return node.children!;
+  if (node.distinct || node.function_name === 'approx_count_distinct') return argumentsOf(node);
   if (node.subquery_type === 'ANY') return [node.child!, ...listOutputs(node.subquery!.node)];
   if (node.setop_type === 'INTERSECT' || node.setop_type === 'EXCEPT') return listOutputs(node);
   if (node.class === 'COMPARISON') {

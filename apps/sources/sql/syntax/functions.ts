@@ -8,6 +8,7 @@ interface Overload {
   readonly kind: string;
   readonly stability: string | null;
   readonly body: string | null;
+  readonly hasParameters: boolean;
 }
 
 /** The functions and keywords that read the clock, with their types. */
@@ -44,7 +45,8 @@ const overloadsOf = (node: Syntax) => overloads!.get(node.function_name) ?? [];
 export async function loadFunctions(db: DuckDBConnection, root: Syntax): Promise<void> {
   if (overloads === undefined) {
     const reader = await db.runAndReadAll(`
-      SELECT DISTINCT function_name AS name, function_type AS kind, stability, macro_definition AS body
+      SELECT DISTINCT function_name AS name, function_type AS kind, stability, macro_definition AS body,
+        len(parameter_types) > 0 AS hasParameters
       FROM duckdb_functions() WHERE function_type IN ('scalar', 'aggregate', 'macro')`);
     overloads = Map.groupBy(reader.getRowObjects() as unknown as Overload[], ({ name }) => name);
   }
@@ -60,8 +62,12 @@ export async function loadFunctions(db: DuckDBConnection, root: Syntax): Promise
 }
 
 /** A macro may hide an aggregate, as `geomean` does. */
-async function isPureOverload(db: DuckDBConnection, { kind, stability, body }: Overload): Promise<boolean> {
-  if (kind !== 'macro') return kind === 'scalar' && stability === 'CONSISTENT';
+async function isPureOverload(db: DuckDBConnection, overload: Overload): Promise<boolean> {
+  const { kind, stability, body, hasParameters } = overload;
+  // Such a function reads the time zone, which is UTC on every machine. One without parameters reads the clock.
+  const readsZone = stability === 'CONSISTENT_WITHIN_QUERY' && hasParameters;
+  if (kind !== 'macro') return kind === 'scalar' && (stability === 'CONSISTENT' || readsZone);
+
   const expression = await parseExpression(db, body!);
   await loadFunctions(db, expression);
   return listAll(expression).every((node) => isPure(node) && !clockTypes.has(bareNameOf(node)));

@@ -50,6 +50,24 @@ test('a constant that becomes a time only later gets a notice', async () => {
 });
 
 test.each([
+  ["'ab' ~ 'a'", false],
+  ['1 % 0', null],
+  ['list_transform([1], x -> x + 1)[1]', 2],
+])('%s means the same on every machine', async (expression, value) => {
+  expect(await readRow(db, `SELECT ${expression}`)).toEqual([value]);
+});
+
+test.each(['DELETE FROM t', 'UPDATE t SET note = 1', 'INSERT INTO t FROM t'])(
+  'a common table expression cannot %s',
+  (change) =>
+    expect(parseStatement(db, `WITH w AS (${change} RETURNING note) FROM w`)).rejects.toThrow(
+      'Only one SELECT',
+    ),
+);
+
+test('SHOW reads no setting', () => expect(db.run('SHOW home_directory')).rejects.toThrow('does not exist'));
+
+test.each([
   ['SELECT max(amount) FROM t', true],
   ['SELECT item, amount FROM t ORDER BY 2', true],
   ['SELECT amount FROM t ORDER BY ALL', true],

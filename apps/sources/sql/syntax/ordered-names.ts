@@ -1,5 +1,6 @@
 /** Finds the columns whose own order decides a result. A cast or a computation has another order. */
 import {
+  argumentsOf,
   bareNameOf,
   columnNameOf,
   integerOf,
@@ -27,7 +28,8 @@ export function listOrderedNames(root: Syntax): string[] {
 }
 
 function listOrderedValues(node: Syntax): Syntax[] {
-  const { type = '', function_name: name = '', children = [] } = node;
+  const { type = '', function_name: name = '' } = node;
+  const children = argumentsOf(node);
   if (/^COMPARE_(?:LESS|GREATER)/.test(type) && node.left) return [node.left, node.right!];
   if (type === 'COMPARE_BETWEEN') return [node.input!];
   if ('modifiers' in node) return listSortKeys(node, node.modifiers as Syntax[]);
@@ -57,5 +59,5 @@ function listPlainNames(value: Syntax): string[] {
   if (value.class === 'STAR') return ['*'];
 
   const isPassedOn = value.type === 'OPERATOR_COALESCE' || keepsText.test(value.function_name ?? '');
-  return isPassedOn ? value.children!.flatMap(listPlainNames) : [];
+  return isPassedOn ? argumentsOf(value).flatMap(listPlainNames) : [];
 }

@@ -1,7 +1,7 @@
 /** Parses, prints and binds SQL with DuckDB itself. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Column, quoteText } from '../../../../protocol/sources/index.ts';
-import { readTree, type Select, type Syntax } from './tree.ts';
+import { listAll, readTree, type Select, type Syntax } from './tree.ts';
 
 /** A mistake in the asker's SQL. Its message may be sent to the asker. */
 export class SqlError extends Error {}
@@ -11,6 +11,8 @@ interface Parsed {
   readonly error_message?: string;
   readonly statements?: readonly { readonly node: Syntax }[];
 }
+
+const readingNodes = ['SELECT_NODE', 'SET_OPERATION_NODE', 'RECURSIVE_CTE_NODE'];
 
 let emptySelect: Syntax | undefined;
 
@@ -24,7 +26,13 @@ export async function parseStatement(db: DuckDBConnection, sql: string): Promise
   const parsed = readTree<Parsed>(String(json));
 
   if (parsed.error_type === 'parser') throw new SqlError(parsed.error_message);
-  if (parsed.statements?.length !== 1) throw new SqlError('Only one SELECT statement is allowed');
+
+  // A common table expression may also insert, update, delete or copy.
+  const isReading = listAll(parsed).every(
+    (node) => !('modifiers' in node) || readingNodes.includes(node.type!),
+  );
+  if (parsed.statements?.length !== 1 || !isReading)
+    throw new SqlError('Only one SELECT statement is allowed');
   return parsed.statements[0]!.node;
 }
 

@@ -5,7 +5,7 @@ import { maskCredentials } from '../../../host/release/credentials.ts';
 import type { Comparison } from '../../kinds/row-selection.ts';
 import { printExpression, readRow } from './parser.ts';
 import { resolveOffsets } from './resolve-offsets.ts';
-import { listAll, type Syntax } from './tree.ts';
+import { listAll, type Syntax, textOf } from './tree.ts';
 
 type Operator = Comparison['operator'];
 type Form = readonly [subject: Syntax, operator: Operator, constants: readonly Syntax[]];
@@ -19,7 +19,6 @@ const operators = new Map<string | undefined, readonly [Operator, Operator]>([
   ['COMPARE_LESSTHANOREQUALTO', ['<=', '>=']],
   ['COMPARE_GREATERTHANOREQUALTO', ['>=', '<=']],
   ['COMPARE_IN', ['IN', 'IN']],
-  ['COMPARE_NOT_IN', ['NOT IN', 'NOT IN']],
   ['OPERATOR_IS_NULL', ['IS NULL', 'IS NULL']],
   ['OPERATOR_IS_NOT_NULL', ['IS NOT NULL', 'IS NOT NULL']],
 ]);
@@ -65,6 +64,11 @@ function listForms(node: Syntax): Form[] {
       [node.input!, '<=', [node.upper!]],
     ];
 
+  if (node.type === 'OPERATOR_NOT') {
+    const [form] = listForms(node.children![0]!);
+    return form?.[1] === 'IN' ? [[form[0], 'NOT IN', form[2]]] : [];
+  }
+
   const [operator, exchanged] = operators.get(node.type) ?? [];
   if (operator === undefined) return [];
   const [first, ...others] = node.children ?? [node.left!, node.right!];
@@ -100,10 +104,7 @@ async function readConstant(
   const [value, isExact, ownType] = await readRow(db, `${resolved.sql}, typeof(${sql})`);
   const text = String(value);
   // A text takes the type of what it is compared with, which in a list may be another constant.
-  const isLiteral =
-    node.class === 'CONSTANT' &&
-    ownType === 'VARCHAR' &&
-    (type === 'TIMESTAMP' || node.value!.value === text);
+  const isLiteral = textOf(node) !== undefined && (type === 'TIMESTAMP' || textOf(node) === text);
   if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text))
     return undefined;
   // The server has the values before masking, so it could confirm a guessed credential.

@@ -5,7 +5,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { hasOffsetTime, isOffsetTime } from '../../../../protocol/sources/index.ts';
 import { readRow } from './parser.ts';
-import { listAll, type Syntax } from './tree.ts';
+import { argumentsOf, listAll, type Syntax } from './tree.ts';
 
 export interface ResolvedSql {
   readonly sql: string;
@@ -17,10 +17,13 @@ export interface ResolvedSql {
 interface Located extends Syntax {
   /** In bytes. */
   query_location?: number;
+  query_location_length?: number;
   child?: Located | null;
-  /** Of a bound function. */
-  name?: string;
-  cast_type?: object;
+  children?: Located[];
+  type_expr?: object;
+  /** The bound plan's name of a function, its value of a constant, and its type. */
+  qname?: { path: string[] };
+  value?: { value?: unknown };
   return_type?: object;
 }
 
@@ -35,10 +38,11 @@ const advice = 'A cast to TIMESTAMP ignores the offset of a computed text. Cast 
 const textAdvice =
   'A time with an offset is compared with text, letter by letter. Cast that text to TIMESTAMPTZ.';
 
-const textOf = ({ value }: Located) => String(value?.value);
+const textOf = ({ literal, value }: Located) => String(literal?.text ?? value?.value);
 const isConstant = ({ type }: Located) => type === 'VALUE_CONSTANT';
 const isCandidate = (node: Located) => isConstant(node) && isOffsetTime(textOf(node));
-const typeOf = (node: Located) => JSON.stringify(node.cast_type ?? node.return_type ?? '');
+const typeOf = (node: Located) => JSON.stringify(node.type_expr ?? node.return_type ?? '');
+const operandOf = (cast: Located) => cast.child ?? cast.children?.[0];
 const isCastTo = (type: RegExp, node: Located) => node.type === 'OPERATOR_CAST' && type.test(typeOf(node));
 
 /** The statement is bound, but does not run. Its tables must exist. */
@@ -49,7 +53,7 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
   const bound = await listNodes(db, 'json_serialize_plan($1::VARCHAR, optimize := false)', sql);
   const uses = findUses(parsed, bound);
   const castsComputedText = bound.some(
-    (node) => isCastTo(zonelessType, node) && typeOf(node.child!).includes('"VARCHAR"'),
+    (node) => isCastTo(zonelessType, node) && typeOf(operandOf(node)!).includes('"VARCHAR"'),
   );
 
   let bytes: Buffer = Buffer.from(sql);
@@ -69,14 +73,24 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
 
 function ordersAsText(node: Located): boolean {
   if (!/^COMPARE_(LESS|GREATER|BETWEEN)/.test(String(node.type))) return false;
-  const operands: Located[] = Object.values(node).map(Object);
-  return operands.some((one) => isCandidate(isCastTo(/"VARCHAR"/, one) ? one.child! : one));
+  return node.children!.some((one) => isCandidate(isCastTo(/"VARCHAR"/, one) ? operandOf(one)! : one));
 }
 
 /** A statement that fails has no expressions here, and reports its error when it runs. */
 async function listNodes(db: DuckDBConnection, serialize: string, sql: string): Promise<Located[]> {
   const [json] = await readRow(db, `SELECT ${serialize}`, [sql]);
-  return listAll(JSON.parse(String(json)));
+  const nodes: Located[] = listAll(JSON.parse(String(json)));
+  for (const node of nodes) if (node.type === 'OPERATOR_CAST') locateTypedConstant(node);
+  return nodes;
+}
+
+/** In `TIMESTAMP '…'`, only the cast has a position. It ends with the constant and its quotes. */
+function locateTypedConstant(cast: Located): void {
+  const constant = operandOf(cast)!;
+  if (!isCandidate(constant) || constant.query_location_length !== 0) return;
+
+  const end = cast.query_location! + cast.query_location_length!;
+  constant.query_location = end - Buffer.byteLength(`'${textOf(constant)}'`);
 }
 
 /** The use of each constant with an offset, or `undefined` if the plan does not show it. */
@@ -84,15 +98,17 @@ function findUses(parsed: readonly Located[], bound: readonly Located[]): Map<Lo
   const byLocation = new Map<number | undefined, Use>();
   function mark(node: Located | null | undefined, use: Use): void {
     if (node && isCandidate(node)) byLocation.set(node.query_location, use);
-    if (node?.name === 'list_value') for (const item of node.children ?? []) mark(item.child ?? item, use);
+    if (node?.qname?.path.at(-1) !== 'list_value') return;
+    for (const item of node.children ?? []) mark(operandOf(item) ?? item, use);
   }
 
   for (const node of bound) mark(node, 'other');
   for (const node of [...bound, ...parsed]) {
-    if (isCastTo(zonelessType, node)) mark(node.child, 'time');
-    if (isCastTo(zonedType, node)) mark(node.child, 'zoned');
+    if (isCastTo(zonelessType, node)) mark(operandOf(node), 'time');
+    if (isCastTo(zonedType, node)) mark(operandOf(node), 'zoned');
   }
-  for (const node of parsed) if (node.function_name === 'timezone') mark(node.children?.[1]?.child, 'zoned');
+  for (const node of parsed)
+    if (node.function_name === 'timezone') mark(argumentsOf(node)[1]?.child, 'zoned');
 
   // The plan has a repeated expression only once, as with GROUP BY.
   const constants = new Map(parsed.filter(isCandidate).map((node) => [node.query_location, node]));

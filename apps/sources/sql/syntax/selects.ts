@@ -116,10 +116,9 @@ export const dependsOnContext = (select: Select) =>
 /** Set if the SELECT makes one row of each filtered row, and keeps only the first ones. */
 export function findFirstRows(select: Select): FirstRows | undefined {
   const { select_list: outputs, modifiers } = select;
-  const { type, limit, offset } = modifiers.at(-1) ?? {};
+  const { limit_type: unit, limit, offset } = modifiers.at(-1) ?? {};
   const count = (integerOf(limit) ?? Number.NaN) + (offset ? (integerOf(offset) ?? Number.NaN) : 0);
-  if (type !== 'LIMIT_MODIFIER' || !(count >= 0) || modifiers[0]!.type === 'DISTINCT_MODIFIER')
-    return undefined;
+  if (unit !== 'ROW_COUNT' || !(count >= 0) || modifiers[0]!.type === 'DISTINCT_MODIFIER') return undefined;
   if (select.group_sets.length > 0 || groupsByAll(select) || select.having || select.qualify)
     return undefined;
 

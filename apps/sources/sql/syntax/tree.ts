@@ -7,11 +7,15 @@ export interface Syntax {
   alias?: string;
 
   column_names?: string[];
-  value?: { type: { id: string }; value?: unknown };
+  literal?: { kind: string; text: string };
   function_name?: string;
   /** In `text.lower()`, the column stands here. */
   schema?: string;
   catalog?: string;
+  /** Only for a name of more than three parts. */
+  qualified_name?: { path: string[] };
+  arguments?: { name: string; expression: Syntax }[];
+  /** The operands of an operator or a set operation. */
   children?: Syntax[];
   child?: Syntax | null;
   left?: Syntax;
@@ -28,6 +32,7 @@ export interface Syntax {
   arg_orders?: Ordering[];
   limit?: Syntax | null;
   offset?: Syntax | null;
+  limit_type?: string;
 
   relation_name?: string;
   columns?: boolean;
@@ -81,7 +86,14 @@ export const bareNameOf = (node: Syntax) =>
   node.column_names?.length === 1 ? columnNameOf(node) : undefined;
 
 export const integerOf = (node: Syntax | null | undefined) =>
-  node?.class === 'CONSTANT' && node.value!.type.id === 'INTEGER' ? Number(node.value!.value) : undefined;
+  node?.literal?.kind === 'INTEGER' ? Number(node.literal.text.replaceAll('_', '')) : undefined;
+
+export const textOf = (node: Syntax | undefined) =>
+  node?.literal?.kind === 'STRING' ? node.literal.text : undefined;
+
+/** The arguments of a function, or the operands of an operator. */
+export const argumentsOf = (node: Syntax) =>
+  node.arguments?.map(({ expression }) => expression) ?? node.children ?? [];
 
 export const toColumn = (name: string): Syntax => ({
   class: 'COLUMN_REF',
@@ -92,7 +104,7 @@ export const toColumn = (name: string): Syntax => ({
 
 export function listChildren(node: object): Syntax[] {
   return Object.entries(node)
-    .filter(([key, value]) => key !== 'cast_type' && typeof value === 'object' && value !== null)
+    .filter(([key, value]) => key !== 'type_expr' && typeof value === 'object' && value !== null)
     .map(([, value]) => value);
 }
 
@@ -119,7 +131,14 @@ export function listConjuncts(node: Syntax | null | undefined): Syntax[] {
 /** Every word of these nodes that may name a column, in lower case. */
 export function collectNames(nodes: readonly Syntax[]): Set<string> {
   const words = nodes.flatMap((node) =>
-    [node.column_names, node.using_columns, node.schema, node.catalog, node.relation_name].flat(),
+    [
+      node.column_names,
+      node.using_columns,
+      node.schema,
+      node.catalog,
+      node.qualified_name?.path,
+      node.relation_name,
+    ].flat(),
   );
   return new Set(words.flatMap((word) => (word ? lower(word) : [])));
 }
@@ -140,12 +159,11 @@ export const keyOf = (node: Syntax) =>
     key === 'column_names' ? [value.at(-1).replace(/[A-Z]/g, lower)] : value,
   );
 
-/** `JSON.parse` alone would round the constants above 2^53. */
+/** Drops the positions in the text. Also drops the second copy of each name, which would undo a renaming. */
 export function readTree<Tree = Syntax>(json: string): Tree {
-  const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
-  return JSON.parse(json, (key, value, context?: { source: string }) => {
-    if (key === 'query_location') return undefined;
-    return typeof value === 'number' && String(value) !== context!.source ? rawJSON(context!.source) : value;
+  return JSON.parse(json, (key, value) => {
+    const isCopy = key === 'qualified_name' && value.path.length <= 3;
+    return isCopy || key.startsWith('query_location') ? undefined : value;
   });
 }
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ...calls.values import to_json
 from ...protocol.wire import AmpError, Message, now_ms
 from ...queue.queues import WAIT_MS
-from ..keyed.texts import is_unsupported, warn_once, without_none
+from ..keyed.texts import warn_once, without_none
 
 if TYPE_CHECKING:
     from .journal import Journal, Step
@@ -66,7 +66,7 @@ class IdleWatch:
                 if "value" in record:
                     return str(record["value"])
         except AmpError as error:
-            if error.code != "AMP-2008" and not is_unsupported(error):
+            if error.code != "AMP-2008":
                 raise
         self._release()
         return await asyncio.Future[str]()
@@ -119,7 +119,7 @@ class IdleWatch:
                     await self._journal.attempt.report("suspend", **terms)
                 sent = terms
         except AmpError as error:
-            warn_once(f"A handler starts again after each wait, unless its node and the keepers run 0.8.0: {error}")
+            warn_once(f"A handler starts again after its wait: {error}")
             self._release()
 
     async def _release_on_drain(self) -> None:

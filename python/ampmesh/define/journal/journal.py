@@ -330,8 +330,6 @@ class Journal:
             return
         if not self.undoables and UNDO_WANTED not in self.records:
             self.writer.add(UNDO_WANTED)
-            if "hasHistory" not in self.attempt.claimed:
-                self.writer.warn("cannot undo its steps if it is stopped, because the keepers' leader needs 0.8.0")
         self.undoables[step.id] = step
 
     def _has_ended(self) -> bool:
@@ -359,8 +357,7 @@ class Journal:
 
         self.writer.warn(f"has stopped, because {problem}. It continues after a rollback")
         self.connection.workload._record(self.init.skill, "failed", "AMP-1432", problem)
-        shown = {"problem": problem} if "hasHistory" in self.attempt.claimed else {}
-        self.suspend({"delayMs": STOPPED_MS, "pausesDeadline": self.may_wait, **shown})
+        self.suspend({"delayMs": STOPPED_MS, "pausesDeadline": self.may_wait, "problem": problem})
         return False
 
     def _describe_path(self, missing: Message) -> str:

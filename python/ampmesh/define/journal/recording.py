@@ -33,13 +33,14 @@ NEVER_RECORDED = {
 # These arguments do not identify a step, so a new version may change them.
 UNIDENTIFYING = ("timeout", "attempts", "listener", "checking", "requesting")
 
-# A stored step names a class by the module that it had in release 0.10.0, so that every release can read it.
+# Stored steps name these classes by their earlier modules. Release 0.12.0 reads only those names.
 STORED_MODULES = {
     "ampmesh.thinking.account": "ampmesh.account",
     "ampmesh.apps.asking": "ampmesh.asking",
     "ampmesh.graph.beliefs": "ampmesh.beliefs",
     "ampmesh.work.offers": "ampmesh.calls",
     "ampmesh.define.directory": "ampmesh.directory",
+    "ampmesh.graph.claims": "ampmesh.graph",
     "ampmesh.graph.graph": "ampmesh.graph",
     "ampmesh.graph.memory": "ampmesh.memory",
     "ampmesh.connection.node": "ampmesh.node",
@@ -47,6 +48,7 @@ STORED_MODULES = {
     "ampmesh.calls.values": "ampmesh.values",
     "ampmesh.decisions.votes": "ampmesh.votes",
 }
+CURRENT_MODULES = {stored: current for current, stored in STORED_MODULES.items()}
 
 
 def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Method], Method]:
@@ -132,17 +134,8 @@ def _pack(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return [kind, [_pack(one) for one in value], getattr(value, "__dict__", {})]
     if dataclasses.is_dataclass(value):
-        # After a rollback, an earlier release would refuse a field that it lacks.
-        fields = [one for one in dataclasses.fields(value) if "since" not in one.metadata or _is_set(value, one.name)]
-        packed = {one.name: _pack(getattr(value, one.name)) for one in fields}
-        # It ignores a third item, which suits a field that is always set.
-        aside = {one.name: packed.pop(one.name) for one in fields if "aside" in one.metadata}
-        return [kind, packed, aside] if aside else [kind, packed]
+        return [kind, {one.name: _pack(getattr(value, one.name)) for one in dataclasses.fields(value)}]
     return value
-
-
-def _is_set(value: Any, name: str) -> bool:
-    return getattr(value, name) not in (None, {})
 
 
 def _unpack(packed: Any, node: Node) -> Any:
@@ -166,7 +159,8 @@ def _unpack(packed: Any, node: Node) -> Any:
 def _find_class(kind: str) -> Any:
     """A record can name only a list, a tuple or a dataclass of this package."""
     module, _, name = kind.partition(":")
-    if module in STORED_MODULES.values():
+    if module in CURRENT_MODULES:
+        module = CURRENT_MODULES[module]
         importlib.import_module(module)
 
     found = getattr(sys.modules.get(module), name, None) if module.split(".")[0] in ("ampmesh", "builtins") else None

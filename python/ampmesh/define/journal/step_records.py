@@ -8,9 +8,9 @@ from collections import Counter, defaultdict
 from typing import Any
 
 from ...calls.values import encode, to_json
-from ...protocol.wire import AmpError, Message, log, mask_secrets, now_ms
+from ...protocol.wire import Message, log, mask_secrets, now_ms
 from ...queue.queues import Attempt
-from ..keyed.texts import derive_id, is_unsupported, warn_once, without_none, write_text
+from ..keyed.texts import derive_id, warn_once, without_none, write_text
 
 RECORDS_MAX = 20_000
 # Inner records, such as finished parts, count separately. The keepers delete them when their step has succeeded.
@@ -26,7 +26,7 @@ NOTE_START = re.compile(r'\{(?:"amp/single-use":"[^"]*",)?"about":')
 
 
 class RecordedSteps:
-    """A step's id is a hash of its name, its input and the number of equal steps before it, as in release 0.7.0."""
+    """A step's id is a hash of its name, its input and the number of equal steps before it."""
 
     def __init__(self, texts: dict[str, str]) -> None:
         self.texts = texts
@@ -162,14 +162,9 @@ class RecordWriter:
 
     async def _send_deferred(self) -> None:
         async with self._lock:
-            try:
-                while self._deferred and self.is_durable:
-                    terms = {"tasks": await self._take_batch()}
-                    self._attempt.heed((await self._attempt.queue._call("record", terms, seconds=math.inf))[-1])
-            except AmpError as error:
-                if not is_unsupported(error):
-                    raise
-                self.stop("the keepers and this agent's node need release 0.7.0")
+            while self._deferred and self.is_durable:
+                terms = {"tasks": await self._take_batch()}
+                self._attempt.heed((await self._attempt.queue._call("record", terms, seconds=math.inf))[-1])
 
     async def _take_batch(self) -> list[Message]:
         batch: list[Message] = []

@@ -46,8 +46,7 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
     if journal.is_interrupted:
         raise Suspended(journal.suspension.result()) if journal.suspension.done() else GivenBack
     running.result()
-    if "hasHistory" in journal.attempt.claimed:
-        await journal.attempt.report("record", step=UNDO_ENDED, value="{}")
+    await journal.attempt.report("record", step=UNDO_ENDED, value="{}")
 
 
 def _waits(journal: Journal, step: Step) -> bool:

@@ -27,7 +27,7 @@ NEEDS_APPROVAL = "amp/needs-approval"
 UNANSWERED = {"verdict": "deny", "reason": "nobody answered in time"}
 UNVERIFIED = {
     "verdict": "deny",
-    "reason": "it was not checked against the skill's approvers, which needs release 0.9.0 on the node and the keepers",
+    "reason": "it was not checked against the skill's approvers",
 }
 # See protocol/decisions/approvers.ts.
 APPROVERS_MARK = "amp/approvers"

@@ -15,8 +15,8 @@ from ...queue.queues import TRANSIENT, WAIT_MS, Queue
 from ..journal.idle import DELAY_MS_MAX
 from ..journal.journal import read_journal, read_step
 from ..typed import Skill, misuse
-from .live import NEEDS_RELEASE, LiveReader, notify
-from .texts import derive_id, from_text, is_unsupported, queue_of_state, to_text, warn_once, without_none
+from .live import LiveReader, notify
+from .texts import derive_id, from_text, queue_of_state, to_text, warn_once, without_none
 
 KEY_BYTES_MAX = 128
 # Most calls end sooner, and then need no request to learn whether they wait.
@@ -169,16 +169,7 @@ class KeyedCall:
         }
 
         # The request is repeated for a minute, and keepers know its id for longer.
-        try:
-            [added] = await self._queue._call("add", {"tasks": [{"id": self._id, **plain, **without_none(terms)}]})
-        except AmpError as error:
-            if not is_unsupported(error) or not any(terms.values()) or options.idempotency_key or options.delay:
-                raise
-            if terms["isRead"]:
-                warn_once(NEEDS_RELEASE)
-            self._id = new_id()
-            await self._queue._call("add", {"tasks": [{"id": self._id, **plain}]})
-            return
+        [added] = await self._queue._call("add", {"tasks": [{"id": self._id, **plain, **without_none(terms)}]})
 
         if added.get("isConflict"):
             raise AmpError("AMP-2004", "The idempotency key was used with another input. Use a new one.")
@@ -210,13 +201,8 @@ class KeyedCall:
         terms: Message = {"id": self._id, "waited": 0, "waitMs": WAIT_MS}
 
         while True:
-            try:
-                terms.update(self._reader.cursor if self._reader else {})
-                [followed] = await _until_answered(lambda: self._queue._call("follow", terms))
-            except AmpError as error:
-                if not is_unsupported(error):
-                    raise
-                return warn_once(NEEDS_RELEASE) if self._reader else None
+            terms.update(self._reader.cursor if self._reader else {})
+            [followed] = await _until_answered(lambda: self._queue._call("follow", terms))
 
             if self._reader is not None:
                 await self._reader.read(followed)
@@ -277,10 +263,6 @@ class KeyedCall:
 
         is_refused = not self._is_stored and error.code in ("AMP-1005", "AMP-1009", "AMP-1212", "AMP-2004", "AMP-2005")
         what = str(error).removeprefix(f"{error.code} ")
-        if is_refused and is_unsupported(error) and self._options.winner:
-            what += " A part with a key needs release 0.11.0 on this node and on the keepers."
-        elif is_refused and is_unsupported(error):
-            what += " Calls with a key need nodes of release 0.6.0, and a delay or an idempotency key 0.7.0."
         return AmpError(error.code, what, {"outcome": "not-started" if is_refused else "unknown"})
 
 

@@ -9,14 +9,13 @@ from typing import Any
 from ...connection.connection import Connection
 from ...protocol.wire import AmpError, Message
 from ...queue.queues import Attempt
-from .texts import from_text, is_unsupported, to_text, warn_once
+from .texts import from_text, to_text
 
 # Later items arrive with the result.
 LIVE_CHARS_MAX = 4 * 1024 * 1024
 CHUNK_CHARS_MAX = 8 * 1024
 REQUEST_CHARS_MAX = 16 * 1024
 CHUNKS_AT_ONCE = 500
-NEEDS_RELEASE = "A live skill waits for its key and its commit, because the keepers or a node do not run release 0.7.0."
 
 
 async def notify(listener: Callable[..., object], *given: Any) -> None:
@@ -53,11 +52,9 @@ class LiveWriter:
                 count = sum(length <= REQUEST_CHARS_MAX for length in accumulate(map(len, chunks)))
                 terms = {**self._attempt.fenced, "from": self._sent_count, "chunks": chunks[:count]}
                 [self._sent_count] = (await self._attempt.queue._request("emit", terms))["items"]
-        except AmpError as error:
+        except AmpError:
             # The result has all items.
             self._has_failed = True
-            if is_unsupported(error):
-                warn_once(NEEDS_RELEASE)
 
 
 class LiveReader:

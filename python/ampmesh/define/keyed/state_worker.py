@@ -27,7 +27,7 @@ from ..journal.undo import undo_steps
 from ..serving import SkillHandler, SkillRequest
 from .live import LiveWriter
 from .states import NewerState, read_state, write_state
-from .texts import from_text, is_unsupported, queue_of_state, to_text, warn_once
+from .texts import from_text, queue_of_state, to_text
 
 CLAIMED_AT_ONCE = 500
 # How long other replicas have to take a call that this one has failed at, before the caller gets that failure.
@@ -301,21 +301,14 @@ def _open_task(connection: Connection, claimed: Message, call: Message) -> Task:
 
 
 async def _load_steps(attempt: Attempt) -> dict[str, str]:
-    """A call whose steps cannot be read waits, because it would repeat them."""
     records: dict[str, str] = {}
     terms = attempt.fenced if attempt.claimed.get("progress") == {"hasSteps": True} else None
 
-    try:
-        while terms:
-            page = await attempt.queue._request("steps", terms)
-            for one in page["items"]:
-                records[one["step"]] = await attempt.queue._unpack(one)
-            terms = {**terms, "after": page["explain"]["next"]} if "next" in page["explain"] else None
-    except AmpError as error:
-        if not is_unsupported(error):
-            raise
-        warn_once("A call with recorded steps waits until the keepers' leader and its replica's node run 0.7.0.")
-        raise GivenBack from None
+    while terms:
+        page = await attempt.queue._request("steps", terms)
+        for one in page["items"]:
+            records[one["step"]] = await attempt.queue._unpack(one)
+        terms = {**terms, "after": page["explain"]["next"]} if "next" in page["explain"] else None
     return records
 
 

@@ -11,7 +11,7 @@ from ..running import call
 from ..typed import State
 from .texts import from_text, to_text, write_text
 
-# Release 0.6.0 ignores versions. This first entry of `types` names no field, so that release refuses the state.
+# The first entry of `types` in a stored state with a version. Release 0.12.0 expects it there.
 VERSION_GUARD = [["a state with a version needs ampmesh 0.7.0"], "date"]
 
 

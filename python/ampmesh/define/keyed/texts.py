@@ -46,11 +46,6 @@ def derive_id(*parts: str | int) -> str:
     return f"{digits[:8]}-{digits[8:12]}-7{digits[12:15]}-8{digits[15:18]}-{digits[18:30]}"
 
 
-def is_unsupported(error: AmpError) -> bool:
-    """Whether a node or the leader has refused a verb or a field that only release 0.7.0 and later know."""
-    return error.code in ("AMP-1005", "AMP-1009")
-
-
 def warn_once(line: str) -> None:
     if line not in _warned:
         remember(_warned, line, None)

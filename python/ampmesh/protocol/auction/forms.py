@@ -15,7 +15,7 @@ BID_SKILL = "amp:part-bid"
 TURN_SKILL = "amp:turn"
 AUCTION_MARK = "amp/auction"
 
-# The reasons of a `refuse`. Before 0.10.0, a TypeScript agent gave the last one in both cases.
+# The reasons of a `refuse`.
 BUSY = "busy"
 DECLINED = "declined"
 UNCLEAR = "does not bid"

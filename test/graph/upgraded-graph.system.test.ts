@@ -8,6 +8,7 @@ import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { equipmentText } from './disk-mesh.ts';
+import { runCommand } from './real-disks.ts';
 
 const mesh = nodesAsProcesses();
 afterAll(() => mesh.stop());
@@ -76,6 +77,6 @@ test('the graph of 0.6.0 opens whole, although its migration is killed', async (
   await mesh.restart(0);
   expect(await readAll(0)).toEqual(expected);
 
-  const upgraded = await open(0, 'cat');
-  expect(await upgraded.erase(ids[0]!)).toMatchObject({ outcome: 'hidden' });
+  const { out } = await runCommand(mesh.folder, mesh.nodes[0]!, 'graph', 'erase', ids[0]!, '--json');
+  expect(JSON.parse(out)).toMatchObject({ outcome: 'hidden' });
 });
