@@ -118,3 +118,8 @@ function addAbsent({ electorate, absentWeight }: OpenVote): Electorate {
   }));
   return { ...electorate, voters: [...electorate.voters, ...absent] };
 }
+
+/** Whether one voter breaks a tie. A tie is no majority, so under that rule the requester must ask for it. */
+export function breaksTie({ rule, tieBreak }: { rule: string; tieBreak?: boolean | undefined }): boolean {
+  return tieBreak ?? (rule !== 'majority' && rule !== 'weighted');
+}

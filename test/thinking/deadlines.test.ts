@@ -81,7 +81,7 @@ test('a tie-break may take longer than all ballots', () =>
       });
     const [chair] = await mesh.start(voter('yes'), voter('no'));
 
-    expect(await chair.decide({ ...question, voters: ['yes', 'no'] })).toMatchObject({
+    expect(await chair.decide({ ...question, voters: ['yes', 'no'], tieBreak: true })).toMatchObject({
       outcome: 'no',
       usage: { calls: 3 },
     });

@@ -17,7 +17,7 @@ test.for([
   ['yes yes no@6', { timeoutMs: 60_000 }, { ballots: { voter2: ['no'] }, seconds: 6 }],
   ['yes no yes@2.1', { timeoutMs: 2_000, tieBreak: false }, { reason: 'tied', missing: ['voter2'] }],
   ['yes no yes@20', { rule: 'unanimity' }, { reason: 'missed', seconds: 4 }],
-  ['yes@20 no@20', {}, { reason: 'tie-break', seconds: 40 }],
+  ['yes@20 no@20', { tieBreak: true }, { reason: 'tie-break', seconds: 40 }],
   ['yes no - - -', { tieBreak: false }, { outcome: 'undecided', reason: 'tied', seconds: 0 }],
 ] as const)('the ballots %s with %j give %j, and prove their voters', ([ballots, init, expected]) =>
   inCommittee(ballots, {}, async ({ vote, voters, world }) => {
@@ -44,7 +44,7 @@ test('one of three machines cannot decide a majority vote, even if only two ball
 
 test('a leader that abstains ends the wait for a tie-break', () =>
   inCommittee('yes no - - -', { nodes: 2 }, async ({ vote }) => {
-    const ends = await Promise.all(Array.from({ length: 10 }, () => vote()));
+    const ends = await Promise.all(Array.from({ length: 10 }, () => vote({ tieBreak: true })));
     expect(new Set(ends.map(({ reason, seconds }) => `${reason} ${seconds}`))).toEqual(
       new Set(['tied 0', 'tie-break 0']),
     );

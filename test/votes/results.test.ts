@@ -27,7 +27,7 @@ test('a result counts each voter and machine once, and gives the errors of faile
 
 test('a verified certificate names the voter that broke its tie', () =>
   inCommittee('yes no', { nodes: 1 }, async ({ vote, voters, world }) => {
-    const { outcome, certificate } = await vote();
+    const { outcome, certificate } = await vote({ tieBreak: true });
     const breaker = voters[outcome === 'yes' ? 0 : 1]!.did;
     expect(verifyCertificateFile(JSON.stringify(certificate), world.agentKeys)).toMatchObject({
       value: { text: expect.stringContaining(`tie-break: ${breaker} chose ${outcome}`) },

@@ -76,6 +76,7 @@ test.for<[object, number[], number]>([
 
 test("an older requester's tie-break ends 12 s after the deadline", () => {
   const nodes = openVote('ab', {
+    rule: 'approval',
     tieBreak: undefined,
     deadlineAt: 20_000,
     closeEarly: { waitForLive: true },

@@ -261,14 +261,15 @@ class AgentRequests(AgentBase):
         rule: Rule = "majority",
         timeout: float | None = None,
         machines_min: int = 1,
-        tie_break: bool = True,
+        tie_break: bool | None = None,
         budget: Budget | None = None,
         record: str | None = None,
     ) -> Decision:
         """Hold a signed vote among `voters`, or among up to `count` other agents whose capabilities match `who`.
 
         Ballots have 10 s. With a `timeout`, every rule but "byzantine" waits that long for all voters on live machines.
-        With `tie_break=False`, a tie is undecided. A `budget` limits the voters' LLM calls.
+        With `tie_break`, one random voter breaks a tie. That is the default, except under "majority".
+        A `budget` limits the voters' LLM calls.
         With a `record`, each ballot is weighed by its voter's rated ballots in the votes with that name.
         """
         check_budget({} if budget is None else budget, Budget)
@@ -276,6 +277,8 @@ class AgentRequests(AgentBase):
             raise misuse("`decide` takes `voters` or `who`, but not both.")
         if (who is None and not voters) or isinstance(voters, str):
             raise misuse('`decide` needs voters=["name", …], or the result of `find` as `voters`.')
+        if tie_break is None:
+            tie_break = rule != "majority"
         ends_at = time.monotonic() + (VOTE_SECONDS if timeout is None else timeout)
         if who is not None:
             with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
