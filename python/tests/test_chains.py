@@ -114,15 +114,11 @@ def test_a_chain_begins_grows_and_travels_as_the_table_says() -> None:
 
 @in_mesh
 @pytest.mark.parametrize("seed", SEEDS)
-async def test_a_circle_warns(mesh: Mesh, caplog: pytest.LogCaptureFixture, seed: int) -> None:
+async def test_a_circle_ends_by_itself(mesh: Mesh, seed: int) -> None:
     members, provider, seconds = await start_circle(mesh, seed, "free", None)
     await mesh.user.call(BEGIN, "")
-    for _ in range(200):
-        if provider.calls >= 21:
-            break
-        await asyncio.sleep(seconds / 2 + 0.2)
-
-    assert f"The reactions of {', '.join(name for name, _ in members)} keep" in caplog.text
+    await asyncio.sleep((100 * len(members) + 3) * (seconds + 2))
+    assert provider.calls == 100 * len(members)
 
 
 @in_mesh
@@ -136,12 +132,12 @@ async def test_a_circle_stops_at_its_budget_and_the_next_one_runs(mesh: Mesh, se
 
 
 @in_mesh
-async def test_a_loop_that_doubles_warns_early(mesh: Mesh, caplog: pytest.LogCaptureFixture) -> None:
+async def test_a_loop_that_doubles_ends(mesh: Mesh) -> None:
     provider, member = Provider(mesh, 10), ("all", "topic")
     await mesh.start(*(make_member(Agent(name), member, member) for name in ("ann", "ben", "cy")))
     await wake(mesh.user, member)
-    await asyncio.sleep(35)
-    assert (provider.calls, "in a loop" in caplog.text) == (45, True)
+    await asyncio.sleep(120)
+    assert provider.calls == 300
 
 
 @in_mesh

@@ -1,4 +1,4 @@
-/** Every loop of reactions warns, none outlives a chain's budget, and work that ends causes no warning. */
+/** No loop of reactions outlives its limit, and work that ends causes no warning. */
 import { setTimeout } from 'node:timers/promises';
 import { type AgentDefinition, defineAgent, defineSkill, defineTopic, type Self } from 'ampmesh';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
@@ -42,16 +42,21 @@ const circles = Array.from({ length: isLong ? 100 : eventKinds.length }, (_, see
   return { members, llmMs: pick([100, 1_000, 4_000, 30_000]), kinds: members.map(({ kind }) => kind).join() };
 });
 
-test.for(circles)('a circle of $kinds with calls of $llmMs ms warns', async ({ members, llmMs }) => {
-  const { warnings } = await observe(llmMs, async (mesh, seen) => {
+test.for(circles)('a circle of $kinds with calls of $llmMs ms ends by itself', async ({ members, llmMs }) => {
+  const payers = Array.from({ length: 600 }, (_, turn) => members[turn % members.length]!).map((one) =>
+    one.delegates ? 'editor' : one.name,
+  );
+  const expected = payers.findIndex(
+    (payer, turn) => payers.slice(0, turn).filter((one) => one === payer).length === 100,
+  );
+
+  const { calls } = await observe(llmMs, async (mesh, seen) => {
     await mesh.start(...defineCircle(members));
     await mesh.user.call(begin, '');
-    await mesh.until(() => seen.calls >= 30, 40 * (llmMs + 3_000));
+    await mesh.until(() => seen.calls >= expected, expected * (llmMs + 3_000));
+    await mesh.sleep(3 * (llmMs + 3_000));
   });
-
-  expect(warnings[0]?.calls).toBe(19);
-  for (const { name } of members) expect(warnings[0]?.text).toContain(name);
-  expect(new Set(warnings.map(({ text }) => text)).size).toBe(warnings.length);
+  expect(calls).toBe(expected);
 });
 
 test.for(circles)(
@@ -86,16 +91,16 @@ function defineChorus(budget?: AgentDefinition['budget']) {
   return { agents, all };
 }
 
-test('three agents that answer each other on one topic warn within 45 calls, or stop after 30', async () => {
+test('three agents that answer each other on one topic stop after 300 calls, or at their budget', async () => {
   const run = (budget?: AgentDefinition['budget']) =>
     observe(10_000, async (mesh) => {
       const { agents, all } = defineChorus(budget);
       await mesh.start(...agents);
       await wake(mesh.user, all);
-      await mesh.sleep(budget ? 120_000 : 45_000);
+      await mesh.sleep(120_000);
     });
 
-  expect((await run()).warnings[0]?.calls).toBeLessThanOrEqual(45);
+  expect(await run()).toEqual({ calls: 300, warnings: [] });
   expect(await run({ calls: 10, per: 'chain' })).toEqual({ calls: 30, warnings: [] });
 });
 

@@ -37,7 +37,6 @@ async function startCircle(mesh: NodesAsProcesses, budget?: AgentDefinition['bud
   const seen = { thoughts: 0, refusals: [] as unknown[] };
 
   async function onTopic(_: unknown, { call }: HandlerContext): Promise<void> {
-    if (seen.thoughts === 30) return;
     try {
       await call('think');
     } catch (error) {
@@ -59,20 +58,11 @@ async function startCircle(mesh: NodesAsProcesses, budget?: AgentDefinition['bud
   return { seen, begin: () => wake(user!, writer) };
 }
 
-test('`status` and `doctor` name a circle with a thin agent and a queue, and find no fault in it', async () => {
-  const mesh = openMesh();
-  const { seen, begin } = await startCircle(mesh);
+test('a circle with a thin agent and a queue ends after 100 thoughts', async () => {
+  const { seen, begin } = await startCircle(openMesh());
   await begin();
-  await until(() => seen.thoughts === 30);
-
-  const { httpUrl, token } = mesh.nodes[0]!;
-  const own = { AMPMESH_NODE: httpUrl, AMPMESH_TOKEN: token, AMPMESH_HOME: join(mesh.folder, 'home') };
-  for (const command of ['status', 'doctor']) {
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [bin, command], {
-      env: { ...process.env, ...own },
-    });
-    expect((stdout + stderr).replaceAll(/\s+/g, ' ')).toContain('The reactions of clerk, critic, writer');
-  }
+  await until(() => seen.refusals.length > 0 || seen.thoughts > 100);
+  expect(seen).toMatchObject({ thoughts: 100, refusals: [{ code: 'AMP-2102' }] });
 });
 
 test("a thin agent's budget ends one chain, and the next one is served", async () => {

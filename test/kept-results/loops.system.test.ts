@@ -33,11 +33,9 @@ async function converse(
   await mesh.until(() => mesh.logs);
 }
 
-test('a conversation of 300 turns without a budget runs to its end', () =>
+test('a conversation of 200 turns without a budget runs to its end', () =>
   testMesh(scripted, async (mesh) => {
-    const printed = vi.spyOn(console, 'warn').mockReturnValue();
-    await converse(mesh, 300, {});
-    printed.mockRestore();
+    await converse(mesh, 200, {});
     expect(mesh.logs).toEqual(['bo: done']);
   }));
 

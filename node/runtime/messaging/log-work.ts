@@ -17,8 +17,7 @@ export function logWork(
     reporter.llmUse = { calls: sum.calls + calls, tokens: sum.tokens + tokens, cost: sum.cost + cost };
     return;
   }
-  if (report.step === 'reactions')
-    reporter.loop = { atMs: core.clock.nowMs(), circle: /^[\w.~, -]+$/.exec(report.text ?? '')?.[0] };
+  if (report.step === 'reactions') reporter.loopAtMs = core.clock.nowMs();
 
   // The event would tell a guest the name of any agent.
   if (link?.access?.limits !== undefined) return;

@@ -49,7 +49,6 @@ class Life:
     """A budget has refused an LLM call of a framework."""
     is_llm_down: bool = False
     """The provider has failed the latest such call."""
-    has_called_llm: bool = False
     """It counts for the width of its chain."""
     span: "NoSpan | None" = None
     """That of a handler which is no skill."""
