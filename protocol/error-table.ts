@@ -226,7 +226,7 @@ export const errorTable = {
   },
   'AMP-1432': {
     name: 'replay-diverged',
-    todo: 'Roll the agent back, or cancel the call. "ampmesh why ID" names the step that differs.',
+    todo: 'Roll the agent back, cancel the call, or release it with "ampmesh queue retry --force". "ampmesh why ID" names the step that differs.',
   },
   'AMP-1501': { name: 'bad-config', todo: 'Correct the setting that this message names.' },
   'AMP-1502': { name: 'bad-usage', todo: 'See `ampmesh help`.' },

@@ -39,6 +39,7 @@ interface QueueFlags
   readonly delete?: boolean;
   readonly errors?: boolean;
   readonly dead?: boolean;
+  readonly force?: boolean;
   readonly all?: boolean;
   readonly open?: boolean;
   readonly paused?: boolean;
@@ -215,10 +216,9 @@ export function addQueueCommand(program: Command): void {
       print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
     }),
   );
-  add('retry <queue> [id]', 'retry a task, or a call that has failed or stopped', retry).option(
-    '--dead',
-    'apply the command to all tasks that have failed permanently (dead letters)',
-  );
+  add('retry <queue> [id]', 'retry a task, or a call that has failed or stopped', retry)
+    .option('--dead', 'apply the command to all tasks that have failed permanently (dead letters)')
+    .option('--force', 'let a call that has stopped on another path continue, although it may act twice');
   add('rollback <queue> <id>', 'resume a task from an earlier checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
   ).requiredOption(
@@ -326,15 +326,15 @@ async function* listInState(queue: Queue, state: QueuedState | 'failed'): AsyncI
 }
 
 /** The owner of a state may retry the calls of others. */
-async function retryTask({ agent, queue }: Asked, id: string): ReturnType<Queue['retry']> {
+async function retryTask({ agent, queue, flags }: Asked, id: string): ReturnType<Queue['retry']> {
   for (const owner of isStateQueue(queue.name) ? await listStateKeys() : []) {
     try {
-      return await agent.queue(queue.name, { owner }).retry(id);
+      return await agent.queue(queue.name, { owner }).retry(id, flags);
     } catch (error) {
       if (!['AMP-2002', 'AMP-1212'].includes(Object(error).code)) throw error;
     }
   }
-  return queue.retry(id);
+  return queue.retry(id, flags);
 }
 
 async function retry(asked: Asked): Promise<void> {

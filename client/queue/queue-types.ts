@@ -134,8 +134,11 @@ export interface Queue<Value = unknown, Result = unknown> {
   remove(ids: readonly string[]): Promise<string[]>;
   /** Deletes the queue with all its tasks, results, schedules and settings. Needs the operator's token. */
   delete(): Promise<void>;
-  /** Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. */
-  retry(id: string): Promise<TaskShown>;
+  /**
+   * Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. With `force`, a
+   * durable call that has stopped on another path continues on that path.
+   */
+  retry(id: string, init?: { readonly force?: boolean | undefined }): Promise<TaskShown>;
   /** Begin again from a checkpoint, or from 0. Later checkpoints and the result are marked superseded. */
   rollback(id: string, to: number): Promise<TaskShown>;
   /** Add this task at each time of a cron pattern; the time zone defaults to UTC, and `overlap` to `allow`. */

@@ -7,7 +7,7 @@ chat = Skill("chat", "Answers in a conversation", state=State("conversation", {"
 assistant = Agent("assistant")
 
 
-@assistant.skill(chat, replay="strict")
+@assistant.skill(chat)
 async def answer(text: str, task: Task) -> AsyncIterator[str]:
     task.state["turns"].append(text)
     yield f"This is turn {len(task.state['turns'])}."

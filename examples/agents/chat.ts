@@ -8,7 +8,6 @@ export const chat = defineSkill({
   state,
   stream: true,
   live: true,
-  replay: 'strict',
 });
 
 export const assistant = defineAgent({

@@ -1,9 +1,7 @@
 # An assistant remembers each person's conversation.
 from ampmesh import Agent, Skill, State, Task
 
-chat: Skill[str, str] = Skill(
-    "chat", "Answers in a conversation", state=State("conversation", {"turns": []}), replay="strict"
-)
+chat: Skill[str, str] = Skill("chat", "Answers in a conversation", state=State("conversation", {"turns": []}))
 
 assistant = Agent("assistant")
 website = Agent("website")

@@ -5,7 +5,6 @@ const chat = defineSkill({
   name: 'chat',
   description: 'Answers in a conversation',
   state: { name: 'conversation', initial: { turns: [] as string[] } },
-  replay: 'strict',
 });
 
 export const assistant = defineAgent({

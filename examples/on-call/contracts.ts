@@ -42,7 +42,6 @@ export const respond = defineSkill({
   description: 'Responds to an alarm',
   input: z.object({ raisedAt: z.number() }),
   state: { name: 'on-call', initial: { closedAt: 0, findings: {} } as ServiceState },
-  replay: 'strict',
   llm: 'hide',
 });
 

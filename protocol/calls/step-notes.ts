@@ -25,6 +25,8 @@ export const stepNoteSchema = z.object({
   /** Set in a record which only says that the step with this id has begun. */
   begins: text.optional(),
   hasUndo: z.boolean().optional(),
+  /** It calls a read-only skill. */
+  isRead: z.boolean().optional(),
   /** The step has succeeded, and its inner records can be deleted. */
   endsInner: z.boolean().optional(),
   /** The id of the step that this one reverses. */
@@ -63,6 +65,18 @@ export function readPastId(step: string): PastStep | undefined {
 /** The record that a retry adds. The handler may no longer reach the steps whose `order` is in one of its ranges. */
 export const retryMark = 'retries';
 export type RetryRanges = readonly (readonly [from: number, to: number])[];
+
+/** The record that `queue retry --force` adds. The handler may leave out the steps whose `order` is at most its value. */
+export const releaseMark = 'released';
+
+const harmlessKinds =
+  /^(llm|sleep|approval|decide|find|discover|broadcast|search|(sources|documents)\..+|(graph|memory|traces)\.(get|query|path|sense))$/;
+
+/** Whether it matters outside the call how often this step runs. The steps inside it have their own notes. */
+export function mayHaveEffect({ kind, name, isRead }: Pick<StepNote, 'kind' | 'name' | 'isRead'>): boolean {
+  if (kind === 'fetch') return !/^(GET|HEAD) /.test(name);
+  return isRead !== true && !harmlessKinds.test(kind);
+}
 
 /** Reads a record's note without parsing its result. A note has no nested object. */
 export function readStepNote(record: unknown): StepNote | undefined {

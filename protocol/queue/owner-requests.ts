@@ -1,6 +1,8 @@
 /** Handles requests about existing tasks: show, list, cancel, retry and roll back. */
+
 import { accept, type Checked, refuse } from '../errors.ts';
 import { KeyedQueue } from './keyed/keyed-queue.ts';
+import { releaseSteps } from './keyed/prepare-retry.ts';
 import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { EndedState } from './queue-rows.ts';
 import type { QueueStateMachine } from './queue-state.ts';
@@ -68,6 +70,11 @@ function change(
       book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
   }
   if (request.do === 'retry') {
+    if (request.with.force === true) {
+      if (!(book instanceof KeyedQueue) || task.wait?.problem === undefined)
+        return 'is no durable call that has stopped on another path';
+      releaseSteps(book.steps, task);
+    }
     if (book instanceof KeyedQueue) return book.retry(task, ticket, atMs);
     if (isOpen) return `is still ${task.state}`;
     if (task.state === 'done' && task.isDegraded !== true) return 'is done: roll it back to run it again';

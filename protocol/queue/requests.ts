@@ -191,7 +191,8 @@ export const queueRequests = {
   remove: z.strictObject({ ids: z.array(word).min(1).max(queueLimits.batchMax) }),
   /** Removes the schedules and settings of a queue that has no tasks. */
   delete: z.strictObject({}),
-  retry: z.strictObject({ id: word }),
+  /** With `force`, a call that has stopped on another path continues on that path. */
+  retry: z.strictObject({ id: word, force: z.boolean().optional() }),
   rollback: z.strictObject({ id: word, to: f.count }),
   /** Adds a note to an open task. A sleeping workflow, or a task with a question, becomes due immediately. */
   tell: z.strictObject({ id: word, about: word, text: note }),

@@ -100,8 +100,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1430': 'The worker’s process ended during a call, which may or may not have taken effect.',
   'AMP-1431':
     'No replica started the call, because its queue was full or the call could not have met its deadline.',
-  'AMP-1432':
-    'A handler with `replay: strict` ran again and did not take its recorded steps, so its call has stopped.',
+  'AMP-1432': 'A durable handler ran again and did not take its recorded steps, so its call has stopped.',
   'AMP-1501': 'A setting or a configuration file is invalid.',
   'AMP-1502': 'The arguments of a command or call are missing, invalid or contradictory.',
   'AMP-1503':

@@ -1,12 +1,9 @@
 /** Loops on real nodes: what the commands show, thin agents, and a keepers' leader of 0.11.0. */
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { type AgentDefinition, defineAgent } from 'ampmesh';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, startAgents } from '../../client.ts';
 import { addressOf } from '../calls/start-program.ts';
-import { bin } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { joinThin } from '../thin/join-thin.ts';

@@ -50,6 +50,7 @@ test.each([
   'check_outages',
   'checks',
   'claims',
+  'defaults',
   'endurance',
   'field_names',
   'handler_ends',

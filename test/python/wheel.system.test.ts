@@ -18,6 +18,7 @@ const withOwnMesh = [
   'checks',
   'claims',
   'crowds',
+  'defaults',
   'defined_agents',
   'endurance',
   'field_names',

@@ -17,10 +17,10 @@ const send = defineSkill({ name: 'send', description: 'Sends a voucher' });
 const key = 'ada';
 const alone = { nodes: 1, timeLimitMs: 3_600_000 };
 
-const defineShop = (name: string, handler: Parameters<typeof add.handle>[0]) =>
+const defineShop = (name: string, ...handler: Parameters<typeof add.handle>) =>
   defineAgent({
     name,
-    skills: [add.handle(handler), peek.handle((_text, _self, work) => work.state.notes.join())],
+    skills: [add.handle(...handler), peek.handle((_text, _self, work) => work.state.notes.join())],
   });
 const appender = defineShop('shop', (text, _self, work) => String(work.state.notes.push(text)));
 const readStats = ({ user }: TestMesh) => user.agent.queue('@state.cart').stats();
@@ -94,15 +94,19 @@ test('a long sleep holds no worker, survives an upgrade, and the new code gets o
 
     await old.stop();
     await mesh.start(
-      defineShop('new', async (_text, self) => {
-        const steps = [
-          self.step('name', () => 'new'),
-          self.step('tax', () => 'new'),
-          self.step('price', () => 'new', { input: 2 }),
-        ];
-        await self.sleep(120_000);
-        return (await Promise.all(steps)).join();
-      }),
+      defineShop(
+        'new',
+        async (_text, self) => {
+          const steps = [
+            self.step('name', () => 'new'),
+            self.step('tax', () => 'new'),
+            self.step('price', () => 'new', { input: 2 }),
+          ];
+          await self.sleep(120_000);
+          return (await Promise.all(steps)).join();
+        },
+        { replay: 'warn' },
+      ),
     );
     expect(await result).toBe('old name,new,new');
     expect((Date.now() - startedAt) / 10_000).toBeCloseTo(12.3, 0);

@@ -69,7 +69,7 @@ test.for([
 test('the certificate lists a voter that never joined, and nobody breaks a tie without it', () =>
   inCommittee('yes no no', { nodes: 3 }, async ({ vote, machines }) => {
     machines.crash(2);
-    const { reason, certificate } = await vote();
+    const { reason, certificate } = await vote({ tieBreak: true });
 
     expect(reason).toBe('too-few-joined');
     expect(findCount(certificate)).toMatchObject({

@@ -9,6 +9,8 @@ export interface StepOrderInit {
   readonly stallMs: number;
   /** The code has not reached this step. Returns whether to continue without it. */
   onStall(missing: StepNote): boolean;
+  /** Whether no new effect may begin before the code has reached this step. */
+  isGuarded(id: string, note: StepNote): boolean;
 }
 
 interface Waiter {
@@ -16,6 +18,8 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
+/** A wrong guess stops the call, so the code has this long to reach its next step. */
+export const stopStallMs = 10_000;
 /** Half of the default deadline. */
 const stallMsMax = 30_000;
 
@@ -28,12 +32,15 @@ export class StepOrder {
   readonly #init: StepOrderInit;
   /** The recorded steps that the code has not begun, by id and in order. */
   readonly unreached = new Map<string, StepNote>();
+  /** Those of them that `isGuarded` has chosen. */
+  readonly guarded = new Set<StepNote>();
   /** The outcomes that the code has yet to get, in order, and whether each is from an earlier attempt. */
   readonly #pending = new Map<number, boolean>();
   readonly #ready = new Map<number, () => void>();
   readonly #items: Waiter[] = [];
   readonly #overdue: Waiter[] = [];
   readonly #blocked: (() => void)[] = [];
+  readonly #onReached = new Set<() => void>();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isScheduled = false;
   #hasStalled = false;
@@ -45,12 +52,19 @@ export class StepOrder {
     this.#init = init;
     for (const [id, note] of recorded) {
       this.unreached.set(id, note);
+      if (init.isGuarded(id, note)) this.guarded.add(note);
       if (note.begins === undefined) this.#pending.set(note.order, true);
     }
   }
 
   reach(id: string): void {
-    if (this.unreached.delete(id)) this.#schedule();
+    const note = this.unreached.get(id);
+    if (note === undefined) return;
+
+    this.unreached.delete(id);
+    this.guarded.delete(note);
+    for (const listener of this.#onReached) listener();
+    this.#schedule();
   }
 
   /** Reserves the last place for a new outcome. */
@@ -75,6 +89,23 @@ export class StepOrder {
   /** Resolves when the code has begun all recorded steps, or continues without them. */
   async awaitReplay(): Promise<void> {
     if (this.unreached.size > 0) await this.#wait((resolve) => this.#blocked.push(resolve));
+  }
+
+  /** Waits until the code has begun all guarded steps. Returns the first of them if it does not come. */
+  async findMissed(): Promise<StepNote | undefined> {
+    while (this.guarded.size > 0) {
+      const [missing] = this.guarded;
+      const { promise, resolve } = Promise.withResolvers<boolean>();
+      const onReached = () => resolve(true);
+      const timer = setTimeout(resolve, planStallMs(stopStallMs, missing), false);
+      this.#onReached.add(onReached);
+
+      const hasAdvanced = await promise;
+      clearTimeout(timer);
+      this.#onReached.delete(onReached);
+      if (!hasAdvanced) return missing;
+    }
+    return undefined;
   }
 
   #wait(register: (resolve: () => void) => unknown): Promise<void> {
@@ -126,7 +157,7 @@ export class StepOrder {
     if (!isRecorded || !this.#hasWaiters || this.#timer !== undefined) return;
 
     const missing = this.unreached.values().find(({ order }) => next === 0 || order === next);
-    const waitMs = Math.min(stallMsMax, this.#init.stallMs + 2 * (missing?.leadMs ?? 0));
+    const waitMs = planStallMs(this.#init.stallMs, missing);
     const skip = (): void => {
       this.#timer = undefined;
       const isMissing = this.unreached.values().some((note) => note === missing);
@@ -140,6 +171,10 @@ export class StepOrder {
     if (this.#hasStalled) skip();
     else this.#timer = setTimeout(skip, waitMs);
   }
+}
+
+function planStallMs(baseMs: number, missing: StepNote | undefined): number {
+  return Math.min(stallMsMax, baseMs + 2 * (missing?.leadMs ?? 0));
 }
 
 /** Releases the waiter with the lowest rank, if that is below `limit`. */

@@ -4,6 +4,7 @@ import {
   type RetryRanges,
   readPastId,
   readStepNote,
+  releaseMark,
   retryMark,
   type StepNote,
   undoMarks,
@@ -40,6 +41,15 @@ export function prepareRetry(steps: StepRows, task: TaskRecord): void {
   steps.save(task, retryMark, {
     value: JSON.stringify({ value: [...earlier, [Math.min(from, to + 1), to]] }),
   });
+}
+
+/** Lets a stopped call continue without the steps that it has recorded so far. */
+export function releaseSteps(steps: StepRows, task: TaskRecord): void {
+  let last = 0;
+  for (const { value } of steps.list(task, undefined)) last = Math.max(last, readStepNote(value)?.order ?? 0);
+
+  steps.remove(task, releaseMark);
+  steps.save(task, releaseMark, { value: JSON.stringify({ value: last }) });
 }
 
 /** A failure from which the handler recovered stays, or both the step and its fallback would take effect. */

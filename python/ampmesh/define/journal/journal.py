@@ -13,11 +13,10 @@ from ..keyed.texts import derive_id, from_text, to_text, warn_once
 from ..scope import Scope, in_scope, peek_scope
 from .idle import IdleWatch
 from .step_errors import Classes, describe_failure, rebuild_error
-from .step_order import StepOrder
-from .step_records import UNDO_WANTED, RecordedSteps, RecordWriter, shorten
+from .step_order import STOP_STALL_SECONDS, StepOrder
+from .step_records import UNDO_WANTED, RecordedSteps, RecordWriter, may_have_effect, shorten
 
-# A wrong guess stops a strict call, but costs any other only a warning.
-STRICT_STALL_SECONDS = 10
+# After this time, a handler that is not strict gets its outcomes without those of the steps that it has not reached.
 STALL_SECONDS = 1
 # A stopped call is tried again after this time, because only a replica knows whether its code fits.
 STOPPED_MS = 30_000
@@ -66,7 +65,8 @@ class JournalInit:
     skill: str
     errors: Classes
     may_wait: bool
-    is_strict: bool
+    replay: str | None
+    """The skill's option."""
     is_on_trial: bool
     is_replay_only: bool
     """The call has ended. Its handler runs only to declare the `undo` of its recorded steps."""
@@ -74,6 +74,10 @@ class JournalInit:
     """The parent of all steps in the journal of an undo."""
     user_pass: UserPass | None = None
     """An undo works for the same user. Its listener may have left."""
+
+    @property
+    def is_strict(self) -> bool:
+        return self.replay == "strict"
 
 
 Act = Callable[[Step], Awaitable[Any]]
@@ -172,8 +176,9 @@ class Journal:
 
     def order_in(self, parent: Step | None) -> StepOrder:
         if (id := parent.id if parent else self.init.root) not in self._orders:
-            seconds = STRICT_STALL_SECONDS if self.init.is_strict else STALL_SECONDS
-            self._orders[id] = StepOrder(self.init.recorded.expected[id], seconds, self._may_continue_without)
+            seconds = STOP_STALL_SECONDS if self.init.is_strict else STALL_SECONDS
+            expected = self.init.recorded.expected[id]
+            self._orders[id] = StepOrder(expected, seconds, self._may_continue_without, self._is_guarded)
         return self._orders[id]
 
     async def read(self, text: str, errors: Classes = ()) -> Any:
@@ -186,7 +191,7 @@ class Journal:
         return describe_failure(error, [*errors, *self.init.errors])
 
     async def check_path(self) -> None:
-        """Call it when the handler has ended. A strict one that has left out a recorded step is suspended."""
+        """Call it when the handler has ended. One that has left out a step that it must take is suspended."""
         if not self.init.recorded.notes or not self.began.done() or self.init.is_replay_only:
             return
         if self.suspension.done() and (self.init.is_strict or not self._unexpected):
@@ -195,6 +200,8 @@ class Journal:
         own = self.order_in(None)
         if self.init.is_strict:
             return await own.await_replay()
+        if not self.suspension.done():
+            await self._stop_if_missed(own)
         if missing := next((note for one in self._orders.values() for note in one.unreached.values()), None):
             self._may_continue_without(missing)
         await self.writer.flush()
@@ -268,6 +275,12 @@ class Journal:
             # It may be a parallel step that was in flight. That is certain once all recorded ones are taken.
             if self.init.is_strict:
                 await order.await_replay()
+
+        # The step may repeat a recorded effect beside it, or beside the new steps around it.
+        around = step if may_have_effect(step.note) else None
+        while around is not None and around.id not in self.init.recorded.notes:
+            await self._stop_if_missed(self.order_in(around.parent))
+            around = around.parent
 
         if step.request.undo is not None:
             self.add_start(step)
@@ -346,22 +359,40 @@ class Journal:
             warn_once(f"The {_describe_step(note)} did not run, because its call has ended. {todo}")
         raise asyncio.CancelledError
 
+    def _is_guarded(self, id: str) -> bool:
+        recorded = self.init.recorded
+        is_released = recorded.notes[id]["order"] <= recorded.released_up_to
+        return self.init.replay is None and not is_released and recorded.may_have_acted(id)
+
+    async def _stop_if_missed(self, order: StepOrder) -> None:
+        if (missing := await order.find_missed()) and not (self.is_finished or self._has_ended()):
+            self._stop(missing)
+            # The suspension cancels this wait.
+            await asyncio.get_running_loop().create_future()
+
     def _may_continue_without(self, missing: Message) -> bool:
         if self.init.is_replay_only or self.is_finished or self.is_halted:
             return True
-
-        problem = self._describe_path(missing)
-        if not self.init.is_strict:
-            if not self._has_warned:
-                self.writer.warn(f'took another path and may act twice: {problem}. `replay="strict"` stops such a call')
-            self._has_warned = True
+        # The handler may yet reach a guarded step, for example after the reply to a changed prompt.
+        if any(missing in order.guarded.values() for order in self._orders.values()):
             return True
 
-        self.writer.warn(f"has stopped, because {problem}. It continues after a rollback")
+        if self.init.is_strict and missing["order"] > self.init.recorded.released_up_to:
+            self._stop(missing)
+            return False
+        if not self._has_warned:
+            risk = " and may act twice" if may_have_effect(missing) else ""
+            self.writer.warn(f"took another path{risk}: {self._describe_path(missing)}")
+        self._has_warned = True
+        return True
+
+    def _stop(self, missing: Message) -> None:
+        problem = self._describe_path(missing)
+        release = f"ampmesh queue retry {self.attempt.queue.name} {self.attempt.id} --force"
+        self.writer.warn(f'has stopped, because {problem}. It continues after a rollback, or with "{release}"')
         self.connection.workload._record(self.init.skill, "failed", "AMP-1432", problem)
         shown = {"problem": problem} if "hasHistory" in self.attempt.claimed else {}
         self.suspend({"delayMs": STOPPED_MS, "pausesDeadline": self.may_wait, **shown})
-        return False
 
     def _describe_path(self, missing: Message) -> str:
         recorded = _describe_step(missing) + (f" of version {missing['version']}" if "version" in missing else "")

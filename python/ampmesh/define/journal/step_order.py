@@ -8,6 +8,8 @@ from contextlib import suppress
 
 from ...protocol.wire import Message, now_ms
 
+# A wrong guess stops the call, so the code has this long to reach its next step.
+STOP_STALL_SECONDS = 10
 # Half of the default deadline.
 STALL_SECONDS_MAX = 30
 # Each task between a step and its handler takes about two turns of the event loop.
@@ -17,9 +19,17 @@ Waiters = list[tuple[float, asyncio.Future[None]]]
 
 
 class StepOrder:
-    def __init__(self, recorded: dict[str, Message], stall_seconds: float, on_stall: Callable[[Message], bool]) -> None:
+    def __init__(
+        self,
+        recorded: dict[str, Message],
+        stall_seconds: float,
+        on_stall: Callable[[Message], bool],
+        is_guarded: Callable[[str], bool],
+    ) -> None:
         """`on_stall` gets a step that the code has not reached in time, and returns whether to continue without it."""
         self.unreached = dict(recorded)
+        self.guarded = {id: note for id, note in recorded.items() if is_guarded(id)}
+        """The unreached steps before which no new effect may begin."""
         self.delivered = 0
         """The `order` of the last outcome that the code got."""
         self.delivered_at = now_ms()
@@ -32,11 +42,14 @@ class StepOrder:
         self._overdue: Waiters = []
         self._blocked: Waiters = []
         self._changed = asyncio.Event()
+        self._reached = asyncio.Event()
         self._pump: asyncio.Future[None] | None = None
         self._has_stalled = False
 
     def reach(self, id: str) -> None:
-        self.unreached.pop(id, None)
+        if self.unreached.pop(id, None):
+            self.guarded.pop(id, None)
+            self._reached.set()
         self._changed.set()
 
     def append(self, order: int) -> None:
@@ -66,6 +79,16 @@ class StepOrder:
         """Returns when the code has begun all recorded steps, or continues without them."""
         if self.unreached:
             await self._wait_in(self._blocked, 0)
+
+    async def find_missed(self) -> Message | None:
+        """Waits until the code has begun all guarded steps. Returns the first of them if it does not come."""
+        while missing := next(iter(self.guarded.values()), None):
+            self._reached.clear()
+            try:
+                await asyncio.wait_for(self._reached.wait(), _plan_stall(STOP_STALL_SECONDS, missing))
+            except TimeoutError:
+                return missing
+        return None
 
     def close(self) -> None:
         for waiter in [*self._ready.values(), *(one for _, one in self._items + self._overdue + self._blocked)]:
@@ -114,7 +137,7 @@ class StepOrder:
             return await self._changed.wait()
 
         missing = next((one for one in self.unreached.values() if first in (0, one["order"])), {})
-        seconds = min(STALL_SECONDS_MAX, self._stall_seconds + missing.get("leadMs", 0) / 500)
+        seconds = _plan_stall(self._stall_seconds, missing)
         if not self._has_stalled:
             with suppress(asyncio.TimeoutError):
                 return await asyncio.wait_for(self._changed.wait(), seconds)
@@ -126,6 +149,11 @@ class StepOrder:
         self._has_stalled |= bool(missing)
         self.drop(first)
         return True
+
+
+def _plan_stall(base_seconds: float, missing: Message) -> float:
+    lead_ms: float = missing.get("leadMs", 0)
+    return min(STALL_SECONDS_MAX, base_seconds + lead_ms / 500)
 
 
 async def _settle() -> None:

@@ -23,6 +23,17 @@ UNDO_WANTED = "undo"
 UNDO_BEGUN = "halted"
 UNDO_ENDED = "undone"
 NOTE_START = re.compile(r'\{(?:"amp/single-use":"[^"]*",)?"about":')
+HARMLESS_KINDS = re.compile(
+    r"llm|sleep|approval|decide|find|discover|broadcast|search|(sources|documents)\..+"
+    r"|(graph|memory|traces)\.(get|query|path|sense)"
+)
+
+
+def may_have_effect(note: Message) -> bool:
+    """Whether it matters outside the call how often this step runs. The steps inside it have their own notes."""
+    if note["kind"] == "fetch":
+        return not note["name"].startswith(("GET ", "HEAD "))
+    return not note.get("isRead") and not HARMLESS_KINDS.fullmatch(note["kind"])
 
 
 class RecordedSteps:
@@ -35,6 +46,8 @@ class RecordedSteps:
         self.retried: dict[str, int] = {}
         """The steps that a retry repeats because they had failed, with the number of that retry."""
         self.retries: list[list[int]] = json.loads(texts["retries"])["value"] if "retries" in texts else []
+        self.released_up_to: int = json.loads(texts["released"])["value"] if "released" in texts else 0
+        """The steps up to this `order` no longer stop the call."""
         self.expected: dict[str | None, dict[str, Message]] = defaultdict(dict)
         """By their parent: the steps that the code must take again."""
         self.last_order = 0
@@ -48,6 +61,10 @@ class RecordedSteps:
         for id, note in sorted(self.notes.items(), key=lambda one: one[1]["order"]):
             if not any(first <= note["order"] <= last for first, last in self.retries):
                 self.expected[note.get("parent")][id] = note
+
+    def may_have_acted(self, id: str) -> bool:
+        """Whether this recorded step, or one inside it, may have had an effect."""
+        return may_have_effect(self.notes[id]) or any(map(self.may_have_acted, self.expected.get(id, ())))
 
     def identify(self, scope: str, name: str, input: Any) -> tuple[str, str]:
         """The step's id, and a second hash that ignores the order of keys."""

@@ -33,7 +33,7 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
     handler.cancel()
 
     root = derive_id(forward.attempt.id, "undo", len(forward.init.recorded.retries))
-    init = replace(forward.init, root=root, may_wait=True, is_strict=False, is_on_trial=False, is_replay_only=False)
+    init = replace(forward.init, root=root, may_wait=True, replay="warn", is_on_trial=False, is_replay_only=False)
     journal = Journal(init)
     running = journal.start(_undo_in_scope(journal, forward, root))
     try:

@@ -262,7 +262,7 @@ def _open_journal(
         handler.skill.name,
         errors=handler.options.get("errors", ()),
         may_wait=call.get("mayWait", False),
-        is_strict=handler.options.get("replay") == "strict",
+        replay=handler.options.get("replay"),
         is_on_trial=handler.is_on_trial,
         is_replay_only=is_replay_only,
         user_pass=origin.user_pass if origin else None,

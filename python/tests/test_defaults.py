@@ -1,0 +1,87 @@
+"""A program that sets no option gets the right result. test/defaults has the same cases for TypeScript."""
+
+import asyncio
+from typing import Any
+
+import pytest
+
+from ampmesh import Agent, Skill, State, Task
+from ampmesh.testing import Mesh
+
+in_mesh = pytest.mark.mesh(nodes=1, seed=1, timeout=100_000)
+ORDER: Skill[str, str] = Skill("order", "Handles an order", state=State("order"))
+PAY: Skill[str, str] = Skill("pay", "Pays a bill")
+QUOTE: Skill[str, str] = Skill("quote", "Names a price", read_only=True)
+
+
+@in_mesh
+@pytest.mark.parametrize(
+    ("options", "reason"), [({}, "tied"), ({"tie_break": True}, "tie-break"), ({"rule": "approval"}, "tie-break")]
+)
+async def test_a_tie_is_no_majority(mesh: Mesh, options: Any, reason: str) -> None:
+    def make_voter(name: str) -> Agent:
+        agent = Agent(name)
+        agent.on_ballot(lambda _: name)
+        return agent
+
+    await mesh.start(make_voter("yes"), make_voter("no"))
+    decision = await mesh.user.decide("Delete the table?", ["yes", "no"], voters=["yes", "no"], **options)
+    assert (decision.reason, decision.outcome == "undecided") == (reason, reason == "tied")
+
+
+async def place_order(mesh: Mesh, scene: str, **options: Any) -> tuple[list[str], str]:
+    """The scene runs before a long sleep, and again after it."""
+    acts: list[str] = []
+    shop, bank = Agent("shop"), Agent("bank")
+    bank.skill(PAY)(lambda _: str(acts.append("pay")))
+    bank.skill(QUOTE)(lambda _: "5")
+
+    async def act(name: str) -> None:
+        await shop.step(name, lambda: acts.append(name))
+
+    @shop.skill(ORDER, **options)
+    async def handle(_: str, task: Task) -> str:
+        attempt = min(task.fencing, 2)
+        if scene == "renamed":
+            await act(f"charge {attempt}")
+        elif scene == "clock":
+            await shop.call(PAY, f"at {attempt}")
+        elif scene == "read":
+            await shop.call(QUOTE, f"at {attempt}")
+            await act("charge")
+        elif attempt == 1:
+            await act("charge")
+
+        await shop.sleep(600)
+        await act("ship")
+        return "shipped"
+
+    await mesh.start(bank, shop)
+    id = await mesh.user.submit(ORDER, "", key="ada")
+    await asyncio.sleep(700)
+    return acts, id
+
+
+@in_mesh
+@pytest.mark.parametrize(
+    ("scene", "options", "expected"),
+    [
+        ("renamed", {}, ["charge 1"]),
+        ("clock", {}, ["pay"]),
+        ("left out", {}, ["charge"]),
+        ("read", {}, ["charge", "ship"]),
+        ("renamed", {"replay": "warn"}, ["charge 1", "charge 2", "ship"]),
+        ("read", {"replay": "strict"}, ["charge"]),
+    ],
+)
+async def test_a_run_on_another_path_acts_once(mesh: Mesh, scene: str, options: Any, expected: list[str]) -> None:
+    assert (await place_order(mesh, scene, **options))[0] == expected
+
+
+@in_mesh
+async def test_force_releases_a_stopped_call(mesh: Mesh) -> None:
+    acts, id = await place_order(mesh, "renamed")
+    queue = mesh.user.queue("@state.order")
+    await queue._call("retry", {"id": id, "force": True})
+    await queue.result(id)
+    assert acts == ["charge 1", "charge 2", "ship"]
