@@ -15,7 +15,7 @@ exec srun --label --no-kill sh -euc '
   service=$!
   trap "ampmesh down; rm -rf \"\$AMPMESH_HOME\"" EXIT
   trap exit TERM INT
-  until ampmesh status >/dev/null 2>&1; do kill -0 $service; sleep 1; done
+  until ampmesh status >/dev/null 2>&1 || [ $? = 1 ]; do kill -0 $service; sleep 1; done
   for target in "$@"; do ampmesh add "$target"; done
   wait $service
 ' sh "$@"

@@ -32,7 +32,7 @@ test('after an upgrade of Node.js, new parts start, status names the cause, and 
   machine.write('notes/pump.md', 'The Zephyr pump costs 40 euros.');
   await machine.run('add', 'notes');
   await machine.untilOutput(/40 euros/, 'search', 'Zephyr pump');
-  expect(await machine.run('status')).toContain('Was Node.js upgraded?');
+  expect((await machine.try('status')).out).toContain('Was Node.js upgraded?');
   expect(await machine.run('up', ...flags)).toContain('listens on a random port');
   expect((await machine.status()).service?.program?.[0]).toBe(process.execPath);
 });

@@ -140,6 +140,8 @@ test('a broken agent file and a crashing command stop nothing else, and doctor r
   await machine.untilPart('gone', ({ problem }) => problem?.includes('keeps crashing'));
   const doctor = await machine.try('doctor');
   expect(doctor.code).toBe(1);
+  expect(await machine.try('status')).toMatchObject({ code: 1, out: expect.stringContaining('FAULT') });
+  expect((await machine.try('status', '--json')).code).toBe(1);
   expect(doctor.out).toMatch(
     /FAULT +bad: \S+bad.yaml:1:(.|\n)*FAULT +gone: It keeps crashing.*no-such-program/,
   );
