@@ -99,9 +99,9 @@ export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | un
   return typeof commit === 'string' ? commit : undefined;
 }
 
-/** Part of the capability version of a program that runs for any `ask`, and repeats a task after a restart. */
-export const atLeastOnceVersion = 'at-least-once';
-/** Part of the capability version of a program that has declared side effects. */
+/** Among the tags of a capability that may have effects. A question runs it only if it names the agent. */
+export const effectsTag = 'amp/effects';
+/** Part of the capability version of a program that does not repeat an interrupted task. */
 export const atMostOnceVersion = 'at-most-once';
 
 /** Among a node's features, before the digest of a replaced rule that all nodes must share. */

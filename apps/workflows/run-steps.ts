@@ -1,6 +1,5 @@
 /** Runs a workflow's steps in dependency order. After a failure, it undoes finished steps in reverse order. */
 
-import { repeatedTaskNotice } from '../../client/internal.ts';
 import { findApprovalGates, isRefusedBy } from './definition/approval-gates.ts';
 import type { Flow, FlowStep } from './definition/flow-fields.ts';
 import { conditionHolds, fillIn, outputText } from './definition/placeholders.ts';
@@ -66,7 +65,7 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   cancelled.addEventListener('abort', cancel);
   for (const step of flow.steps) ends.set(step.name, runInTurn(step));
   await Promise.all(ends.values()).finally(() => cancelled.removeEventListener('abort', cancel));
-  const outcome = reportRepeatedEffects(await conclude(run, flow), run, flow);
+  const outcome = await conclude(run, flow);
   await journal.kept();
   const answers = journal.list('answered');
   const unread = run.files
@@ -74,16 +73,6 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
     .map(({ name }) => name);
   if (unread.length === 0) return outcome;
   return { ...outcome, unread, reason: `${outcome.reason ?? ''} No agent read ${unread.join(', ')}.`.trim() };
-}
-
-function reportRepeatedEffects(outcome: FlowOutcome, { journal }: FlowRun, { steps }: Flow): FlowOutcome {
-  const repeated = steps
-    .filter((step) => hasEffect(step))
-    .filter(({ name }) => journal.list('said', `${name}/`).some(({ text }) => text === repeatedTaskNotice))
-    .map(({ name }) => name);
-  if (repeated.length === 0) return outcome;
-  const warning = `Warning: the side effect of ${repeated.join(', ')} may have happened twice, because its agent restarted. Start that agent with --side-effects.`;
-  return { ...outcome, reason: `${outcome.reason ?? ''} ${warning}`.trim() };
 }
 
 function runOfStep(run: FlowRun, flow: Flow, step: FlowStep, signal: AbortSignal): StepRun {

@@ -121,7 +121,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add --mcp "npx @acme/tickets-mcp" --with support
   ampmesh add queue serve shout -- tr a-z A-Z
   ampmesh add land --test "npm test"
-  ampmesh add agent run --can "Counts the words of a text" -- ./count.sh`,
+  ampmesh add agent run --can "Counts the words of a text" --read-only -- ./count.sh`,
     ).option('--name <name>', "name of the part (default: the folder's or the agent's name)"),
   )
     .option(...envFlag, [])

@@ -56,11 +56,6 @@ export async function followRollout(
   if (flags.json === true) return print(json({ ok, ...shown, ...jsonFacts }));
   for (const notice of shown.notices) note(`Warning: ${notice}`);
   const running = shown.replicas.filter((one) => one.state === 'running' && one.version === shown.version);
-  const unmarked = [...new Set(running.flatMap((one) => one.unmarked ?? []))];
-  if (unmarked.length > 0)
-    note(
-      `Warning: A similar request can run these skills without naming them: ${unmarked.join(', ')}. Mark each as read-only, or set its option llm to "named".`,
-    );
   if (shown.environment !== undefined)
     note(describeEnvironment(shown.environment, 'NAME', shown.graph === 'own'));
   const machines = [...new Set(running.map(({ machine }) => machine))];

@@ -63,8 +63,7 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
     const flows = openFlows(agent, init);
     const rules = await followRules(agent)();
     file.located((written) => checkFlow(written, { set, rules }));
-    for (const { lack, risks } of await listStaff(agent, flow)) {
-      for (const risk of risks) note(`Warning: ${risk}`);
+    for (const { lack } of await listStaff(agent, flow)) {
       if (lack !== undefined) note(`So far, ${lack}`);
     }
     const files = await Promise.all(attached.map((one) => upload(agent, one)));
@@ -118,12 +117,7 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
     agents: staff.flatMap(({ step, found }) => (step === name ? found : [])),
   }));
   const lacks = staff.flatMap(({ lack }) => lack ?? []);
-  const warnings = [
-    ...file.warnings,
-    ...unused,
-    ...listApprovalWarnings(flow),
-    ...staff.flatMap(({ risks }) => risks),
-  ];
+  const warnings = [...file.warnings, ...unused, ...listApprovalWarnings(flow)];
   if (flags.json === true) return print(json({ steps, lacks, warnings }));
   for (const { name } of flow.steps.filter((step) => 'each' in step))
     note(

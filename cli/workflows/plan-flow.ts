@@ -11,7 +11,6 @@ import {
   fillIn,
   findFitting,
   followRules,
-  hasEffect,
   isStrictStep,
   listPlaceholders,
   listSought,
@@ -25,7 +24,6 @@ import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { isDid } from '../../protocol/identity/did.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { note } from '../screen.ts';
 import { type Expansion, expandGoal } from './expand-goal.ts';
 import type { Method, MethodSteps } from './methods.ts';
@@ -99,16 +97,7 @@ export async function listStaff(agent: Agent, flow: Flow) {
     );
     if (!authors.has(step)) authors.set(step, hits[0]?.did);
     const lack = `${step} needs ${countOf(count, 'agent')} for "${oneLine(who, 100)}"${isStrict ? ', with these words in the capability,' : ''} and finds ${hits.length}.`;
-    const risks = listed
-      .filter(
-        ({ did, versions = [hits.find((hit) => hit.did === did)?.version] }) =>
-          own && hasEffect(own) && versions.some((one) => one?.includes(atLeastOnceVersion)),
-      )
-      .map(
-        ({ name }) =>
-          `${step} has a side effect, but ${name} runs without --side-effects. So "ampmesh ask" can trigger the side effect, and a restart of the agent can repeat it.`,
-      );
-    staff.push({ step, found, risks, lack: hits.length < count ? lack : undefined });
+    staff.push({ step, found, lack: hits.length < count ? lack : undefined });
   }
   return staff;
 }

@@ -45,7 +45,14 @@ const searchedMax = 8;
 export function offerForAsks(agent: Agent, similarityMin = fitMin, isPure = false): () => void {
   return agent.on('message', (message) => {
     if (isFittingAsk(message, similarityMin * wakeShare))
-      void offerPlainly(agent, message, similarityMin, isPure);
+      void offerPlainly(agent, message, similarityMin, isPure ? { pure: true } : {});
+  });
+}
+
+/** Like {@link offerForAsks}, for a worker that may have effects. */
+export function offerIfNamed(agent: Agent): () => void {
+  return agent.on('message', (message) => {
+    if (isFittingAsk(message, -1) && isNamedIn(agent, message)) void sendOffer(agent, message, {});
   });
 }
 
@@ -112,12 +119,16 @@ export async function offerPlainly(
   agent: Agent,
   asked: DeliveredOf<'broadcast'>,
   min = fitMin,
-  isPure = false,
+  marks: { readonly pure?: boolean; readonly skill?: string } = {},
 ) {
   return (
-    (await isForAgent(agent, asked, min, isPure)) &&
-    sendOffer(agent, asked, isPure ? { ext: { pure: true } } : {})
+    (await isForAgent(agent, asked, min, marks.pure === true)) && sendOffer(agent, asked, { ext: marks })
   );
+}
+
+/** Whether the requester has chosen this agent by its name. Only then may a question run something with effects. */
+export function isNamedIn(agent: Agent, { to, ext }: DeliveredOf<'broadcast'>): boolean {
+  return to === agent.did && ext?.chosen === 'by-name' && ext.isUnnamed !== true;
 }
 
 async function isForAgent(
@@ -144,7 +155,7 @@ async function isForAgent(
 function sendOffer(
   agent: Agent,
   asked: DeliveredOf<'broadcast'>,
-  terms: { readonly confidence?: number; readonly ext?: Record<string, boolean> },
+  terms: { readonly confidence?: number; readonly ext?: Record<string, boolean | string> },
 ) {
   const { from, id, thread = id } = asked;
   const offer = agent.capabilities

@@ -2,7 +2,7 @@
 from ampmesh import Agent, Skill
 
 quote: Skill[str, str] = Skill("quote", "Prices a number of chairs", read_only=True)
-order: Skill[str, str] = Skill("order", "Places an order", llm="named")
+order: Skill[str, str] = Skill("order", "Places an order")
 
 clerk = Agent("clerk")
 clerk.skill(quote)(lambda count: f"{int(count) * 45} EUR")

@@ -2,7 +2,7 @@
 import { defineAgent, defineSkill } from 'ampmesh';
 
 const quote = defineSkill({ name: 'quote', description: 'Prices a number of chairs', readOnly: true });
-const order = defineSkill({ name: 'order', description: 'Places an order', llm: 'named' });
+const order = defineSkill({ name: 'order', description: 'Places an order' });
 
 export const clerk = defineAgent({
   name: 'clerk',

@@ -17,7 +17,7 @@ class Order(BaseModel):
 
 
 stock = Skill("stock", "Counts a part in the warehouse", output=Stock, read_only=True)
-order = Skill("order", "Orders a part", input=Order, errors=[OutOfStock], llm="named")
+order = Skill("order", "Orders a part", input=Order, errors=[OutOfStock])
 
 warehouse = Agent("warehouse")
 shop = Agent("shop")

@@ -16,7 +16,6 @@ const order = defineSkill({
   description: 'Orders a part',
   input: z.object({ part: z.string(), count: z.int() }),
   errors: [OutOfStock],
-  llm: 'named',
 });
 
 export const warehouse = defineAgent({

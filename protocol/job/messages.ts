@@ -308,6 +308,7 @@ export const offerMarksSchema = z
     ),
     suffices: z.boolean().describe('This offer alone answers the request.'),
     pure: z.boolean().describe('The result of a plain agent may be cached.'),
+    skill: z.string().max(64).describe('The skill of a plain agent that offers. The `award` names it.'),
     direct: z.boolean().describe('The LLM agent takes the calls of a direct job.'),
     taskOnly: z
       .boolean()

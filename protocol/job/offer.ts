@@ -37,18 +37,24 @@ export interface JobOffer {
   readonly sharedModel?: string;
   /** For a plain agent: true if its results may be cached. */
   readonly isPure?: boolean;
+  /** For a plain agent with several skills: the one that will run. */
+  readonly skill?: string;
   /** It changes code. Two such agents would make rival patches, so only one is hired. */
   readonly isCoder?: boolean;
 }
 
 export function readOffer(message: EnvelopeOf<'capability_match'>, identity?: Did): JobOffer {
-  const { bid, direct, pure, reads, spent, suffices, taskOnly } = readFields(offerMarksSchema, message.ext);
+  const { bid, direct, pure, reads, skill, spent, suffices, taskOnly } = readFields(
+    offerMarksSchema,
+    message.ext,
+  );
   return {
     ...(identity && { identity }),
     ...(bid && { bid }),
     ...(direct && { isDirect: true }),
     ...(message.ext?.[coderMark] === true && { isCoder: true }),
     ...(pure && { isPure: true }),
+    ...(skill && { skill }),
     ...(taskOnly && { isTaskOnly: true }),
     agent: message.from as Did,
     name: message.name ?? message.from.slice(-8),

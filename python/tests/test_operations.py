@@ -48,7 +48,7 @@ def test_a_vote_names_who_does_not_vote() -> None:
 def test_only_a_pure_function_is_answered_from_the_cache(skill: str, pure: bool, runs: int) -> None:
     worker, calls = Agent(f"pure-{pure}"), []
 
-    @worker.can(skill, pure=pure)
+    @worker.can(skill, read_only=True, pure=pure)
     def work(task: Task) -> str:
         calls.append(task.id)
         return "four"

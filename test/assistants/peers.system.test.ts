@@ -289,7 +289,7 @@ test('--with closes the notes to others, and --undo ends their sharing', async (
 });
 
 test('agent run takes an audience and a budget', async () => {
-  const flags = '--name rel --with dana --daily 1 --side-effects --can Publishes -- echo published';
+  const flags = '--name rel --with dana --daily 1 --can Publishes -- echo published';
   const worker = office.spawn(['agent', 'run', ...flags.split(' ')], { stdio: 'ignore' });
   try {
     await untilText('"rel-0"\nPublishes', () => dana.call('find_agents'));

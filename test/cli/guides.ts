@@ -212,7 +212,9 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['Successfully installed ampmesh'],
   },
   'reference/assistants#call-the-mesh-over-a2a': {
-    before: ['ampmesh agent run --can "Counts the words of a text" -- sh -c "jq -r .text | wc -w"'],
+    before: [
+      'ampmesh agent run --can "Counts the words of a text" --read-only -- sh -c "jq -r .text | wc -w"',
+    ],
     typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
     shows: ['TASK_STATE_COMPLETED'],
   },
@@ -236,7 +238,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'my-set/queries.jsonl': '{"id":"q","query":"I lost my card","relevant":{"cards":3},"kind":"lexical"}\n',
       'my-set/examples.jsonl': '{"id":"cards","examples":["freeze my account"]}\n',
     },
-    before: ['ampmesh agent run --can "Rodent control with traps and bait" -- cat'],
+    before: ['ampmesh agent run --can "Rodent control with traps and bait" --read-only -- cat'],
     skipped: /--embedder-models-folder/,
     // One agent is no contest, so the benchmark misses its goal of beating BM25.
     typed: { '--examples': '--examples || [ $? = 99 ]' },

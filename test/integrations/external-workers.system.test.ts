@@ -110,21 +110,21 @@ test('`queue add` adds a value once with --unique, and refuses a known id with a
   expect(codes).toEqual([0, 0, 1]);
 });
 
-test('a command with --side-effects runs for a task, but not for a request to the mesh', async () => {
-  const payer = await startWorker('payer', '--can', 'Pays refunds', '--side-effects', '--', 'echo', 'paid');
-  const asked = askOrRecall(asker, {
-    query: 'Pays refunds',
-    answers: createMemoryStore(),
-    only: [payer.did],
-  });
-  await expect(asked).rejects.toThrow('AMP-1406');
+test('a command runs for a question that names it, and for any other only with --read-only', async () => {
+  const payer = await startWorker('payer', '--can', 'Pays refunds', '--', 'echo', 'paid');
+  const ask = (query: string) => askOrRecall(asker, { query, answers: createMemoryStore() });
+  await expect(ask('Who pays refunds?')).rejects.toThrow(/AMP-1406.*--agent payer-0/);
+  expect(await payer.ask('Pay')).toBe('paid');
   expect((await requestTask(asker, payer.did, 'Pay')).content).toBe('paid');
+
+  await startWorker('clock', '--can', 'Tells the time', '--read-only', '--', 'echo', 'noon');
+  expect(composeAnswer(await ask('Who tells the time?')).text).toBe('noon');
 });
 
-test('a payment that a kill interrupts is not repeated with --side-effects, and the workflow undoes it', async () => {
+test('a payment that a kill interrupts is not repeated, and the workflow undoes it', async () => {
   const log = join(mesh.folder, 'payments.txt');
   const script = `if grep -q Revoke; then echo revoked >> ${log}; else echo paid >> ${log}; sleep 600; fi; echo done`;
-  const flags = ['--can', 'Transfers salaries', '--side-effects', '--', 'sh', '-c', script];
+  const flags = ['--can', 'Transfers salaries', '--', 'sh', '-c', script];
   const killed = await startWorker('bank', ...flags);
   const running = runFlow(asker, {
     steps: { pay: { ask: 'Transfer', who: killed.did, undo: 'Revoke', with: [] } },
@@ -138,26 +138,24 @@ test('a payment that a kill interrupts is not repeated with --side-effects, and 
   expect(readFileSync(log, 'utf8')).toBe('paid\nrevoked\n');
 });
 
-test('without --side-effects, the workflow warns that an interrupted payment ran twice', async () => {
+test('with --idempotent, an interrupted payment runs again', async () => {
   const mark = join(mesh.folder, 'paid-once');
   const flags = [
     '--can',
     'Pays rent',
+    '--idempotent',
     '--',
     'sh',
     '-c',
     `[ -e ${mark} ] || { touch ${mark}; sleep 600; }; echo done`,
   ];
   const killed = await startWorker('landlord', ...flags);
-  writeFileSync(join(mesh.folder, 'rent.yaml'), 'steps: { pay: { ask: Pay, who: landlord-0, does: pay } }');
-  const { stdout } = await launch([...ampmesh, 'flow', 'check', 'rent.yaml']).ended;
-  expect(stdout).toContain('landlord-0 runs without --side-effects');
   const running = runFlow(asker, { steps: { pay: { ask: 'Pay', who: killed.did, does: 'pay' } } });
   await until(() => existsSync(mark));
   killed.child.kill('SIGKILL');
   await killed.ended;
   await startWorker('landlord', ...flags);
-  expect((await running).reason).toContain('pay may have happened twice');
+  expect((await running).output).toBe('done');
 });
 
 test('removing --pure ends the reuse of cached answers', async () => {

@@ -42,6 +42,7 @@ const startScript = () =>
     can,
     '--can',
     'Turns a poem into capitals',
+    '--read-only',
     '--',
     './script.sh',
   ]);
@@ -163,7 +164,6 @@ test('a task waits for a script that is not running', async () => {
 test.each([
   [{}, ['cat'], '--can'],
   [{ can: [can] }, [], 'Give one of'],
-  [{ can: [can] }, ['cat', '--side-effects'], 'Put --side-effects before'],
   [{ can: [can] }, ['./no-such-script'], 'was not found'],
   [{ can: [can] }, [join(repo, 'dear.txt')], 'chmod +x'],
   [{ can: [can], acp: 'echo no >&2; exit 7', repo }, [], 'exit code 7: no'],

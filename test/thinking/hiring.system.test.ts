@@ -33,7 +33,7 @@ async function answer(at: number, verdict: 'approve' | 'deny'): Promise<void> {
 beforeAll(async () => {
   const { httpUrl, agentToken } = await mesh.start();
   await mesh.start({ gates: ['award'] });
-  const flags = ['--name', 'printer', '--can', 'Prints shipping labels', '--side-effects'];
+  const flags = ['--name', 'printer', '--can', 'Prints shipping labels'];
   launch([...ampmesh, 'agent', 'run', ...flags, '--', 'sh', '-c', 'grep -o Lisbon | head -1']);
 
   const requestInit = { headers: { authorization: `Bearer ${agentToken}` } };

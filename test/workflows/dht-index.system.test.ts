@@ -1,8 +1,6 @@
 /** Workflows on real nodes with the DHT index, where a node lists other nodes' agents without their capabilities. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { checkFlow } from '../../apps/workflows/definition/check-flow.ts';
 import { listUnguarded } from '../../apps/workflows/patterns/team-step.ts';
-import { listStaff } from '../../cli/workflows/plan-flow.ts';
 import {
   type Agent,
   type AgentKey,
@@ -63,9 +61,4 @@ test('an agent that matches a rule cannot join a team', async () => {
     listUnguarded({ agent: owner, rules: async () => [{ never: [never], person: [] }] }, capability);
   expect(await list('order hardware')).toEqual([worker.did]);
   expect(await list('delete backups')).toEqual([]);
-});
-
-test('the check of a workflow warns of a side effect that can repeat', async () => {
-  const flow = checkFlow({ steps: { step: { ask: 'Make room', who: capability, does: 'frees space' } } }, {});
-  expect((await listStaff(owner, flow))[0]!.risks).toEqual([expect.stringContaining('--side-effects')]);
 });

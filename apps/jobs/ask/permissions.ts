@@ -20,7 +20,13 @@ export async function applyPermissions<Init extends AskInit>(agent: Agent, given
   const online = await agent.listAgents(limits.agents as Did[]);
   const only = init.only ?? online.filter(({ isOnline }) => isOnline).map(({ did }) => did);
   return {
-    init: { ...init, only, isWatched: false, ...(only.length === 0 && { firstOfferMs: 1 }) },
+    init: {
+      ...init,
+      only,
+      isUnnamed: init.only === undefined,
+      isWatched: false,
+      ...(only.length === 0 && { firstOfferMs: 1 }),
+    },
     isGuest: true,
   };
 }

@@ -1,5 +1,6 @@
 /** The flags of `ampmesh agent run` that turn a user's program into a mesh worker. */
 
+import { Option } from 'commander';
 import { fitMin } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AgentWay } from '../../host/agent-kind.ts';
@@ -15,6 +16,8 @@ interface MemberFlags {
   readonly a2aTokenFile?: string;
   readonly threshold?: string;
   readonly pure?: boolean;
+  readonly readOnly?: boolean;
+  readonly idempotent?: boolean;
   readonly sideEffects?: boolean;
   readonly vote?: boolean;
   readonly mesh?: boolean;
@@ -47,12 +50,17 @@ export const memberWay: AgentWay = {
         `minimum similarity between a request and the --can text, from 0 to 1. The agent bids only for requests that reach this value (default: ${fitMin})`,
       )
       .option(
-        '--side-effects',
-        'declare that the program has side effects, such as making a payment. The program then makes no offer for `ampmesh ask`. If a restart interrupts a task outside a coalition, the task fails with an unknown outcome',
+        '--read-only',
+        'declare that the program changes nothing. It then answers each question of `ampmesh ask` that fits, and not only those that name it with --agent',
       )
       .option(
+        '--idempotent',
+        'declare that a task may run twice. Without this flag or --read-only, a task that a restart interrupts fails with an unknown outcome',
+      )
+      .addOption(new Option('--side-effects').hideHelp().conflicts(['pure', 'readOnly']))
+      .option(
         '--pure',
-        "allow the program's results to be cached. Use this flag only if the program has no side effects and always gives the same result for the same task",
+        "allow the program's results to be cached, which implies --read-only. Use this flag only if the program has no side effects and always gives the same result for the same task",
       )
       .option(
         '--vote',
@@ -66,7 +74,7 @@ export const memberWay: AgentWay = {
         'after',
         `
 Existing programs as agents (docs/agents.md):
-  ampmesh agent run --can "Counts the words of a text" -- ./count.sh     task on stdin as JSON, result on stdout
+  ampmesh agent run --can "Counts the words of a text" --read-only -- ./count.sh     task on stdin as JSON, result on stdout
   ampmesh agent run --acp "my-coding-agent --acp" --can "Changes code in this repository"
   ampmesh agent run --a2a http://127.0.0.1:9000`,
       );
@@ -81,13 +89,6 @@ Existing programs as agents (docs/agents.md):
       throw new AmpError('AMP-1502', 'Give one of: -- COMMAND, --acp "COMMAND", --a2a URL.');
     if (flags.pure === true && flags.acp !== undefined)
       throw new AmpError('AMP-1502', 'A coding agent is not --pure: its patch depends on the repository.');
-    if (flags.sideEffects !== true && command.includes('--side-effects'))
-      throw new AmpError(
-        'AMP-1502',
-        'Put --side-effects before "--". Everything after "--" goes to your program.',
-      );
-    if (flags.sideEffects === true && (flags.pure === true || flags.vote === true))
-      throw new AmpError('AMP-1502', '--side-effects cannot be combined with --pure or --vote.');
     if (flags.vote === true && flags.acp !== undefined)
       throw new AmpError('AMP-1502', 'A coding agent cannot --vote: it answers with a patch.');
     if (flags.mesh === true && command.length === 0)
@@ -101,7 +102,9 @@ Existing programs as agents (docs/agents.md):
     const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], {
       threshold,
       isPure: flags.pure,
-      hasSideEffects: flags.sideEffects,
+      // A coding agent works in a copy, and returns a patch.
+      isReadOnly: flags.readOnly ?? (flags.acp !== undefined && flags.sideEffects !== true),
+      isIdempotent: flags.idempotent,
       isVoter: flags.vote,
     });
     return command.length === 0 ? kind : followScript(kind, command);

@@ -5,6 +5,7 @@
 import {
   findOwnSkills,
   offerAsCoder,
+  offerIfNamed,
   plainConfidence,
   reasonOf,
   repeatedTaskNotice,
@@ -18,7 +19,7 @@ import { offerForAsks } from '../../../client/work/index.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import { atLeastOnceVersion, atMostOnceVersion } from '../../../protocol/own-marks.ts';
+import { atMostOnceVersion, effectsTag } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { notifyRequester, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
@@ -32,32 +33,33 @@ export interface MemberInit {
   readonly threshold: number;
   /** The same task always has the same result and no side effect, so askers may cache it. */
   readonly isPure?: boolean | undefined;
-  /** The program never offers for `ask`, and does not repeat a task that a restart interrupted. */
-  readonly hasSideEffects?: boolean | undefined;
-  /** A check may have it repeat a part. */
+  /** It changes nothing, so it answers every question that fits, and not only those that name it. */
+  readonly isReadOnly?: boolean | undefined;
+  /** It repeats a task that a restart interrupted, and a check may have it repeat a part. */
   readonly isIdempotent?: boolean | undefined;
   /** Ballots run the program too. */
   readonly isVoter?: boolean | undefined;
 }
 
+const effectsSummary = 'may have effects, so a question must name it. Otherwise mark it as read-only';
+
 export function kindOfMember(
   worker: OutsideWorker,
   can: readonly string[],
-  { threshold, isPure = false, isVoter = false, hasSideEffects = false, isIdempotent }: MemberInit,
+  { threshold, isPure = false, isVoter = false, isReadOnly = false, isIdempotent = false }: MemberInit,
 ): AgentKind {
   const { findObstacle } = worker;
+  const hasEffects = !isPure && !isReadOnly;
   // Removing --pure changes the version, so answers that were cached until then are not reused.
-  const version = {
-    name: isPure ? 'pure' : hasSideEffects ? atMostOnceVersion : atLeastOnceVersion,
-    trafficShare: 1,
-  };
+  const version = { name: isPure ? 'pure' : hasEffects ? atMostOnceVersion : 'read-only', trafficShare: 1 };
+  const tags = [...(isIdempotent ? [idempotentTag] : []), ...(hasEffects ? [effectsTag] : [])];
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({
       capability: `can-${at}`,
       text,
       version,
-      ...(isIdempotent && { tags: [idempotentTag] }),
+      ...(tags.length > 0 && { tags }),
     })),
     // A follow-up such as "Use euros" resembles no capability, so a coding agent receives all requests.
     threshold: findObstacle === undefined ? threshold * wakeShare : 0,
@@ -71,18 +73,19 @@ export function kindOfMember(
         },
         work(work) {
           if (recordStart(seat, work)) {
-            if (hasSideEffects) throw new Error(unknownOutcomeReason);
+            if (hasEffects && !isIdempotent) throw new Error(unknownOutcomeReason);
             notifyRequester(agent, work, repeatedTaskNotice);
           }
           return doTask(worker, work, seat);
         },
       };
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
-      const stopOffering = hasSideEffects
-        ? () => undefined
+      const stopOffering = hasEffects
+        ? offerIfNamed(agent)
         : findObstacle === undefined
           ? offerForAsks(agent, threshold, isPure)
           : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => service.runningCount > 0 });
+      if (hasEffects) seat.onHealth?.({ summary: effectsSummary });
       const votes = serveVotes(worker, seat, isVoter);
       seat.onDrain(async () => {
         stopOffering();

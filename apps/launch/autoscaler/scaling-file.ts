@@ -46,6 +46,7 @@ const commandFields = z.strictObject({
     .min(1)
     .optional(),
   /** For a command: as the flags of `agent run`. An LLM agent's `mesh` may also list operations. */
+  readOnly: z.boolean().optional(),
   vote: z.boolean().optional(),
   mesh: z.union([z.boolean(), z.array(z.string())]).optional(),
   queue: z

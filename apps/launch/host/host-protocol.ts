@@ -51,8 +51,6 @@ export interface CallCounts extends WorkCounts {
 
 export interface LoadedSkill {
   readonly name: string;
-  /** A request may run it without naming it, and its author has not said that this is safe. */
-  readonly isUnmarked: boolean;
 }
 
 export interface LateOffer {

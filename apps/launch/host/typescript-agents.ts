@@ -77,12 +77,7 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
 
       const problem =
         definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
-      const skills = definitions
-        .flatMap((one) => one.skills ?? [])
-        .map(({ skill: { name, readOnly, llm, state } }) => ({
-          name,
-          isUnmarked: !(readOnly || llm || state),
-        }));
+      const skills = definitions.flatMap((one) => one.skills ?? []).map(({ skill: { name } }) => ({ name }));
       return {
         files: [...files],
         names: definitions.map(({ name }) => name),

@@ -132,13 +132,20 @@ class AgentBase(Handlers, Steps):
         self.skill(skill)(answer)
 
     def can(
-        self, text: str, *, confidence: float = 0.6, examples: Iterable[str] = (), pure: bool = False
+        self,
+        text: str,
+        *,
+        confidence: float = 0.6,
+        examples: Iterable[str] = (),
+        read_only: bool = False,
+        pure: bool = False,
     ) -> Callable[[Worker], Worker]:
         """Register a handler that gets each `Task`, however it was assigned, and returns its result.
 
-        With `pure`, the same task always has the same result and no side effect, so its answers may be cached.
+        With `read_only`, it answers each question that fits, and not only those that name its agent.
+        With `pure`, the same task also has the same result each time, so its answers may be cached.
         """
-        return self._add_skill(text, confidence, False, pure, list(examples))
+        return self._add_skill(text, confidence, False, pure, list(examples), read_only)
 
     def contributes(self, text: str, *, confidence: float = 0.6) -> Callable[[Contributor], Contributor]:
         """Register a handler that gets a `Job` with the team's work. It is called again if its part needs revision."""
@@ -180,14 +187,30 @@ class AgentBase(Handlers, Steps):
         return self._joined
 
     def _add_skill(
-        self, text: str, confidence: float, is_for_teams: bool, is_pure: bool, examples: list[str]
+        self,
+        text: str,
+        confidence: float,
+        is_for_teams: bool,
+        is_pure: bool,
+        examples: list[str],
+        read_only: bool = False,
     ) -> Callable[[Any], Any]:
         if not isinstance(text, str) or not text.strip() or self._joined:
             raise AmpError("AMP-1502", 'Declare a capability before joining: @agent.can("Counts the words of a text").')
 
         def add(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
             self._skills.append(
-                Capability(f"can-{len(self._skills)}", text, confidence, function, is_for_teams, is_pure, examples)
+                Capability(
+                    f"can-{len(self._skills)}",
+                    text,
+                    confidence,
+                    function,
+                    is_for_teams,
+                    is_pure,
+                    examples,
+                    None,
+                    read_only,
+                )
             )
             return function
 

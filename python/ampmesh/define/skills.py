@@ -15,7 +15,7 @@ from ..calls.outgoing import OutgoingCalls
 from ..connection.connection import Connection
 from ..protocol.auction.forms import AUCTION_MARK, BUSY, DECLINED, Terms
 from ..protocol.well_formed import cut_text
-from ..protocol.wire import AmpError, Content, Message, as_text, log, new_id, remember
+from ..protocol.wire import EFFECTS_TAG, AmpError, Content, Message, as_text, log, new_id, remember
 from ..request.ownership import binding_request
 from ..work.broadcasts import decline
 from .directory import discover_all
@@ -72,6 +72,11 @@ class Capability:
     is_pure: bool
     examples: list[str]
     typed: SkillHandler | None = None
+    is_read_only: bool = False
+
+    @property
+    def takes_questions(self) -> bool:
+        return self.typed.takes_questions if self.typed else self.is_for_teams or self.is_pure or self.is_read_only
 
     @property
     def takes_text(self) -> bool:
@@ -97,6 +102,8 @@ class Capability:
             "text": self.text,
             **(self.typed.describe(needs_mail) if self.typed else {}),
         }
+        if self.typed is None and not self.takes_questions:
+            capability["tags"] = [EFFECTS_TAG]
         if self.examples:
             capability["examples"] = self.examples
         if self.is_pure:
@@ -172,8 +179,17 @@ class Bidder:
         if not self._skills or (self._threshold > 0 and not await self._is_meant(asked)):
             return await decline(self._connection, asked)
         skill, thread = await self.choose(asked["query"], self._skills), str(asked.get("thread", asked["id"]))
+        ext = asked.get("ext", {}) if asked.get("to") == self._connection.did else {}
+        is_named = ext.get("chosen") == "by-name" and not ext.get("isUnnamed")
+        if asked.get("job") and not is_named and not skill.takes_questions:
+            # Another skill takes the question only if it fits too.
+            allowed = [one for one in self._skills if one.takes_questions]
+            if (other := await self._find_own(asked["query"], allowed, self._threshold)) is None:
+                return await decline(self._connection, asked)
+            skill = other
+
         if skill.must_be_named or (asked.get("job") and not skill.takes_text):
-            if asked.get("to") == self._connection.did and asked.get("ext", {}).get("chosen") == "by-name":
+            if is_named:
                 why = "must be named" if skill.must_be_named else "takes typed input"
                 trouble = f'its skill {why}, so use "ampmesh tools call {self._name}/{skill.id}".'
                 head = {"to": asked["from"], "parent": asked["id"], "thread": thread, "task": asked["id"], "fencing": 0}
@@ -183,6 +199,8 @@ class Bidder:
         offer: Message = {"confidence": skill.confidence, "offer": skill.text}
         marks = {"pure": skill.is_pure, "taskOnly": not skill.is_for_teams}
         offer["ext"] = {name: True for name, is_set in marks.items() if is_set}
+        if not skill.is_for_teams and asked.get("job"):
+            offer["ext"]["skill"] = skill.id
         if skill.is_for_teams:
             remember(self.offered, thread, skill)
             offer["provides"] = [{"id": self._name, "text": skill.text[:500]}]
@@ -309,7 +327,7 @@ class Bidder:
 
     async def _find_own(self, text: str, among: list[Capability], similarity: float = 0) -> Capability | None:
         """The skill that the node's search ranks closest to the text, or that the text names."""
-        named = next((one for one in among if one.typed and one.id == (read_label(text) or text)), None)
+        named = next((one for one in among if one.id == (read_label(text) or text)), None)
         if named or read_label(text):
             return named
         if not text.strip() or not among:

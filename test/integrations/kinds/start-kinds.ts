@@ -46,7 +46,7 @@ export async function startKinds(world: World, observer: Agent, replicaCount?: n
   const run = [...ampmesh, 'agent', 'run'];
   const second = envFor(mesh.nodes[1]!);
   const script = [process.execPath, fromRoot('test/integrations/kinds/command.ts')];
-  launch([...run, '--a2a', await serveA2a(world), '--vote'], second);
+  launch([...run, '--a2a', await serveA2a(world), '--read-only', '--vote'], second);
 
   async function startSingly() {
     launch([...run, 'yaml.yaml']);
@@ -59,6 +59,7 @@ export async function startKinds(world: World, observer: Agent, replicaCount?: n
         skills.Command,
         '--can',
         voterSkill,
+        '--read-only',
         '--vote',
         '--mesh',
         '--',

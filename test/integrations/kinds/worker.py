@@ -42,5 +42,5 @@ async def work(task):
 
 
 for text in sys.argv[1:]:
-    agent.can(text)(work)
+    agent.can(text, read_only=True)(work)
 agent.run()

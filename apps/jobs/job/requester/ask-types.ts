@@ -53,6 +53,8 @@ export interface AskInit extends AskOptions {
    * How `only` was chosen. With `by-name`, a command accepts the request regardless of its wording. @default 'by-name'
    */
   readonly chosen?: 'by-name' | 'by-guess';
+  /** @internal `only` lists all agents that the requester may ask. It has named none, so nothing with effects runs. */
+  readonly isUnnamed?: boolean;
   /** Only these shared folders are searched and read. Each is its owner's name or DID. @default all */
   readonly folders?: readonly string[] | undefined;
   /** @internal With `on`: the sources of the other machines. */

@@ -156,7 +156,7 @@ function untilChangeWanted(
  */
 async function workOff(
   agent: Agent,
-  { agent: did, isCoder }: JobOffer,
+  { agent: did, isCoder, skill }: JobOffer,
   init: HireInit,
   onNotice: (text: string) => void,
 ): Promise<TaskResult> {
@@ -172,6 +172,7 @@ async function workOff(
     try {
       return await requestTask(agent, did, content, {
         ...((credential ?? tracestate) && { callFacts: { credential, tracestate } }),
+        ...(skill && { skill }),
         baseCommit,
         onNotice,
         // XXX is the code of ISO 4217 for no currency.

@@ -15,7 +15,7 @@ import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';
 import type { Run } from './run.ts';
-import { describeUnserved, findFittingSkills } from './unserved-steps.ts';
+import { describeUnnamedPrograms, describeUnserved, findFittingSkills } from './unserved-steps.ts';
 
 /** The interval for discovering agents that joined the mesh after the job started. */
 const latecomersMs = 2_000;
@@ -44,6 +44,7 @@ export async function sendRequest(
   const ext = {
     ...marks,
     chosen: init.chosen ?? 'by-name',
+    ...(init.isUnnamed && { isUnnamed: true }),
     ...((init.audience ?? init.label) && { [privateMark]: true }),
   };
   // Even if nobody may get a private request, it shows the job to the requester's own node.
@@ -131,7 +132,8 @@ export async function nobodyOffered(
   // A failed search leaves the general error.
   const isOpen = (init.only ?? needs) === undefined;
   const skills = isOpen ? await findFittingSkills(agent, init).catch(() => []) : [];
-  const fitting = describeUnserved(skills);
+  const programs = isOpen ? await describeUnnamedPrograms(agent, init).catch(() => []) : [];
+  const fitting = [...describeUnserved(skills), ...programs];
   const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable, ...fitting].map((one) => `${one} `).join('')}`;
   const facts = {
     nearest,
@@ -151,7 +153,7 @@ export async function nobodyOffered(
       'Ask in other words, or share the source that has the answer with `ampmesh add`.',
     );
 
-  if (skills.length > 0 && troubles.length === 0)
+  if (fitting.length > 0 && troubles.length === 0)
     return new AmpError('AMP-1406', opening.trimEnd(), facts, undefined, 'To add an LLM, use `ampmesh add`.');
 
   const absence = troubles.length + startable.length === 0 ? await explainAbsence(agent) : undefined;
