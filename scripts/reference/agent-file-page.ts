@@ -111,7 +111,7 @@ const descriptions: Descriptions = {
   checkpoints: 'Where the agent saves its progress (see below the table).',
   memory: 'If `true`, the agent [remembers](../agents.md#memory) information from earlier requests.',
   'memory.per':
-    'With the value `agent`, all requesters share one memory. With the value `asker`, the agent keeps a separate memory for each requester.',
+    'With the value `person`, each person has a separate memory, and so has each token without a person. With the value `agent`, all requesters share one memory.',
   'memory.skills':
     "A skill is a procedure that the agent has saved for reuse. The value `own` keeps the agent's skills private, and `shared` publishes the skills to the mesh.",
   'memory.shared':

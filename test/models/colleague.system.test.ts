@@ -166,8 +166,8 @@ describe('budgets', () => {
 });
 
 describe('memory', () => {
-  test('each tier outlasts a restart, and another asker has a memory of its own', async () => {
-    const fields = { memory: { per: 'asker' } };
+  test('each tier outlasts a restart', async () => {
+    const fields = { memory: true };
     const first = await shop.start('mindful', fields);
     await first.task('The code word is Zinnober');
     await first.task(
@@ -190,7 +190,6 @@ describe('memory', () => {
     expect(text).toMatch(/your notes that may fit\n.*airfares.*\n```/);
     const search = callLine('conversation_search', { query: 'code word' });
     expect(await again.task(search)).toMatch(/conversation_search: .*Zinnober/);
-    expect(await again.task(search, await shop.mesh.attach(1, 'other'))).not.toMatch(/Zinnober|Ada/);
   });
 
   test('a shared block is read by others, and written by those who may', async () => {

@@ -167,11 +167,15 @@ const sharedBlock = fields(
 );
 const memory = fields(
   {
-    per: oneOf(['agent', 'asker']).default('agent'),
+    // Stored deployments contain `asker`.
+    per: z.preprocess(
+      (given) => (given === 'asker' ? 'person' : given),
+      oneOf(['person', 'agent']).default('person'),
+    ),
     skills: oneOf(['own', 'shared']).default('own'),
     shared: listOf(sharedBlock).default([]),
   },
-  'must be true, false, or like { per: asker }',
+  'must be true, false, or like { per: agent }',
 );
 
 const personOrDid = audienceListSchema.element;

@@ -162,6 +162,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
 
   async function write(thought: Thought, context: CallContext): Promise<string> {
     const given = await parts.confine(context);
+    await memoryFor(given)?.identify(given);
     const key = keyOf(given, thought.step);
     const progress = journal.load<Progress>(key) ?? { turns: [], spent: {}, run };
     if (progress.run !== run && progress.answer === undefined) {
@@ -331,6 +332,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       if (text === undefined) {
         await parts.untilResumed(callContext);
         const complexity = judgeComplexity(callContext.request, measureBlocks(blocks).whole);
+        await memoryFor(callContext)?.identify(callContext);
         const known = (await memoryFor(callContext)?.describeCore(callContext)) ?? [];
         const asked = [...known, ...blocks, `Answer with JSON only, like this:\n${form.example}`];
         ({ text } = await callModel(thought, { blocks: asked, form, complexity }, callContext));
@@ -340,7 +342,11 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     },
     remember: (answer, callContext) =>
       // Later requesters are not in a private folder's audience.
-      void (callContext.isPrivate === true || callContext.delegation?.folders ? undefined : memory)
+      void (
+        callContext.isPrivate === true || callContext.delegation?.folders || !memory?.has(callContext)
+          ? undefined
+          : memory
+      )
         ?.record(callContext, answer)
         .catch(report('could not summarise its conversations, and will try again later')),
     reanchor() {
@@ -351,9 +357,9 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       if (used === undefined) return;
       journal.save(keyOf(callContext, 'credit'), undefined);
       calls.judge(used.record, score);
-      if (used.skill !== undefined)
+      if (used.skill !== undefined && memory?.has(callContext))
         memory
-          ?.judgeSkill(used.skill, callContext.asker, score)
+          .judgeSkill(used.skill, callContext.asker, score)
           .catch(report('could not record the rating of a skill'));
     },
   };

@@ -12,13 +12,14 @@ import type { Block } from '../prompt.ts';
 import { type AgentTool, defineTool } from '../tools/tool.ts';
 import { openConversations, type Summarise } from './conversations.ts';
 import { openCoreMemory, type SharedBlock } from './core-memory.ts';
-import { openMemoryScopes } from './memory-store.ts';
+import { findScope, ownersScope } from './find-scope.ts';
+import { type AgentMemoryStore, noMemory, openMemoryScopes } from './memory-store.ts';
 import { recall } from './recall.ts';
 import { openSkills } from './skills.ts';
 
 export interface LongTermMemoryInit {
-  /** Whether all requesters share one memory, or each has its own. @default 'agent' */
-  readonly per?: 'agent' | 'asker';
+  /** Whether all requesters share one memory, or each person or token has its own. @default 'person' */
+  readonly per?: 'agent' | 'person';
   /** `shared`: its skills are offered to the mesh, and those of others used. @default 'own' */
   readonly skills?: 'own' | 'shared';
   readonly shared?: readonly SharedBlock[];
@@ -35,13 +36,34 @@ interface LongTermMemoryComponents {
 
 /** The maximum number of notes. Every note is compared with every request. */
 const notesMax = 10_000;
+/** The requesters whose scopes are remembered, for their answers and ratings. */
+const requestersMax = 10_000;
 
 export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTermMemoryInit) {
   const shelves = openMemoryScopes(parts.store);
-  const storeOf = ({ asker }: Pick<CallContext, 'asker'>) => shelves(init.per === 'asker' ? asker : 'all');
+  /** By requester, the least recent first. */
+  const scopes = new Map<string, string>();
   const core = openCoreMemory(parts.agent, storeOf, init.shared ?? []);
   const conversations = openConversations(storeOf, parts.summarise);
   const skills = openSkills({ ...parts, storeOf, isShared: init.skills === 'shared' });
+
+  function storeOf({ asker }: Pick<CallContext, 'asker'>): AgentMemoryStore {
+    const scope = init.per === 'agent' ? ownersScope : scopes.get(asker);
+    return scope === undefined ? noMemory : shelves.open(scope);
+  }
+
+  async function identify(callContext: CallContext): Promise<void> {
+    if (init.per === 'agent') return;
+    const { asker } = callContext;
+    // Up to release 0.12.0, `per: asker` stored a memory under the requester's DID.
+    const hasOwn = shelves.has(asker);
+    const scope = hasOwn ? asker : ((await findScope(parts.agent, callContext)) ?? scopes.get(asker));
+    if (scope === undefined) return;
+
+    scopes.delete(asker);
+    scopes.set(asker, scope);
+    if (scopes.size > requestersMax) scopes.delete(scopes.keys().next().value!);
+  }
 
   function searchArchive(question: string, callContext: CallContext, count: number, isAsked = false): string {
     const notes = [...storeOf(callContext).all('note').values()].filter(
@@ -105,6 +127,9 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
       ];
       return { blocks: blocks.filter((one) => typeof one === 'string' || one.text !== ''), skill: skill?.id };
     },
+    /** Call it before a request uses the memory. */
+    identify,
+    has: (callContext: Pick<CallContext, 'asker'>) => storeOf(callContext) !== noMemory,
     describeCore: core.describe,
     record: conversations.record,
     judgeSkill: skills.judge,

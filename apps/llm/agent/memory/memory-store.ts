@@ -27,9 +27,18 @@ export interface AgentMemoryStore {
   put<Name extends Tier>(tier: Name, id: string, row: MemoryRow<Name> | undefined): void;
 }
 
-/** Loads the store once. Returns a function that gives the memory of a scope: `all`, or a requester's DID. */
-export function openMemoryScopes(store: AgentStore): (scope: string) => AgentMemoryStore {
+/** For a request that has no memory. */
+export const noMemory: AgentMemoryStore = {
+  all: () => new Map(),
+  put() {
+    throw new Error('Nothing can be saved, because it is unknown for whom this request is.');
+  },
+};
+
+/** Loads the store once. `open` gives the memory of a scope, such as `all` or `person:ada`. */
+export function openMemoryScopes(store: AgentStore) {
   const rows = openRows(store, agentLoopBuckets.memory);
+  const stored = new Set<string>();
   const tiers = new Map<string, Map<string, unknown>>();
   function tierAt(place: string): Map<string, unknown> {
     if (!tiers.has(place)) tiers.set(place, new Map());
@@ -37,9 +46,10 @@ export function openMemoryScopes(store: AgentStore): (scope: string) => AgentMem
   }
   for (const key of store.keys(agentLoopBuckets.memory)) {
     const [scope, tier, id = ''] = key.split(' ');
+    stored.add(scope!);
     tierAt(`${scope} ${tier}`).set(id, rows.load(key));
   }
-  return (scope) => ({
+  const open = (scope: string): AgentMemoryStore => ({
     all: <Name extends Tier>(tier: Name) => tierAt(`${scope} ${tier}`) as Map<string, MemoryRow<Name>>,
     put(tier, id, row) {
       rows.save(`${scope} ${tier} ${id}`, row);
@@ -47,6 +57,7 @@ export function openMemoryScopes(store: AgentStore): (scope: string) => AgentMem
       else tierAt(`${scope} ${tier}`).set(id, row);
     },
   });
+  return { open, has: (scope: string) => stored.has(scope) };
 }
 
 export function isMemoryRow(key: string, row: unknown): boolean {
