@@ -145,7 +145,7 @@ function addDevCommand(agent: Command): void {
     )
     .option(
       '--graph <own|common>',
-      'with "own", the environment has its own knowledge graph and traces (env: AMPMESH_GRAPH; default: common)',
+      'with "common", the environment shares the knowledge graph and traces of production (env: AMPMESH_GRAPH; default: as before, at first own)',
     )
     .option('--no-watch', 'do not reload, and exit if the agents cannot run')
     .option(

@@ -69,14 +69,14 @@ export function noteLag(explain: SpaceAnswer['explain'], cutNotice: string | fal
 export function createEnvironmentOption(): Option {
   return new Option(
     '--environment <name>',
-    'use the own graph of this environment instead of the commons (default: AMPMESH_ENVIRONMENT, if AMPMESH_GRAPH is "own")',
+    'use the own graph of this environment instead of the commons (default: AMPMESH_ENVIRONMENT, unless AMPMESH_GRAPH is "common")',
   );
 }
 
 /** Returns the environment whose own graph a command uses, or an empty text for the commons. */
 export function readGraphEnvironment({ environment }: { readonly environment?: string }): string {
   const { AMPMESH_GRAPH: graph, AMPMESH_ENVIRONMENT: inherited } = process.env;
-  return parseEnvironment(environment ?? (graph === 'own' ? inherited : undefined));
+  return parseEnvironment(environment ?? (graph === 'common' ? undefined : inherited));
 }
 
 function chooseEnvironment(command: Command): void {

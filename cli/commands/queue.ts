@@ -19,6 +19,7 @@ import {
   showSpan,
 } from '../jobs/as-person.ts';
 import { addKeepersCommand } from '../jobs/keepers.ts';
+import { readQueueName } from '../jobs/queue-name.ts';
 import { noteFullStore } from '../jobs/queue-notices.ts';
 import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
@@ -76,7 +77,9 @@ export function addQueueCommand(program: Command): void {
     addPersonCommand(parent, usage, summary).action(function (this: Command) {
       const [name = '', id = ''] = this.args;
       const flags = this.opts<QueueFlags>();
-      return asPerson(flags, (agent, init) => act({ agent, queue: agent.queue(name, init), id, flags }));
+      return asPerson(flags, (agent, init) =>
+        act({ agent, queue: agent.queue(readQueueName(name), init), id, flags }),
+      );
     });
   addPersonCommand(parent, 'list', 'list all queues').action(listQueues);
   addPersonCommand(
@@ -210,7 +213,7 @@ export function addQueueCommand(program: Command): void {
     'delete a queue with all its tasks, schedules and settings',
   ).action((name: string, flags: QueueFlags) =>
     asPerson({ ...flags, operator: true }, async (agent, init) => {
-      const queue = agent.queue(name, init);
+      const queue = agent.queue(readQueueName(name), init);
       await checkQueueExists({ agent, queue });
       await queue.delete();
       print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
@@ -355,7 +358,7 @@ async function changeTasks({ agent, queue, id, flags }: Asked, change: Queue['re
     throw new AmpError('AMP-1502', 'Name one task, or use --dead for all dead letters.');
   const ids = id === '' ? await Array.fromAsync(queue.list('dead'), (task) => task.id) : [id];
   if (ids.length === 0) await checkQueueExists({ agent, queue });
-  do printTasks(await Promise.all(ids.splice(0, shownMax).map(change)), flags);
+  do printTasks(await Promise.all(ids.splice(0, shownMax).map((one) => change(one))), flags);
   while (ids.length > 0);
 }
 

@@ -17,6 +17,7 @@ import type { NodeChoice } from '../find-nodes.ts';
 import { json, note, print } from '../screen.ts';
 import type { Deployer } from './as-deployer.ts';
 import { describeReplica } from './show-deployments.ts';
+import { describeStrandedTasks } from './stranded-tasks.ts';
 
 export interface FollowFlags extends NodeChoice {
   /** False with `--no-wait`. */
@@ -54,10 +55,10 @@ export async function followRollout(
       if (releases.length > 1 && releases[0]!.version === version) releases[0]!.isProven = true;
     });
   if (flags.json === true) return print(json({ ok, ...shown, ...jsonFacts }));
-  for (const notice of shown.notices) note(`Warning: ${notice}`);
+  const stranded = shown.environment === undefined ? [] : await describeStrandedTasks(deployer.agent);
+  for (const notice of [...shown.notices, ...stranded]) note(`Warning: ${notice}`);
   const running = shown.replicas.filter((one) => one.state === 'running' && one.version === shown.version);
-  if (shown.environment !== undefined)
-    note(describeEnvironment(shown.environment, 'NAME', shown.graph === 'own'));
+  if (shown.environment !== undefined) note(describeEnvironment(shown.environment, 'NAME'));
   const machines = [...new Set(running.map(({ machine }) => machine))];
   const where = `${countOf(running.length, 'replica')}${machines.length === 0 ? '' : ` on ${machines.join(', ')}`}`;
   const logs = `"ampmesh logs ${name}" has the output of its replicas.`;

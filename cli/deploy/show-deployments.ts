@@ -10,6 +10,7 @@ import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { json, note, print, table } from '../screen.ts';
 import { asDeployer } from './as-deployer.ts';
+import { describeStrandedTasks } from './stranded-tasks.ts';
 
 /** Hosts answer requests for lines, and push none. */
 const followMs = 1_000;
@@ -20,10 +21,12 @@ export function describeReplica({ state, isOnTrial, problem }: ShownReplica): st
 }
 
 export function surveyDeployments(flags: NodeChoice): Promise<Survey> {
-  return asDeployer(flags, async ({ survey }) => {
+  return asDeployer(flags, async ({ agent, survey }) => {
     await survey.callRoll();
     const { plans: _, ...found } = await survey.describe();
-    return found;
+    const hasEnvironments = found.deployments.some(({ environment }) => environment !== undefined);
+    const stranded = hasEnvironments ? await describeStrandedTasks(agent) : [];
+    return { ...found, problems: [...found.problems, ...stranded] };
   });
 }
 

@@ -20,6 +20,7 @@ import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
 import { checkSelector } from './check-selector.ts';
+import { readQueueName } from './queue-name.ts';
 import { showMoment } from './show-task.ts';
 
 type Worded =
@@ -103,7 +104,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     timeoutMs: readSpanMs('--timeout', flags.timeout),
   };
   await asPerson(flags, async (agent, init) => {
-    const queue = agent.queue(name, init);
+    const queue = agent.queue(readQueueName(name), init);
     const warning = flags.on === undefined ? undefined : await checkSelector(agent, queue, flags.on);
     if (warning !== undefined) note(warning);
 
@@ -113,7 +114,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       const set = await queue.schedule(id!, { cron, timezone, overlap }, value, { ...terms, files, label });
       return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
     }
-    if (texts.length > addedAtOnce) await checkCapacity(agent, new QueueLink(agent, name, init), tasks);
+    if (texts.length > addedAtOnce) await checkCapacity(agent, new QueueLink(agent, queue.name, init), tasks);
     const awaited: string[] = [];
     const uploads = bulkhead(uploadedAtOnce, withFilesAtOnce);
     const beganAtMs = Date.now();
@@ -137,7 +138,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       const ids = added.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
       const failure = added.find((one) => one.status === 'rejected');
       if (id !== undefined && failure === undefined)
-        await refuseOtherValue(new QueueLink(agent, name, init), queue, id, some[0]!.value);
+        await refuseOtherValue(new QueueLink(agent, queue.name, init), queue, id, some[0]!.value);
       if (flags.wait === true) awaited.push(...ids);
       const shown = flags.wait !== true ? ids : failure === undefined ? [] : awaited;
       for (const one of shown) print(flags.json === true ? json({ id: one }) : one);

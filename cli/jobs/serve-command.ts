@@ -9,6 +9,7 @@ import type { ServeBoardFlags } from '../board/serve-board.ts';
 import { note } from '../screen.ts';
 import { readSpanMs, readWhole } from './as-person.ts';
 import { connectWorker } from './connect-worker.ts';
+import { readQueueName } from './queue-name.ts';
 import { noteFirstWarning } from './queue-notices.ts';
 
 export interface ServeFlags extends ServeBoardFlags {
@@ -44,7 +45,7 @@ export async function serveCommand(name: string, words: readonly string[], flags
   const agent = await connectWorker(flags);
   let unstartable: Error | undefined;
   try {
-    const worker = agent.queue(name, noteFirstWarning()).serve<string>(
+    const worker = agent.queue(readQueueName(name), noteFirstWarning()).serve<string>(
       (task) =>
         runInFolder(agent, task, words).catch((error: Error) => {
           if (error.cause === 'ENOENT' || error.cause === 'EACCES') {

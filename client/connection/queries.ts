@@ -67,8 +67,6 @@ export interface AttachedAgent {
   readonly identityName?: string | undefined;
   /** For such an instance: the names of its skills. */
   readonly skills?: readonly string[];
-  /** For an agent of a named environment at this node: it has written to the common graph or traces since it joined. */
-  readonly hasWrittenCommons?: boolean;
   readonly node: NodeId;
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;

@@ -1,6 +1,8 @@
 """Wrong arguments and settings are refused before anything is sent."""
 
+import json
 import math
+from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
@@ -9,8 +11,10 @@ from fakes import make_connection, raises_code, with_fake_clock
 from ampmesh import Skill
 from ampmesh.define.auction.coalition import form_coalition
 from ampmesh.graph.graph import Graph
-from ampmesh.protocol.environment import has_own_graph, warn_of_unused_own_graph
+from ampmesh.protocol.environment import list_graph_features, qualify_queue
 from ampmesh.protocol.wire import Message
+
+QUEUE_NAMES = Path(__file__).parents[2] / "test/defaults/queue-names.json"
 
 
 @pytest.mark.parametrize(
@@ -50,24 +54,20 @@ def test_the_description_of_a_skill_has_at_most_500_characters() -> None:
 
 
 def test_only_a_named_environment_can_have_its_own_graph(monkeypatch: pytest.MonkeyPatch) -> None:
-    def read(environment: str, graph: str) -> bool:
+    def read(environment: str, graph: str) -> list[str]:
         monkeypatch.setenv("AMPMESH_ENVIRONMENT", environment)
         monkeypatch.setenv("AMPMESH_GRAPH", graph)
-        return has_own_graph()
+        return list_graph_features()
 
-    assert [read("staging", graph) for graph in ("own", "common", "")] == [True, False, False]
+    assert [read("staging", graph) for graph in ("own", "common", "")] == [["own-graph"], [], ["any-graph"]]
     for wrong in [("default", "own"), ("staging", "mine")]:
         with raises_code("AMP-1502"):
             read(*wrong)
 
 
-@pytest.mark.parametrize(
-    ("graph", "features", "count"), [("", ["unused-own-graph"], 1), ("common", ["unused-own-graph"], 0), ("", [], 0)]
-)
-def test_an_agent_that_names_no_graph_is_warned_of_a_stored_own_one(
-    graph: str, features: list[str], count: int, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+@pytest.mark.parametrize(("name", "environment", "expected"), json.loads(QUEUE_NAMES.read_text()))
+def test_a_queue_belongs_to_its_environment(
+    name: str, environment: str, expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("AMPMESH_ENVIRONMENT", "staging")
-    monkeypatch.setenv("AMPMESH_GRAPH", graph)
-    warn_of_unused_own_graph("stray~staging", features)
-    assert len(caplog.records) == count
+    monkeypatch.setenv("AMPMESH_ENVIRONMENT", environment)
+    assert qualify_queue(name) == expected

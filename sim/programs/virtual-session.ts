@@ -134,7 +134,6 @@ export class VirtualSession {
         features: this.#init.features && [
           ...this.#init.features,
           // Tests also simulate the nodes of earlier releases, which lack this method.
-          ...(peer.agents.listJoinFeatures?.(agent, this.#join.features) ?? []),
         ],
       }),
     );

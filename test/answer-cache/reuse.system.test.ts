@@ -102,7 +102,7 @@ test('without a tool call, the same request is always answered from the cache, o
 });
 
 test('an agent with private memory is asked again', async () => {
-  const { ask } = await startClerk('remembering', false, { memory: { per: 'asker' } });
+  const { ask } = await startClerk('remembering', false, { memory: { per: 'person' } });
   for (const query of ['Who sent invoice 58?', 'When is that invoice due?', 'Who sent invoice 77?'])
     await ask(query);
   expect((await ask('When is that invoice due?')).remembered).toBeUndefined();

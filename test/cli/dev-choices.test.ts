@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Loaded } from '../../apps/launch/host/host-protocol.ts';
 import { isActivityShown } from '../../cli/agent/dev/choose-activity.ts';
-import { describeEnvironment, findCommonWrite, findTwin } from '../../cli/agent/dev/choose-environment.ts';
+import { findTwin } from '../../cli/agent/dev/choose-environment.ts';
 import { readGraphEnvironment } from '../../cli/commands/memory-access.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 
@@ -48,31 +48,10 @@ test.each([
   expect(twin !== undefined).toBe(hasTwin);
 });
 
-const writer = { name: 'scout~dev', hasWrittenCommons: true };
-
-test.each([
-  ['a write beside a deployed agent', true, [writer, deployed]],
-  ['a write beside a worker', true, [writer, { name: 'rover', capabilities: ['Digs'] }]],
-  ['a write beside a namesake', true, [writer, scout]],
-  ['a write beside a person', false, [writer, { name: 'person' }]],
-  ['a write beside a stopped agent', false, [writer, { ...deployed, isOnline: false }]],
-  ['a write beside another environment', false, [writer, { ...deployed, name: 'rover~staging' }]],
-  ['another draft’s write', false, [{ ...writer, name: 'scout~other' }, deployed]],
-  ['no write', false, [{ name: 'scout~dev' }, deployed]],
-])('%s causes a warning: %s', async (_, isWarned, agents) => {
-  const warning = await findCommonWrite(nodeWith(agents), 'dev', ['scout', 'grower']);
-  expect(warning !== undefined).toBe(isWarned);
-});
-
-test('callers are told to set AMPMESH_GRAPH only for an own graph', () => {
-  expect(describeEnvironment('dev', 'scout', true)).toContain('AMPMESH_ENVIRONMENT=dev AMPMESH_GRAPH=own');
-  expect(describeEnvironment('dev', 'scout')).not.toContain('AMPMESH_GRAPH');
-});
-
 test.each([
   [{}, 'own', 'dev'],
   [{}, 'common', ''],
-  [{}, undefined, ''],
+  [{}, undefined, 'dev'],
   [{ environment: 'staging' }, 'own', 'staging'],
   [{ environment: 'staging' }, undefined, 'staging'],
   [{ environment: 'default' }, 'own', ''],

@@ -16,7 +16,7 @@ test.for<[AgentDefinition['budget'], number]>([
   const relay = (name: string, from: typeof drafts, to: typeof drafts) =>
     defineAgent({
       name,
-      budget,
+      ...(budget && { budget }),
       topics: [
         from.handle((text, self) =>
           self.llm(text).then(

@@ -37,14 +37,16 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
 });
 
-test('a deployment with `--graph own` writes only to its environment’s graph, and the next one must agree', async () => {
+test('a deployment in a new environment writes only to its environment’s graph, and the next one must agree', async () => {
   expect(await deploy('shop')).toMatchObject({ code: 0 });
-  const staged = await deploy('shop', '--environment', 'staging', '--graph', 'own');
+  const staged = await deploy('shop', '--environment', 'staging');
   expect(staged).toMatchObject({ code: 0, said: expect.not.stringContaining('also has') });
 
   await machine.untilOutput(/Started as clerk~staging/, 'graph', 'query', '--environment', 'staging');
   expect(await machine.run('graph', 'query')).toMatch(/^(?!.*staging).*Started as clerk/s);
-  expect((await deploy('press', '--environment', 'staging')).said).toContain('Add --graph own');
+  expect((await deploy('press', '--environment', 'staging', '--graph', 'common')).said).toContain(
+    'Add --graph own',
+  );
   expect((await deploy('shop', '--environment', 'staging', '--graph', 'common')).said).toContain(
     'Remove it first',
   );

@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from 'vitest';
 import { type Agent, connectAgent, getDone, serveWork } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { atLeastOnceVersion, atMostOnceVersion } from '../../protocol/own-marks.ts';
+import { atMostOnceVersion } from '../../protocol/own-marks.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 /** One more agent than a node announces to a new neighbour. */
@@ -49,7 +49,7 @@ test('a question skips a program with side effects that only the DHT knows', asy
   const capability = 'Pays invoices of suppliers';
   for (const [name, text] of [
     [atMostOnceVersion, capability],
-    [atLeastOnceVersion, 'Lists invoices of suppliers'],
+    ['read-only', 'Lists invoices of suppliers'],
   ] as const) {
     const worker = await host(far, name);
     serveWork(worker, { work: () => name });
@@ -58,8 +58,6 @@ test('a question skips a program with side effects that only the DHT knows', asy
   const asker = await host(near, 'asker');
   await until(async () => (await asker.discover(capability))[0]?.hits.length === 2);
 
-  expect((await getDone(asker, { capability, isQuestion: true }, 'Is 17 paid?')).content).toBe(
-    atLeastOnceVersion,
-  );
+  expect((await getDone(asker, { capability, isQuestion: true }, 'Is 17 paid?')).content).toBe('read-only');
   expect((await getDone(asker, { capability }, 'Pay 17.')).content).toBe(atMostOnceVersion);
 });

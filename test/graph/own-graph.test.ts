@@ -83,8 +83,8 @@ test('nothing that a draft with its own graph writes changes what production see
   expect(byCopy!.join()).not.toMatch(/Doubtful|costs 40/);
 });
 
-test('an environment that does not ask keeps the common graph', async () => {
-  const { seen } = await playBeside({ environment: 'dev-12ab' });
+test('an environment can ask for the common graph', async () => {
+  const { seen } = await playBeside({ environment: 'dev-12ab', graph: 'common' });
   expect(seen.handled).toContain('fact Refund 9999. live:support copy:support');
 });
 
@@ -93,14 +93,14 @@ test('a join that disagrees with the running agents of its environment is refuse
     const refused = { code: 'AMP-1229' };
     const first = await start(mesh, 0, staging, { name: 'first' });
     for (const node of [0, 1])
-      await expect(start(mesh, node, { environment: 'staging' }, { name: 'second' })).rejects.toMatchObject(
-        refused,
-      );
+      await expect(
+        start(mesh, node, { ...staging, graph: 'common' }, { name: 'second' }),
+      ).rejects.toMatchObject(refused);
     await start(mesh, 1, { environment: 'other' }, { name: 'second' });
 
     await first.stop();
     await mesh.sleep(1_000);
-    await start(mesh, 1, { environment: 'staging' }, { name: 'second' });
+    await start(mesh, 1, { ...staging, graph: 'common' }, { name: 'second' });
     await expect(start(mesh, 0, staging, { name: 'first' })).rejects.toMatchObject(refused);
     await expect(start(mesh, 0, { graph: 'own' }, { name: 'third' })).rejects.toMatchObject({
       code: 'AMP-1502',
@@ -143,32 +143,4 @@ test('a draft erases its own claim, and cannot reach one of production', () =>
     expect(await memory.erase(erased)).toMatchObject({ outcome: 'erased' });
     await expect(memory.attest(kept, 'dispute')).rejects.toMatchObject({ code: 'AMP-1706' });
     expect([(await copy.graph.query()).length, (await live.graph.query()).length]).toEqual([0, 1]);
-  }));
-
-test('an agent that names no graph is warned if its environment has had an own one', () =>
-  testMesh({ nodes: 2 }, async (mesh) => {
-    const writer = await start(mesh, 0, staging, { name: 'writer' });
-    await writer.graph.set('tank', 'level', 'draft');
-    await writer.stop();
-    await mesh.sleep(3_000);
-
-    async function isWarned(init: StartAgentsInit): Promise<boolean> {
-      const warnings: string[] = [];
-      const agent = await start(
-        mesh,
-        1,
-        { ...init, onWarning: (text) => warnings.push(text) },
-        { name: 'stray' },
-      );
-      await agent.stop();
-      return warnings.some((text) => text.includes('own graph'));
-    }
-    expect(await isWarned({ environment: 'staging' })).toBe(true);
-    for (const init of [
-      staging,
-      { ...staging, graph: 'common' },
-      { environment: 'other' },
-      production,
-    ] as const)
-      expect(await isWarned(init)).toBe(false);
   }));

@@ -56,8 +56,8 @@ const dev = (...flags: string[]) =>
   ampmesh('agent', 'dev', 'draft.py', '--no-watch', '--for', '3s', ...flags);
 const listLive = async () => (await live.graph.query()).map(({ text }) => text);
 
-test('with `--graph own`, a draft’s claim stays in its environment, where the command `graph` finds it', async () => {
-  const output = await run(dev('--environment', 'staging', '--graph', 'own'), { TEXT: 'A test refund' });
+test('a draft’s claim stays in its environment, where the command `graph` finds it', async () => {
+  const output = await run(dev('--environment', 'staging'), { TEXT: 'A test refund' });
   expect(output).toMatch(/^(?!.*Warning).*written/s);
   expect(await listLive()).toEqual([]);
   expect(await run(ampmesh('graph', 'query', '--environment', 'staging'))).toContain('A test refund');
@@ -73,11 +73,11 @@ test('the command `graph` follows `--environment`, and the variables of a draft'
   expect(await run(ampmesh('graph', 'query'), variables)).toContain('A trial');
 });
 
-test('a draft moves aside for a running agent of its name, and is warned at its first write to the common graph', async () => {
+test('a draft moves aside for a running agent of its name, into its own graph', async () => {
   const output = await run(dev(), { TEXT: 'A shared claim' });
   expect(output).toMatch(/desk runs already, so your agents run in the environment dev-/);
-  expect(output.match(/Warning: desk~dev-\w+ has written[^\n]*--graph own/g)).toHaveLength(1);
-  expect(await listLive()).toEqual(['A shared claim']);
+  expect(output).toContain('written');
+  expect(await listLive()).toEqual([]);
 });
 
 test('Python is refused beside agents that disagree, and `ampmesh tools call` is not', async () => {

@@ -1,7 +1,7 @@
 /** A member's question may go to an agent outside the team, but it must not start a program with side effects. */
 import { expect, test } from 'vitest';
 import { connectAgent, createAgentKey, serveWork } from '../../client.ts';
-import { atLeastOnceVersion, atMostOnceVersion } from '../../protocol/own-marks.ts';
+import { atMostOnceVersion } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { type Call, inTeamWorld, task } from './team-world.ts';
@@ -18,7 +18,7 @@ function reply({ kind, by, results, tools }: Call) {
 }
 
 test.each([
-  [atLeastOnceVersion, true],
+  ['read-only', true],
   [atMostOnceVersion, false],
 ])('a program of the version %s runs for a question: %s', (name, runs) =>
   inTeamWorld({ roles, reply }, async ({ ask }) => {

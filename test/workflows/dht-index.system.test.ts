@@ -11,7 +11,6 @@ import {
   type WrittenStep,
 } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const capability = 'Deletes old backups of the database';
@@ -41,7 +40,7 @@ beforeAll(async () => {
   owner = await host(near, 'owner');
   worker = await host(await mesh.start(), 'cleaner');
   serveWork(worker, { work: () => 'Deleted.' });
-  await worker.announce({ text: capability, version: { name: atLeastOnceVersion, trafficShare: 1 } });
+  await worker.announce({ text: capability, version: { name: 'read-only', trafficShare: 1 } });
   await until(async () => (await owner.discover(capability))[0]?.hits.length === 1);
 });
 

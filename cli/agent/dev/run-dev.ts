@@ -17,7 +17,7 @@ import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
 import { type ActivityFlags, isActivityShown } from './choose-activity.ts';
-import { describeEnvironment, findCommonWrite, findTwin, ownEnvironment } from './choose-environment.ts';
+import { describeEnvironment, findTwin, ownEnvironment } from './choose-environment.ts';
 import { followTimeline } from './follow-timeline.ts';
 import { languageOf, listAgentFiles, watchFolders } from './source-files.ts';
 
@@ -56,8 +56,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   // Only a named environment can have its own graph.
   const needsEnvironment = graph === 'own' && environment === undefined;
   if (needsEnvironment) environment = ownEnvironment();
-  if (graph !== undefined) process.env.AMPMESH_GRAPH = parseGraphChoice(graph, environment ?? '');
-  let isWriteWatched = graph === undefined;
+  if (graph) process.env.AMPMESH_GRAPH = parseGraphChoice(graph, environment ?? '');
   let access: NodeAccess | undefined;
 
   // With the key of its deployment, the project can continue that state.
@@ -74,7 +73,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
 
     environment = ownEnvironment();
     note(
-      `${twin.name} ${twin.identity === undefined ? 'runs already' : 'is deployed'}, so your agents run in the environment ${environment}, with their own calls and state.`,
+      `${twin.name} ${twin.identity === undefined ? 'runs already' : 'is deployed'}, so your agents run in the environment ${environment}, with their own calls, queues, state and graph.`,
       describeEnvironment(environment, loaded.names[0]!),
       twin.identity === undefined
         ? 'To share its calls and state, or to continue its work after a crash, add --environment default.'
@@ -83,21 +82,11 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
     return environment;
   }
 
-  /** Warns once. The check is repeated, so one without an answer does no harm. */
-  async function checkWrites({ names }: Loaded): Promise<void> {
-    if (!isWriteWatched || !environment) return;
-
-    const warning = await findCommonWrite(access!, environment, names).catch(() => undefined);
-    if (warning === undefined || !isWriteWatched) return;
-    isWriteWatched = false;
-    note(warning);
-  }
-
   if (!init.quiet) note(`Loading ${paths.join(', ')}…`);
   if (needsEnvironment)
     note(
       `Your agents run in the environment ${environment}, with their own graph.`,
-      describeEnvironment(environment!, 'NAME', true),
+      describeEnvironment(environment!, 'NAME'),
     );
   const { node, token, tokenFile, signal } = init;
   const given = { AMPMESH_NODE: node, AMPMESH_TOKEN: token, AMPMESH_TOKEN_FILE: tokenFile };
@@ -125,7 +114,6 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
       isShown: (facts) => isActivityShown(facts, flags, listNames()),
       nodeReady,
       chooseEnvironment,
-      checkWrites,
       watch: init.watch ? watcher.add : undefined,
       fail: () => failed.abort(),
     }),
@@ -155,7 +143,6 @@ interface GroupInit {
   readonly nodeReady: Promise<unknown>;
   readonly watch: ((files: readonly string[]) => void) | undefined;
   readonly chooseEnvironment: (loaded: Loaded, isRunning: boolean) => Promise<string>;
-  readonly checkWrites: (loaded: Loaded) => Promise<void>;
   /** Called if the agents cannot run, and no edit is awaited. */
   readonly fail: () => void;
 }
@@ -164,7 +151,7 @@ interface GroupInit {
 function superviseAgents(
   language: Language,
   paths: readonly string[],
-  { isShown, nodeReady, watch, chooseEnvironment, checkWrites, fail }: GroupInit,
+  { isShown, nodeReady, watch, chooseEnvironment, fail }: GroupInit,
 ) {
   const hosts = new Set<HostProcess>();
   const sources = new Set<string>();
@@ -213,7 +200,6 @@ function superviseAgents(
 
   async function followEnvironment(): Promise<void> {
     const checked = started;
-    if (checked !== undefined) await checkWrites(checked.loaded);
     if (checked === undefined || (await chooseEnvironment(checked.loaded, true)) === checked.environment)
       return;
     if (started !== checked || isStopped) return;
@@ -284,7 +270,6 @@ function superviseAgents(
       clearInterval(twinCheck);
       clearTimeout(timer);
       for (const host of hosts) if (host !== current) host.kill();
-      if (started !== undefined) await checkWrites(started.loaded);
       await current?.stop(drainMs.end);
     },
   };

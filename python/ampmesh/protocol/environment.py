@@ -1,12 +1,11 @@
-"""The names of agents, skills, states and topics within an environment. See protocol/identity/environment.ts."""
+"""The names of agents, skills, states, queues and topics in an environment. See protocol/identity/environment.ts."""
 
 import os
 import re
 
-from .wire import AmpError, log
+from .wire import AmpError
 
-FORMS = {"agent": ("~", 64), "skill": ("~", 58), "state": ("--", 48)}
-OWN_GRAPH_FEATURE = "own-graph"
+FORMS = {"agent": ("~", 64), "skill": ("~", 58), "state": ("--", 48), "queue": ("--", 64)}
 PATTERN = "[a-z][a-z0-9-]{0,15}"
 
 
@@ -18,25 +17,16 @@ def read_environment() -> str:
     return "" if given == "default" else given
 
 
-def has_own_graph() -> bool:
-    """Whether the environment has its own knowledge graph and traces."""
-    given = os.environ.get("AMPMESH_GRAPH") or "common"
+def list_graph_features() -> list[str]:
+    """How a join asks for a graph. Without a choice, the environment keeps its graph, and a new one has its own."""
+    given = os.environ.get("AMPMESH_GRAPH")
+    if not given:
+        return ["any-graph"] if read_environment() else []
     if given not in ("own", "common"):
         raise AmpError("AMP-1502", f'AMPMESH_GRAPH is "own" or "common", not "{given}".')
     if given == "own" and not read_environment():
         raise AmpError("AMP-1502", "Only a named environment can have its own graph. Set AMPMESH_ENVIRONMENT too.")
-    return given == "own"
-
-
-def warn_of_unused_own_graph(name: str, features: list[str]) -> None:
-    """For an agent that has named no graph, if its node stores an own one of its environment."""
-    if "unused-own-graph" in features and not os.environ.get("AMPMESH_GRAPH"):
-        log.warning(
-            "The environment %s has an own graph, but %s uses the common one, which production reads. "
-            'Set AMPMESH_GRAPH to "own", or to "common" if you mean that.',
-            read_environment(),
-            name,
-        )
+    return ["own-graph"] if given == "own" else []
 
 
 def is_own_environment(agent_name: str) -> bool:
@@ -44,8 +34,8 @@ def is_own_environment(agent_name: str) -> bool:
     return (found[1] if found else "") == read_environment()
 
 
-def qualify(kind: str, name: str) -> str:
-    if not (environment := read_environment()):
+def qualify(kind: str, name: str, environment: str | None = None) -> str:
+    if not (environment := read_environment() if environment is None else environment):
         return name
 
     separator, length_max = FORMS[kind]
@@ -53,6 +43,13 @@ def qualify(kind: str, name: str) -> str:
     if len(qualified) > length_max:
         raise AmpError("AMP-1502", f"The {kind} {qualified} has more than {length_max} characters. Shorten its name.")
     return qualified
+
+
+def qualify_queue(name: str) -> str:
+    """`NAME~default` and `NAME~staging` cross over."""
+    if named := re.fullmatch(f"([^@].*)~({PATTERN})", name):
+        return qualify("queue", named[1], "" if named[2] == "default" else named[2])
+    return name if name.startswith("@") or name.endswith(f"--{read_environment()}") else qualify("queue", name)
 
 
 def qualify_topic(topic: str) -> str:
