@@ -84,8 +84,12 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
   const tell = async (id: string, about: string, text = '') =>
     void (await link.call('tell', { id, about, text }));
 
-  async function add(order: FlowOrder, id: string | undefined): Promise<string> {
-    const { name, steps, on } = checkFlow(order.flow, { set: order.set, rules: await followRules(agent)() });
+  async function add(order: FlowOrder, id: string | undefined, isStored = false): Promise<string> {
+    const { name, steps, on } = checkFlow(order.flow, {
+      set: order.set,
+      rules: await followRules(agent)(),
+      isStored,
+    });
     const running =
       on && name !== undefined && id === undefined ? await findRecurring(name, order) : undefined;
     const added =
@@ -130,7 +134,10 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     const read = new Map(pages);
     const entries = checkpoint ? await readFlowEntries(agent, checkpoint, read) : [];
     for (const [hash, page] of read) pages.set(hash, page);
-    const report = reportFlow(checkFlow(order.flow, { set: order.set }), new FlowJournal({ entries }));
+    const report = reportFlow(
+      checkFlow(order.flow, { set: order.set, isStored: true }),
+      new FlowJournal({ entries }),
+    );
     const standing = checkpoint?.standing;
     const ofGaps =
       standing?.gaps.flatMap(({ question, action }) => (question ? [{ ...question, step: action }] : [])) ??
@@ -180,7 +187,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       const { end, task, order, steps } = shown;
       if (end === undefined || end === 'complete')
         throw new AmpError('AMP-2004', `${id} is ${end ?? 'still running'}.`);
-      const { earlier, values, steps: written } = checkFlow(order.flow, { set: order.set });
+      const { earlier, values, steps: written } = checkFlow(order.flow, { set: order.set, isStored: true });
       const changed = Object.keys(set).filter((name) => set[name] !== values.get(name));
       const unknown = changed.find((name) => !values.has(name));
       if (unknown !== undefined)
@@ -222,6 +229,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       return add(
         { ...order, set: { ...order.set, ...set }, from: { id, steps: standing.map(({ name }) => name) } },
         markOfFacts('retry', id, set),
+        true,
       );
     },
   };
@@ -236,7 +244,7 @@ export function listEffects({ order, steps, entries }: FlowShown): readonly stri
   const mayHaveActed = (name: string) =>
     entries.some(({ type, key }) => type === 'given' && key.startsWith(`${name}/`) && !isRefused(key));
   const stateOf = (name: string) => steps.find((one) => one.name === name)?.state;
-  return checkFlow(order.flow, { set: order.set })
+  return checkFlow(order.flow, { set: order.set, isStored: true })
     .steps.filter((step) => hasEffect(step) && stateOf(step.name) !== 'undone')
     .filter(({ name }) => stateOf(name) === 'done' || mayHaveActed(name))
     .map(({ name }) => name);

@@ -34,7 +34,7 @@ export function recordRun({ id, end, order, spent, task, standing }: FlowShown):
     at: task.endedAt!,
     isComplete: end === 'complete',
     spent,
-    pattern: findPattern(checkFlow(order.flow, order).steps),
+    pattern: findPattern(checkFlow(order.flow, { ...order, isStored: true }).steps),
     plan: goal === undefined ? undefined : { goal, flow },
   };
   const path = join(folder(), `${encodeURIComponent(id)}.json`);

@@ -37,7 +37,7 @@ export function rewindRun({ id, order, task, entries }: FlowShown, count: number
     );
 
   const journal = new FlowJournal({ entries: entries.slice(0, count) });
-  return { id, order, task, ...reportFlow(checkFlow(order.flow, order), journal) };
+  return { id, order, task, ...reportFlow(checkFlow(order.flow, { ...order, isStored: true }), journal) };
 }
 
 function printEvents({ entries }: FlowShown, step: string | undefined, isJson: boolean): void {

@@ -89,20 +89,11 @@ export function listIgnoredApprovals(flow: Pick<Flow, 'steps' | 'earlier'>): rea
   return flow.steps.flatMap((step) => (step.kind === 'person' ? listIgnoredAnswers(step, flow) : []));
 }
 
-/** Warns about steps that run whatever the person answers: nothing waits for the answer, or nothing reads the option. */
+/** Warns about steps that run whichever option the person chooses. */
 function listIgnoredAnswers(
   { name: approval, options }: FlowStep<'person'>,
   { steps, earlier }: Pick<Flow, 'steps' | 'earlier'>,
 ): readonly string[] {
-  const isAfter = (later: string, other: string) => earlier.get(later)?.has(other) === true;
-  const followers = steps.filter(({ name }) => isAfter(name, approval));
-  if (followers.length === 0)
-    return steps
-      .filter((step) => hasEffect(step) && !isAfter(approval, step.name))
-      .map(
-        ({ name }) =>
-          `${name} does not wait for ${approval}. Add "after: ${approval}" if it needs that approval.`,
-      );
   if (options === undefined) return [];
   const accepted = options.filter((option) => plainAnswer(option) !== refusingOption);
   if (accepted.length < 2) return [];
@@ -110,6 +101,32 @@ function listIgnoredAnswers(
     (name) =>
       `${name} runs for each of these options of ${approval}: ${accepted.join(', ')}. Add a condition such as "if: ${approval} is ${accepted[0]}".`,
   );
+}
+
+/**
+ * Lists the side effects that stand below an approval in the file, but would not wait for it. A step with
+ * `after: []` is meant to start at once, and so is one with any `after` if other steps wait for the approval.
+ * @param written the steps as they stand in the file
+ */
+export function listUnapprovedEffects(
+  { steps, earlier }: Pick<Flow, 'steps' | 'earlier'>,
+  written: Readonly<Record<string, unknown>>,
+): readonly { readonly step: string; readonly approval: string }[] {
+  const order = Object.keys(written);
+  const isAfter = (later: string, other: string) => earlier.get(later)?.has(other) === true;
+  const approvals = steps.filter(({ kind }) => kind === 'person').map(({ name }) => name);
+
+  return steps.filter(hasEffect).flatMap(({ name: step }) => {
+    if (approvals.some((one) => isAfter(step, one))) return [];
+
+    const { after } = Object(written[step]);
+    const approval = approvals.findLast((one) => {
+      const isUnused = !steps.some(({ name }) => isAfter(name, one));
+      const hasOwnOrder = after !== undefined && (after.length === 0 || !isUnused);
+      return order.indexOf(one) < order.indexOf(step) && !isAfter(one, step) && !hasOwnOrder;
+    });
+    return approval === undefined ? [] : { step, approval };
+  });
 }
 
 /** Lists the steps behind an approval that do not depend on which option the person chose. */

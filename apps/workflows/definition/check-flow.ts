@@ -3,6 +3,7 @@ import { Cron } from 'croner';
 import type * as z from 'zod';
 import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { listUnapprovedEffects } from './approval-gates.ts';
 import { findBreach } from './constraints.ts';
 import {
   type Flow,
@@ -46,6 +47,8 @@ export interface CheckFlowInit {
   /** Values for `{{name}}`, over those of the flow's own `set`. */
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly rules?: readonly BindingRules[] | undefined;
+  /** It has been accepted before, so only what keeps it from running is an error. */
+  readonly isStored?: boolean;
 }
 
 /** @throws FlowMistakes */
@@ -99,6 +102,11 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
       ...putInOrder(read, others, (path, what) => tell([...place, ...path], what)),
     };
     checkTimes(flow, tell);
+    for (const { step, approval } of init.isStored ? [] : listUnapprovedEffects(flow, own ?? {}))
+      at(tell, step)(
+        [],
+        `has a side effect, but does not wait for ${approval}. Add "after: ${approval}", or "after: []" if it needs no approval`,
+      );
     for (const [index, must] of flow.must.entries()) {
       const breach = findBreach(must, flow);
       if (breach !== undefined) tell(['must', index], `"${must}" is not met: ${breach}`);
