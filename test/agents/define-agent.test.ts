@@ -26,7 +26,11 @@ const count = defineSkill({
   input,
   output: z.object({ words: z.number() }),
 });
-const shout = defineSkill({ name: 'shout', description: 'Converts a sentence to capital letters' });
+const shout = defineSkill({
+  name: 'shout',
+  description: 'Converts a sentence to capital letters',
+  readOnly: true,
+});
 const counts = count.handle(({ text }) => ({ words: text.split(' ').length }));
 const shouts = shout.handle((text) => text.toUpperCase());
 const clerk = defineAgent({ name: 'clerk', skills: [counts, shouts] });

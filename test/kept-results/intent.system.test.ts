@@ -13,8 +13,16 @@ import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { describe, expect, test } from 'vitest';
 import * as z from 'zod';
 
-const translate = defineSkill({ name: 'translate', description: 'Translates a text into French' });
-const digest = defineSkill({ name: 'digest', description: 'Summarizes a text and counts its words' });
+const translate = defineSkill({
+  name: 'translate',
+  description: 'Translates a text into French',
+  readOnly: true,
+});
+const digest = defineSkill({
+  name: 'digest',
+  description: 'Summarizes a text and counts its words',
+  readOnly: true,
+});
 const Trip = z.object({ city: z.string(), date: z.string() });
 const bookFlight = defineSkill({ name: 'book_flight', description: 'Books a flight to a city', input: Trip });
 const countWords = defineSkill({

@@ -24,7 +24,7 @@ import { findAgentByName } from '../../server/callers/agent-by-name.ts';
 import { testMesh } from '../../testing/index.ts';
 import { openDeployment } from './replicas.ts';
 
-const voucher = defineSkill({ name: 'voucher', description: 'Sends a voucher to a customer' });
+const voucher = defineSkill({ name: 'voucher', description: 'Sends a voucher to a customer', llm: 'allow' });
 const defineMailer = (runs: string[] = []) =>
   defineAgent({
     name: 'mailer',
