@@ -2,6 +2,7 @@
 import {
   type AgentDefinition,
   certifyReplicas,
+  describeUndecided,
   fail,
   type RunningAgent,
   type StartAgentsInit,
@@ -42,6 +43,11 @@ export async function deployReplicas(
   let current = first;
   let version = 1;
 
+  function refuseUndecided(agent: AgentDefinition): void {
+    const problem = nodes.length > 1 && describeUndecided(agent);
+    if (problem) fail(problem);
+  }
+
   async function startOn(wanted: readonly number[]): Promise<void> {
     const running = wanted.filter(parts.isRunning);
     const started = await Promise.all(
@@ -52,6 +58,7 @@ export async function deployReplicas(
 
   async function upgrade(next: AgentDefinition): Promise<void> {
     if (next?.name !== first.name) fail(`\`upgrade\` takes an agent that is also named ${first.name}.`);
+    refuseUndecided(next);
     const old = listReplicas();
     current = next;
     version += 1;
@@ -67,6 +74,7 @@ export async function deployReplicas(
     await startOn([nodeOf.get(replica)!]);
   }
 
+  refuseUndecided(first);
   parts.onRestart((node) => startOn(nodes.filter((one) => one === node)));
   await startOn(nodes);
   return {

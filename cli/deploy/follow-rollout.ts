@@ -16,6 +16,7 @@ import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { json, note, print } from '../screen.ts';
 import type { Deployer } from './as-deployer.ts';
+import { noteStateVersions } from './check-change.ts';
 import { describeReplica } from './show-deployments.ts';
 import { describeStrandedTasks } from './stranded-tasks.ts';
 
@@ -48,16 +49,22 @@ export async function followRollout(
   const rejection = shown.rejected.find((one) => one.version === version);
   const ok = shown.state === 'ready' && shown.version === version;
   if (!ok) process.exitCode = exitCodes.failure;
-  // Hosts that all restart with empty disks, as in a Slurm job, would otherwise repeat the trial.
-  if (ok && shown.wanted > 0 && !shown.isOnProbation)
+  if (ok && shown.wanted > 0)
     await deployer.change(({ deployments }) => {
-      const { releases = [] } = deployments.find((one) => one.name === name) ?? {};
-      if (releases.length > 1 && releases[0]!.version === version) releases[0]!.isProven = true;
+      const deployment = deployments.find((one) => one.name === name);
+      const [latest, earlier] = deployment?.releases ?? [];
+      if (earlier === undefined || latest?.version !== version) return;
+
+      noteStateVersions(deployment!, shown.replicas);
+      // Hosts that all restart with empty disks, as in a Slurm job, would otherwise repeat the trial.
+      if (!shown.isOnProbation) latest.isProven = true;
     });
   if (flags.json === true) return print(json({ ok, ...shown, ...jsonFacts }));
   const stranded = shown.environment === undefined ? [] : await describeStrandedTasks(deployer.agent);
   for (const notice of [...shown.notices, ...stranded]) note(`Warning: ${notice}`);
   const running = shown.replicas.filter((one) => one.state === 'running' && one.version === shown.version);
+  const undecided = running.find((one) => one.undecided !== undefined)?.undecided;
+  if (undecided !== undefined && running.length > 1) note(`Warning: ${undecided}`);
   if (shown.environment !== undefined) note(describeEnvironment(shown.environment, 'NAME'));
   const machines = [...new Set(running.map(({ machine }) => machine))];
   const where = `${countOf(running.length, 'replica')}${machines.length === 0 ? '' : ` on ${machines.join(', ')}`}`;

@@ -5,10 +5,11 @@ from typing import Any
 
 import pytest
 
-from ampmesh import Agent, Skill, State, Task
+from ampmesh import Agent, AmpError, Skill, State, Task, Topic
 from ampmesh.testing import Mesh
 
 in_mesh = pytest.mark.mesh(nodes=1, seed=1, timeout=100_000)
+ORDERS: Topic[str] = Topic("orders")
 ORDER: Skill[str, str] = Skill("order", "Handles an order", state=State("order"))
 PAY: Skill[str, str] = Skill("pay", "Pays a bill")
 QUOTE: Skill[str, str] = Skill("quote", "Names a price", read_only=True)
@@ -32,6 +33,7 @@ async def test_a_tie_is_no_majority(mesh: Mesh, options: Any, reason: str) -> No
 async def place_order(mesh: Mesh, scene: str, **options: Any) -> tuple[list[str], str]:
     """The scene runs before a long sleep, and again after it."""
     acts: list[str] = []
+    attempts: list[str] = []
     shop, bank = Agent("shop"), Agent("bank")
     bank.skill(PAY)(lambda _: str(acts.append("pay")))
     bank.skill(QUOTE)(lambda _: "5")
@@ -41,7 +43,8 @@ async def place_order(mesh: Mesh, scene: str, **options: Any) -> tuple[list[str]
 
     @shop.skill(ORDER, **options)
     async def handle(_: str, task: Task) -> str:
-        attempt = min(task.fencing, 2)
+        attempts.append(task.id)
+        attempt = min(len(attempts), 2)
         if scene == "renamed":
             await act(f"charge {attempt}")
         elif scene == "clock":
@@ -85,3 +88,39 @@ async def test_force_releases_a_stopped_call(mesh: Mesh) -> None:
     await queue._call("retry", {"id": id, "force": True})
     await queue.result(id)
     assert acts == ["charge 1", "charge 2", "ship"]
+
+
+def make_mailer(mails: list[str], **options: Any) -> Agent:
+    agent = Agent("mailer", **options)
+
+    @agent.on_topic(ORDERS)
+    async def confirm(order: str) -> None:
+        await asyncio.sleep(1.5)
+        mails.append(order)
+
+    return agent
+
+
+@in_mesh
+async def test_several_replicas_with_event_handlers_need_run_once(mesh: Mesh) -> None:
+    with pytest.raises(AmpError, match="run_once"):
+        await mesh.deploy(lambda: make_mailer([]), replicas=2)
+
+
+@pytest.mark.mesh(nodes=3, seed=1, timeout=100_000)
+@pytest.mark.parametrize(
+    ("run_once", "fault", "count"),
+    [([], "", 3), (["on_topic"], "", 1), (["on_topic"], "freeze", 1), (["on_topic"], "crash", 1)],
+)
+async def test_replicas_lose_no_event(mesh: Mesh, run_once: list[str], fault: str, count: int) -> None:
+    mails: list[str] = []
+    mailer = await mesh.deploy(lambda: make_mailer(mails, run_once=run_once))
+    await asyncio.sleep(5)
+
+    for at in range(30):
+        if at == 10 and fault:
+            await (mesh.freeze(2) if fault == "freeze" else mailer.crash(mailer.replicas[1]))
+        await mesh.user.publish(ORDERS, str(at))
+        await asyncio.sleep(0.25)
+    await asyncio.sleep(90)
+    assert sorted(mails, key=int) == [str(at) for at in range(30) for _ in range(count)]

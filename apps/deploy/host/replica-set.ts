@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type Grant, signInstance } from '../../../protocol/identity/instance-proof.ts';
 import type { Pass } from '../plan/pass.ts';
 import type { Deployment, Release } from '../plan/plan.ts';
+import { hasSeveralReplicas } from '../plan/plan.ts';
 import type { BundleFolders } from './bundle-folders.ts';
 import {
   findTarget,
@@ -33,6 +34,7 @@ type Verdicts = Pick<DeploymentReport, 'passed' | 'rejected' | 'probation'>;
 export class ReplicaSet {
   readonly #init: ReplicaSetInit;
   readonly #replicas = new Set<Replica>();
+  #needsRunOnce = false;
   #preparedVersion = 0;
   #grant: Grant | undefined;
   #lacks: string[] = [];
@@ -73,6 +75,7 @@ export class ReplicaSet {
 
   act(self: string, known: Omit<RolloutFacts, 'verdicts'>): void {
     const facts = { ...known, verdicts: this.verdicts };
+    this.#needsRunOnce = facts.deployment.needsRunOnce === true && hasSeveralReplicas(facts.deployment);
     for (const action of planReplicas(self, facts)) this.#perform(action, facts.deployment);
     const { version, bundle } = findTarget(facts);
     if (version === this.#preparedVersion || !shouldPrepare(self, facts)) return;
@@ -147,6 +150,7 @@ export class ReplicaSet {
     this.#replicas.add(
       new Replica({
         ...{ id, release, isSurge, isOnTrial, environment, hasOwnGraph, launch, log },
+        needsRunOnce: () => this.#needsRunOnce,
         home: this.#chooseHome(version),
         secrets: pass.did in secrets ? pass.open(secrets[pass.did]!) : {},
         issueProof: async (name, did) => this.#grant && signInstance(pass, this.#grant, name, did),

@@ -21,6 +21,8 @@ export interface ReplicaLaunch {
   readonly issueProof?: IssueProof | undefined;
   readonly environment?: string | undefined;
   readonly hasOwnGraph?: boolean | undefined;
+  /** Asked at each start of a process, because the number of replicas can change. */
+  readonly needsRunOnce?: (() => boolean) | undefined;
   readonly log: (line: string) => void;
 }
 
@@ -135,6 +137,7 @@ export class Replica {
             issueProof,
             environment,
             hasOwnGraph,
+            needsRunOnce: this.#init.needsRunOnce,
             log,
             isOnTrial: this.#isOnTrial,
             version: this.release.version,

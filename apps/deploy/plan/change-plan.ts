@@ -50,6 +50,7 @@ export function openDeployment(plan: Plan, name: string): Deployment {
   const created = {
     name,
     replicas: 1,
+    needsRunOnce: true as const,
     lastVersion: known?.lastVersion ?? 0,
     releases: [],
     ...(known?.grant && { grant: known.grant }),

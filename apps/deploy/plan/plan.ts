@@ -41,6 +41,8 @@ const releaseSchema = z.object({
   needs: z
     .object({ gpuMemory: z.number().min(0), model: z.array(z.string()), tools: z.array(z.string()) })
     .optional(),
+  /** By name: the versions of its states that are above 1. It is absent until the deployer has seen a replica run. */
+  states: z.record(z.string(), z.int()).optional(),
   trialMs: z.int().min(0),
   /** It has passed a trial, so it needs no other. */
   isProven: z.boolean(),
@@ -56,6 +58,8 @@ const deploymentSchema = z.object({
   environment: z.string().regex(environmentPattern).optional(),
   /** The environment has its own knowledge graph and traces. */
   hasOwnGraph: z.literal(true).optional(),
+  /** With several replicas, its agents must say who handles an event. Deployments from before 0.13.0 need not. */
+  needsRunOnce: z.literal(true).optional(),
   /** These two are only in the signed plan. @see hideEnvironment */
   ownGraphEnvironment: z.string().regex(environmentPattern).optional(),
   ownLabel: nameSchema.optional(),
@@ -139,6 +143,9 @@ function restoreLabel(signed: Deployment): Deployment {
 
   return { ...rest, environment, ...(ownLabel && { label: ownLabel }) };
 }
+
+export const hasSeveralReplicas = ({ replicas }: Pick<Deployment, 'replicas'>) =>
+  replicas === 'all' || replicas > 1;
 
 export function listDeployments(plan: Plan): Deployment[] {
   return plan.deployments.filter(({ releases }) => releases.length > 0);

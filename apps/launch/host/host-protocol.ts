@@ -81,6 +81,8 @@ export type HostEvent =
       readonly files: readonly string[];
       readonly names: readonly string[];
       readonly skills?: readonly LoadedSkill[];
+      /** Why the agents cannot have several replicas: one has event handlers, and no `runOnce`. */
+      readonly undecided?: string | undefined;
       readonly problem?: string;
     }
   | { readonly kind: 'certify'; readonly name: string; readonly did: string }

@@ -26,6 +26,8 @@ export interface SupervisedHostInit {
   readonly startMs?: number;
   readonly runsOnce?: boolean;
   readonly issueProof?: IssueProof | undefined;
+  /** Whether agents with event handlers must have a `runOnce`. */
+  needsRunOnce?(): boolean;
   log(line: string): void;
   onStarted(names: readonly string[]): void;
   onCounts?(counts: CallCounts, before: CallCounts, isActive: boolean): void;
@@ -45,6 +47,7 @@ export class SupervisedHost {
   isStarted = false;
   skills: readonly LoadedSkill[] = [];
   agentNames: readonly string[] = [];
+  undecided: string | undefined;
   /** Since the latest start. */
   counts = noWork;
 
@@ -102,6 +105,8 @@ export class SupervisedHost {
       case 'loaded':
         this.agentNames = event.names;
         this.skills = event.skills ?? [];
+        this.undecided = event.undecided;
+        if (this.undecided !== undefined && this.#init.needsRunOnce?.()) return this.#fail(this.undecided);
         if (event.problem === undefined)
           return this.send({
             start: true,

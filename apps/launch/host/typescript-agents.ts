@@ -2,7 +2,12 @@
 import { registerHooks } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
+import {
+  type AgentDefinition,
+  describeUndecided,
+  type RunningAgent,
+  startAgents,
+} from '../../../client/define/index.ts';
 import { hasSdk } from '../../../client/internal.ts';
 import { listExportedAgents } from '../../../protocol/programs/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
@@ -82,6 +87,7 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
         files: [...files],
         names: definitions.map(({ name }) => name),
         skills,
+        undecided: definitions.map(describeUndecided).find(Boolean),
         ...(problem && { problem }),
       };
     },

@@ -61,7 +61,7 @@ class AgentBase(Handlers, Steps):
         at_once: int | None = None,
         description: str | None = None,
         failover: bool = False,
-        run_once: Sequence[Literal["on_topic", "on_fact", "on_belief", "on_trace"]] = (),
+        run_once: Sequence[Literal["on_topic", "on_fact", "on_belief", "on_trace"]] | None = None,
         budget: AgentBudget | None = None,
     ) -> None:
         super().__init__(run_once)

@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
 from ..connection.connection import Connection
-from ..connection.instances import is_own_turn
 from ..connection.topic_gaps import TopicGap, TopicSubscription, warn_of_gap
 from ..decisions.votes import Ballot
 from ..graph.beliefs import BeliefChange, BeliefWatch
@@ -22,6 +21,7 @@ from .followers import Follower, RecordBatch
 from .run_handler import handling
 from .running import call
 from .scope import Scope
+from .shared_events import SharedEvent, SharedEvents
 from .skills import Broadcast, CallForBids, TimedBid
 from .tracing.handler_span import TracedHandler
 from .typed import In, Topic, misuse, parse, suggest
@@ -48,10 +48,12 @@ progress proposal question receipt refuse result review revise sync
 class Handlers:
     """Each handler may be a regular or an `async` function. Only an `async` one can use the agent's methods."""
 
-    def __init__(self, run_once: Sequence[str] = ()) -> None:
-        if not set(run_once) <= {"on_topic", "on_fact", "on_belief", "on_trace"}:
+    def __init__(self, run_once: Sequence[str] | None = None) -> None:
+        if not set(run_once or ()) <= {"on_topic", "on_fact", "on_belief", "on_trace"}:
             raise misuse('`run_once` takes a list of "on_topic", "on_fact", "on_belief" and "on_trace".')
-        self._run_once = run_once
+        self._run_once = run_once or ()
+        self._has_run_once = run_once is not None
+        self._shared_events: SharedEvents | None = None
         self._joined: Connection | None = None
         self._starting: asyncio.Task[None] | None = None
         self._handlers: dict[str, Callable[..., Any]] = {}
@@ -181,6 +183,22 @@ class Handlers:
 
         return add
 
+    def _describe_undecided(self, name: str) -> str | None:
+        """Says why the agent cannot have several replicas, if that is so."""
+        handlers = {
+            "on_topic": self._topics,
+            "on_fact": "on_fact" in self._handlers,
+            "on_belief": self._belief_listeners,
+            "on_trace": self._trace_listeners,
+        }
+        kinds = [kind for kind, is_used in handlers.items() if is_used]
+        if self._has_run_once or not kinds:
+            return None
+        return (
+            f"Every replica of {name} would handle each event. For one replica, give it `run_once={kinds}`. "
+            "For all, as a cache needs, give it `run_once=[]`."
+        )
+
     def _register(self, name: str, function: Function) -> Function:
         if not callable(function) or self._joined or name in self._handlers:
             raise misuse(f"Write @agent.{name} above one function, without arguments, before the agent joins.")
@@ -201,14 +219,14 @@ class Handlers:
                 handler = judge if kind == "claim" else function
                 self._react(connection, f"on_{kind}", claim.id, handler, lambda: claim, chain_of_claim(claim))
 
-        def deliver(topic: Topic[Any], function: Callable[[Any], Any]) -> Callable[[Message], object]:
+        def deliver(topic: Topic[Any], function: Callable[[Any], Any], of: str) -> Callable[[Message], object]:
             def read(event: Message) -> Any:
                 return parse(f"A message of the topic {topic.name}", topic.schema, event["message"]["content"])
 
             def react(event: Message) -> object:
                 id, ext = event["message"]["id"], event["message"].get("ext", {})
                 chain = chain_of_event(ext.get(CHAIN_MARK), id)
-                return self._react(connection, "on_topic", id, function, lambda: read(event), chain)
+                return self._react(connection, "on_topic", id, function, lambda: read(event), chain, of)
 
             return react
 
@@ -217,15 +235,19 @@ class Handlers:
 
         if {"on_claim", "on_fact"} & self._handlers.keys():
             await watch_claims(connection, on_claim)
-        for topic, function in self._topics:
-            await TopicSubscription(connection, deliver(topic, function), on_gap).start(qualify_topic(topic.name))
+        for index, (topic, function) in enumerate(self._topics):
+            nth = sum(one.name == topic.name for one, _ in self._topics[:index])
+            listener = deliver(topic, function, f"{topic.name} {nth}")
+            await TopicSubscription(connection, listener, on_gap).start(qualify_topic(topic.name))
 
     def _start(self, connection: Connection) -> None:
-        def deliver(function: Callable[[Trace], Any]) -> Callable[[Trace, Chain | None], object]:
-            return lambda one, chain: self._react(connection, "on_trace", one.location, function, lambda: one, chain)
+        def deliver(prefix: str, function: Callable[[Trace], Any]) -> Callable[[Trace, Chain | None, float], object]:
+            return lambda one, chain, at: self._react(
+                connection, "on_trace", one.location, function, lambda: one, chain, f"{prefix} {one.kind}", at
+            )
 
         for prefix, function in self._trace_listeners:
-            connection.spawn(watch_traces(connection, prefix, deliver(function), "on_trace" in self._run_once))
+            connection.spawn(watch_traces(connection, prefix, deliver(prefix, function), "on_trace" in self._run_once))
         for predicate, listener in self._belief_listeners:
             connection.spawn(self._follow_beliefs(connection, predicate, listener))
         self._starting = connection.spawn(self._run_hook("on_start"))
@@ -255,13 +277,18 @@ class Handlers:
         function: Callable[[Any], Any],
         read: Callable[[], Any],
         chain: Chain | None = None,
+        of: str = "",
+        at: float = 0,
     ) -> asyncio.Task[None]:
-        """Runs a handler for an event that every replica sees."""
+        """Runs a handler for an event that every replica sees. `of` tells the handlers of one kind apart."""
+
+        async def run() -> None:
+            await run_reaction(connection.name, kind, function, read(), chain)
 
         async def handle() -> None:
             async with connection.workload.hold():
-                if kind not in self._run_once or await is_own_turn(connection, event):
-                    await run_reaction(connection.name, kind, function, read(), chain)
+                shared = self._shared_events if kind in self._run_once else None
+                await (shared.take(event, SharedEvent(f"{kind} {of} {event}", at, run)) if shared else run())
 
         return connection.spawn(handle())
 

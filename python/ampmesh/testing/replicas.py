@@ -75,6 +75,8 @@ class Deployment:
                 or {one.name for one in self._running} - {replica.name}
             ):
                 raise misuse("A deployment takes a function that returns a new Agent, always with the same name.")
+            if len(self._nodes) > 1 and (undecided := replica._describe_undecided(replica.name)):
+                raise misuse(undecided)
 
             replica._replica_key = Key(os.urandom(32))
             replica._certify = self._certify
