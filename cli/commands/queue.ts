@@ -19,6 +19,7 @@ import {
   showSpan,
 } from '../jobs/as-person.ts';
 import { addKeepersCommand } from '../jobs/keepers.ts';
+import { readQueueName } from '../jobs/queue-name.ts';
 import { noteFullStore } from '../jobs/queue-notices.ts';
 import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
@@ -39,6 +40,7 @@ interface QueueFlags
   readonly delete?: boolean;
   readonly errors?: boolean;
   readonly dead?: boolean;
+  readonly force?: boolean;
   readonly all?: boolean;
   readonly open?: boolean;
   readonly paused?: boolean;
@@ -75,7 +77,9 @@ export function addQueueCommand(program: Command): void {
     addPersonCommand(parent, usage, summary).action(function (this: Command) {
       const [name = '', id = ''] = this.args;
       const flags = this.opts<QueueFlags>();
-      return asPerson(flags, (agent, init) => act({ agent, queue: agent.queue(name, init), id, flags }));
+      return asPerson(flags, (agent, init) =>
+        act({ agent, queue: agent.queue(readQueueName(name), init), id, flags }),
+      );
     });
   addPersonCommand(parent, 'list', 'list all queues').action(listQueues);
   addPersonCommand(
@@ -209,16 +213,15 @@ export function addQueueCommand(program: Command): void {
     'delete a queue with all its tasks, schedules and settings',
   ).action((name: string, flags: QueueFlags) =>
     asPerson({ ...flags, operator: true }, async (agent, init) => {
-      const queue = agent.queue(name, init);
+      const queue = agent.queue(readQueueName(name), init);
       await checkQueueExists({ agent, queue });
       await queue.delete();
       print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
     }),
   );
-  add('retry <queue> [id]', 'retry a task, or a call that has failed or stopped', retry).option(
-    '--dead',
-    'apply the command to all tasks that have failed permanently (dead letters)',
-  );
+  add('retry <queue> [id]', 'retry a task, or a call that has failed or stopped', retry)
+    .option('--dead', 'apply the command to all tasks that have failed permanently (dead letters)')
+    .option('--force', 'let a call that has stopped on another path continue, although it may act twice');
   add('rollback <queue> <id>', 'resume a task from an earlier checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
   ).requiredOption(
@@ -326,15 +329,15 @@ async function* listInState(queue: Queue, state: QueuedState | 'failed'): AsyncI
 }
 
 /** The owner of a state may retry the calls of others. */
-async function retryTask({ agent, queue }: Asked, id: string): ReturnType<Queue['retry']> {
+async function retryTask({ agent, queue, flags }: Asked, id: string): ReturnType<Queue['retry']> {
   for (const owner of isStateQueue(queue.name) ? await listStateKeys() : []) {
     try {
-      return await agent.queue(queue.name, { owner }).retry(id);
+      return await agent.queue(queue.name, { owner }).retry(id, flags);
     } catch (error) {
       if (!['AMP-2002', 'AMP-1212'].includes(Object(error).code)) throw error;
     }
   }
-  return queue.retry(id);
+  return queue.retry(id, flags);
 }
 
 async function retry(asked: Asked): Promise<void> {
@@ -355,7 +358,7 @@ async function changeTasks({ agent, queue, id, flags }: Asked, change: Queue['re
     throw new AmpError('AMP-1502', 'Name one task, or use --dead for all dead letters.');
   const ids = id === '' ? await Array.fromAsync(queue.list('dead'), (task) => task.id) : [id];
   if (ids.length === 0) await checkQueueExists({ agent, queue });
-  do printTasks(await Promise.all(ids.splice(0, shownMax).map(change)), flags);
+  do printTasks(await Promise.all(ids.splice(0, shownMax).map((one) => change(one))), flags);
   while (ids.length > 0);
 }
 

@@ -166,7 +166,7 @@ function untilChangeWanted(
  */
 async function workOff(
   agent: Agent,
-  { agent: did, isCoder }: JobOffer,
+  { agent: did, isCoder, skill }: JobOffer,
   init: HireInit,
   onNotice: (text: string) => void,
 ): Promise<TaskResult> {
@@ -183,6 +183,7 @@ async function workOff(
     try {
       return await sendAward(agent, did, content, {
         callFacts: { credential, tracestate, callsMax },
+        ...(skill && { skill }),
         baseCommit,
         onNotice,
         budget: toBudget(budget ?? {}),
