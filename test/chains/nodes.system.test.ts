@@ -1,4 +1,4 @@
-/** Loops on real nodes: what the commands show, thin agents, and a keepers' leader of 0.11.0. */
+/** Loops on real nodes: what the commands show, and thin agents. */
 import { join } from 'node:path';
 import { type AgentDefinition, defineAgent } from 'ampmesh';
 import { expect, onTestFinished, test } from 'vitest';
