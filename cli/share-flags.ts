@@ -48,7 +48,7 @@ export function addModelFlags(command: Command): Command {
     )
     .option(
       '--budget <limits>',
-      'limit for all callers of the models together, such as tokens=5000000 or cost=20',
+      'limit for all callers of the models together, such as tokens=5000000 or cost=20, or none (default for a hosted server: cost=10, or tokens=2000000 without a price)',
     )
     .option('--person-budget <limits>', 'the same for each person')
     .addOption(
@@ -99,7 +99,7 @@ export async function readModelShare(target: string, flags: ShareFlags) {
     ...(provider && { provider: provider.api }),
     ...(provider && flags.key === undefined && { key: provider.key }),
     concurrency: numberOf(flags.concurrency),
-    budget: flags.budget && parseBudget(flags.budget),
+    budget: flags.budget === 'none' ? 'none' : flags.budget && parseBudget(flags.budget),
     personBudget: flags.personBudget && parseBudget(flags.personBudget, '--person-budget'),
     per: flags.per,
     price: readPrice(flags.price),

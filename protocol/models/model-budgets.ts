@@ -18,6 +18,15 @@ export type BudgetLimit = Omit<BudgetState, 'left' | 'resetsAt'>;
 type Limits = { readonly tokens?: number | undefined; readonly cost?: number | undefined } | undefined;
 type Budget = { readonly per: BudgetState['per']; readonly total?: Limits; readonly person?: Limits };
 
+/** What all callers together may spend in a day at a hosted server whose owner has set no budget. */
+export const defaultBudget = { cost: 10, tokens: 2_000_000 } as const;
+export const defaultBudgetText = '10 dollars a day, or 2 million tokens for models without a price';
+
+/** The start of the command that changes a shared server. Its URL is not for its callers to see. */
+export function describeAddCommand(server: string): string {
+  return `ampmesh add ${['openai', 'anthropic', 'gemini'].includes(server) ? server : `URL --name "${server}"`}`;
+}
+
 export function listLimits(budget: Budget | undefined): BudgetLimit[] {
   if (budget === undefined) return [];
   return [true, false].flatMap((isPersonal) =>

@@ -23,11 +23,12 @@ export function describeProviderShare({ url, models, audience, budget }: ModelSe
       : 'price unknown';
     return `${name}: a context window of ${window} tokens; ${cost}.`;
   });
+  const limits = listLimits(budget).map(describeLimit).join(' and ');
   const spenders =
     audience === undefined ? 'Everybody in the mesh but guests' : `Only ${listNames(audience)}`;
   return [
     ...facts,
-    `${spenders} may spend this key${budget === undefined ? ', without a limit' : ''}. To change that, repeat this command with --with NAMES or --budget cost=5.`,
+    `${spenders} may spend this key${limits === '' ? ', without a limit' : `, up to ${limits}`}. To change that, repeat this command with --with or --budget.`,
     `Questions and the sources that they match are sent to ${new URL(url).host}. Private sources are sent only if they allow hosted LLMs.`,
   ];
 }

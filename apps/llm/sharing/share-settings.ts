@@ -21,8 +21,8 @@ export const modelShareSchema = z.strictObject({
   headers: modelShape.headers,
   with: audience,
   concurrency: z.int().min(1).max(1_000).optional(),
-  /** For all callers together, and for each person. */
-  budget: limit.optional(),
+  /** For all callers together, and for each person. Without either, a hosted server has `defaultBudget`. */
+  budget: z.union([limit, z.literal('none')]).optional(),
   personBudget: limit.optional(),
   per: z.enum(['day', 'month']).optional(),
   // These replace what the server states.
