@@ -15,6 +15,7 @@ const checkedFilesMax = 50_000;
 export interface FolderFlags {
   readonly name?: string;
   readonly with?: string;
+  readonly open?: boolean;
   readonly readers?: string | undefined;
   readonly hosted?: 'allow' | 'forbid';
   readonly files?: boolean;
@@ -48,6 +49,12 @@ export function addFolderFlags(command: Command): Command {
     .option(
       '--with <names>',
       'only these people, groups or DIDs may use it. Separate them with commas (see docs/access.md)',
+    )
+    .addOption(
+      new Option(
+        '--open',
+        'let everybody in the mesh read it. In a mesh with people, a new share needs this or --with',
+      ).conflicts('with'),
     )
     .option(
       '--readers <names>',

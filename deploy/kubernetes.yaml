@@ -1,5 +1,5 @@
 # Nodes that join an existing mesh, each with a volume of its own: see docs/cluster.md.
-#   ampmesh invite --uses 3 | kubectl create secret generic ampmesh --from-file=link=/dev/stdin
+#   ampmesh invite --trusted --uses 3 | kubectl create secret generic ampmesh --from-file=link=/dev/stdin
 #   kubectl apply -f kubernetes.yaml
 apiVersion: v1
 kind: Service

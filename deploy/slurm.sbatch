@@ -1,6 +1,7 @@
 #!/bin/sh
 # A job script to adapt, if "ampmesh cluster up --slurm" does not fit. Each requeue uses the invitation again.
-#   ampmesh invite --uses 999 > cluster.link && sbatch --nodes 8 slurm.sbatch cluster.link [FOLDER_OR_AGENT_FILE...]
+#   ampmesh invite --trusted --uses 999 > cluster.link && sbatch --nodes 8 slurm.sbatch cluster.link [FOLDER_OR_AGENT_FILE...]
+# In a mesh with people, give a folder its audience below, with --with NAMES or --open.
 #SBATCH --job-name=ampmesh
 #SBATCH --ntasks-per-node=1
 #SBATCH --no-kill

@@ -51,6 +51,13 @@ async function readState(flags: OperatorFlags) {
   return { ...facts, ...others, resources: [...own, ...others.resources] };
 }
 
+/** The shares of all machines that have no audience. */
+export async function listOpenShares(flags: OperatorFlags) {
+  const { resources, gaps } = await readState(flags);
+  const open = resources.filter(({ kind, audience }) => kind === 'folder' && audience === undefined);
+  return { names: open.map(({ name, machine }) => (machine ? `${name} on ${machine}` : name)), gaps };
+}
+
 export async function show(name: string | undefined, flags: OperatorFlags): Promise<void> {
   const state = await readState(flags);
   const meant = state.subjects.filter(

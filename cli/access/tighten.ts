@@ -1,12 +1,16 @@
-/** `ampmesh access tighten`: makes machines that have already joined personal or serve-only. */
+/** `ampmesh access tighten`: narrows the grants that an upgrade has kept, or makes a machine personal or serve-only. */
 
+import { existsSync } from 'node:fs';
 import { findByNameOrDid } from '../../node/operator/find-named.ts';
 import type { MeshChanged, MeshMember, MeshMembers } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
+import { inheritedGrantsFile } from '../../server/service/inherited-grants.ts';
+import { askService } from '../../server/service/service-client.ts';
 import { confirm } from '../confirm.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';
+import { listWideGrants } from './grants/index.ts';
 import { findLostWorkers } from './lost-workers.ts';
 import {
   chooseServers,
@@ -15,14 +19,12 @@ import {
   readServerLabels,
   serverEffects,
 } from './serve-only.ts';
-import { applySecrets, describeSecrets, planSecrets } from './tighten-secrets.ts';
 
 interface TightenFlags extends OperatorFlags {
   readonly person?: string;
   readonly serveOnly?: boolean;
   readonly label?: readonly string[];
   readonly undo?: boolean;
-  readonly secrets?: boolean;
   readonly yes?: boolean;
 }
 
@@ -36,18 +38,53 @@ const effects = [
   '  gets other people’s calls for a name that somebody else has deployed or restricted',
 ];
 
-export async function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
-  const secrets = machine === undefined ? await planSecrets() : undefined;
-  const { nodes, invitedOnly, hasKeepers } = flags.secrets
-    ? { nodes: [], invitedOnly: false, hasKeepers: false }
-    : await callAsOperator<MeshMembers>(flags, 'GET /members');
+export function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
+  if (machine !== undefined) return changeMachines(machine, flags);
+  if ((flags.person ?? flags.undo ?? flags.serveOnly ?? flags.label) !== undefined)
+    throw new AmpError('AMP-1502', 'Name the machine.');
+  return narrowGrants(flags);
+}
+
+async function narrowGrants(flags: TightenFlags): Promise<void> {
+  const service = await askService();
+  if (service?.fileProblem !== undefined) throw new AmpError('AMP-1501', service.fileProblem);
+  if (service !== undefined && !existsSync(inheritedGrantsFile()))
+    throw new AmpError(
+      'AMP-1502',
+      `The service still runs release ${service.release}. Run "ampmesh up" first.`,
+    );
+
+  const grants = await listWideGrants(flags);
+  if (flags.json !== true)
+    for (const { what, change, keep } of grants)
+      print(what, `  Then: ${change}`, `  To keep it, first: ${keep}`);
+
+  const isApplied = grants.length > 0 && (await isConfirmed(flags));
+  if (isApplied) {
+    for (const grant of grants) await grant.narrow();
+    await askService('reload');
+  }
+
+  if (flags.json === true) print(json({ grants, isApplied }));
+  else if (grants.length === 0) print('No upgrade has left anything open on this machine.');
+  else if (isApplied) print(`Narrowed ${countOf(grants.length, 'grant')}.`);
+  else note('Nothing was changed. To apply this, add --yes.');
+}
+
+async function isConfirmed(flags: TightenFlags): Promise<boolean> {
+  if (flags.yes === true) return true;
+  return flags.json !== true && process.stdin.isTTY === true && confirm('Apply this?');
+}
+
+async function changeMachines(machine: string, flags: TightenFlags): Promise<void> {
+  const { nodes, invitedOnly, hasKeepers } = await callAsOperator<MeshMembers>(flags, 'GET /members');
   const machines = chooseMachines(nodes, machine, flags);
   const after = nodes.map((one) =>
     machines.some(({ did }) => did === one.did)
       ? { ...one, isPersonal: !flags.undo && !flags.serveOnly, isServeOnly: flags.serveOnly === true }
       : one,
   );
-  const warnings = flags.secrets ? [] : [...describeWeakSpots(after)];
+  const warnings = [...describeWeakSpots(after)];
   if (flags.serveOnly) {
     const dids = machines.map(({ did }) => did);
     // A first request would elect keepers, perhaps these very machines.
@@ -56,11 +93,8 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
   }
   if (flags.json !== true) printPreview(machines, after, flags, invitedOnly);
   if (flags.json !== true) for (const warning of warnings) print(warning);
-  if (flags.json !== true && secrets !== undefined) print(...describeSecrets(secrets));
 
-  const mayAsk = flags.json !== true && process.stdin.isTTY;
-  const hasChanges = machines.length > 0 || secrets !== undefined;
-  const isApplied = hasChanges && (flags.yes === true || (mayAsk && (await confirm('Apply this?')))) === true;
+  const isApplied = machines.length > 0 && (await isConfirmed(flags));
   const unheard = new Map<string, MeshChanged['unheard'][number]>();
   if (isApplied && flags.serveOnly)
     for (const one of (await makeServers(flags, machines)).unheard) unheard.set(one.did, one);
@@ -70,28 +104,17 @@ export async function tighten(machine: string | undefined, flags: TightenFlags):
     for (const one of changed.unheard) unheard.set(one.did, one);
   }
 
-  if (isApplied && secrets !== undefined) await applySecrets(secrets);
-
-  if (flags.json === true)
-    print(json({ machines, secrets, warnings, isApplied, unheard: [...unheard.values()] }));
+  if (flags.json === true) print(json({ machines, warnings, isApplied, unheard: [...unheard.values()] }));
   else if (isApplied) printUnheard([...unheard.values()]);
-  else note(`Nothing was changed.${hasChanges ? ' To apply this, add --yes.' : ''}`);
+  else note(`Nothing was changed.${machines.length > 0 ? ' To apply this, add --yes.' : ''}`);
 }
 
 function chooseMachines(
   nodes: readonly MeshMember[],
-  machine: string | undefined,
+  machine: string,
   flags: TightenFlags,
 ): readonly MeshMember[] {
   const labels = readServerLabels(flags);
-  if (machine === undefined) {
-    if ((flags.person ?? flags.undo ?? flags.serveOnly) !== undefined)
-      throw new AmpError('AMP-1502', 'Name the machine.');
-    return nodes.filter(
-      ({ state, person, isPersonal }) => state === 'member' && person !== undefined && !isPersonal,
-    );
-  }
-
   if (flags.serveOnly) return chooseServers(nodes, machine, labels);
 
   const did = findByNameOrDid(nodes, machine, 'AMP-1220');

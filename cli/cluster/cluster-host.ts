@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { readPassLink } from '../../apps/deploy/plan/pass.ts';
 import { describeFailure } from '../../apps/host/backoff.ts';
+import { languageOf } from '../../apps/launch/host/host-protocol.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
@@ -88,8 +89,13 @@ async function addParts(order: HostOrder): Promise<string[]> {
   for (const { name, kind, target } of faults.length === 0 ? ((await askService())?.parts ?? []) : [])
     if (kind === 'agent' && dirname(target) === agents && (isDeployed || !existsSync(target)))
       await remove(name);
+  // The head has asked for `--open`, if the mesh has people.
   for (const target of [...listAgentFiles(isDeployed ? undefined : agents), ...targets])
-    await add(target, { env: [], json: true }).catch(addFault);
+    await add(target, {
+      env: languageOf(target) ? Object.keys(order.env) : [],
+      open: true,
+      json: true,
+    }).catch(addFault);
   if (pass !== undefined)
     await (await import('../deploy/manage-hosts.ts')).allowLink(readPassLink(pass)).catch(addFault);
   return faults;

@@ -32,6 +32,8 @@ const planSchema = z.object({
   install: z.boolean().optional(),
   allowDeploy: z.boolean().optional(),
   serveOnly: z.boolean().optional(),
+  /** Nobody has asked for `serveOnly`, so hosts that were trusted members before stay so. */
+  keepsMembers: z.boolean().optional(),
   /** The DID of each host's node. A reinstalled host replaces it, and no serve-only host can report another machine's. */
   nodes: z.record(z.string(), z.string()).optional(),
   /** By host. */

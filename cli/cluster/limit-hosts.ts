@@ -37,6 +37,12 @@ export async function limitHosts(plan: ClusterPlan, reports: readonly HostHealth
         ? health
         : { ...health, warnings: [...warnings, 'It was not made serve-only.'] };
 
+    if (plan.keepsMembers && !member.isServeOnly)
+      return {
+        ...health,
+        warnings: [...warnings, 'It joined earlier, and keeps its kind. To change that, add --serve-only.'],
+      };
+
     const isExpected = (nodes[host] ?? did) === did || uses.some(({ node }) => node === did);
     if (!isExpected || plan.hosts.some((other) => other !== host && nodes[other] === did))
       return {

@@ -1,4 +1,5 @@
 /** `ampmesh access`: who may use this machine's parts, who has done so, and changes to that. */
+import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { accessColumns, describeAccess, describeRule } from '../../apps/documents/client/index.ts';
 import { readAccess } from '../../apps/documents/host/access-log.ts';
@@ -15,6 +16,14 @@ import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import type { RequestRow } from '../../protocol/privacy/index.ts';
 import { isRemovedShare } from '../../server/access/list-resources.ts';
+import {
+  inheritedGrantsFile,
+  readInheritedGrants,
+  settleGrants,
+} from '../../server/service/inherited-grants.ts';
+import { isShare } from '../../server/service/part-kinds.ts';
+import { serviceFile } from '../../server/service/service-client.ts';
+import { editServiceFile, setPartFields } from '../../server/service/service-file.ts';
 import { describeRequests, requestColumns } from '../../server/web-api/browser/access-rows.ts';
 import { admitHosted } from '../access/hosted.ts';
 import { planAudience } from '../access/planned-changes.ts';
@@ -59,14 +68,14 @@ export function addAccessCommand(program: Command): void {
     .action(test);
   withOperatorFlags(access.command('tighten [machine]'))
     .summary(
-      "make a colleague's machine personal, or servers serve-only, after a preview (default: every machine that has a person)",
+      'after a preview, narrow what an upgrade has left open on this machine, or make another machine personal or serve-only',
     )
     .option('--person <name>', 'whose machine it is')
     .addOption(
       new Option(
         '--serve-only',
         'let machines such as web01, "web*" or role=db only answer from their own sources',
-      ).conflicts(['person', 'undo', 'secrets']),
+      ).conflicts(['person', 'undo']),
     )
     .option(
       '--label <label>',
@@ -74,12 +83,6 @@ export function addAccessCommand(program: Command): void {
       (label: string, before: readonly string[] = []) => [...before, label],
     )
     .addOption(new Option('--undo', 'make the machine trusted again').conflicts('person'))
-    .addOption(
-      new Option('--secrets', 'change no machine; only give each part here its own secrets').conflicts([
-        'person',
-        'undo',
-      ]),
-    )
     .option('--yes', 'apply the change without asking')
     .action(tighten);
   withOperatorFlags(access.command('log [name]', { isDefault: true }))
@@ -241,8 +244,23 @@ async function set(name: string | undefined, flags: SetFlags): Promise<void> {
       planAudience(folderOfAgent(owner), flags.open ? undefined : rule.audience),
     );
     writeAudienceFile(folderOfAgent(owner), options, chosen);
+    await noteOpenness(owner.replace(/-0$/, ''), flags.open === true);
     print(`${owner} ${describeRule(chosen)}.`);
   }
+}
+
+/** An audience in the state file would close an opened share again at its next start. */
+async function noteOpenness(part: string, isOpen: boolean): Promise<void> {
+  const isWritten = isOpen || readInheritedGrants().get(part)?.open;
+  if (!isWritten || !existsSync(inheritedGrantsFile()) || !existsSync(serviceFile())) return;
+
+  const fields = isOpen
+    ? { open: true, with: undefined, readers: undefined, hosted: undefined }
+    : { open: undefined };
+  await editServiceFile((document, { parts }) => {
+    if (Object.hasOwn(parts, part) && isShare(parts[part]!)) setPartFields(document, part, fields);
+  });
+  settleGrants(part, { open: true });
 }
 
 /** @throws AmpError AMP-1502 for a name that would give nobody access */

@@ -1,5 +1,5 @@
 /** The flags of `ampmesh cluster`. The commands are in `cli/cluster/`. */
-import { Argument, type Command } from 'commander';
+import { Argument, type Command, Option } from 'commander';
 
 const collect = (value: string, before: readonly string[]) => [...before, value];
 const hostFile = 'read further hosts from this file, one host or range in each line';
@@ -53,9 +53,19 @@ See docs/cluster.md.
     )
     .option(
       '--serve-only',
-      'let the hosts only answer from their own sources, also those that have already joined',
+      'let the hosts only answer from their own sources, also those that have already joined (default for a new cluster with only a profile)',
     )
-    .option('--no-serve-only', 'let new hosts join as trusted machines again')
+    .option('--no-serve-only', 'the same as --trusted')
+    .addOption(
+      new Option(
+        '--trusted',
+        "let new hosts store, read, delete and approve everybody's work (default with --agents)",
+      ).implies({ serveOnly: false }),
+    )
+    .option(
+      '--open',
+      'in a mesh with people, let everybody read the shares of --profile and --add that have no audience',
+    )
     .option('--allow-deploy', 'with --profile, also let the hosts take your deployments')
     .option('--agents <folder>', 'run the TypeScript, Python or YAML agents of this folder on each host')
     .option(

@@ -2,7 +2,8 @@
 
 import { basename, resolve } from 'node:path';
 import type { Command } from 'commander';
-import type { NodeChoice } from '../find-nodes.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { addFolderFlags, type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { openPersonKey } from '../person-key.ts';
@@ -42,10 +43,22 @@ async function share(given: string, flags: FolderFlags & NodeChoice): Promise<vo
       .slice(0, 56) || 'documents';
   const readers = await (await import('../check-names.ts')).resolveMachines(flags.readers, flags);
   const { share = 'passages', ...options } = await readFolderFlags({ ...flags, readers }, folder);
+  if (options.with === undefined && !flags.open) await refuseNewOpenShare(flags.name ?? name, folder, flags);
   const knowledge = { folder, share, ...options } as const;
   await runAgentsOf([createShareKind(name, knowledge)], flags, {
     first: 0,
     count: 1,
     seconds: undefined,
   });
+}
+
+/** A share that has run before keeps its rule. Without any node, the command starts one for itself. */
+async function refuseNewOpenShare(name: string, folder: string, flags: NodeChoice): Promise<void> {
+  const { hasAudienceFile } = await import('../../apps/documents/host/audience-file.ts');
+  const { folderOfAgent } = await import('../../apps/host/agent-home.ts');
+  const { refuseOpenShare, wouldBeOpen } = await import('../../server/service/open-shares.ts');
+
+  const hasNode = (flags.node ?? process.env.AMPMESH_NODE) !== undefined || listLocalNodes().length > 0;
+  if (!hasNode || hasAudienceFile(folderOfAgent(`${name}-0`)) || !wouldBeOpen(name, folder)) return;
+  await refuseOpenShare(name, findNodes({ ...flags, json: true }, 'operator')[0]!);
 }

@@ -70,10 +70,12 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {
-  const rows = nodes.map(({ did, name, state, answers, expiresAt, isServeOnly }) => [
+  const rows = nodes.map(({ did, name, state, answers, expiresAt, isServeOnly, isPersonal, person }) => [
     name ?? '',
     `…${did.slice(-8)}`,
-    isServeOnly && state === 'member' ? 'member (serve-only)' : state,
+    state === 'member'
+      ? `member (${isServeOnly ? 'serve-only' : isPersonal ? `personal: ${person}` : 'trusted'})`
+      : state,
     answers ? 'yes' : 'no',
     expiresAt === undefined ? '' : showMinute(expiresAt),
   ]);

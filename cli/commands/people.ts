@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { PeopleChanged, ShownName } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isDid } from '../../protocol/identity/did.ts';
+import { admitFirstPerson } from '../access/first-person.ts';
 import { planGroup } from '../access/planned-changes.ts';
 import { refuseBreakingChange } from '../access/show.ts';
 import { exitCodes } from '../exit.ts';
@@ -22,6 +23,7 @@ interface AddFlags extends OperatorFlags {
   readonly key?: string;
   readonly until: string;
   readonly reuse?: boolean;
+  readonly yes?: boolean;
 }
 
 const listedMax = 12;
@@ -50,6 +52,7 @@ See docs/private-folders.md.
     .option('--key <did>', 'an id that "ampmesh whoami" prints. No token is created')
     .option('--until <when>', 'when the token expires: a date, or a duration such as 30d', '365d')
     .option('--reuse', 'give a removed person their name back, with every audience that still has it')
+    .option('--yes', 'let the first person read the shares that are open')
     .action(add);
   withOperatorFlags(
     people
@@ -83,6 +86,7 @@ See docs/private-folders.md.
 
 async function add(name: string, flags: AddFlags): Promise<void> {
   const { machine, key } = flags;
+  await admitFirstPerson(name, flags);
   if (flags.reuse === true) await callAsOperator(flags, 'POST /people', { change: 'reuse', name });
   if ((machine ?? key) === undefined) return createToken({ ...flags, name, may: 'join', person: name });
   if (key !== undefined && !isDid(key))

@@ -81,8 +81,8 @@ export function addServiceCommands(program: Command): void {
       'invite [label]',
       'print a link with which one more machine can join',
       `  ampmesh invite --person dana          for a colleague's machine; works once, for three days
-  ampmesh invite server2                for a machine of your own, which stores everybody's work
-  ampmesh invite --uses 20 --until 1h   for a cluster
+  ampmesh invite --trusted server2      for a machine of your own, which stores everybody's work
+  ampmesh invite --serve-only --uses 20 for servers that only share their logs
   ampmesh invite --list                 who used which invitation`,
     ),
   )
@@ -91,6 +91,13 @@ export function addServiceCommands(program: Command): void {
       "the machine is this colleague's, and neither stores nor administers other people's work",
     )
     .option('--serve-only', 'the machine only answers from its own sources, as a web server should')
+    .addOption(
+      new Option('--trusted', "the machine may store, read, delete and approve everybody's work").conflicts([
+        'person',
+        'serveOnly',
+      ]),
+    )
+    .option('--yes', 'let the first person read the shares that are open')
     .option(
       '--label <label>',
       'with --serve-only: a label that the machine may have. You can repeat this flag',
@@ -107,7 +114,7 @@ export function addServiceCommands(program: Command): void {
     add(
       'add [target]',
       'keep a folder shared, or an agent or a worker running',
-      `  ampmesh add ~/Documents
+      `  ampmesh add ~/handbook --open
   ampmesh add ~/payroll --with finance
   ampmesh add legal.yaml --with legal --daily 50
   ampmesh add /var/log/nginx
@@ -117,7 +124,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add --source "kubectl get pods -o wide"
   ampmesh add agents.ts
   ampmesh add ollama
-  ampmesh add openai --budget cost=5      or anthropic, or gemini
+  ampmesh add openai                      or anthropic, or gemini
   ampmesh add --mcp "npx @acme/tickets-mcp" --with support
   ampmesh add queue serve shout -- tr a-z A-Z
   ampmesh add land --test "npm test"
@@ -156,7 +163,7 @@ export function addServiceCommands(program: Command): void {
   addToolFlags(addModelFlags(addServerFlags(addPart)));
   groupFlags(addPart, {
     'What to share': 'name dry-run include exclude tables mask unmask files',
-    'Who may use it': 'with readers hosted daily keep-log',
+    'Who may use it': 'with open readers hosted daily keep-log',
     'How files are read': 'zone time-format log-format accept convert summary embeddings embeddings-model',
     'Commands, tools and models': 'source mcp env key only',
   });

@@ -143,6 +143,6 @@ export async function revokeDeployer(wanted: string | undefined): Promise<void> 
     );
   }
   print(
-    `Revoked ${await removePart(found[0]!.name)}. Its replicas have stopped, and its bundles and secrets are deleted.`,
+    `Revoked ${(await removePart(found[0]!.name)).name}. Its replicas have stopped, and its bundles and secrets are deleted.`,
   );
 }

@@ -125,6 +125,7 @@ export async function shareFolder(audience: Audience): Promise<void> {
   const { problem } = await addFolder(notesFolder('shared'), {
     name: notesPart,
     with: audience && [...audience],
+    open: audience === undefined,
   });
   if (problem === undefined) return print(`The service shares ${notesFolder('shared')} as ${notesPart}.`);
 

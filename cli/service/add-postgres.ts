@@ -14,6 +14,7 @@ import { reasonOf } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
 import { extendMasks } from '../../server/service/manage-parts.ts';
+import { refuseOpenShare, wouldBeOpen } from '../../server/service/open-shares.ts';
 import { openPart } from '../../server/service/part-kinds.ts';
 import { readPassword } from '../../server/service/parts/postgres-part.ts';
 import { previewAdded, recordAdded } from '../../server/service/record-consent.ts';
@@ -46,6 +47,7 @@ const ownFlags = [
   'key',
   'name',
   'with',
+  'open',
   'readers',
   'hosted',
   'unmask',
@@ -88,7 +90,7 @@ export async function addPostgres(
   const server = { url, password: await readPassword(place) };
   const wanted =
     flags.tables?.split(',').map((one) => one.trim()) ?? (earlier?.tables as string[] | undefined);
-  const isAsked = mayAsk(flags) && (earlier ?? flags.with) === undefined;
+  const isAsked = mayAsk(flags) && (earlier ?? flags.with ?? flags.open) === undefined;
   const tables = await chooseTables(server, wanted ?? (isAsked || flags.dryRun ? ['all'] : []));
   const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
   const given = {
@@ -129,13 +131,19 @@ export async function addPostgres(
     return void (await addAgain({ ...chosen, tables: chosen.tables ?? 'all' }));
   }
 
+  const isOpen = entry.with === undefined && wouldBeOpen(name);
+  if (isOpen && !flags.open && earlier === undefined) await refuseOpenShare(name);
   if (variable !== undefined) await saveVariables([variable]);
   if (parts[name] === earlier) {
     const hasAllTables = flags.tables === undefined ? undefined : flags.tables === 'all';
     await recordAdded(name, entry, { isNew: earlier === undefined, hasAllTables });
     changeAudienceFile(folderOfAgent(`${name}-0`), { audience, readers, allowsHosted: hosted });
   }
-  const added = await addPart(name, entry);
+  const added = await addPart(name, {
+    ...entry,
+    open: (isOpen && (flags.open || entry.open)) || undefined,
+    secrets: undefined,
+  });
   note(`Shared tables: ${tables.join(', ')}.`);
   return added;
 }

@@ -23,7 +23,7 @@ const toolFlags = ['mcp', 'approve', 'reads', 'timeout'];
 const toFlag = (name: string) => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 
 type ServerFlags = ShareFlags &
-  RuleFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean };
+  RuleFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean | undefined };
 
 export function listGiven(flags: object): string[] {
   return Object.entries(flags).flatMap(([name, value]) => ([value ?? []].flat().length > 0 ? name : []));

@@ -9,6 +9,7 @@ import { UndeclaredCodeError } from '../../apps/sources/kinds/command/run-comman
 import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
+import { refuseOpenShare, wouldBeOpen } from '../../server/service/open-shares.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
 import {
   openSourceKind,
@@ -34,6 +35,7 @@ const ownFlags = [
   'mcp',
   'name',
   'with',
+  'open',
   'readers',
   'hosted',
   'unmask',
@@ -91,6 +93,8 @@ export async function addSource(
     });
     return void showPreview({ target: command, audience: entry.with, ...noFiles, ...preview }, flags);
   }
+  const isOpen = entry.with === undefined && wouldBeOpen(name);
+  if (isOpen && !flags.open && !isSame(name)) await refuseOpenShare(name);
   await saveSecrets(JSON.stringify(entry));
   if (parts[name] === undefined || isSame(name))
     changeAudienceFile(folderOfAgent(`${name}-0`), {
@@ -98,12 +102,16 @@ export async function addSource(
       readers: given.readers,
       allowsHosted: given.hosted,
     });
-  return addPart(name, { ...entry, secrets: flags.env });
+  return addPart(name, {
+    ...entry,
+    open: (isOpen && (flags.open || entry.open)) || undefined,
+    secrets: flags.env,
+  });
 }
 
 async function readSettings(source: readonly string[], flags: SourceFlags) {
   const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
-  const { with: _, timeout, daily, dryRun: __, yes: ___, ...serverFlags } = flags;
+  const { with: _, open: ____, timeout, daily, dryRun: __, yes: ___, ...serverFlags } = flags;
   const server = flags.mcp === undefined ? undefined : (await readToolShare(flags.mcp, serverFlags)).settings;
   const timeoutMs = readSpanMs('--timeout', timeout);
   return {

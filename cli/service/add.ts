@@ -12,6 +12,8 @@ import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
+import { settleGrants } from '../../server/service/inherited-grants.ts';
+import { wouldBeOpen } from '../../server/service/open-shares.ts';
 import type { FolderSettings } from '../../server/service/parts/folder-part.ts';
 import { planShare, previewFolder } from '../../server/service/preview-folder.ts';
 import { askService, awaitService, serviceFile } from '../../server/service/service-client.ts';
@@ -28,6 +30,7 @@ import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
 import { awaitProvider } from './await-provider.ts';
 import {
+  askForAudience,
   askForChoices,
   checkChoices,
   mayAsk,
@@ -41,11 +44,12 @@ import { saveVariables } from './save-variables.ts';
 export interface AddFlags extends FolderFlags, ReviewFlags {
   readonly env: readonly string[];
   readonly daily?: string;
+  readonly budget?: string;
   readonly mcp?: string;
   readonly source?: string;
 
   readonly force?: boolean;
-  readonly json?: boolean;
+  readonly json?: boolean | undefined;
 }
 
 /** A command with a wrong flag ends within this time, even on a busy machine. */
@@ -55,7 +59,16 @@ const announcedMs = 2_000;
 /** An owner cannot see in a file manager what these hold. */
 const reviewed: readonly Inclusion[] = ['databases', 'history', 'repositories'];
 
-export async function add(target: string | undefined, given: AddFlags): Promise<void> {
+export async function add(target: string | undefined, flags: AddFlags): Promise<void> {
+  try {
+    await addTarget(target, flags);
+  } catch (error) {
+    if (!(error instanceof AmpError && error.facts.needsAudience === true && mayAsk(flags))) throw error;
+    await addTarget(target, { ...flags, ...(await askForAudience()) });
+  }
+}
+
+async function addTarget(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
   await refuseUnknownNames(flags);
   if (target !== undefined && /^postgres(?:ql)?:\/\//.test(target)) {
@@ -89,6 +102,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     await saveVariables(flags.env);
     await saveSecretsNamedIn(JSON.stringify(entry));
     const part = await addPart(name, { ...entry, secrets: flags.env });
+    if (flags.budget !== undefined) settleGrants(part.name, { budget: true });
     if (typeof entry.provider === 'string' && part.state === 'running') await awaitProvider(entry.provider);
     return report(part, flags);
   }
@@ -115,7 +129,12 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (flags.dryRun === true) return showPreview(await previewFolder(target, choices), flags);
 
   const plan = mayAsk(flags) ? await planShare(target, choices) : undefined;
-  if (plan?.isNew && plan.with === undefined && plan.include.some((one) => reviewed.includes(one))) {
+  if (
+    plan?.isNew &&
+    plan.with === undefined &&
+    !flags.open &&
+    plan.include.some((one) => reviewed.includes(one))
+  ) {
     const preview = await previewFolder(target, choices, shortFormMs);
     return add(target, {
       ...flags,
@@ -126,7 +145,13 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const daily = readDailyFlag(flags.daily);
   await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude, options.include));
-  const added = await addFolder(target, { daily, secrets: flags.env, force: flags.force, ...choices });
+  const added = await addFolder(target, {
+    daily,
+    secrets: flags.env,
+    force: flags.force,
+    open: flags.open,
+    ...choices,
+  });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   const status =
     added.state === 'running'
@@ -287,8 +312,9 @@ async function addWords(
 
 export async function remove(name: string): Promise<void> {
   const parts = existsSync(serviceFile()) ? readServiceState().parts : {};
-  const removed = await removePart(name);
+  const { name: removed, secrets } = await removePart(name);
   print(`Removed ${removed}.`);
+  if (secrets.length > 0) note(`No other part names ${secrets.join(', ')}, so the service has deleted it.`);
   const patterns = exclusionsOf(parts[removed]);
   if (patterns.length > 0) note(`If you add it again, repeat its exclusions: ${patterns.join(', ')}`);
   const masks = [parts[removed]?.mask ?? []].flat();
@@ -310,6 +336,7 @@ export async function saveSecretsNamedIn(settingsJson: string): Promise<void> {
 
 function report(part: PartStatus, flags: AddFlags): void {
   const { name, kind, target, state, problem, warning, summary, agents = [] } = part;
+  if (flags.open) settleGrants(name, { open: true });
   if (problem !== undefined) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(part));
   const inMesh = agents.map((agent) => agent.name).join(', ') || name;
@@ -328,6 +355,8 @@ function report(part: PartStatus, flags: AddFlags): void {
   const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
   if (rule !== undefined) print(`It ${describeRule(rule)}.`);
   else if (kind !== 'folder' && summary !== undefined) print(summary);
+  if (flags.open && !wouldBeOpen(name))
+    note(`It stays private. To open it, run: ampmesh access set "${name}" --open`);
   const { with: audience, daily, mask } = readServiceState().parts[name] ?? {};
   // The other kinds have stated their audience above.
   for (const line of describePartRule({

@@ -4,9 +4,12 @@ import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
+import { admitFirstPerson } from '../access/first-person.ts';
+import { askForKind } from '../access/machine-kind.ts';
 import { readServerLabels, serverSight } from '../access/serve-only.ts';
 import { describeWeakSpots } from '../access/tighten.ts';
 import { readEnd } from '../commands/token.ts';
+import { askLine } from '../confirm.ts';
 import { callAsOperator, type OperatorFlags, showMinute } from '../operator-calls.ts';
 import { findJoinFacts, printSecret } from '../own-node.ts';
 import { json, note, print, table } from '../screen.ts';
@@ -14,6 +17,8 @@ import { json, note, print, table } from '../screen.ts';
 interface InviteFlags extends OperatorFlags {
   readonly person?: string;
   readonly serveOnly?: boolean;
+  readonly trusted?: boolean;
+  readonly yes?: boolean;
   readonly label?: readonly string[];
   readonly until: string;
   readonly uses: string;
@@ -26,7 +31,11 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
   if (flags.list === true || flags.revoke !== undefined) return list(flags);
   if (!/^[1-9]\d{0,3}$/.test(flags.uses))
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
+  if ((flags.person ?? flags.serveOnly ?? flags.trusted) === undefined)
+    return invite(label, { ...flags, ...(await askForFlag(flags)) });
+
   const labels = readServerLabels(flags) ?? [];
+  if (flags.person !== undefined) await admitFirstPerson(flags.person, flags);
   const wanted = {
     change: 'create',
     label: label ?? flags.person,
@@ -61,6 +70,12 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
     note('Only this machine can reach this node. To change that, run: ampmesh up --address ADDRESS');
 }
 
+async function askForFlag(flags: InviteFlags): Promise<Partial<InviteFlags>> {
+  const kind = await askForKind(['person', 'serve-only', 'trusted'], flags);
+  if (kind === 'person') return { person: await askLine('Whose machine is it? Give a name in lower case:') };
+  return kind === 'trusted' ? { trusted: true } : { serveOnly: true };
+}
+
 async function revoke(id: string, flags: InviteFlags): Promise<void> {
   const { unheard = [] } = await callAsOperator<ShownInvitation>(flags, 'POST /invitations', {
     change: 'revoke',
@@ -73,10 +88,8 @@ async function revoke(id: string, flags: InviteFlags): Promise<void> {
 }
 
 async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonly string[]> {
-  if (person === undefined && !flags.serveOnly)
-    return [
-      'The machine will be trusted: it may store, read, delete and approve everybody’s work. For a colleague, add --person NAME. For a server that only shares its logs, add --serve-only.',
-    ];
+  if (flags.trusted)
+    return ['The machine will be trusted: it may store, read, delete and approve everybody’s work.'];
 
   const { nodes } = await callAsOperator<MeshMembers>(flags, 'GET /members');
   if (flags.serveOnly)
@@ -110,7 +123,7 @@ async function list(flags: InviteFlags): Promise<void> {
 
 function describeInvitee({ label = '', person, serveOnly }: ShownInvitation): string {
   if (serveOnly !== undefined) return `${label} (serve-only)`.trim();
-  return person === undefined ? label : `${person} (personal)`;
+  return person === undefined ? `${label} (trusted)`.trim() : `${person} (personal)`;
 }
 
 function describeState({ uses, usesMax, isRevoked, expiresAt }: ShownInvitation): string {

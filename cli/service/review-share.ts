@@ -17,7 +17,7 @@ export interface ReviewFlags {
   readonly mask?: string | undefined;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
-  readonly json?: boolean;
+  readonly json?: boolean | undefined;
 }
 
 /** A person waits for the short form. */
@@ -86,6 +86,20 @@ function describeRest({ history, gaps }: RecordsPreview): string[] {
   ].map((line) => printableLine(line));
 }
 
+/** Returns the flag that the answer stands for. @throws AmpError AMP-1502 without an answer */
+export async function askForAudience(): Promise<{ readonly with: string } | { readonly open: true }> {
+  const answer = await askLine('Who may read it? Name people or groups, or type "all" for the whole mesh:');
+  if (answer === '')
+    throw new AmpError(
+      'AMP-1502',
+      'Nothing was added.',
+      {},
+      undefined,
+      'Give --with, or --open for the whole mesh.',
+    );
+  return answer === 'all' ? { open: true } : { with: answer };
+}
+
 /** Shows the short form, and returns the flags that the answers stand for. @throws AmpError AMP-1502 without an answer */
 export async function askForChoices(preview: RecordsPreview, given: ReviewFlags, hasDatabase: boolean) {
   for (const { name, file, columns } of preview.tables) {
@@ -94,23 +108,14 @@ export async function askForChoices(preview: RecordsPreview, given: ReviewFlags,
   }
   note(
     ...describeRest(preview),
-    '--dry-run also shows the files and samples. In a script, --yes skips these questions.',
+    '--dry-run also shows the files and samples. --with and --open skip these questions.',
   );
 
-  const audience = await askLine('Who may read it? Name people or groups, or type "all" for the whole mesh:');
-  if (audience === '')
-    throw new AmpError(
-      'AMP-1502',
-      'Nothing was added.',
-      {},
-      undefined,
-      'Give --with, or --yes to share it with the whole mesh.',
-    );
-
+  const audience = await askForAudience();
   const ask = async (question: string) => (hasDatabase && (await askLine(question))) || undefined;
   return {
     yes: true,
-    ...(audience !== 'all' && { with: audience }),
+    ...audience,
     tables: given.tables ?? (await ask('Which tables, separated by commas? [all]')),
     mask: given.mask ?? (await ask('Which further columns should be masked, as in users.email? [none]')),
   };

@@ -119,7 +119,7 @@ async function startMesh(machines: Machines, shares: Shares): Promise<void> {
 
   await start('office');
   const uses = String(Object.keys(shares).length - 1);
-  const link = /ampmesh:join#[\w-]+/.exec(await type('office', ['invite', '--uses', uses]))![0];
+  const link = /ampmesh:join#[\w-]+/.exec(await type('office', ['invite', '--trusted', '--uses', uses]))![0];
   const joined = await Promise.allSettled(
     Object.entries(shares).map(async ([machine, folders]) => {
       if (machine !== 'office') await start(machine, [link]);

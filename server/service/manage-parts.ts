@@ -22,9 +22,11 @@ import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { forgetAgent } from './forget-removed.ts';
+import { inheritedGrantsFile, readInheritedGrants, settleGrants } from './inherited-grants.ts';
 import { moveExclusions } from './move-exclusions.ts';
+import { refuseOpenShare, wouldBeOpen } from './open-shares.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';
-import { findNamedSecrets, hasOwnSecrets, listSecrets } from './part-secrets.ts';
+import { findNamedSecrets, isSecret, listGrantedSecrets, listSecrets, nodeVariable } from './part-secrets.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
 import { recordAdded } from './record-consent.ts';
 import {
@@ -48,6 +50,7 @@ import {
   saveServiceVariables,
 } from './service-file.ts';
 import { defaultOwner, nameOfMachine } from './supervisor.ts';
+import { writeOutGrants } from './write-out-grants.ts';
 
 /** How long adding waits for a part to start. Indexing is not waited for. */
 const startMs = 20_000;
@@ -75,13 +78,13 @@ async function savePart(
   entry: PartEntry,
   choose: (saved: PartEntry, parts: ServiceState['parts']) => string,
 ): Promise<PartStatus> {
-  requireService();
+  await requireService();
   const { secrets: _, ...saved }: PartEntry = JSON.parse(JSON.stringify(entry));
   if (describeEntry(saved).kind !== 'run') {
     const { kind, settings } = await openPart(saved);
     await kind.check?.(settings);
   }
-  const granted = hasOwnSecrets() ? [...listSecrets(entry), ...(await findNamedSecrets(saved))] : [];
+  const granted = [...listSecrets(entry), ...(await findNamedSecrets(saved))];
   const before = await askService();
   let isChanged = false;
   const name = await editServiceFile((document, state) => {
@@ -107,6 +110,7 @@ async function savePart(
     } else document.setIn(['parts', chosen], document.createNode(merged));
     return chosen;
   });
+  settleGrants(name, { secrets: granted });
   if ((await askService('reload')) === undefined) return stopped(name, saved);
   const find = (status: ServiceStatus | undefined) => status?.parts.find((part) => part.name === name);
   const isSettled = (status: ServiceStatus | undefined) =>
@@ -130,24 +134,28 @@ function keepSettings({ env: earlierEnv, ...earlier }: PartEntry, given: PartEnt
 /**
  * Shares a folder as `OWNER/NAME`. Adding it again changes the given options, and keeps the others. A folder that has moved
  * stays the same part, with its key, audience and corrections.
- * @throws AmpError AMP-1502 unless `path` is a folder or, with `isFile`, a file, and without `force` if it may be a private one that would become open
+ * @throws AmpError AMP-1502 unless `path` is a folder or, with `isFile`, a file, and without `force` if it may be a private one that would become open,
+ *   or without `with` or `open` in a mesh with people
  */
 export async function addFolder(
   path: string,
   {
     name,
     force,
+    open,
     alsoExclude,
     ...options
   }: Omit<FolderSettings, 'folder'> & {
     readonly name?: string | undefined;
     readonly force?: boolean | undefined;
+    /** It may be open although the mesh has people. A private folder stays private. */
+    readonly open?: boolean | undefined;
     readonly secrets?: readonly string[];
     /** Extends the folder's patterns, whereas `exclude` replaces them. */
     readonly alsoExclude?: readonly string[] | undefined;
   } = {},
 ): Promise<PartStatus & { readonly movedFrom?: string; readonly unmatchedExclusions?: readonly string[] }> {
-  requireService();
+  await requireService();
   const { folder, isFile } = readTarget(path, options);
   const state = readServiceState();
   const { parts, node } = state;
@@ -165,6 +173,8 @@ export async function addFolder(
     throw new AmpError('AMP-1502', `${folder} is already shared as "${known}".`, {}, undefined, todo);
   }
   const chosen = moved ?? chooseName(names, { folder }, parts);
+  const isOpen = options.with === undefined && wouldBeOpen(chosen, known === undefined ? folder : undefined);
+  if (isOpen && !open && (known ?? moved) === undefined) await refuseOpenShare(chosen);
   const isTaken = (known ?? moved) === undefined && (await isNameUsedElsewhere(`${owner}/${chosen}`));
   if ((known ?? moved ?? options.with) === undefined) inheritAudience(folder, folderOfAgent(`${chosen}-0`));
   changeAudienceFile(folderOfAgent(`${chosen}-0`), {
@@ -178,9 +188,11 @@ export async function addFolder(
     moved === undefined ? { exclude: earlier, unmatched: [] } : moveExclusions(earlier, folder);
   const entry = {
     ...parts[chosen],
+    secrets: undefined,
     ...(exclude.length > 0 && { exclude }),
     folder,
     isFile: isFile || undefined,
+    open: (isOpen && (open || parts[chosen]?.open)) || undefined,
     ...(isTaken && { owner: `${owner}@${nameOfMachine(node)}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
   };
@@ -325,11 +337,11 @@ function findMoved(
 
 /**
  * Stops a part and removes it from the state file. `wanted` is its name, its name in the mesh, or its path.
- * @returns the part's name
+ * @returns the part's name, and the secrets that were deleted with it
  * @throws AmpError AMP-1502 if there is no such part
  */
-export async function removePart(wanted: string): Promise<string> {
-  requireService();
+export async function removePart(wanted: string): Promise<{ name: string; secrets: readonly string[] }> {
+  await requireService();
   const before = await askService();
   const inMesh = before?.parts.find(({ agents }) => agents?.some(({ name }) => name === wanted))?.name;
   const [name, entry] = await editServiceFile((document, { parts }) => {
@@ -357,16 +369,20 @@ export async function removePart(wanted: string): Promise<string> {
   (await partKinds[describeEntry(entry).kind]?.())?.cleanUp?.(name);
   // The service does this too, but the next command may come sooner.
   for (const { did } of agents) await forgetAgent(before?.node.pid, did);
-  await removeGeneratedPassword(entry);
-  return name;
+  const secrets = await removeSecrets(name, entry);
+  settleGrants(name);
+  return { name, secrets };
 }
 
-/** `ampmesh add` has named the variable, so its owner does not know of it. */
-async function removeGeneratedPassword(entry: PartEntry): Promise<void> {
-  const others = JSON.stringify(readServiceState().parts);
-  const generated = JSON.stringify(entry).match(/\bPOSTGRES_PASSWORD_[\dA-F]{8}\b/g) ?? [];
-  for (const name of new Set(generated))
-    if (!others.includes(name)) await saveServiceVariables({ [name]: undefined });
+/** Deletes the secrets that only the removed part has named. Returns their names. */
+function removeSecrets(name: string, entry: PartEntry): Promise<readonly string[]> {
+  const { parts } = readServiceState();
+  const inherited = readInheritedGrants().get(name)?.secrets ?? [];
+  const kept = [...inherited, ...Object.values(parts).flatMap(listGrantedSecrets)];
+  const unused = listGrantedSecrets(entry).filter(
+    (one) => isSecret(one) && !nodeVariable.test(one) && !kept.includes(one),
+  );
+  return saveServiceVariables(Object.fromEntries(unused.map((one) => [one, undefined])));
 }
 
 /** Turns a file's or folder's name into a part's, as `ampmesh share` does. */
@@ -374,10 +390,19 @@ export function toPartName(text: string): string {
   return text.replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '').slice(0, 56) || 'documents';
 }
 
-function requireService(): void {
-  if (existsSync(serviceFile())) return;
-  const todo = 'Run "ampmesh up" to create a mesh, or "ampmesh up LINK" to join one.';
-  throw new AmpError('AMP-1502', 'This machine has no service yet.', {}, undefined, todo);
+/** A part that is added before the grants are written out would get those of an earlier release. */
+async function requireService(): Promise<void> {
+  if (!existsSync(serviceFile())) {
+    const todo = 'Run "ampmesh up" to create a mesh, or "ampmesh up LINK" to join one.';
+    throw new AmpError('AMP-1502', 'This machine has no service yet.', {}, undefined, todo);
+  }
+
+  const earlier = existsSync(inheritedGrantsFile()) ? undefined : await askService();
+  if (earlier !== undefined && earlier.fileProblem === undefined) {
+    const what = `The service still runs release ${earlier.release}.`;
+    throw new AmpError('AMP-1502', what, {}, undefined, 'Run "ampmesh up" first.');
+  }
+  await writeOutGrants();
 }
 
 function chooseName(names: readonly string[], entry: PartEntry, parts: ServiceState['parts']): string {

@@ -25,11 +25,15 @@ export function describeEntry(entry: PartEntry): { readonly kind: string; readon
   return { kind: kind ?? 'unknown', target: kind === undefined ? '' : [entry[kind]].flat().join(' ') };
 }
 
+/** Whether questions can read the part's data. */
+export const isShare = (entry: PartEntry) =>
+  ['folder', 'source', 'postgres'].includes(describeEntry(entry).kind);
+
 /**
  * Loads the kind of an entry and checks its settings.
  * @throws AmpError AMP-1501, or the error of the kind's own check
  */
-export async function openPart({ isolate: _, secrets: __, ...entry }: PartEntry) {
+export async function openPart({ isolate: _, secrets: __, open: ___, ...entry }: PartEntry) {
   const kind = await partKinds[describeEntry(entry).kind]?.();
   if (kind === undefined) throw new AmpError('AMP-1501', unknownKind);
   const read = kind.schema.safeParse(entry);

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
+import { describeFailure } from '../../apps/host/backoff.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { unlessDiskFull } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
@@ -16,6 +17,7 @@ import { watchRemovedParts } from './forget-removed.ts';
 import { controlSocket, environmentFile, hasService, serviceFile } from './service-client.ts';
 import { openServiceLog } from './service-log.ts';
 import { Supervisor } from './supervisor.ts';
+import { writeOutGrants } from './write-out-grants.ts';
 
 /** Files are polled, because editors replace them and network file systems send no events. */
 const pollMs = 2_000;
@@ -35,6 +37,9 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   // Commands wait for the node from now on.
   markStarting();
   const log = openServiceLog(onLine);
+  // While the state file is invalid, the supervisor reports that, and the next change of the file repeats this.
+  const upgrade = () => writeOutGrants().catch((error: unknown) => log('service', describeFailure(error)));
+  await upgrade();
   const supervisor = new Supervisor(log);
   const removed = watchRemovedParts(
     () => supervisor.status(),
@@ -63,7 +68,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => asked.resolve());
   process.on('SIGHUP', reload);
   const files = [serviceFile(), environmentFile()];
-  for (const file of files) watchFile(file, { interval: pollMs }, reload);
+  for (const file of files) watchFile(file, { interval: pollMs }, () => void upgrade().then(reload));
   log('service', `Release ${supervisor.status().release} starts as process ${process.pid}.`);
   supervisor.reload();
   if (supervisor.status().node.state === 'stopped') markStarted();

@@ -7,6 +7,7 @@ import { userInfo } from 'node:os';
 import { dirname, extname, isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
+import { installerVariable } from '../../apps/deploy/bundle/installer-variable.ts';
 import { crashLoopCount, describeFailure, stableMs } from '../../apps/host/backoff.ts';
 import {
   type Launch,
@@ -32,7 +33,9 @@ import { describeEntry } from './part-kinds.ts';
 import { withCommandRule } from './part-rule.ts';
 import {
   isSecret,
+  listGrantedSecrets,
   listSecrets,
+  nodeVariable,
   plainVariable,
   readProjectStateKey,
   stateKeyVariable,
@@ -48,9 +51,9 @@ import {
 } from './service-file.ts';
 import { describeFatalLine, describeNodeLine } from './service-log.ts';
 
+/** Parts with the same secrets share a process, whose key is this word followed by the names of those secrets. */
 const sharedHost = 'parts';
-/** The variables that a node reads. Others may change without restarting it. */
-const nodeVariable = /^(AMPMESH_|HF_|NODE_|SSL_)|_PROXY$/i;
+const isShared = (key: string) => key.split(' ')[0] === sharedHost;
 /** Parts that have run this long in a process of their own did not cause the crashes of the shared one. */
 const isolationMs = 2 * stableMs;
 
@@ -58,7 +61,7 @@ export class Supervisor {
   readonly #log: (part: string, line: string) => void;
   readonly #startedAtMs = Date.now();
   readonly #release = readProjectVersion();
-  /** By key: `node`, `parts`, `host NAME` or `run NAME`. */
+  /** By key: `node`, `parts SECRETS`, `host NAME` or `run NAME`. */
   readonly #processes = new Map<string, SupervisedProcess>();
   /** The processes that run a source file, by key. */
   readonly #agentHosts = new Map<string, { readonly file: string; readonly host: SupervisedHost }>();
@@ -68,6 +71,8 @@ export class Supervisor {
   readonly #isolated = new Set<string>();
   #state: ServiceState | undefined;
   #variables: Readonly<Record<string, string>> = {};
+  /** By part. */
+  #secrets = new Map<string, readonly string[]>();
   #fileProblem: string | undefined;
   /** The node's latest registration. Parts start once there is one. */
   #node: LocalNode | undefined;
@@ -84,10 +89,7 @@ export class Supervisor {
     try {
       this.#variables = readServiceVariables();
       const text = readServiceText();
-      const hadOwnSecrets = this.#state?.hasOwnSecrets;
       this.#state = readCheckedState(text);
-      // The shared process has also received variables since its start.
-      if (hadOwnSecrets === false && this.#state.hasOwnSecrets) this.#stopProcess(sharedHost);
       this.#fileProblem = undefined;
       if (!existsSync(lastValid) || readFileSync(lastValid, 'utf8') !== text)
         writePrivateFile(lastValid, text);
@@ -96,6 +98,10 @@ export class Supervisor {
       if (this.#fileProblem !== before) this.#log('service', this.#fileProblem);
       if (this.#state === undefined) this.#state = readLastValid(lastValid);
     }
+
+    const isSaved = (name: string) => isSecret(name) && name in this.#variables;
+    const parts = Object.entries(this.#state?.parts ?? {});
+    this.#secrets = new Map(parts.map(([name, entry]) => [name, listGrantedSecrets(entry).filter(isSaved)]));
     this.#reconcile(isRetry);
   }
 
@@ -159,8 +165,8 @@ export class Supervisor {
 
   #keyOf(name: string, entry: PartEntry): string {
     if (describeEntry(entry).kind === 'run') return `run ${name}`;
-    const hasOwnSecret = this.#state?.hasOwnSecrets === true && listSecrets(entry).length > 0;
-    return entry.isolate === true || hasOwnSecret || this.#isolated.has(name) ? `host ${name}` : sharedHost;
+    if (entry.isolate === true || this.#isolated.has(name)) return `host ${name}`;
+    return [sharedHost, ...this.#secrets.get(name)!].join(' ');
   }
 
   #reconcile(isRetry = false): void {
@@ -197,10 +203,7 @@ export class Supervisor {
     const names =
       key === 'node'
         ? Object.keys({ ...before.env, ...now.env }).filter((name) => nodeVariable.test(name))
-        : Object.keys(before.env).filter(
-            (name) => !['PATH', 'AMPMESH_NODE', 'AMPMESH_SECRETS'].includes(name),
-          );
-    if (this.#state?.hasOwnSecrets) names.push('AMPMESH_SECRETS');
+        : Object.keys(before.env).filter((name) => !['PATH', 'AMPMESH_NODE'].includes(name));
     return (
       !isDeepStrictEqual([before.args, before.cwd], [now.args, now.cwd]) ||
       names.some((name) => before.env[name] !== now.env[name])
@@ -230,21 +233,26 @@ export class Supervisor {
   }
 
   #partVariables(key: string): Readonly<Record<string, string>> {
-    const granted = Object.values(this.#partsOf(key)).flatMap(listSecrets);
+    const parts = Object.entries(this.#partsOf(key));
+    const granted = parts.flatMap(([name]) => this.#secrets.get(name)!);
+    const file = this.#sourceFileOf(key);
+    if (file !== undefined) granted.push(stateKeyVariable);
+
+    const isDeployer = parts.some(([, entry]) => 'deployer' in entry);
     const mayHave = (name: string) =>
-      !this.#state!.hasOwnSecrets || !isSecret(name) || granted.includes(name);
+      !isSecret(name) || granted.includes(name) || (isDeployer && installerVariable.test(name));
     const variables = Object.fromEntries(Object.entries(this.#variables).filter(([name]) => mayHave(name)));
 
-    const file = this.#sourceFileOf(key);
-    if (file !== undefined && !mayHave(stateKeyVariable))
-      variables[stateKeyVariable] = readProjectStateKey(dirname(file));
+    const hasMachineKey = file === undefined || listSecrets(parts[0]?.[1]).includes(stateKeyVariable);
+    const projectKey = hasMachineKey ? undefined : readProjectStateKey(dirname(file));
+    if (projectKey !== undefined) variables[stateKeyVariable] = projectKey;
 
     const secrets = Object.keys(variables).filter((name) => !plainVariable.test(name));
     return { ...variables, AMPMESH_SECRETS: secrets.join() };
   }
 
   #startProcess(key: string): void {
-    const name = key.replace(/^(run|host) /, '');
+    const name = isShared(key) ? sharedHost : key.replace(/^(run|host) /, '');
     const init: SupervisedProcessInit = {
       launch: () => {
         const launch = this.#launch(key);
@@ -259,7 +267,7 @@ export class Supervisor {
         this.#log(name, `${reason} It starts again shortly.`);
         this.#forgetReports(key);
         if (key === 'node') markStarted();
-        if (key === sharedHost && started.backoff.crashesInRow >= crashLoopCount) this.#isolate();
+        if (isShared(key) && started.backoff.crashesInRow >= crashLoopCount) this.#isolate(key);
       },
     };
     const after = this.#stopping.get(key) ?? Promise.resolve();
@@ -321,7 +329,7 @@ export class Supervisor {
   }
 
   #order(key: string, isRetry: boolean): void {
-    if (key !== sharedHost && !key.startsWith('host ')) return;
+    if (!isShared(key) && !key.startsWith('host ')) return;
     const { node, owner = defaultOwner(), indexProcesses, cpuPercent } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
@@ -347,8 +355,8 @@ export class Supervisor {
   }
 
   /** A crash of the shared process does not show which part caused it. Apart, the others keep serving. */
-  #isolate(): void {
-    const names = Object.keys(this.#partsOf(sharedHost));
+  #isolate(key: string): void {
+    const names = Object.keys(this.#partsOf(key));
     if (names.length < 2) return;
     this.#log('service', 'The shared process keeps crashing, so each part gets its own until it is stable.');
     for (const name of names) this.#isolated.add(name);

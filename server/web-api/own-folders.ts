@@ -16,7 +16,7 @@ export const folderChoiceSchema = z.object({
 });
 
 export const folderChangeSchema = z.union([
-  folderChoiceSchema.extend({ share: z.enum(['passages', 'files']) }),
+  folderChoiceSchema.extend({ share: z.enum(['passages', 'files']), open: z.boolean().optional() }),
   z.object({ remove: z.string().max(200) }),
 ]);
 export type OwnFolders = Awaited<ReturnType<typeof listOwnFolders>>;
@@ -42,7 +42,7 @@ export async function changeOwnFolders(
 ) {
   const refusal = await findRefusal(viewer, agentUrl);
   if (refusal !== undefined) throw new AmpError('AMP-1212', refusal);
-  if ('remove' in change) return { removed: await removePart(change.remove) };
+  if ('remove' in change) return { removed: (await removePart(change.remove)).name };
   const { add, ...options } = change;
   return addFolder(add, options);
 }

@@ -71,13 +71,13 @@ async function enter(machine: ServiceMachine, link: string, ...flags: string[]):
 
 async function shareLog(machine: ServiceMachine, folder: string, line: string, ...flags: string[]) {
   machine.write(`${folder}/app.log`, `${new Date().toISOString()} ${line}\n`);
-  await machine.run('add', folder, ...flags);
+  await machine.run('add', folder, ...(flags.includes('--with') ? [] : ['--open']), ...flags);
 }
 
 beforeAll(async () => {
   llm = await startModelServer({ scripts: { citing: citeAll, paid: citeAll } });
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));
-  const link = await office.run('invite', '--uses', '5');
+  const link = await office.run('invite', '--trusted', '--uses', '5');
   await enter(web1, link, '--name', 'web1', '--set', 'labels=role=web');
   await enter(web2, link, '--name', 'web2');
   await enter(dana, await office.run('invite', '--person', 'dana'), '--name', 'laptop');

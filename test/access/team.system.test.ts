@@ -137,7 +137,7 @@ beforeAll(async () => {
     bob.run('add', 'helper.yaml'),
     office.run('deploy', 'allow'),
   ]);
-  await Promise.all([office.run('add', 'Docs', '--exclude', 'hr/'), office.run('deploy', 'hrbot')]);
+  await Promise.all([office.run('add', 'Docs', '--exclude', 'hr/', '--open'), office.run('deploy', 'hrbot')]);
 
   asDana = await startOn(dana, { name: 'dana' });
   asBob = await startOn(bob, { name: 'bob' });
@@ -202,7 +202,7 @@ test('a question with an audience, and its follow-up, reach neither Bob’s agen
   const danasModel = await scene.serve('danas');
   bob.write('Notes/canteen.md', 'The canteen opens at noon on Fridays.');
   await Promise.all([
-    bob.run('add', 'Notes'),
+    bob.run('add', 'Notes', '--open'),
     bob.run('add', bobsModel.url),
     dana.run('add', danasModel.url),
   ]);
@@ -300,7 +300,7 @@ export const clerk = defineAgent({ name: 'clerk', skills: [defineSkill(${JSON.st
       'A-Z',
     ),
     office.run('add', 'clerk.ts', '--with', 'finance'),
-    office.run('add', 'Menu', '--daily', '1'),
+    office.run('add', 'Menu', '--daily', '1', '--open'),
   ]);
   const find = async (name: string) =>
     (await asDana.agent.listAgents()).find((one) => one.name?.includes(name) && one.capabilities.length > 0)
@@ -351,7 +351,7 @@ test('the owner sees what Bob may do and has received, and an expectation stops 
     office.try('access', 'test'),
     office.try('group', 'add', 'finance', 'bob'),
     office.try('access', 'set', 'payroll', '--open'),
-    office.try('add', 'Docs/people'),
+    office.try('add', 'Docs/people', '--open'),
   ]);
 
   for (const row of [
@@ -368,32 +368,12 @@ test('the owner sees what Bob may do and has received, and an expectation stops 
     expect(change).toMatchObject({ code: 2, said: expect.stringContaining('would break') });
 });
 
-test('after tighten, a part gets only its own secrets, and a new project its own state key', async () => {
-  Object.assign(dana.env, { MAIL_KEY: 'for-mail', BANK_KEY: 'for-bank' });
-  const skillOf = (name: string) => defineSkill({ name, description: 'Lists its keys', readOnly: true });
-  async function addPart(name: string, variable: string, comment = ''): Promise<void> {
-    dana.write(
-      `${name}/${name}.ts`,
-      `import { defineAgent, defineSkill } from 'ampmesh/client'; // ${comment}
-const list = () => Object.keys(process.env).filter((name) => /(MAIL|BANK|STATE)_KEY/.test(name)).sort().join();
-export const agent = defineAgent({ name: '${name}', skills: [defineSkill(${JSON.stringify(skillOf(name))}).handle(list)] });`,
-    );
-    await dana.run('add', `${name}/${name}.ts`, '--env', variable);
-  }
-
-  await addPart('mail', 'MAIL_KEY', 'It reads MAIL_KEY.');
-  expect(await dana.run('access', 'tighten', '--secrets', '--yes')).toContain('mail keeps MAIL_KEY');
-  await addPart('bank', 'BANK_KEY');
-
-  expect(await asDana.call(skillOf('mail'), '')).toBe('MAIL_KEY');
-  expect(await asDana.call(skillOf('bank'), '')).toBe('AMPMESH_STATE_KEY,BANK_KEY');
-});
-
 test('tighten changes nothing without --yes, and removing a person tells what stays on the disk', async () => {
   const tighten = async (...flags: string[]) =>
     JSON.parse(await office.run('access', 'tighten', '--json', ...flags));
   await tighten('dana', '--undo', '--yes');
-  expect(await tighten()).toMatchObject({ isApplied: false, machines: [{ person: 'dana' }] });
-  expect(await tighten('--yes')).toMatchObject({ isApplied: true, machines: [{ person: 'dana' }] });
+  expect(await tighten('--yes')).toEqual({ grants: [], isApplied: false });
+  expect(await tighten('dana')).toMatchObject({ isApplied: false, machines: [{ person: 'dana' }] });
+  expect(await tighten('dana', '--yes')).toMatchObject({ isApplied: true, machines: [{ person: 'dana' }] });
   expect(await office.run('people', 'remove', 'dana')).toMatch(/disk of dana.*personal/);
 });

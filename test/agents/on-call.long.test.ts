@@ -29,7 +29,7 @@ async function deployBesideShop() {
   Object.assign(office.env, { OPS_URL: shop.opsUrl, PGPASSWORD: shop.postgres.server.password });
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));
   await office.run('add', shop.postgres.server.url, '--tables', 'blocked_sessions');
-  const [link] = /ampmesh:join#[\w-]+/.exec(await office.run('invite', '--uses', '3'))!;
+  const [link] = /ampmesh:join#[\w-]+/.exec(await office.run('invite', '--trusted', '--uses', '3'))!;
   const [pass] = /ampmesh:deploy#[^\s"]+/.exec(await office.run('deploy', 'invite'))!;
 
   await Promise.all(

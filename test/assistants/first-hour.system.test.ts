@@ -19,7 +19,7 @@ beforeAll(async () => {
     `${new Date().toISOString()} ERROR req-7f3a91 GET /invoice 500 TypeError\n`,
   );
   await machine.run('up', ...(await ownPortFlags()));
-  await machine.run('add', 'sources');
+  await machine.run('add', 'sources', '--open');
   await machine.run('mcp', 'install', 'claude', '--yes', '--share', 'work,lessons,graph');
   window = await openMockWindow(machine);
   await untilText('req-7f3a91', () => window.call('search_documents', { query: 'invoice page' }));

@@ -102,7 +102,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     typed: {
       'ampmesh down':
-        'ampmesh down && ampmesh up && ampmesh people add erik && ampmesh group add finance erik',
+        'ampmesh down && ampmesh up && ampmesh people add erik --yes && ampmesh group add finance erik',
       'ampmesh add land': 'cd app && git init -q && git add . && git commit -q -m Start && ampmesh add land',
       '-- date': '-- date && ampmesh status',
     },
@@ -129,7 +129,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh up',
       'ampmesh people add me --machine $(ampmesh status --json | jq -r .did)',
       'ampmesh group add support me && ampmesh group add research me',
-      'ampmesh add notes && ampmesh add payroll --with support',
+      'ampmesh add notes --open && ampmesh add payroll --with support',
     ],
     typed: {
       ...oneModel,
@@ -160,7 +160,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh up --name gpu --set port=$PORT',
       'ampmesh people add ida',
       'ampmesh people add sam && ampmesh group add it sam',
-      'ampmesh add ./handbook',
+      'ampmesh add ./handbook --open',
     ],
     typed: {
       'wss://mesh.example.com:7700': 'http://127.0.0.1:$PORT',

@@ -33,7 +33,7 @@ test.skipIf(whyNot !== undefined)(
     const strict = await addMachine('strict', await network.addNatLan(open, 3, undefined, true));
 
     await hub.run('up', '--detach', '--address', `${publicIp4}.10`, '--set', 'stunPort=3478');
-    const { link } = JSON.parse(await hub.run('invite', '--uses', '3', '--json'));
+    const { link } = JSON.parse(await hub.run('invite', '--trusted', '--uses', '3', '--json'));
     await Promise.all([left, right, strict].map((machine) => machine.run('up', '--detach', link)));
 
     const checkUp = async (): Promise<Checkup> => JSON.parse((await left.try('doctor', '--json')).out);

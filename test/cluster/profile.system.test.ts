@@ -65,7 +65,16 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     head.write('hosts.yaml', stringify(profile));
     head.write('.ampmesh/service.yaml', 'parts: {}\n');
     await head.run('up', '--detach');
-    await head.run('cluster', 'up', 'web[01-02]', '--profile', 'hosts.yaml', '--ssh', services.ssh);
+    await head.run(
+      'cluster',
+      'up',
+      'web[01-02]',
+      '--profile',
+      'hosts.yaml',
+      '--trusted',
+      '--ssh',
+      services.ssh,
+    );
   });
   afterAll(async () => {
     await head.try('down');

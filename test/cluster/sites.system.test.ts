@@ -30,7 +30,17 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
   }
 
   async function listFaults(name: string, ...words: string[]): Promise<string[]> {
-    const { out, said } = await head.try('cluster', 'up', '--name', name, '--ssh', ssh, '--json', ...words);
+    const { out, said } = await head.try(
+      'cluster',
+      'up',
+      '--name',
+      name,
+      '--trusted',
+      '--ssh',
+      ssh,
+      '--json',
+      ...words,
+    );
     expect(out, said).toContain('"hosts"');
     return JSON.parse(out).hosts.map(({ host, faults }: Record<string, string>) => `${host}: ${faults}`);
   }
@@ -131,7 +141,7 @@ Host inner*\n  HostName 127.0.0.1\n  ProxyJump gate\n`;
       await head.try('cluster', 'down');
       rmSync(profile);
     });
-    const { out } = await head.try('cluster', 'up', 'node1', '--ssh', ssh);
+    const { out } = await head.try('cluster', 'up', 'node1', '--trusted', '--ssh', ssh);
     expect(out).toMatch(/node1\W+connected[\s\S]*WARNING +node1: .*enable-linger/);
   });
 
@@ -150,7 +160,7 @@ Host inner*\n  HostName 127.0.0.1\n  ProxyJump gate\n`;
     onTestFinished(() => void Object.assign(head.env, { PATH }));
     const cluster = (...words: string[]) => head.try('cluster', ...words, '--name', 'far');
     for (const isOfRelease050 of [false, true]) {
-      await cluster('up', '--slurm', '1', '--sbatch', '--hold --clusters=far');
+      await cluster('up', '--trusted', '--slurm', '1', '--sbatch', '--hold --clusters=far');
       const file = join(head.home, '.ampmesh/clusters/head-far/plan.json');
       const plan = JSON.parse(readFileSync(file, 'utf8'));
       if (isOfRelease050)
@@ -163,7 +173,16 @@ Host inner*\n  HostName 127.0.0.1\n  ProxyJump gate\n`;
 
   test('a heterogeneous job starts and shows the hosts of every component', async () => {
     const name = ['--name', 'mixed'];
-    await head.run('cluster', 'up', ...name, '--slurm', '1', '--sbatch', '--time 10 : --nodes 1');
+    await head.run(
+      'cluster',
+      'up',
+      ...name,
+      '--trusted',
+      '--slurm',
+      '1',
+      '--sbatch',
+      '--time 10 : --nodes 1',
+    );
     const out = await head.untilOutput(
       /node1\W+connected[\s\S]*node2\W+connected/,
       'cluster',

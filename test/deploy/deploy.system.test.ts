@@ -21,7 +21,7 @@ let link: string;
 
 beforeAll(async () => {
   await laptop.run('up', '--name', 'laptop', ...(await ownPortFlags()));
-  const invitation = (await laptop.run('invite', '--uses', '2')).trim();
+  const invitation = (await laptop.run('invite', '--trusted', '--uses', '2')).trim();
   alpha.env.OWNERS_KEY = 'not for deployed code';
   laptop.env.API_KEY = secret;
   laptop.write(

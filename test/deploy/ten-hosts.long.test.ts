@@ -86,7 +86,7 @@ describe.skipIf(whyNoHosts() !== undefined)('ten hosts', () => {
       env.PATH = `${env.PATH!.split(':')[0]}:${String(python).trim()}:${env.PATH}`;
 
     await laptop.run('up', '--detach', '--set', 'neverKeeper=true');
-    const invitation = (await laptop.run('invite', '--uses', '10')).trim();
+    const invitation = (await laptop.run('invite', '--trusted', '--uses', '10')).trim();
     for (const host of hosts.values()) await host.run('up', invitation, '--detach');
     const link = (await laptop.run('deploy', 'invite')).trim();
     for (const host of hosts.values()) await host.run('deploy', 'allow', link);

@@ -19,7 +19,7 @@ test('`up` fails on a copy, and once the copy has joined, the next query counts 
   });
 
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));
-  const link = (await office.run('invite', '--uses', '2')).trim();
+  const link = (await office.run('invite', '--trusted', '--uses', '2')).trim();
   await web1.run('up', link, '--name', 'web1', ...(await ownPortFlags()));
   web1.write('logs/app.log', '2026-03-09T08:00:00Z INFO up\n');
   await web1.run('add', 'logs');

@@ -112,7 +112,7 @@ export async function checkLivesOfHosts(seed: number): Promise<void> {
   truth.set({ name: 'head' } as SystemdHost, 'answers');
 
   head.write('profile.yaml', stringify(profile));
-  const role = seed % 2 === 1 ? ['--serve-only'] : [];
+  const role = seed % 2 === 1 ? ['--serve-only'] : ['--trusted'];
   for (const kinds = Object.keys(events); kinds.length > 0; await check()) {
     if (truth.size === 1) {
       const added = await addHost();

@@ -88,7 +88,7 @@ describe.skipIf(lacksSystemd())('a host with the profile linux-server', () => {
 
   test('is listed by a second operator after the first is gone', async () => {
     const second = await fleet.addOperator('second');
-    await second.run('up', (await fleet.head.run('invite')).trim(), '--detach');
+    await second.run('up', (await fleet.head.run('invite', '--trusted')).trim(), '--detach');
     await fleet.head.run('mesh', 'operators', 'add', 'second');
     await second.untilOutput(/web01\W+connected/, 'cluster', 'status');
     await fleet.head.killAll();

@@ -60,7 +60,7 @@ export async function startTeam(
 
   try {
     await office.run('up', '--name', 'office', ...(await ownPortFlags()));
-    await enter(gpu, 'gpu', await office.run('invite', 'gpu'));
+    await enter(gpu, 'gpu', await office.run('invite', '--trusted', 'gpu'));
     await enter(laptop, 'laptop', await office.run('invite', '--person', 'dana'));
     const owner = createPerson('olga', office, await office.run('people', 'add', 'olga'));
     const colleague = createPerson('dana', laptop, await office.run('people', 'add', 'dana'));
@@ -114,7 +114,7 @@ function createPerson(name: string, machine: ServiceMachine, token: string): Per
 
 async function shareFolders(office: ServiceMachine): Promise<void> {
   office.write('handbook/leave.md', `${teamFacts.handbook.text}.\n`);
-  await office.run('add', 'handbook');
+  await office.run('add', 'handbook', '--open');
 
   office.write('payroll/ida.md', `${teamFacts.payroll.text}.\n`);
   await office.run('add', 'payroll', '--with', 'olga', '--readers', 'gpu');

@@ -71,7 +71,7 @@ test('work goes on when one of five real machines freezes or dies', { timeout: 1
   const links: string[] = [];
   for (const [at, machine] of machines.entries()) {
     await machine.run('up', ...links, '--name', `web${at}`, ...(await ownPortFlags()));
-    if (at === 0) links.push((await asker.run('invite', '--uses', '4')).trim());
+    if (at === 0) links.push((await asker.run('invite', '--trusted', '--uses', '4')).trim());
     mkdirSync(join(machine.home, 'logs'));
     await sendLoad('nginx', join(machine.home, 'logs'));
     await machine.run('add', 'logs');

@@ -60,7 +60,7 @@ beforeAll(async () => {
   slim.env.AMPMESH_EMBEDDER = 'auto';
 
   await full.run('up', '--name', 'full', ...(await ownPortFlags()));
-  const [link] = /ampmesh:join#[^\s"]+/.exec(await full.run('invite'))!;
+  const [link] = /ampmesh:join#[^\s"]+/.exec(await full.run('invite', '--trusted'))!;
   joined = await slim.run('up', link, '--name', 'slim', ...(await ownPortFlags()));
 }, 1_200_000);
 

@@ -67,7 +67,7 @@ export function testWeek(command: string): void {
   test('Monday: each person gets answers from their folders, through the shared model', async () => {
     const { owner, colleague, guest, llm, gpu } = team;
     gpu.write('logs/shop.log', log('INFO started') + log('INFO listening on port 8080') + log('INFO ready'));
-    await gpu.run('add', 'logs');
+    await gpu.run('add', 'logs', '--open');
 
     expect(await ask(owner, payroll.question)).toContain(payroll.text);
     expect(JSON.stringify(llm.calls)).toContain(payroll.text);
@@ -138,7 +138,7 @@ export function testWeek(command: string): void {
       const { office, gpu } = team;
       const shop = await startShop(join(gpu.home, 'web'));
       onTestFinished(shop.stop);
-      await gpu.run('add', 'web');
+      await gpu.run('add', 'web', '--open');
 
       cpSync(join(command, '../../examples/on-call'), join(office.home, 'on-call'), { recursive: true });
       const runbook = readFileSync(join(office.home, 'on-call/runbook.ts'), 'utf8');

@@ -23,7 +23,7 @@ afterAll(async () => {
 });
 
 test('a folder that becomes private leaves the share around it, and its index', async () => {
-  expect(await machine.run('add', 'office')).toContain('open to the whole mesh');
+  expect(await machine.run('add', 'office', '--open')).toContain('open to the whole mesh');
   await machine.untilOutput(/zq91000/, 'search', salary);
   expect(await machine.run('add', 'office/pay', '--with', 'finance')).toContain('is shared with finance');
   await machine.untilPart('office', ({ summary }) => summary?.includes('from 1 file'));
@@ -82,7 +82,7 @@ test('an open folder that moves to another drive does not expose the private fol
   machine.write('works/rota.md', 'The night shift starts at ten.');
   machine.write('works/board/merger.md', 'The merger is called zqfalcon.');
   await machine.run('add', 'works/board', '--with', 'finance');
-  await machine.run('add', 'works');
+  await machine.run('add', 'works', '--open');
   const merger = ['search', 'What is the merger called?'];
   const shift = ['search', 'When does the night shift start?'];
   await machine.untilOutput(/zqfalcon/, ...merger, '--token-file', 'dana.token');
@@ -104,7 +104,7 @@ test('an open folder that moves to another drive does not expose the private fol
 test('a share inside a private folder is private, even with the name of a removed open share', async () => {
   machine.write('plans/public.md', 'The open day is in May.');
   machine.write('nas/works/board/plans/sale.md', 'The buyer is called zqheron.');
-  expect(await machine.run('add', 'plans')).toContain('open to the whole mesh');
+  expect(await machine.run('add', 'plans', '--open')).toContain('open to the whole mesh');
   await machine.run('remove', 'plans');
   expect(await machine.run('add', 'nas/works/board/plans')).toContain('is shared with finance.');
   const buyer = ['search', 'What is the buyer called?'];

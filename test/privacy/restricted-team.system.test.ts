@@ -126,13 +126,13 @@ beforeAll(async () => {
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));
   await Promise.all(
     Object.entries({ server, dana, bob }).map(async ([name, machine]) => {
-      const link = await office.run('invite', ...(machine === server ? [] : ['--person']), name);
+      const link = await office.run('invite', machine === server ? '--trusted' : '--person', name);
       await machine.run('up', link.trim(), '--name', name, ...(await ownPortFlags()));
     }),
   );
   await office.run('group', 'add', 'ops', 'dana');
   await Promise.all([
-    office.run('add', 'notes'),
+    office.run('add', 'notes', '--open'),
     office.run('add', 'network', '--with', 'ops'),
     server.run('add', 'logs', '--with', 'ops'),
     server.run('add', 'inventory', '--with', 'ops'),
@@ -326,7 +326,7 @@ describe('an application’s folder', () => {
       for (const [prompt, reply] of replies)
         if (shown.includes(prompt) && replies.delete(prompt)) child.stdin!.write(`${reply}\n`);
     }
-    expect(shown).toMatch(/pw_hash \(masked\).*--yes.*Sharing/s);
+    expect(shown).toMatch(/pw_hash \(masked\).*--open.*Sharing/s);
   });
 
   test('readers get no credential, and neither other tables nor masked columns', async () => {

@@ -26,7 +26,7 @@ beforeAll(async () => {
   await office.run('group', 'add', 'ops', 'dana');
   office.write('wages/pay.log', '2026-03-10T08:14:00Z emp-5501 earns 3100\n');
   office.write('logs/app.log', `2026-03-10T08:15:00Z ERROR pump-2001 failed session_id=${session}\n`);
-  await office.run('add', 'logs');
+  await office.run('add', 'logs', '--open');
 });
 
 afterAll(async () => {

@@ -64,7 +64,7 @@ beforeAll(async () => {
   }
 
   await deployer.run('up', '--name', 'alpha', ...(await ownPortFlags()));
-  const invitation = (await deployer.run('invite', '--uses', '2')).trim();
+  const invitation = (await deployer.run('invite', '--trusted', '--uses', '2')).trim();
   const link = (await deployer.run('deploy', 'invite')).trim();
   for (const machine of machines.slice(1)) await machine.run('up', invitation, ...(await ownPortFlags()));
   for (const machine of machines) await machine.run('deploy', 'allow', link);

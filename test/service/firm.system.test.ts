@@ -40,7 +40,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
       'listen=/ip4/198.51.100.10/tcp/4001',
     );
     const enter = async (machine: ServiceMachine, label: string) =>
-      machine.run('up', (await office.run('invite', label)).trim(), '--detach');
+      machine.run('up', (await office.run('invite', '--trusted', label)).trim(), '--detach');
     await Promise.all([enter(gpu, 'gpu'), enter(laptop, 'Dana')]);
     office.write('contracts/acme.md', 'Acme needs 90 days of notice.\n');
     office.write('payroll/olga.md', 'Olga earns 91000 euros.\n');
@@ -66,7 +66,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
   });
 
   test('a private folder without the team names the command that admits a model on another machine, and that command works', async () => {
-    office.write('erik.token', await office.run('people', 'add', 'erik'));
+    office.write('erik.token', await office.run('people', 'add', 'erik', '--yes'));
     await office.run('add', 'payroll', '--with', 'erik');
     await office.run('access', 'set', 'payroll', '--no-team');
     const question = ['What does Olga earn?', '--token-file', 'erik.token'];
@@ -85,7 +85,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     rmSync(join(office.home, 'contracts'), { recursive: true });
     await office.untilOutput(/contracts +failing .*\n.* is missing.*ampmesh add NEW_PATH/, 'status');
     office.write('other/contracts/lease.md', 'The lease ends in June.\n');
-    expect(await office.run('add', 'other/contracts')).not.toContain('has moved');
+    expect(await office.run('add', 'other/contracts', '--open')).not.toContain('has moved');
     expect(await office.run('add', 'archive/legal')).toContain('contracts has moved');
     await gpu.untilOutput(/office\/contracts[\s\S]*30 days since May/, ...notice);
   });
@@ -112,7 +112,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     const search = async () => (await gpu.try('search', 'What does Olga earn?')).said;
     office.write('vault/menu.md', 'The canteen serves soup.\n');
     renameSync(at('pay-2027'), at('vault/pay'));
-    expect(await office.run('add', 'vault')).not.toContain('has moved');
+    expect(await office.run('add', 'vault', '--open')).not.toContain('has moved');
     expect(await office.run('add', 'vault/pay')).toContain('payroll has moved');
     await office.untilOutput(/91000/, 'search', 'What does Olga earn?', '--token-file', 'erik.token');
     cpSync(at('vault/pay'), at('other/contracts/wages'), { recursive: true });
@@ -155,7 +155,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     process.kill(pid, 'SIGCONT');
     await laptop.until(({ service }) => service?.node.restartCount && service.node.httpUrl);
     await laptop.untilOutput(/90 days/, ...notice);
-    for (const words of [['status'], ['doctor'], ['add', 'notes'], ['up', '--detach']]) {
+    for (const words of [['status'], ['doctor'], ['add', 'notes', '--open'], ['up', '--detach']]) {
       const { said } = await laptop.try(...words);
       expect(said, words[0]).toMatch(/The disk that holds \S+ is full/);
       expect(said, words[0]).not.toMatch(/ampmesh demo|It keeps crashing/);
@@ -179,9 +179,9 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     await laptop.untilOutput(/7300/, 'search', ...bonus);
     await laptop.untilOutput(/Written by citing on gpu/, 'ask', ...bonus);
     laptopHost.sh(`mkdir ${laptop.home}/clients; echo Borg pays late. > ${laptop.home}/clients/borg.md`);
-    await laptop.run('add', 'clients');
+    await laptop.run('add', 'clients', '--open');
     await office.untilOutput(/pays late/, 'search', 'When does Borg pay?');
-    const [revokedLink] = await Promise.all([office.run('invite', 'dana'), laptop.run('down')]);
+    const [revokedLink] = await Promise.all([office.run('invite', '--trusted', 'dana'), laptop.run('down')]);
     async function isAnswerStored(): Promise<boolean> {
       const grep = laptop.spawnProgram([
         'grep',
@@ -213,7 +213,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     expect((await laptop.try('models')).out).not.toContain('citing');
     await gpu.untilOutput(/90 days/, ...notice);
     expect(await isAnswerStored()).toBe(false);
-    const back = await laptop.run('up', (await office.run('invite', 'ben')).trim(), '--detach');
+    const back = await laptop.run('up', (await office.run('invite', '--trusted', 'ben')).trim(), '--detach');
     expect(back).toContain('has joined');
     expect(back).not.toContain('An operator has removed');
     expect(await office.run('people', 'remove', 'ben', '--keep-machines')).toMatch(

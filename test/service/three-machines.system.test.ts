@@ -40,7 +40,7 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
     );
     expect(await alpha.run('up', '--detach')).toContain('Other machines dial 198.51.100.10:4001');
     for (const [name, machine] of Object.entries({ beta, gamma })) {
-      usedLink = (await alpha.run('invite', name)).trim();
+      usedLink = (await alpha.run('invite', '--trusted', name)).trim();
       await machine.run('up', usedLink, '--detach');
     }
     await Promise.all([alpha, beta, gamma].map((machine) => machine.run('add', 'Documents')));
@@ -58,7 +58,8 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
   });
 
   test('a link that was used, has expired or was revoked admits nobody', async () => {
-    const create = async (...flags: string[]) => JSON.parse(await alpha.run('invite', '--json', ...flags));
+    const create = async (...flags: string[]) =>
+      JSON.parse(await alpha.run('invite', '--trusted', '--json', ...flags));
     const [revoked, expired] = [await create(), await create('--until', '1s')];
     await alpha.run('invite', '--revoke', revoked.id);
     for (const [link, reason] of [
@@ -77,12 +78,12 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
 
   test('a machine does not leave its mesh without --switch', async () => {
     await stranger.run('up', '--detach', '--mesh', 'other');
-    const link = (await stranger.run('invite')).trim();
+    const link = (await stranger.run('invite', '--trusted')).trim();
     expect(await beta.try('up', link, '--detach')).toMatchObject({
       code: 2,
       said: expect.stringContaining('--switch'),
     });
-    await stranger.run('up', (await alpha.run('invite')).trim(), '--detach', '--switch');
+    await stranger.run('up', (await alpha.run('invite', '--trusted')).trim(), '--detach', '--switch');
     expect((await stranger.status()).mesh).toBe('team');
     await stranger.run('down');
   });

@@ -41,7 +41,7 @@ test('a chain leads through a command, an MCP tool and the guide’s two sources
 }, 300_000);
 
 test('a source in code with an audience gives its records only to that audience', async () => {
-  const token = await office.run('people', 'add', 'ida');
+  const token = await office.run('people', 'add', 'ida', '--yes');
   await office.run('add', 'my-billing.ts', '--with', 'ida');
   const ida = new ServiceMachine(office.home);
   ida.env.AMPMESH_TOKEN = token.trim();
@@ -55,17 +55,17 @@ test('a source in code with an audience gives its records only to that audience'
 
 test('status names a masked file, and --unmask allows a field of a folder and of a command', async () => {
   office.write('jobs/jobs.csv', 'job,sync_token,password\njob-70001,cursor-4471,tulip42\n');
-  await office.run('add', 'jobs');
+  await office.run('add', 'jobs', '--open');
   await office.untilOutput(/credentials masked in jobs.csv/, 'status');
 
   await office.run('add', 'jobs', '--unmask', 'sync_token');
-  await office.run('add', '--source', 'echo job-70001 run_token=run-4472', '--unmask', 'run_token');
+  await office.run('add', '--source', 'echo job-70001 run_token=run-4472', '--unmask', 'run_token', '--open');
   const found = await office.untilOutput(/^(?=.*cursor-4471)(?=.*run-4472)/s, 'search', 'job-70001');
   expect(found).not.toContain('tulip');
 }, 300_000);
 
 test('a command has a daily budget, as a folder does', async () => {
-  await office.run('add', '--source', 'echo tank-4471 is full', '--name', 'tank', '--daily', '1');
+  await office.run('add', '--source', 'echo tank-4471 is full', '--name', 'tank', '--daily', '1', '--open');
   const ada = new ServiceMachine(office.home);
   ada.env.AMPMESH_TOKEN = (await office.run('people', 'add', 'ada')).trim();
 

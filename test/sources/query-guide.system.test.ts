@@ -84,7 +84,7 @@ test('a service of 0.7.0 keeps its audiences, and its database answers SQL only 
 });
 
 test('each command of the guide works, and --tail continues through a restart and a rotation', async () => {
-  await office.run('add', 'web');
+  await office.run('add', 'web', '--open');
   await office.untilPart('web', ({ summary }) => summary);
   const expected = [
     /customers\(login, country\)/,

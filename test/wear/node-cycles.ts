@@ -129,7 +129,7 @@ export function openNodeCycles(
 
   /** A new machine joins with a link, and ends without retiring. */
   async function visitAsMachine(): Promise<void> {
-    inviting ??= near.run('invite', '--uses', '100', '--until', '90d');
+    inviting ??= near.run('invite', '--trusted', '--uses', '100', '--until', '90d');
     const name = `p${fresh()}`;
     const flags = [
       '--name',

@@ -39,7 +39,7 @@ export async function playCycles({ cycles, language, settings, share = 1 }: Wear
   const mesh = createWatchedMesh(settings);
   const certificate = await createCertificate(mesh.folder);
   const near = await mesh.up('near', undefined, [`tlsCert=${certificate}`, `tlsKey=${certificate}`]);
-  const far = await mesh.up('far', readLink(await near.run('invite')));
+  const far = await mesh.up('far', readLink(await near.run('invite', '--trusted')));
   const [, runInCaller] = await Promise.all([
     mesh.startAgent('worker', far, language),
     mesh.startAgent('caller', near, language),

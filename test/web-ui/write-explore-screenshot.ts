@@ -15,7 +15,7 @@ const browser = await launchBrowser();
 try {
   execFileSync(process.execPath, [join(root, 'examples/shop/write-data.mjs')], { cwd: folder });
   await web1.run('up', '--name', 'web1', ...(await ownPortFlags()));
-  const [link] = /ampmesh:join#[^\s"']+/.exec(await web1.run('invite'))!;
+  const [link] = /ampmesh:join#[^\s"']+/.exec(await web1.run('invite', '--trusted'))!;
   await web2.run('up', link, '--name', 'web2', ...(await ownPortFlags()));
   await web1.run('add', join(folder, 'shop/web1'));
   await web2.run('add', join(folder, 'shop/web2'));

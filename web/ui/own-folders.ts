@@ -50,7 +50,11 @@ export function OwnFoldersCard() {
     setPreview(undefined);
     if (pressed === 'preview') setPreview(await postToNode<SharePreview>('page/own-folders/preview', choice));
     else
-      await postToNode('page/own-folders', { ...choice, share: fields.has('files') ? 'files' : 'passages' });
+      await postToNode('page/own-folders', {
+        ...choice,
+        open: fields.has('open'),
+        share: fields.has('files') ? 'files' : 'passages',
+      });
   }
 
   const rows = value.folders.map(({ name, target, state, summary, progress, problem, warning }) =>
@@ -85,6 +89,7 @@ export function OwnFoldersCard() {
       { key: rows.length, buttons: { preview: 'Preview', add: 'Share the folder' }, onSend: send },
       labelled('Path of a folder', { name: 'path', required: true, placeholder: '~/Documents' }),
       labelled('Only with these people or groups (optional)', { name: 'with', placeholder: 'dana, finance' }),
+      checkable('Or open it to everybody in the mesh', { name: 'open', type: 'checkbox' }),
       checkable('Readers may open the original files', { name: 'files', type: 'checkbox' }),
       folded(
         'Choose tables and columns',

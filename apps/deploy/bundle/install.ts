@@ -1,9 +1,11 @@
 /** Installs the dependencies of an unpacked bundle from its lock files, into its own folder. */
+
 import { globSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { findNodeProgram } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { startMemberProcess } from '../../host/member-process.ts';
+import { installerVariable } from './installer-variable.ts';
 import { type Layout, readLayout } from './layout.ts';
 import { ecosystems, findLock, type Lock } from './locks/managers.ts';
 import { packageJson, readFrom, readManifest } from './locks/manifests.ts';
@@ -35,13 +37,12 @@ const installVariables = {
 
 const installMs = 20 * 60_000;
 const outputCharsMax = 300;
-/** What programs need to run and to reach a registry. The service's other variables are the secrets of other parts. */
-const passedOn =
-  /^(PATH|HOME|USER|LANG|LC_\w+|TZ|TMPDIR|TE?MP|USERPROFILE|SYSTEMROOT|COMSPEC|PATHEXT|(LOCAL)?APPDATA|LD_LIBRARY_PATH|CUDA_\w+|\w+_PROXY|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE)|REQUESTS_CA_BUNDLE|PNPM_\w+|COREPACK_\w+|POETRY_(HTTP_BASIC|CERTIFICATES)_\w+|SSL_CERT_\w+|NPM_CONFIG_\w+|PIP_\w+|UV_\w+|AMPMESH_(EMBEDDER(_MODELS_FOLDER)?|MODEL_URLS))$/i;
 
 /** The variables that deployed code gets from its host. */
 export function readHostVariables(): NodeJS.ProcessEnv {
-  const variables = Object.fromEntries(Object.entries(process.env).filter(([name]) => passedOn.test(name)));
+  const variables = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => installerVariable.test(name)),
+  );
   // npm is beside Node.js, which a service may run by its full path.
   return { ...variables, PATH: [process.env.PATH ?? [], dirname(findNodeProgram())].flat().join(delimiter) };
 }

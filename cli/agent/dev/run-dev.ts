@@ -11,7 +11,7 @@ import { isSupervised } from '../../../node/local/follow-supervisor.ts';
 import { listLocalNodes, type NodeAccess } from '../../../node/local/local-nodes.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { parseEnvironment, parseGraphChoice } from '../../../protocol/identity/environment.ts';
-import { hasOwnSecrets, readProjectStateKey } from '../../../server/service/part-secrets.ts';
+import { readProjectStateKey } from '../../../server/service/part-secrets.ts';
 import { exitCodes } from '../../exit.ts';
 import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
@@ -62,8 +62,8 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
 
   // With the key of its deployment, the project can continue that state.
   const project = resolve(statSync(paths[0]!).isDirectory() ? paths[0]! : '.');
-  if (environment || (!isAdded && hasOwnSecrets()))
-    process.env.AMPMESH_STATE_KEY ??= readProjectStateKey(project, environment);
+  const stateKey = environment || !isAdded ? readProjectStateKey(project, environment) : undefined;
+  if (stateKey !== undefined) process.env.AMPMESH_STATE_KEY ??= stateKey;
 
   /** Moves all agents to an environment of their own, if a deployment has these. */
   async function chooseEnvironment(loaded: Loaded, isRunning: boolean): Promise<string> {

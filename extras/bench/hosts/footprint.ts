@@ -190,7 +190,7 @@ async function startHost(stage: Stage, name: string, command: string, fields: ob
   const asker = await startMachine('asker');
   const { run, file } = await startMachine(
     'host',
-    (await asker.run('invite')).trim(),
+    (await asker.run('invite', '--trusted')).trim(),
     '--set',
     'neverKeeper=true',
   );

@@ -1,6 +1,6 @@
 /** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
 
-import { globSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
@@ -14,10 +14,10 @@ import {
 } from '../../../apps/sources/kinds/log/requests/compile-format.ts';
 import { compileTimeFormat, timeFormatAdvice } from '../../../apps/sources/kinds/log/time-formats.ts';
 import { isTimeZone } from '../../../apps/sources/kinds/log/time-zones.ts';
-import { homeFolder } from '../../../node/local/home-folder.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
+import { isFromProfile } from '../profile/applied-profiles.ts';
 import { resolveStatePath } from '../service-file.ts';
 
 const schema = z
@@ -81,9 +81,3 @@ export const folderPart: PartKind<FolderSettings> = {
     rmSync(join(folder, 'query-cache'), { recursive: true, force: true });
   },
 };
-
-function isFromProfile(name: string): boolean {
-  return globSync('profile-*.json', { cwd: homeFolder('service') }).some((file) =>
-    Object.hasOwn(JSON.parse(readFileSync(homeFolder('service', file), 'utf8')).parts, name),
-  );
-}

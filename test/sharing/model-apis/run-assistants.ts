@@ -49,7 +49,7 @@ process.stdout.write(JSON.stringify(results), () => process.exit());
 /** Returns the laptop's token, after running the command that the router's error names. */
 async function setUpMesh(): Promise<string> {
   await office.run('up', ...(await ownPortFlags()));
-  await laptop.run('up', (await office.run('invite', 'laptop')).trim(), '--detach');
+  await laptop.run('up', (await office.run('invite', '--trusted', 'laptop')).trim(), '--detach');
   const { in: input, out, ...more } = price;
   const prices = [input, out, ...Object.entries(more).map((entry) => entry.join('='))].join();
   for (const { url } of accounts) await office.run('add', url, '--price', prices);

@@ -97,7 +97,7 @@ export async function startQuestionMesh(
           `COPY (${sql} WHERE machine = '${name}') TO '${data}/${file}' (FORMAT csv, HEADER false, QUOTE '')`,
         );
 
-    const link = machine === office ? [] : [(await office.run('invite', name)).trim()];
+    const link = machine === office ? [] : [(await office.run('invite', '--trusted', name)).trim()];
     await machine.run('up', ...link, '--name', name, ...(await ownPortFlags()));
     await machine.run('add', 'data');
   }
