@@ -1,6 +1,7 @@
 /** Follows the event logs of nodes as server-sent events, until aborted. */
 
 import { once } from 'node:events';
+import { createParser } from 'eventsource-parser';
 import type { NodeAccess } from '../node/local/local-nodes.ts';
 import { request } from '../node/local/node-client.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
@@ -21,14 +22,9 @@ export async function followEvents(node: NodeAccess, init: FollowEventsInit): Pr
     const response = await request(node, `/events?follow&since=${init.since}&limit=20000`, {
       signal: init.signal,
     });
-    let rest = '';
+    const parser = createParser({ onEvent: ({ data }) => init.onEvent(JSON.parse(data) as MeshEvent) });
     for await (const chunk of response.body!.pipeThrough(new TextDecoderStream())) {
-      const parts = (rest + chunk).split('\n\n');
-      rest = parts.pop() ?? '';
-      for (const part of parts) {
-        const data = part.split('\n').find((line) => line.startsWith('data: '));
-        if (data !== undefined) init.onEvent(JSON.parse(data.slice(6)) as MeshEvent);
-      }
+      parser.feed(chunk);
       // Backpressure: stop reading while stdout is full. The node keeps the remaining events on disk.
       if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal: init.signal });
     }

@@ -16,12 +16,24 @@ type ScriptedLlm = NonNullable<StartAgentsInit['llm']>;
 interface RecordedCall {
   readonly system: string;
   readonly prompt: string;
-  readonly reply: { readonly text: string; readonly tokens?: number; readonly cost?: number };
-  readonly callsTools: boolean;
+  /** The attributes that have only the start of their text. */
+  readonly truncated: readonly string[];
+  readonly reply: Exclude<Awaited<ReturnType<ScriptedLlm>>, string>;
 }
 
-const partsForm = z.array(z.object({ type: z.string(), content: z.unknown().optional() }));
-const messagesForm = z.array(z.object({ role: z.string(), parts: partsForm }));
+const partsForm = z.array(
+  z.object({
+    type: z.string(),
+    content: z.unknown().optional(),
+    response: z.unknown().optional(),
+    id: z.string().catch(''),
+    name: z.string().catch(''),
+    arguments: z.unknown().optional(),
+  }),
+);
+const messagesForm = z.array(
+  z.object({ role: z.string(), parts: partsForm, finish_reason: z.unknown().optional() }),
+);
 
 /** The characters that an error shows on each side of a difference. */
 const excerptLength = 120;
@@ -37,13 +49,12 @@ export class RecordedTrace {
 
   /** The input of the first run of a skill. */
   input<In, Out>(skill: Skill<In, Out>): Given<In> {
-    return toValue(this.#listRuns(skill.name)[0]!.attributes['input.value'], skill.input) as never;
+    return readValue(this.#listRuns(skill.name)[0]!, 'input', skill) as never;
   }
 
   /** The output of that run. */
   output<In, Out>(skill: Skill<In, Out>): unknown {
-    const { 'output.value': output } = this.#listRuns(skill.name)[0]!.attributes;
-    return toValue(output ?? fail(`The trace has no output of ${skill.name}.`, 'debug'), skill.output);
+    return readValue(this.#listRuns(skill.name)[0]!, 'output', skill);
   }
 
   /** A handler that returns the skill's recorded outputs, for an agent that the test does not run. */
@@ -56,7 +67,7 @@ export class RecordedTrace {
       );
       if (run === undefined)
         fail(`The trace has no output of ${skill.name} for ${JSON.stringify(input)}.`, 'debug');
-      return toValue(run.attributes['output.value'], skill.output);
+      return readValue(run, 'output', skill);
     };
     return skill.handle(answer as never);
   }
@@ -69,15 +80,15 @@ export class RecordedTrace {
     const unused = new Set(this.#calls);
 
     return ({ prompt, system = '' }) => {
-      const equal = this.#calls.filter((one) => one.prompt === prompt && one.system === system);
+      const equal = this.#calls.filter((one) => isRecordOf(one, { prompt, system }));
       const call = equal.find((one) => unused.has(one)) ?? equal.at(-1);
-      if (call !== undefined && !call.callsTools) {
+      if (call !== undefined && !call.truncated.includes('gen_ai.output.messages')) {
         unused.delete(call);
         return call.reply;
       }
 
       const what = call
-        ? `The recorded reply to ${JSON.stringify(prompt.slice(0, excerptLength))} calls tools, which a test cannot replay.`
+        ? `The recorded reply to ${JSON.stringify(prompt.slice(0, excerptLength))} is truncated in the trace.`
         : describeDifference({ system, prompt }, unused.size > 0 ? [...unused] : this.#calls);
       const todo = 'If the change is intended, record the request again.';
       const error = new AmpError('AMP-1502', what, { prompt, system }, undefined, todo);
@@ -120,6 +131,19 @@ export function readTrace(exported: string, traceId?: string): RecordedTrace {
   return new RecordedTrace(spans);
 }
 
+const listTruncated = ({ attributes }: ExportedSpan) =>
+  String(attributes['ampmesh.truncated'] ?? '').split(',');
+
+function readValue<In, Out>(run: ExportedSpan, side: 'input' | 'output', skill: Skill<In, Out>): unknown {
+  const key = `${side}.value`;
+  if (listTruncated(run).includes(key))
+    fail(`The ${side} of ${skill.name} is truncated in the trace.`, 'debug');
+  return toValue(
+    run.attributes[key] ?? fail(`The trace has no ${side} of ${skill.name}.`, 'debug'),
+    skill[side],
+  );
+}
+
 /** A skill without a schema takes and returns texts. */
 const toValue = (recorded: unknown, schema: unknown): unknown =>
   schema === undefined ? recorded : (parseJson(recorded) ?? recorded);
@@ -133,12 +157,25 @@ function parseJson(value: unknown): unknown {
 }
 
 const joinTexts = (parts: z.infer<typeof partsForm> = []) =>
-  parts.flatMap(({ type, content }) => (type === 'text' ? String(content) : [])).join('');
+  parts
+    .filter(({ type }) => type === 'text' || type === 'tool_call_response')
+    .map(({ content, response }) => String(content ?? response))
+    .join('');
 
-function readCall({ attributes }: ExportedSpan): RecordedCall | undefined {
+function isRecordOf({ system, prompt, truncated }: RecordedCall, asked: Prompts): boolean {
+  const fits = (recorded: string, text: string, key: string) =>
+    truncated.includes(key) ? text.startsWith(recorded) : text === recorded;
+  return (
+    fits(system, asked.system, 'gen_ai.system_instructions') &&
+    fits(prompt, asked.prompt, 'gen_ai.input.messages')
+  );
+}
+
+function readCall(span: ExportedSpan): RecordedCall | undefined {
+  const { attributes } = span;
   const asked = messagesForm.safeParse(parseJson(attributes['gen_ai.input.messages'])).data;
   const [reply] = messagesForm.safeParse(parseJson(attributes['gen_ai.output.messages'])).data ?? [];
-  if (asked === undefined || reply === undefined) return undefined;
+  if (asked === undefined || reply === undefined || reply.finish_reason === 'error') return undefined;
 
   const instructions = partsForm.safeParse(parseJson(attributes['gen_ai.system_instructions'])).data;
   const {
@@ -151,10 +188,14 @@ function readCall({ attributes }: ExportedSpan): RecordedCall | undefined {
     prompt: joinTexts(asked.at(-1)?.parts),
     reply: {
       text: joinTexts(reply.parts),
+      toolCalls: reply.parts
+        .filter(({ type }) => type === 'tool_call')
+        .map(({ id, name, arguments: input }) => ({ name, input, ...(id && { id }) })),
+      isCutOff: reply.finish_reason === 'length',
       ...(read !== undefined && { tokens: Number(read) + Number(written) }),
       ...(cost !== undefined && { cost: Number(cost) }),
     },
-    callsTools: reply.parts.some(({ type }) => type === 'tool_call'),
+    truncated: listTruncated(span),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Bounded retries of LLM calls, with growing delays. */
+import { handleWhen, retry } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
 import { sleep } from '../connection/index.ts';
 
@@ -37,24 +38,37 @@ export function createTries(): Tries {
   };
 }
 
+interface RetryLimits {
+  readonly signal: AbortSignal;
+  /** Until then, a rate limit is no failure. In Unix ms. */
+  readonly deadlineAt?: number | undefined;
+}
+
 /** Retries `attempt` by the rules of {@link createTries}. */
-export async function retryWhile<T>(
+export function retryWhile<T>(
   mayPass: (error: unknown) => boolean,
-  signal: AbortSignal,
+  { signal, deadlineAt = 0 }: RetryLimits,
   attempt: () => Promise<T>,
   onFailure?: (error: unknown) => void,
 ): Promise<T> {
   const tries = createTries();
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      const pauseMs = mayPass(error) ? tries.failed(error, Date.now()) : undefined;
-      if (pauseMs === undefined || signal.aborted) throw error;
-      onFailure?.(error);
-      await sleep(pauseMs, signal);
-    }
+  let pauseMs: number | undefined;
+
+  function mayRetry(error: unknown): boolean {
+    if (signal.aborted || !mayPass(error)) return false;
+
+    const { status, retryAfterMs } = error instanceof AmpError ? error.facts : {};
+    const limitMs = Math.max(firstPauseMs, Number(retryAfterMs));
+    pauseMs = status === 429 && Date.now() + limitMs < deadlineAt ? limitMs : tries.failed(error, Date.now());
+    if (pauseMs !== undefined) onFailure?.(error);
+    return pauseMs !== undefined;
   }
+
+  // The library's own pauses cannot be cancelled.
+  return retry(handleWhen(mayRetry), {}).execute(async () => {
+    if (pauseMs !== undefined) await sleep(pauseMs, signal);
+    return attempt();
+  });
 }
 
 /** `Retry-After` is seconds or a date. @see RFC 9110, 10.2.3 */

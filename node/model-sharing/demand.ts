@@ -1,5 +1,5 @@
 /** Estimates the tokens of a request. The serving node repeats the estimate, and refuses a call that announced another. */
-import type { RequestFacts, RouteKind } from './apis/index.ts';
+import type { RequestFacts, RouteKind } from '../../protocol/models/apis/index.ts';
 import type { Demand } from './wire.ts';
 
 /** More than the large providers count for one image, or for one page of a PDF. */

@@ -1,13 +1,20 @@
 /**
  * Shared models. `router.ts` takes a call on the caller's node to a server, through `tunnel.ts`. There `provider.ts`
  * admits it, `ledger.ts` applies the budgets, and `upstream.ts` calls the LLM server. For `ampmesh:auto`, `auto/` first
- * chooses the model. Only `apis/` knows the fields of requests and replies. `docs/sharing.md` describes the feature.
+ * chooses the model. Only `protocol/models/apis/` knows the fields of requests and replies. `docs/sharing.md` describes the feature.
  */
 
-export { apiOf, type ModelApi, pickHeaders, pickReplyHeaders, readApiKey } from './apis/index.ts';
+export {
+  answerBytesMax,
+  apiOf,
+  explainNoAnswer,
+  type ModelApi,
+  pickHeaders,
+  pickReplyHeaders,
+  readApiKey,
+} from '../../protocol/models/apis/index.ts';
 export type { Caller } from './callers.ts';
 export { type ForwardedReply, readLimitMs, toFailure } from './forwarded-reply.ts';
 export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
-export { answerBytesMax, explainNoAnswer } from './read-reply.ts';
 export { callEnded, readAll, toErrorBody } from './wire.ts';

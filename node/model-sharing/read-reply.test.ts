@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import { apiOf } from './apis/index.ts';
+import { answerOf, apiOf, createReplyReader } from '../../protocol/models/apis/index.ts';
 import { addField } from './auto/add-field.ts';
-import { answerOf, createReplyReader } from './read-reply.ts';
 import { readAll } from './wire.ts';
 
 const toStream = (...events: object[]) =>
@@ -95,6 +94,6 @@ test.each([
 test('an event may arrive in single characters, with CRLF and several lines of data', () => {
   const reader = createReplyReader(apiOf('/chat/completions'));
   for (const char of 'data: {"choices":\r\ndata: [{"delta":{"content":"Tea"}}]}\r\n\r\ndata: [DONE]\r\n\r\n')
-    for (const event of reader.split(char)) reader.readEvent(event);
+    reader.read(char);
   expect(reader.completion).toMatchObject({ text: 'Tea', isEnded: true });
 });

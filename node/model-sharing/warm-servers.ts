@@ -9,12 +9,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '../../protocol/brand.ts';
+import { parseJson } from '../../protocol/models/apis/index.ts';
 import { BoundedCache } from '../adapters/bounded-cache.ts';
 import type { CatalogEntry } from './catalog.ts';
 import { loadedPath, memoriesSchema, type ServerMemory } from './loaded-models.ts';
 import { type createServerStates, keyOf } from './server-states.ts';
 import type { Tunnels } from './tunnel.ts';
-import { parseJson, readAll } from './wire.ts';
+import { readAll } from './wire.ts';
 
 interface NodeReport {
   memories?: Readonly<Record<string, ServerMemory>>;
@@ -96,7 +97,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     const signal = AbortSignal.timeout(reportTimeoutMs);
     const stream = (await tunnels.connect(node)).request({ ':path': loadedPath }, { signal });
     // A node before 0.10.0 refuses the request.
-    const memories = memoriesSchema.safeParse(parseJson(await readAll(stream, 2 ** 20))).data ?? {};
+    const memories = memoriesSchema.safeParse(parseJson(String(await readAll(stream, 2 ** 20)))).data ?? {};
     if (askedAt < (report.readAt ?? 0)) return;
 
     report.memories = memories;

@@ -39,6 +39,15 @@ export function costOfTokens(price: ModelPrice | undefined, counts: TokenCounts)
   return millionths / 1e6;
 }
 
+/** The owner's price comes before the cost that a gateway states, because it may be in another currency. */
+export function findCost(
+  price: ModelPrice | undefined,
+  counts: TokenCounts | undefined,
+  stated: number | undefined,
+): number | undefined {
+  return price !== undefined && counts !== undefined ? costOfTokens(price, counts) : stated;
+}
+
 /** The most that a token of input and of output can cost. */
 export function toHighestPrice(price: ModelPrice = { in: 0, out: 0 }): ModelPrice {
   const { cacheRead = 0, cacheWrite = 0, cacheWriteLong = 0, reasoning = 0 } = price;

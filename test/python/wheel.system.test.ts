@@ -32,6 +32,7 @@ const withOwnMesh = [
   'recovery',
   'requests',
   'runs',
+  'same_result',
   'scripts',
   'shared_bids',
   'shared_work',
@@ -86,11 +87,12 @@ describe('with the development tools', () => {
     expect(code, stdout + stderr).toBe(0);
   });
 
-  // Only this environment has the package `openai`.
-  test('pytest passes test_model_client.py', async () => {
+  // Only this environment has the packages `openai` and `anthropic`.
+  test('pytest passes the tests of the model client', async () => {
     const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-    const chosen = isGate ? ['-k', 'each_kind_of_call'] : [];
-    const words = ['-m', 'pytest', '-q', command, ...chosen, 'source/tests/test_model_client.py'];
+    const chosen = isGate ? ['-k', 'each_kind_of_call or (replays and chat and True-0.15)'] : [];
+    const files = ['model_client', 'same_result'].map((name) => `source/tests/test_${name}.py`);
+    const words = ['-m', 'pytest', '-q', command, ...chosen, ...files];
     const { code, stdout } = await launch([venv.python, ...words]).ended;
     expect(code, stdout).toBe(0);
   });

@@ -9,7 +9,7 @@ export function withRetries<T>(
   attempt: () => Promise<T>,
   onFailure?: (error: unknown) => void,
 ): Promise<T> {
-  return retryWhile((error) => !(error instanceof BudgetUsedUp), signal, attempt, onFailure);
+  return retryWhile((error) => !(error instanceof BudgetUsedUp), { signal }, attempt, onFailure);
 }
 
 /** Returns the message of an error or any other thrown value. */

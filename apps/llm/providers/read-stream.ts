@@ -1,6 +1,6 @@
 /** Reads the SDK's stream of one call into an answer. */
 import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
-import { apiOf, createReplyReader, explainNoAnswer } from '../../../node/internal.ts';
+import { apiOf, createReplyReader, explainNoAnswer } from '../../../protocol/models/apis/index.ts';
 import type { ModelAnswer, ModelRequest, ToolCall } from '../agent/index.ts';
 import { collectReasoning, dropUnopenedThinking } from './reasoning.ts';
 

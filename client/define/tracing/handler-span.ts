@@ -1,7 +1,7 @@
 /** The span `invoke_agent` of a handler. `python/ampmesh/define/tracing/handler_span.py` does the same. */
 import { readTraceContext } from '../../../protocol/calls/index.ts';
 import { CallRefusal, type TextConsent } from '../../calls/index.ts';
-import { type Attributes, hasSdk } from './sdk.ts';
+import { type Attributes, hasSdk, sampleAsRoot } from './sdk.ts';
 import { Span, type SpanInit } from './span.ts';
 
 export interface TracedHandler {
@@ -32,8 +32,9 @@ export function findCallerSpan(call: {
 }): string | undefined {
   const { traceparent: trace } = readTraceContext({ traceparent: call.trace });
   const { parentSpan = '' } = call;
-  const hasParent = trace !== undefined && /^[0-9a-f]{16}$/.test(parentSpan);
-  return hasParent ? `${trace.slice(0, 36)}${parentSpan}${trace.slice(52)}` : trace;
+  if (trace === undefined) return undefined;
+  if (!/^[0-9a-f]{16}$/.test(parentSpan)) return sampleAsRoot(trace, 'invoke_agent');
+  return `${trace.slice(0, 36)}${parentSpan}${trace.slice(52)}`;
 }
 
 class HandlerSpan extends Span {

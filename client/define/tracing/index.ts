@@ -2,7 +2,7 @@
  * OpenTelemetry spans for handlers, LLM calls and waits, through the SDK that the agent's own program has registered.
  * Texts never pass a node. A span holds them only while both its process and its request consent.
  */
-export { isInInstrumentedLibrary, noteChatResult, openChatSpan } from './chat-span.ts';
+export { type ChatResult, isInInstrumentedLibrary, noteChatResult, openChatSpan } from './chat-span.ts';
 export { findCallerSpan, openHandlerSpan, type TracedHandler } from './handler-span.ts';
 export { readConsent, runAsOwner, withdrawConsent } from './own-consent.ts';
 export { hasSdk, textsKey } from './sdk.ts';

@@ -3,7 +3,7 @@
  * shares it through one global, so the client reads that, and needs no such package.
  */
 
-export type Attributes = Readonly<Record<string, string | number | boolean | undefined>>;
+export type Attributes = Readonly<Record<string, string | number | boolean | string[] | undefined>>;
 
 interface SpanContext {
   readonly traceId: string;
@@ -29,8 +29,22 @@ export interface SdkContext {
   deleteValue(key: symbol): SdkContext;
 }
 
+interface SpanOptions {
+  readonly attributes: Attributes;
+  /** OpenTelemetry's `SpanKind`. */
+  readonly kind: number;
+}
+
+interface Sampler {
+  shouldSample(...given: [SdkContext, traceId: string, name: string, kind: number, Attributes, links: []]): {
+    readonly decision: number;
+  };
+}
+
 interface Tracer {
-  startSpan(name: string, options: { attributes: Attributes }, context: SdkContext): SdkSpan;
+  /** The standard SDK has it. The API cannot begin a root span in a given trace. */
+  readonly _sampler?: Sampler;
+  startSpan(name: string, options: SpanOptions, context: SdkContext): SdkSpan;
 }
 
 interface Registry {
@@ -41,6 +55,8 @@ interface Registry {
   };
 }
 
+/** OpenTelemetry's `SamplingDecision.RECORD_AND_SAMPLED`. */
+const sampledDecision = 2;
 const registryKey = Symbol.for('opentelemetry.js.api.1');
 const spanKey = Symbol.for('OpenTelemetry Context Key SPAN');
 /** In the context of a handler or an LLM call: a function that says whether its spans may hold texts now. */
@@ -53,11 +69,21 @@ export const hasSdk = () => readRegistry()?.trace !== undefined;
 export const findActiveSpan = () => readActiveContext().getValue(spanKey) as SdkSpan | undefined;
 
 /** @param parent a W3C `traceparent`. Without it, the span begins a trace. */
-export function startSdkSpan(name: string, attributes: Attributes, parent: string | undefined): SdkSpan {
+export function startSdkSpan(name: string, options: SpanOptions, parent: string | undefined): SdkSpan {
   const active = readActiveContext();
   const context =
     parent === undefined ? active.deleteValue(spanKey) : active.setValue(spanKey, toRemoteSpan(parent));
-  return readRegistry()!.trace!.getTracer('ampmesh').startSpan(name, { attributes }, context);
+  return readRegistry()!.trace!.getTracer('ampmesh').startSpan(name, options, context);
+}
+
+/** Lets the program's sampler decide about a trace that no SDK has begun. All processes decide by the same id. */
+export function sampleAsRoot(traceparent: string, name: string): string {
+  const sampler = readRegistry()?.trace?.getTracer('ampmesh')._sampler;
+  if (sampler === undefined) return traceparent;
+
+  const context = readActiveContext().deleteValue(spanKey);
+  const { decision } = sampler.shouldSample(context, traceparent.slice(3, 35), name, 0, {}, []);
+  return decision === sampledDecision ? traceparent : `${traceparent.slice(0, 53)}00`;
 }
 
 /** Makes `span` the parent of the spans that other libraries begin in `run`. */

@@ -3,6 +3,7 @@
  * `python/ampmesh/define/tracing/span.py` does the same.
  */
 import { AmpError } from '../../../protocol/errors.ts';
+import { parseJson } from '../../../protocol/models/apis/index.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { CallRefusal, type TextConsent } from '../../calls/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
@@ -26,9 +27,12 @@ export interface SpanInit {
   /** A W3C `traceparent`. */
   readonly parent: string | undefined;
   readonly consent: TextConsent | undefined;
+  /** It covers a request to another service. */
+  readonly isClient?: boolean;
 }
 
-const textLengthMax = 65_536;
+export const textLengthMax = 65_536;
+const spanKinds = { internal: 0, client: 2 };
 const errorStatus = 2;
 
 /** The instrumentations of GenAI libraries read the same variable, and take `true` or the place for the texts. */
@@ -48,9 +52,14 @@ export function findParent(traceparent: string | undefined): string | undefined 
 export class Span {
   readonly #span: SdkSpan;
   readonly #consent: TextConsent | undefined;
+  readonly #truncated: string[] = [];
 
-  constructor({ name, attributes, parent, consent }: SpanInit) {
-    this.#span = startSdkSpan(name, attributes, parent);
+  constructor({ name, attributes, parent, consent, isClient }: SpanInit) {
+    this.#span = startSdkSpan(
+      name,
+      { attributes, kind: isClient ? spanKinds.client : spanKinds.internal },
+      parent,
+    );
     this.#consent = consent;
   }
 
@@ -73,8 +82,17 @@ export class Span {
   /** Writes the texts if both the process and the request consent now. */
   show(texts: Texts): void {
     if (!this.showsTexts) return;
-    for (const [key, value] of Object.entries(texts))
-      if (value !== undefined) this.set({ [key]: toText(value) });
+
+    for (const [key, value] of Object.entries(texts)) {
+      if (value === undefined) continue;
+
+      const text = toText(value);
+      const isLong = text.length > textLengthMax;
+      const json = isLong && typeof value !== 'string' ? parseJson(text) : undefined;
+      this.set({ [key]: json === undefined ? cutText(text, textLengthMax) : shortenJson(json) });
+      if (isLong) this.#truncated.push(key);
+    }
+    if (this.#truncated.length > 0) this.set({ 'ampmesh.truncated': this.#truncated.join() });
   }
 
   enter<Value>(run: () => Value): Value {
@@ -94,18 +112,18 @@ export class Span {
   }
 
   /** An error's message and stack may quote anything, so they are texts. */
-  fail(error: unknown): void {
+  fail(error: unknown, type = classify(error)): void {
     if (!this.#span.isRecording()) return;
-    const type = classify(error);
     this.set({ 'error.type': type });
     if (!this.showsTexts) return void this.#span.setStatus({ code: errorStatus, message: type });
 
-    const message = toText(error instanceof Error ? error.message : error);
+    const message = cutText(toText(error instanceof Error ? error.message : error), textLengthMax);
     this.#span.setStatus({ code: errorStatus, message });
     this.#span.addEvent('exception', {
       'exception.type': type,
       'exception.message': message,
-      'exception.stacktrace': error instanceof Error ? toText(error.stack) : undefined,
+      'exception.stacktrace':
+        error instanceof Error ? cutText(toText(error.stack), textLengthMax) : undefined,
     });
   }
 
@@ -131,9 +149,23 @@ function classify(error: unknown): string {
 
 function toText(value: unknown): string {
   try {
-    return cutText(maskSecrets(showOutput(value) ?? ''), textLengthMax);
+    return maskSecrets(showOutput(value) ?? '');
   } catch {
     // Tracing must not fail the work.
     return '(a value that is no JSON)';
+  }
+}
+
+/** Halves the limit on each text, list and object until the JSON fits. */
+function shortenJson(value: unknown): string {
+  for (let limit = textLengthMax / 2; ; limit = Math.floor(limit / 2)) {
+    const json = JSON.stringify(value, (_key, part: unknown) => {
+      if (typeof part === 'string') return cutText(part, limit);
+      if (typeof part !== 'object' || part === null) return part;
+      return Array.isArray(part)
+        ? part.slice(0, limit)
+        : Object.fromEntries(Object.entries(part).slice(0, limit));
+    });
+    if (json.length <= textLengthMax) return json;
   }
 }

@@ -6,9 +6,9 @@ import { cosine } from '../../../discovery/vector-index.ts';
 import { createAutoRouter } from '../../../node/model-sharing/auto/auto-router.ts';
 import type { CatalogEntry } from '../../../node/model-sharing/catalog.ts';
 import { readRequest } from '../../../node/model-sharing/inference-request.ts';
-import { createReplyReader } from '../../../node/model-sharing/read-reply.ts';
 import { readAll } from '../../../node/model-sharing/wire.ts';
 import { operatorAccess } from '../../../node/permissions/index.ts';
+import { createReplyReader } from '../../../protocol/models/apis/index.ts';
 import type { AutoVariant } from '../../../protocol/models/shared-models.ts';
 import type { RecordedItem, RecordedTask } from './read-tasks.ts';
 

@@ -1,10 +1,11 @@
 /** One call of the router to one model, which is judged when its reply ends. */
+
+import type { Completion } from '../../../protocol/models/apis/index.ts';
+import { answerOf, isEventStream } from '../../../protocol/models/apis/index.ts';
 import { costOfTokens } from '../../../protocol/models/model-prices.ts';
-import type { Completion } from '../apis/index.ts';
 import type { Caller } from '../callers.ts';
 import { type ForwardedReply, readLimitMs, statusOf, toFailure, watchEnd } from '../forwarded-reply.ts';
 import type { InferenceRequest } from '../inference-request.ts';
-import { answerOf, isEventStream } from '../read-reply.ts';
 import { readAll } from '../wire.ts';
 import type { ModelReply } from './feedback.ts';
 import type { RoutedModel } from './list-candidates.ts';

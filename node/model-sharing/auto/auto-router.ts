@@ -4,6 +4,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import { createMessageId } from '../../../protocol/message-id.ts';
+import type { Completion, ModelApi } from '../../../protocol/models/apis/index.ts';
+import { answerOf } from '../../../protocol/models/apis/index.ts';
 import {
   type AutoVariant,
   modelHeaders,
@@ -13,14 +15,12 @@ import {
 } from '../../../protocol/models/shared-models.ts';
 import type { Access } from '../../permissions/index.ts';
 import type { LearningService } from '../../runtime/reputation/index.ts';
-import type { Completion, ModelApi } from '../apis/index.ts';
 import type { CallHealth } from '../call-health.ts';
 import type { Caller } from '../callers.ts';
 import type { CatalogEntry } from '../catalog.ts';
 import { createConversations, digestOf } from '../conversations.ts';
 import { type ForwardedReply, statusOf, toFailure, watchEnd } from '../forwarded-reply.ts';
 import type { InferenceRequest } from '../inference-request.ts';
-import { answerOf } from '../read-reply.ts';
 import { addField } from './add-field.ts';
 import { type Answered, askInTurn } from './ask-in-turn.ts';
 import { askModel, costOf, type Forward, type RoutedRequest, readWholeReply } from './ask-model.ts';

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..define.llm.llm import Prompt, Script
+from ..define.llm.read_prompt import join_parts
 from ..define.models import dump, parse
 from ..define.typed import In, Out, Skill, misuse
 from ..protocol.wire import AmpError, Message
@@ -21,7 +22,14 @@ class _RecordedCall:
     system: str
     prompt: str
     reply: Message
-    calls_tools: bool
+    truncated: list[str]
+    """The attributes that have only the start of their text."""
+
+    def fits(self, system: str, prompt: str) -> bool:
+        pairs = {"gen_ai.system_instructions": (system, self.system), "gen_ai.input.messages": (prompt, self.prompt)}
+        return all(
+            asked.startswith(own) if key in self.truncated else asked == own for key, (asked, own) in pairs.items()
+        )
 
 
 class RecordedTrace:
@@ -31,7 +39,7 @@ class RecordedTrace:
 
     def input(self, skill: Skill[In, Out]) -> In:
         """The input of the first run of a skill."""
-        given = _to_value(self._list_runs(skill)[0]["input.value"], skill.input)
+        given = _read_value(self._list_runs(skill)[0], "input", skill)
         parsed: In = parse(f"The recorded input of {skill.name}", skill.input, given, True)
         return parsed
 
@@ -58,16 +66,16 @@ class RecordedTrace:
 
         def answer(prompt: Prompt) -> Message:
             asked = (prompt.system or "", str(prompt))
-            equal = [one for one in self._calls if (one.system, one.prompt) == asked]
+            equal = [one for one in self._calls if one.fits(*asked)]
             call = next((one for one in equal if one in unused), equal[-1] if equal else None)
-            if call is not None and not call.calls_tools:
+            if call is not None and "gen_ai.output.messages" not in call.truncated:
                 unused[:] = [one for one in unused if one is not call]
                 return call.reply
 
             if call is None:
                 what = _describe_difference(asked, unused or self._calls)
             else:
-                what = f"The recorded reply to {prompt[:EXCERPT_LENGTH]!r} calls tools, which a test cannot replay."
+                what = f"The recorded reply to {prompt[:EXCERPT_LENGTH]!r} is truncated in the trace."
             facts = {"system": asked[0], "prompt": asked[1]}
             error = AmpError("AMP-1502", f"{what} If the change is intended, record the request again.", facts)
             on_difference(error)
@@ -76,9 +84,7 @@ class RecordedTrace:
         return answer
 
     def _read_output(self, skill: Skill[In, Out], run: Message) -> Out:
-        if "output.value" not in run:
-            raise misuse(f"The trace has no output of {skill.name}.", "debug")
-        made = _to_value(run["output.value"], skill.output)
+        made = _read_value(run, "output", skill)
         parsed: Out = parse(f"The recorded output of {skill.name}", skill.output, made, True)
         return parsed
 
@@ -110,6 +116,19 @@ def read_trace(exported: str, trace_id: str | None = None) -> RecordedTrace:
     return RecordedTrace(spans)
 
 
+def _list_truncated(attributes: Message) -> list[str]:
+    return str(attributes.get("ampmesh.truncated", "")).split(",")
+
+
+def _read_value(run: Message, side: str, skill: Skill[Any, Any]) -> Any:
+    key = f"{side}.value"
+    if key not in run:
+        raise misuse(f"The trace has no {side} of {skill.name}.", "debug")
+    if key in _list_truncated(run):
+        raise misuse(f"The {side} of {skill.name} is truncated in the trace.", "debug")
+    return _to_value(run[key], getattr(skill, side))
+
+
 def _to_value(recorded: Any, model: Any) -> Any:
     """A skill without a model takes and returns texts."""
     return recorded if model is str else _parse_json(recorded)
@@ -128,7 +147,7 @@ def _list_objects(value: Any) -> list[Message]:
 
 
 def _join_texts(parts: Any) -> str:
-    return "".join(str(one.get("content")) for one in _list_objects(parts) if one.get("type") == "text")
+    return join_parts(_list_objects(parts))
 
 
 def _read_call(attributes: Message) -> _RecordedCall | None:
@@ -137,8 +156,12 @@ def _read_call(attributes: Message) -> _RecordedCall | None:
     if not asked or not replies or attributes.get("gen_ai.operation.name") != "chat":
         return None
 
-    parts = replies[0].get("parts")
-    reply: Message = {"text": _join_texts(parts)}
+    parts, reason = replies[0].get("parts"), replies[0].get("finish_reason")
+    if reason == "error":
+        return None
+
+    calls = [{**one, "input": one.get("arguments")} for one in _list_objects(parts) if one.get("type") == "tool_call"]
+    reply: Message = {"text": _join_texts(parts), "tool_calls": calls, "is_cut_off": reason == "length"}
     if "gen_ai.usage.input_tokens" in attributes:
         reply["tokens"] = sum(int(attributes.get(f"gen_ai.usage.{kind}_tokens", 0)) for kind in ("input", "output"))
     if "ampmesh.cost" in attributes:
@@ -149,7 +172,7 @@ def _read_call(attributes: Message) -> _RecordedCall | None:
         _join_texts(attributes.get("gen_ai.system_instructions", system)),
         _join_texts(asked[-1].get("parts")),
         reply,
-        any(one.get("type") == "tool_call" for one in _list_objects(parts)),
+        _list_truncated(attributes),
     )
 
 

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 
@@ -32,6 +32,7 @@ class Thought:
     def __post_init__(self) -> None:
         self.is_unknown = False
         self._is_calling = False
+        self._unstated: set[str] = set()
         self._id = self.account and new_id()
         self._spent: dict[str, float] = dict.fromkeys(KINDS, 0)
 
@@ -39,7 +40,9 @@ class Thought:
         if self.account is None:
             return "open"
 
-        state = {"thought": self._id, "name": self.outgoing.connection.name, "spent": dict(self._spent)}
+        state: Message = {"thought": self._id, "name": self.outgoing.connection.name, "spent": dict(self._spent)}
+        if self._unstated:
+            state["unstated"] = sorted(self._unstated)
         flags = {"isUnknown": self.is_unknown, "isLimited": self.account.is_limited, "isCalling": self._is_calling}
         account = replace(self.account, is_awaited=self._is_awaited)
         return await self.outgoing.connection.reporter.send(account, {**state, **flags, "step": step})
@@ -99,9 +102,11 @@ class Thought:
         self._is_calling = False
         self.outgoing.connection.spawn(self.report("failed"))
 
-    def spend(self, used: Message) -> None:
+    def spend(self, used: Message, is_partial: bool = False, unstated: Sequence[str] = ()) -> None:
+        """`unstated` is what a hosted model has left unknown. A budget of such a kind admits no further call."""
         self._spent = {kind: self._spent[kind] + used.get(kind, 0) for kind in KINDS}
-        self.is_unknown |= "tokens" not in used
+        self.is_unknown |= "tokens" not in used or is_partial or bool(unstated)
+        self._unstated.update(unstated)
         self._is_calling = False
 
 

@@ -7,8 +7,8 @@ import { partial } from '../../harness/partial.ts';
 
 const models = [
   { name: 'vectors', kind: 'embeddings' },
-  { name: 'small', machine: 'attic', price: { in: 1e6, out: 2e6 } },
-  { name: 'small', machine: 'cellar', price: { in: 10e6, out: 20e6, cacheRead: 1e6, reasoning: 30e6 } },
+  { name: 'small', machine: 'attic', isHosted: false },
+  { name: 'small', machine: 'cellar', isHosted: true },
 ];
 const answer = { message: { content: 'yes' }, finish_reason: 'stop' };
 const billed = { [modelHeaders.bill]: '{"tokens":7,"cost":3}' };
@@ -81,18 +81,7 @@ test.each<[number, object, number | undefined]>([
 
 test('a failed call that has used tokens returns its bill together with the error', async () => {
   const { reply } = call({}, refuse(502, billed));
-  expect(await reply).toMatchObject({ text: '', tokens: 7, cost: 3, error: { code: 'AMP-2704' } });
-});
-
-test.each([
-  { message: { content: 'yes', refusal: 'I must not' } },
-  { message: { content: ['yes'] } },
-  { ...answer, finish_reason: 'content_filter' },
-  { ...answer, finish_reason: 'error' },
-  {},
-])('the choice %j is no answer, but is billed', async (choice) => {
-  const { reply } = call({}, complete(choice, { total_tokens: 5 }));
-  expect(await reply).toMatchObject({ text: '', tokens: 5, error: { code: 'AMP-2704' } });
+  expect(await reply).toMatchObject({ tokens: 7, cost: 3, error: { code: 'AMP-2704' } });
 });
 
 test.each([
@@ -100,19 +89,19 @@ test.each([
   ['stop', false],
 ])('a reply that ends for the reason %s is cut off: %s', async (reason, isCutOff) => {
   const { reply } = call({}, complete({ ...answer, finish_reason: reason }));
-  expect(await reply).toEqual({ model: 'small', text: 'yes', isCutOff });
+  expect(await reply).toMatchObject({ model: 'small', text: 'yes', isCutOff });
 });
 
 test.each([
-  ["the node's bill", billed, { tokens: 7, cost: 3 }],
-  ['the prices of the named machine', { [modelHeaders.machine]: 'cellar' }, { tokens: 15, cost: 184 }],
-  ["the first machine's prices", {}, { tokens: 15, cost: 20 }],
-])('a call is billed by %s, given the headers %j', async (_source, headers, bill) => {
-  const usage = {
-    prompt_tokens: 10,
-    completion_tokens: 5,
-    prompt_tokens_details: { cached_tokens: 4 },
-    completion_tokens_details: { reasoning_tokens: 2 },
-  };
-  expect(await call({}, complete(answer, usage, headers)).reply).toMatchObject(bill);
-});
+  ['attic', { tokens: 7, cost: 3 }, { tokens: 7, cost: 3 }],
+  ['attic', { tokens: 7 }, { tokens: 7, cost: 0 }],
+  ['cellar', { tokens: 7, cost: 3 }, { tokens: 7, cost: 3, unstated: [] }],
+  ['cellar', { tokens: 7 }, { tokens: 7, unstated: ['cost'] }],
+])(
+  'a call at the machine %s, for which the node states %j, is billed as %j',
+  async (machine, stated, bill) => {
+    const headers = { [modelHeaders.machine]: machine, [modelHeaders.bill]: JSON.stringify(stated) };
+    const { tokens, cost, unstated } = await call({}, complete(answer, undefined, headers)).reply;
+    expect({ tokens, cost, unstated }).toEqual(bill);
+  },
+);

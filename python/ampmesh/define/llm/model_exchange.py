@@ -3,10 +3,10 @@
 import asyncio
 import functools
 import importlib
-import inspect
 import json
 import re
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -15,14 +15,20 @@ from ...connection.connection import Connection
 from ...protocol.wire import Message
 from ..scope import in_scope
 from ..typed import misuse
-from .llm import Script, to_prompt
-from .reply_reader import ReplyReader, describe_chat, join_text, read_object
-from .shared_llm import find_price, measure
+from .json_fields import parse_object, read
+from .measure_reply import LOCAL_HOST, find_server, measure_reply
+from .reply_reader import ReplyReader
 
 # Stands for the agent's node, which may be unknown yet or may change. No resolver knows the name, so a call that
 # bypasses the client fails, instead of bypassing the budget.
 SHARED_URL = "http://ampmesh.invalid/v1"
-EVENT_END = re.compile(rb"\n\r?\n")
+READ_ROUTES = ("/chat/completions", "/completions", "/responses", "/responses/compact", "/messages")
+# These routes generate nothing.
+FREE_ROUTES = re.compile(
+    r"/(embeddings|responses/input_tokens|messages/count_tokens|files|uploads(/[^/]+/(parts|complete))?|cancel)$"
+)
+# LiteLLM states the cost of a reply that is not streamed in this header.
+COST_HEADER = "x-litellm-response-cost"
 
 _clients: WeakKeyDictionary[Connection, dict[bool, Any]] = WeakKeyDictionary()
 
@@ -34,8 +40,22 @@ class ModelExchange:
     is_background: bool
 
     @functools.cached_property
-    def asked(self) -> Message:
-        return read_object(self.request.content)
+    def fields(self) -> Message:
+        return parse_object(self.request.content)
+
+    @property
+    def model(self) -> str:
+        return read(self.fields, "model", str)
+
+    @property
+    def route(self) -> str:
+        """It is empty if no reader knows the route. Other APIs have paths that end with `/messages` too."""
+        found = next((one for one in READ_ROUTES if self.request.url.path.endswith(one)), "")
+        return "" if found == "/messages" and not isinstance(self.fields.get("messages"), list) else found
+
+    @property
+    def is_free(self) -> bool:
+        return self.request.method != "POST" or FREE_ROUTES.search(self.request.url.path) is not None
 
     @property
     def is_shared(self) -> bool:
@@ -46,44 +66,46 @@ class ModelExchange:
 class ModelReply:
     response: Any
     """A response of httpx, which must be closed."""
-    measure: Callable[[Message], Message]
-    """Turns the usage of a reply into `tokens` and `cost`."""
+    measure: Callable[[ReplyReader], Message]
+    """What the reply adds to the bill."""
     hides_usage: bool = False
     """The framework has not asked for the event with the usage, and may not expect it."""
 
 
 @functools.cache
 def import_httpx() -> Any:
-    """The module whose clients the installed `openai` takes. That is `httpx2` since its version 3."""
-    try:
-        client = importlib.import_module("openai").DefaultAsyncHttpxClient
-    except ImportError:
-        raise misuse("`model_client` needs the package openai: pip install openai.", "frameworks") from None
-    base = next(one for one in client.__mro__ if one.__module__.startswith("httpx"))
-    return importlib.import_module(base.__module__.partition(".")[0])
+    """The module whose clients the installed SDK takes. That is `httpx2` since version 3 of `openai`."""
+    for name in ("openai", "anthropic"):
+        with suppress(ImportError):
+            client = importlib.import_module(name).DefaultAsyncHttpxClient
+            base = next(one for one in client.__mro__ if one.__module__.startswith("httpx"))
+            return importlib.import_module(base.__module__.partition(".")[0])
+    raise misuse("`model_client` needs the package openai or anthropic: pip install openai.", "frameworks")
 
 
 async def send_model_request(connection: Connection, exchange: ModelExchange) -> ModelReply:
-    asked, request = exchange.asked, exchange.request
-    model = str(asked.get("model", ""))
+    fields, request = exchange.fields, exchange.request
     shared: list[Message] = []
-    if exchange.is_shared and model:
+    if exchange.is_shared and not exchange.is_free:
         shared = json.loads(await asyncio.to_thread(connection.node.fetch, "GET", "/shared-models"))
 
-    # A streamed chat completion states its usage only on request.
-    options = asked["stream_options"] if isinstance(asked.get("stream_options"), dict) else {}
-    is_chat_stream = asked.get("stream") is True and request.url.path.endswith("/chat/completions")
-    hides_usage = is_chat_stream and options.get("include_usage") is not True
-    with_usage = {**asked, "stream_options": {**options, "include_usage": True}}
+    # A streamed completion states its usage only on request.
+    options = read(fields, "stream_options", dict)
+    is_stream = fields.get("stream") is True and exchange.route.endswith("/completions")
+    hides_usage = is_stream and options.get("include_usage") is not True
+    with_usage = {**fields, "stream_options": {**options, "include_usage": True}}
     response = await _send(connection, exchange, json.dumps(with_usage).encode() if hides_usage else request.content)
 
-    # Some servers take no `stream_options`.
-    if hides_usage and response.status_code in (400, 422):
-        await response.aclose()
+    # Some servers do not know that field.
+    is_refused = hides_usage and response.status_code in (400, 422)
+    if is_refused and re.search(rb"stream_options|include_usage", await response.aread()):
         response = await _send(connection, exchange, request.content)
 
-    price = find_price(shared, model, response.headers)
-    return ModelReply(response, lambda usage: measure(usage, price), hides_usage)
+    own_server = {"isHosted": not LOCAL_HOST.fullmatch(request.url.host)}
+    server = find_server(shared, exchange.model, response.headers) if exchange.is_shared else own_server
+    stated = "" if is_event_stream(response.headers) else response.headers.get(COST_HEADER, "")
+    cost = float(stated) if re.fullmatch(r"\d+(\.\d+)?(e-\d+)?", stated) else None
+    return ModelReply(response, lambda reader: measure_reply(reader, server, cost), hides_usage)
 
 
 async def _send(connection: Connection, exchange: ModelExchange, body: bytes) -> Any:
@@ -93,13 +115,14 @@ async def _send(connection: Connection, exchange: ModelExchange, body: bytes) ->
         headers.pop(name, None)
 
     if exchange.is_shared:
-        url = f"{connection.node.origin}/v1{url.removeprefix(SHARED_URL)}"
+        # Anthropic's clients add `/v1` themselves.
+        url = f"{connection.node.origin}/v1{url.removeprefix(SHARED_URL).removeprefix('/v1')}"
         headers["authorization"] = f"Bearer {connection.node.token}"
         if exchange.is_background:
             headers["x-ampmesh-priority"] = "background"
 
     request = import_httpx().Request(given.method, url, headers=headers, content=body, extensions=given.extensions)
-    return await _open_client(connection, exchange.is_shared).send(request, stream=True)
+    return await _open_client(connection, exchange.is_shared).send(request, stream=True, follow_redirects=True)
 
 
 def _open_client(connection: Connection, is_for_node: bool) -> Any:
@@ -121,68 +144,33 @@ def _open_client(connection: Connection, is_for_node: bool) -> Any:
     return clients[is_for_node]
 
 
-async def answer_by_script(script: Script, exchange: ModelExchange) -> ModelReply:
-    """In a test or a simulation, the script gets the last message. It answers with text, and calls no tools."""
-    asked = exchange.asked
-    if not asked.get("messages"):
-        raise misuse("A scripted LLM answers only the chat completions of `model_client`.", "frameworks")
-
-    given = script(
-        to_prompt(join_text(asked["messages"][-1].get("content")), describe_chat(asked).system, asked.get("model"))
-    )
-    scripted = await given if inspect.isawaitable(given) else given
-    reply = scripted if isinstance(scripted, Mapping) else {"text": scripted}
-
-    message = {"role": "assistant", "content": str(reply["text"])}
-    head = {"id": "scripted", "created": 0, "model": asked.get("model", "scripted")}
-    choice = {"index": 0, "finish_reason": "stop"}
-    if asked.get("stream"):
-        chunk = {**head, "object": "chat.completion.chunk", "choices": [{**choice, "delta": message}]}
-        text, kind = f"data: {json.dumps(chunk)}\n\ndata: [DONE]\n\n", "text/event-stream"
-    else:
-        whole = {**head, "object": "chat.completion", "choices": [{**choice, "message": message}]}
-        text, kind = json.dumps(whole), "application/json"
-
-    response = import_httpx().Response(200, headers={"content-type": kind}, content=text.encode())
-    return ModelReply(response, lambda _: {"tokens": reply.get("tokens"), "cost": reply.get("cost")})
-
-
 def is_event_stream(headers: Mapping[str, str]) -> bool:
-    return "event-stream" in headers.get("content-type", "")
+    return re.search("event-stream|ndjson", headers.get("content-type", "")) is not None
 
 
 async def read_reply(reply: ModelReply, reader: ReplyReader, add: Callable[[bytes], Awaitable[object]]) -> bytes:
     """Passes the body to `reader` and on to `add`, but returns its end: the bill is sent before a framework goes on."""
     if not is_event_stream(reply.response.headers):
         body: bytes = await reply.response.aread()
-        reader.take(body)
+        reader.read_whole(body)
         return body
 
-    rest = end = b""
-    async for chunk in reply.response.aiter_bytes():
-        events, rest = _split_events(rest + chunk)
-        passed = b""
-        for event in events:
-            is_usage = reader.take(_read_data(event))
+    end = b""
+    try:
+        async for chunk in reply.response.aiter_bytes():
+            passed = b"".join(sent for sent, data in reader.read(chunk) if not (reply.hides_usage and _is_usage(data)))
+            if reader.is_ended or reader.fault is not None:
+                end += passed
+            elif passed:
+                await add(passed)
             if reader.is_ended:
-                end += event
-            elif not (is_usage and reply.hides_usage):
-                passed += event
-
-        if passed:
-            await add(passed)
-        if reader.is_ended:
-            break
-
-    reader.take(_read_data(rest))
-    return end + rest
+                break
+    except import_httpx().TransportError:
+        # The server's own error says more than the loss of its connection.
+        if reader.fault is None:
+            raise
+    return end + reader.end()
 
 
-def _split_events(data: bytes) -> tuple[list[bytes], bytes]:
-    """The whole events, and the start of the next one."""
-    cuts = [0, *(found.end() for found in EVENT_END.finditer(data))]
-    return [data[start:end] for start, end in zip(cuts, cuts[1:], strict=False)], data[cuts[-1] :]
-
-
-def _read_data(event: bytes) -> bytes:
-    return b"\n".join(line.removeprefix(b"data:").strip() for line in event.splitlines() if line.startswith(b"data:"))
+def _is_usage(event: Message) -> bool:
+    return event.get("choices") == [] and bool(event.get("usage")) and not event.get("error")

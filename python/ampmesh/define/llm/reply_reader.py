@@ -1,143 +1,238 @@
-"""Reads the text, the tool calls and the usage of a reply of OpenAI's Chat Completions or Responses API.
+"""Reads a reply of Chat Completions, Responses or Messages, whole or streamed, as protocol/models/apis/ does."""
 
-Servers differ in what they leave out, so a field that does not fit counts as absent, as in reply-reader.ts.
-"""
-
-import json
+import math
 from collections.abc import Callable
-from itertools import takewhile
 
 from ...protocol.wire import Message
-from ..tracing.chat_span import ChatRequest
-
-LAST_EVENTS = ("response.completed", "response.incomplete", "response.failed")
+from .json_fields import list_objects, parse_object, read, read_text, to_arguments
+from .read_prompt import read_chat_call, read_item_call
+from .read_usage import read_anthropic_usage, read_openai_usage
 
 
 class ReplyReader:
+    """What has been read of a reply so far. Of several choices, `text` and `calls` are the first one's."""
+
     def __init__(self, on_text: Callable[[str], None]) -> None:
-        self.usage: Message = {}
-        """In the form of a chat completion."""
-        self.is_complete = False
-        """The model has said all that it will."""
+        self.model = ""
+        self.calls: dict[object, Message] = {}
+        self.usage: Message | None = None
+        self.is_usage_partial = False
+        """`usage` does not include the answer yet."""
+        self.cost: float | None = None
+        """What a gateway such as OpenRouter has charged."""
         self.is_ended = False
-        """The event after which clients stop reading has come."""
-        self.tool_calls: dict[int, Message] = {}
+        self.fault: str | None = None
+        """The error within a reply that has status 200."""
+        self.is_broken = False
+        """The stream has ended with neither its last event, nor a reason, nor an error."""
+        self._stop: str | None = None
+        self._deltas: list[str] = []
         self._on_text = on_text
-        self._has_text = False
+        self._line = bytearray()
+        self._lines: list[bytes] = []
 
-    def take(self, data: bytes) -> bool:
-        """Takes a whole reply, or the data of one event. Returns whether it holds nothing but the usage."""
-        reply = read_object(data)
-        kind = reply.get("type")
-        self.is_ended |= data == b"[DONE]" or kind in LAST_EVENTS
+    @property
+    def text(self) -> str:
+        return "".join(self._deltas)
 
-        choice = next((one for one in _list_objects(reply, "choices") if not one.get("index")), {})
-        self._take_message(_read(choice, "delta", dict) or _read(choice, "message", dict))
-        self.is_complete |= bool(choice.get("finish_reason"))
+    @property
+    def finish_reason(self) -> str:
+        """In the words of OpenTelemetry's GenAI conventions."""
+        if self.fault is not None or not (self.is_ended or self._stop):
+            return "error"
+        if self._stop in ("length", "content_filter"):
+            return self._stop
+        return "tool_call" if self.calls else "stop"
 
-        if kind == "response.output_text.delta":
-            self._take_text(_read(reply, "delta", str))
-        whole = _read(reply, "response", dict) if kind in LAST_EVENTS else reply
-        if isinstance(whole.get("output"), list):
-            self._take_output(_list_objects(whole, "output"))
-            self.is_complete |= kind != "response.failed"
+    def read(self, piece: bytes) -> list[tuple[bytes, Message]]:
+        """Reads a piece of a stream. Returns the events that it completes, as they were sent and with their data."""
+        events = []
+        for part in piece.splitlines(keepends=True):
+            self._line += part
+            if not part.endswith(b"\n"):
+                continue
 
-        if usage := _read(whole, "usage", dict):
-            self.usage = _to_completion_usage(usage)
-        return bool(usage) and reply.get("choices") == []
+            self._lines.append(bytes(self._line))
+            self._line.clear()
+            if not self._lines[-1].strip():
+                events.append(self._read_event())
+        return events
 
-    def _take_text(self, delta: str) -> None:
+    def end(self) -> bytes:
+        """Reads and returns what follows a stream's last blank line."""
+        self._lines.append(bytes(self._line))
+        rest, _ = self._read_event()
+        if not self.is_ended and self._stop is None and self.fault is None:
+            self.fault = "its stream ended early"
+            self.is_broken = True
+        self.is_ended = True
+        return rest
+
+    def read_whole(self, body: bytes) -> None:
+        if not body.strip():
+            self.fault = "its reply is empty"
+        elif fields := parse_object(body):
+            self._take(fields)
+        else:
+            # Some servers send events under another content type.
+            self.read(body + b"\n\n")
+        self.is_ended = True
+
+    def _read_event(self) -> tuple[bytes, Message]:
+        sent = b"".join(self._lines)
+        self._lines.clear()
+
+        lines = sent.removeprefix(b"\xef\xbb\xbf").splitlines()
+        data = b"\n".join(line.removeprefix(b"data:") for line in lines if line.startswith(b"data:")).strip()
+        self.is_ended |= data == b"[DONE]"
+        if event := parse_object(data):
+            self._take(event)
+        return sent, event
+
+    def _take(self, event: Message) -> None:
+        if event.get("error") or event.get("type") == "error":
+            self._fail(event.get("error") or event)
+        self._read_fields(event)
+
+    def _read_fields(self, event: Message) -> None:
+        raise NotImplementedError
+
+    def _fail(self, error: object) -> None:
+        message = read(error, "message", str) if isinstance(error, dict) else ""
+        self.fault = self.fault or message or to_arguments(error)
+
+    def _note_head(self, holder: Message) -> None:
+        self.model = self.model or read(holder, "model", str)
+        cost = read(holder, "usage", dict).get("cost")
+        if isinstance(cost, int | float) and 0 <= cost < math.inf:
+            self.cost = cost
+
+    def _add_text(self, delta: str) -> None:
         if delta:
-            self._has_text = True
+            self._deltas.append(delta)
             self._on_text(delta)
 
-    def _take_message(self, message: Message) -> None:
-        self._take_text(_read(message, "content", str))
-
-        for at, given in enumerate(_list_objects(message, "tool_calls")):
-            index = _read(given, "index", int) if "index" in given else at
-            called = _read(given, "function", dict)
-            known = self.tool_calls.setdefault(index, {"call": str(index), "name": "", "input": ""})
-            known["call"] = _read(given, "id", str) or known["call"]
-            known["name"] = _read(called, "name", str) or known["name"]
-            known["input"] += _read(called, "arguments", str)
-
-    def _take_output(self, items: list[Message]) -> None:
-        parts = [part for one in items for part in _list_objects(one, "content") if part.get("type") == "output_text"]
-        if not self._has_text:
-            self._take_text(join_text(parts))
-
-        for index, one in enumerate(items):
-            if one.get("type") == "function_call":
-                call, name, input = (_read(one, field, str) for field in ("call_id", "name", "arguments"))
-                self.tool_calls[index] = {"call": call, "name": name, "input": input}
+    def _add_call(self, key: object, piece: Message) -> None:
+        call = self.calls.setdefault(key, {"id": read(piece, "id", str), "name": "", "input": ""})
+        call["name"] = read(piece, "name", str) or call["name"]
+        call["input"] += to_arguments(piece.get("input"))
 
 
-def read_object(data: bytes) -> Message:
-    """It is empty for data that is no JSON object."""
-    try:
-        value = json.loads(data)
-    except ValueError:
-        return {}
-    return value if isinstance(value, dict) else {}
+class _ChatReader(ReplyReader):
+    def __init__(self, on_text: Callable[[str], None]) -> None:
+        super().__init__(on_text)
+        self._key_by_index: dict[str, int] = {}
+
+    def _read_fields(self, event: Message) -> None:
+        self._note_head(event)
+        self.usage = read_openai_usage(read(event, "usage", dict)) or self.usage
+
+        choice = next((one for one in list_objects(event.get("choices")) if not one.get("index")), {})
+        message = read(choice, "message", dict) or read(choice, "delta", dict)
+        self._add_text(read_text(message.get("content") or choice.get("text")))
+        for piece in list_objects(message.get("tool_calls")):
+            self._add_piece(piece, is_whole=not choice.get("delta"))
+
+        if (reason := read(choice, "finish_reason", str)) == "error":
+            self._fail(choice.get("error") or "the model failed")
+        elif reason:
+            self._stop = reason
+
+    def _add_piece(self, piece: Message, is_whole: bool) -> None:
+        """Some servers give parallel calls one index, or none."""
+        call = read_chat_call(piece)
+        index = to_arguments(piece.get("index"))
+        known = self.calls.get(self._key_by_index.get(index))
+        is_next = known is None or (call["id"] != known["id"] if call["id"] else not index and call["name"])
+        if is_whole or is_next:
+            self._key_by_index[index] = len(self.calls)
+        self._add_call(self._key_by_index[index], call)
 
 
-def list_tool_results(asked: Message) -> list[Message]:
-    """The results of tools with which a request ends. Earlier ones were shown with an earlier request."""
+class _ResponseReader(ReplyReader):
+    def _read_fields(self, event: Message) -> None:
+        kind = event.get("type")
+        if kind == "response.output_text.delta":
+            self._add_text(read_text(event.get("delta")))
+        if kind == "response.output_item.done":
+            self._read_call(read(event, "item", dict))
+        self._read_response(event if kind is None else read(event, "response", dict))
+        self.is_ended |= kind in ("response.completed", "response.incomplete", "response.failed")
 
-    def is_result(turn: Message) -> bool:
-        return turn.get("role") == "tool" or turn.get("type") == "function_call_output"
+    def _read_response(self, response: Message) -> None:
+        self._note_head(response)
+        self.usage = read_openai_usage(read(response, "usage", dict)) or self.usage
 
-    turns = _list_objects(asked, "messages") or _list_objects(asked, "input")
-    return [
-        {
-            "call": _read(one, "tool_call_id", str) or _read(one, "call_id", str),
-            "content": join_text(one.get("content", one.get("output"))),
-        }
-        for one in reversed([*takewhile(is_result, reversed(turns))])
-    ]
+        status = response.get("status")
+        is_filtered = read(response, "incomplete_details", dict).get("reason") == "content_filter"
+        if status == "completed":
+            self._stop = "stop"
+        if status == "incomplete":
+            self._stop = "content_filter" if is_filtered else "length"
+        if response.get("error") or status == "failed":
+            self._fail(response.get("error") or "the model failed")
 
+        # Most servers repeat the whole output in the last event.
+        if not (items := list_objects(response.get("output"))):
+            return
+        text = "".join(read_text(one.get("content")) for one in items if one.get("type") == "message")
+        if self._deltas:
+            self._deltas = [text]
+        else:
+            self._add_text(text)
 
-def describe_chat(asked: Message) -> ChatRequest:
-    """For the span of the call. The Responses API may have one text as its `input`, which is left out."""
+        self.calls.clear()
+        for item in items:
+            self._read_call(item)
 
-    def read_role(turn: Message) -> str:
-        return str(turn.get("role") or ("tool" if turn.get("type") == "function_call_output" else "assistant"))
-
-    given = _list_objects(asked, "messages") or _list_objects(asked, "input")
-    turns = [(read_role(one), join_text(one.get("content") or one.get("output"))) for one in given]
-    system = next((one for one in turns if one[0] in ("system", "developer")), None)
-    others = [one for one in turns if one is not system]
-    return ChatRequest(str(asked.get("model", "another library")), system[1] if system else None, others)
-
-
-def join_text(content: object) -> str:
-    if isinstance(content, list):
-        return "".join(_read(part, "text", str) for part in content if isinstance(part, dict))
-    return content if isinstance(content, str) else ""
-
-
-def _to_completion_usage(usage: Message) -> Message:
-    def count(fields: Message, *names: str) -> int:
-        return sum(max(0, _read(fields, name, int)) for name in names)
-
-    read = count(usage, "prompt_tokens", "input_tokens")
-    written = count(usage, "completion_tokens", "output_tokens")
-    of_input = _read(usage, "prompt_tokens_details", dict) or _read(usage, "input_tokens_details", dict)
-    of_output = _read(usage, "completion_tokens_details", dict) or _read(usage, "output_tokens_details", dict)
-    return {
-        "total_tokens": count(usage, "total_tokens") or read + written,
-        "completion_tokens": written,
-        "prompt_tokens_details": {"cached_tokens": count(of_input, "cached_tokens")},
-        "completion_tokens_details": {"reasoning_tokens": count(of_output, "reasoning_tokens")},
-    }
+    def _read_call(self, item: Message) -> None:
+        if call := read_item_call(item):
+            self._add_call(len(self.calls), call)
 
 
-def _read[Field](fields: Message, name: str, kind: type[Field]) -> Field:
-    """The field, or else the empty value of its type."""
-    value = fields.get(name)
-    return value if isinstance(value, kind) else kind()
+class _MessageReader(ReplyReader):
+    def __init__(self, on_text: Callable[[str], None]) -> None:
+        super().__init__(on_text)
+        self._counts: Message = {}
+
+    def _read_fields(self, event: Message) -> None:
+        kind = event.get("type")
+        message = read(event, "message", dict) or event
+        delta = read(event, "delta", dict)
+        index = read(event, "index", int)
+        self._note_head(message)
+
+        for at, block in enumerate(list_objects(message.get("content"))):
+            self._read_block(at, block)
+        if block := read(event, "content_block", dict):
+            self._read_block(index, {**block, "input": ""})
+        if delta and kind != "message_delta":
+            self._read_block(index, delta)
+        # A call without arguments has no pieces.
+        if kind == "content_block_stop" and index in self.calls:
+            self.calls[index]["input"] = self.calls[index]["input"] or "{}"
+
+        if reason := read(delta or message, "stop_reason", str):
+            is_limit = reason in ("max_tokens", "model_context_window_exceeded")
+            self._stop = "length" if is_limit else "content_filter" if reason == "refusal" else "stop"
+        self.is_ended |= kind == "message_stop"
+
+        # The counts are cumulative, and a later event may leave out those that have not changed.
+        if usage := read(message, "usage", dict):
+            self._counts |= {name: value for name, value in usage.items() if value}
+            self.usage = read_anthropic_usage(self._counts)
+            self.is_usage_partial = kind == "message_start"
+
+    def _read_block(self, index: int, block: Message) -> None:
+        """Reads a whole block, its start, or a further piece of it."""
+        self._add_text(read(block, "text", str))
+        if block.get("type") == "tool_use":
+            self._add_call(index, block)
+        elif index in self.calls:
+            self._add_call(index, {"input": block.get("partial_json")})
 
 
-def _list_objects(fields: Message, name: str) -> list[Message]:
-    return [one for one in _read(fields, name, list) if isinstance(one, dict)]
+def open_reply_reader(route: str, on_text: Callable[[str], None] = lambda _: None) -> ReplyReader:
+    if route.startswith("/responses"):
+        return _ResponseReader(on_text)
+    return _MessageReader(on_text) if route.startswith("/messages") else _ChatReader(on_text)

@@ -9,7 +9,7 @@ from typing import Any
 from ...calls.text_consent import TextConsent
 from ...protocol.trace_context import read_trace_context
 from ...protocol.wire import Message
-from .span import NO_SPAN, Attributes, NoSpan, Span, find_sdk
+from .span import NO_SPAN, Attributes, NoSpan, Span, find_sdk, sample_as_root
 
 # A viewer gets a span only at its end. So a handler that takes this long leaves a sign, which is exported at once.
 SLOW_SECONDS = 10
@@ -37,8 +37,10 @@ def find_caller_span(call: Message) -> str | None:
     """The `traceparent` of the caller's span. That of the call itself exists only if a node exports it."""
     trace = read_trace_context(call.get("trace"), None)[0]
     parent = call.get("parentSpan")
-    if trace is None or not isinstance(parent, str) or not re.fullmatch(r"[0-9a-f]{16}", parent):
-        return trace
+    if trace is None:
+        return None
+    if not isinstance(parent, str) or not re.fullmatch(r"[0-9a-f]{16}", parent):
+        return sample_as_root(trace, "invoke_agent")
     return trace[:36] + parent + trace[52:]
 
 

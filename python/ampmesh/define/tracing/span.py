@@ -1,10 +1,12 @@
 """One span of an agent's own process. Only this file writes texts into spans, so only it decides about them."""
 
 import asyncio
+import json
 import os
 import sys
 import traceback
 from collections.abc import Mapping
+from contextlib import suppress
 from types import TracebackType
 from typing import Any
 
@@ -14,7 +16,7 @@ from ...calls.values import show
 from ...protocol.well_formed import cut_text
 from ...protocol.wire import AmpError, mask_secrets
 
-Attributes = Mapping[str, str | int | float | bool | None]
+Attributes = Mapping[str, str | int | float | bool | list[str] | None]
 
 TEXT_LENGTH_MAX = 65_536
 # In the context of a handler or an LLM call: a function that says whether its spans may hold texts now.
@@ -39,6 +41,17 @@ def find_parent(traceparent: str | None) -> str | None:
     return active if traceparent is None or (active and active[:35] == traceparent[:35]) else traceparent
 
 
+def sample_as_root(traceparent: str, name: str) -> str:
+    """Lets the program's sampler decide about a trace that no SDK has begun."""
+    trace = find_sdk()
+    # The standard SDK has it, although the API does not.
+    if (sampler := getattr(trace and trace.get_tracer_provider(), "sampler", None)) is None:
+        return traceparent
+
+    result = sampler.should_sample(trace.set_span_in_context(trace.INVALID_SPAN), int(traceparent[3:35], 16), name)
+    return traceparent if result.decision.is_sampled() else f"{traceparent[:53]}00"
+
+
 class NoSpan:
     """Stands in for a span if the program has no SDK."""
 
@@ -53,7 +66,7 @@ class NoSpan:
     def show(self, texts: Mapping[str, Any]) -> None:
         """Writes inputs, outputs or prompts, if both the process and the request consent now."""
 
-    def fail(self, error: BaseException) -> None:
+    def fail(self, error: BaseException, kind: str | None = None) -> None:
         """An error's message and stack may quote anything, so they are texts."""
 
     def end(self) -> None:
@@ -72,13 +85,23 @@ NO_SPAN = NoSpan()
 class Span(NoSpan):
     """Create one only if `find_sdk` finds one. As a context, it is the parent of the spans of other libraries."""
 
-    def __init__(self, name: str, attributes: Attributes, parent: str | None, consent: TextConsent | None) -> None:
+    def __init__(
+        self,
+        name: str,
+        attributes: Attributes,
+        parent: str | None,
+        consent: TextConsent | None,
+        is_client: bool = False,
+    ) -> None:
         self._trace = trace = find_sdk()
         self._context: Any = sys.modules["opentelemetry.context"]
         self._consent = consent
+        self._truncated: list[str] = []
+        self._has_failed = False
 
         context = trace.set_span_in_context(trace.INVALID_SPAN if parent is None else self._to_remote_span(parent))
-        self._span = trace.get_tracer("ampmesh").start_span(name, context, attributes=_without_none(attributes))
+        kind = trace.SpanKind.CLIENT if is_client else trace.SpanKind.INTERNAL
+        self._span = trace.get_tracer("ampmesh").start_span(name, context, kind, attributes=_without_none(attributes))
         self.traceparent = _format(self._span)
 
     def shows_texts(self) -> bool:
@@ -93,19 +116,30 @@ class Span(NoSpan):
             self._span.update_name(name)
 
     def show(self, texts: Mapping[str, Any]) -> None:
-        if self.shows_texts():
-            self.set({key: _to_text(value) for key, value in texts.items() if value is not None})
-
-    def fail(self, error: BaseException) -> None:
-        if not self._span.is_recording():
+        if not self.shows_texts():
             return
 
-        kind = _classify(error)
-        message = _to_text(f"{kind}: {error}".removeprefix(f"{kind}: {kind} ")) if self.shows_texts() else kind
+        for key, value in _without_none(texts).items():
+            text = _to_text(value)
+            shown = cut_text(text, TEXT_LENGTH_MAX)
+            if len(shown) < len(text):
+                self._truncated.append(key)
+                with suppress(ValueError):
+                    shown = shown if isinstance(value, str) else _shorten_json(json.loads(text))
+            self.set({key: shown, "ampmesh.truncated": ",".join(self._truncated) or None})
+
+    def fail(self, error: BaseException, kind: str | None = None) -> None:
+        if not self._span.is_recording() or self._has_failed:
+            return
+
+        self._has_failed = True
+        kind = kind or _classify(error)
+        described = f"{kind}: {error}".removeprefix(f"{kind}: {kind} ")
+        message = cut_text(_to_text(described), TEXT_LENGTH_MAX) if self.shows_texts() else kind
         self.set({"error.type": kind})
         self._span.set_status(self._trace.StatusCode.ERROR, message)
         if self.shows_texts():
-            stack = _to_text("".join(traceback.format_exception(error)))
+            stack = cut_text(_to_text("".join(traceback.format_exception(error))), TEXT_LENGTH_MAX)
             facts = {"exception.type": kind, "exception.message": message, "exception.stacktrace": stack}
             self._span.add_event("exception", facts)
 
@@ -171,7 +205,23 @@ def _without_none(attributes: Attributes) -> dict[str, Any]:
 
 def _to_text(value: Any) -> str:
     try:
-        return cut_text(mask_secrets(show(value)), TEXT_LENGTH_MAX)
+        return mask_secrets(show(value))
     except (TypeError, ValueError, RecursionError):
         # Tracing must not fail the work.
         return "(a value that is no JSON)"
+
+
+def _shorten_json(value: Any) -> str:
+    """Halves the limit on each text, list and object until the JSON fits."""
+
+    def shorten(part: Any, limit: int) -> Any:
+        if isinstance(part, dict):
+            return {key: shorten(one, limit) for key, one in list(part.items())[:limit]}
+        if isinstance(part, list):
+            return [shorten(one, limit) for one in part[:limit]]
+        return cut_text(part, limit) if isinstance(part, str) else part
+
+    limit = TEXT_LENGTH_MAX // 2
+    while len(text := json.dumps(shorten(value, limit), ensure_ascii=False)) > TEXT_LENGTH_MAX:
+        limit //= 2
+    return text

@@ -1,7 +1,8 @@
 /** Reads a model's reply, whole or streamed, into a `Completion`. */
-import { compareText } from '../../protocol/bytes.ts';
-import type { Completion, ModelApi } from './apis/index.ts';
-import { parseJson } from './wire.ts';
+import { createParser } from 'eventsource-parser';
+import { compareText } from '../../bytes.ts';
+import { parseJson } from './common-fields.ts';
+import type { Completion, Json, ModelApi } from './model-api.ts';
 
 /** The size limit of an answer that is not streamed, and of one event. */
 export const answerBytesMax = 128 * 2 ** 20;
@@ -9,21 +10,30 @@ export const answerBytesMax = 128 * 2 ** 20;
 export const isEventStream = (headers: { readonly 'content-type'?: string | undefined }) =>
   headers['content-type']?.startsWith('text/event-stream') === true;
 
-export function createReplyReader(api: ModelApi) {
+export type ReplyReader = ReturnType<typeof createReplyReader>;
+
+/** One server-sent event or comment. */
+interface ReadEvent {
+  /** As the server has sent it. */
+  readonly text: string;
+  readonly data: Json;
+}
+
+export function createReplyReader(api: ModelApi, onText?: (delta: string) => void) {
   const completion: Completion = { text: '', calls: new Map(), accountState: [], contentCount: 0 };
-  const add = api.openReply(completion);
-  let rest = '';
+  const add = api.openReply(completion, addText);
+  const parser = createParser({ onEvent: ({ data }) => readData(data.trim()) });
+  let open = { text: '', data: {} };
   let keptChars = 0;
 
-  /** Reads one server-sent event, and returns its data. */
-  function readEvent(event: string): object {
-    const lines = event.split('\n').filter((line) => line.startsWith('data:'));
-    const data = lines
-      .map((line) => line.slice('data:'.length))
-      .join('\n')
-      .trim();
+  function addText(delta: string): void {
+    completion.text += delta;
+    if (delta !== '') onText?.(delta);
+  }
+
+  function readData(data: string): void {
     if (data === api.endMarker) completion.isEnded = true;
-    if (!data.startsWith('{')) return {};
+    if (!data.startsWith('{')) return;
 
     // An endless stream must not fill the memory. Its usage and its end are still read.
     keptChars += data.length;
@@ -34,34 +44,36 @@ export function createReplyReader(api: ModelApi) {
       completion.accountState.length = 0;
     }
 
-    const parsed = Object(parseJson(data));
-    add(parsed);
-    return parsed;
+    open.data = Object(parseJson(data));
+    add(open.data);
   }
 
-  /** Returns the events that this piece of a stream completes. @throws Error if one is too large */
-  function split(piece: string): string[] {
-    rest += piece;
-    if (rest.length > answerBytesMax) throw new Error('an event is too large');
-    if (!piece.includes('\n')) return [];
+  /** Reads a piece of a stream, and returns the events that it completes. @throws Error if one is too large */
+  function read(piece: string): ReadEvent[] {
+    const events: ReadEvent[] = [];
 
-    const events: string[] = [];
-    let start = 0;
-    for (const { index, 0: blankLine } of rest.matchAll(/\n\r?\n/g)) {
-      events.push(rest.slice(start, index + blankLine.length));
-      start = index + blankLine.length;
+    // The parser states no positions, and a relay needs the text of each event.
+    for (const line of piece.split(/(?<=\n)/)) {
+      open.text += line;
+      if (open.text.length > answerBytesMax) throw new Error('an event is too large');
+      parser.feed(line);
+      if (line.length > 2 || !/\n\r?\n$/.test(open.text.slice(-3))) continue;
+
+      events.push(open);
+      open = { text: '', data: {} };
     }
-    rest = rest.slice(start);
     return events;
   }
 
   /** Reads and returns what follows a stream's last blank line. */
   function end(): string {
-    readEvent(rest);
-    if (!completion.isEnded && completion.stop === undefined)
-      completion.fault ??= { status: 502, message: 'its stream ended early' };
+    parser.feed('\n\n');
+    if (!completion.isEnded && completion.stop === undefined && completion.fault === undefined) {
+      completion.fault = { status: 502, message: 'its stream ended early' };
+      completion.isBroken = true;
+    }
     completion.isEnded = true;
-    return rest;
+    return open.text;
   }
 
   function readWhole(text: string): Completion {
@@ -71,13 +83,13 @@ export function createReplyReader(api: ModelApi) {
     // llama.cpp answers several prompts with a list.
     else if (first === '[') completion.contentCount = 1;
     // Some servers send events under another content type.
-    else for (const event of split(`${text}\n\n`)) readEvent(event);
+    else parser.feed(`${text}\n\n`);
 
     completion.isEnded = true;
     return completion;
   }
 
-  return { completion, split, readEvent, readParsed: add, end, readWhole };
+  return { completion, read, readParsed: add, end, readWhole };
 }
 
 /** What votes and feedback compare: the tool calls as JSON, or else the text. */
@@ -92,6 +104,14 @@ export function answerOf({ calls, text }: Completion): string {
 export function explainNoAnswer({ refusal, isFiltered }: Completion): string | undefined {
   if (refusal !== undefined) return `it refused to answer: ${refusal}`;
   return isFiltered ? 'its content filter stopped the answer' : undefined;
+}
+
+/** Why the reply has ended, in the words of OpenTelemetry's GenAI conventions. */
+export function finishReasonOf({ fault, isEnded, isFiltered, stop, calls }: Completion) {
+  if (fault !== undefined || !(isEnded || stop)) return 'error';
+  if (isFiltered) return 'content_filter';
+  if (stop === 'limit') return 'length';
+  return calls.size > 0 ? 'tool_call' : 'stop';
 }
 
 /** The tokens of an answer so far, for a server that does not state them. `wholeChars` is 0 for a stream. */

@@ -1,5 +1,5 @@
 /** What OpenAI's two APIs share: headers, usage and errors. */
-import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
+import type { TokenCounts } from '../model-prices.ts';
 import { describeError, tokensOf } from './common-fields.ts';
 import type { Fault, Json, ModelApi } from './model-api.ts';
 

@@ -5,11 +5,16 @@ import {
   limitAnswer,
   listOf,
   readCommonFacts,
+  readCost,
   readSystemMessage,
   readText,
   textOf,
+  toCallPart,
+  toPrompt,
+  toResultPart,
+  toTextParts,
 } from './common-fields.ts';
-import type { Completion, Json, Media, ModelApi, Turn } from './model-api.ts';
+import type { Completion, Json, Media, ModelApi, PromptMessage, RequestFields, Turn } from './model-api.ts';
 import { openAi, readFault, readUsage } from './openai.ts';
 
 const lastEvents = ['response.completed', 'response.incomplete', 'response.failed'];
@@ -20,7 +25,7 @@ export const responses: ModelApi = {
   isServedBy: (provider) => provider === 'openai',
 
   readRequest(fields) {
-    const items = isText(fields.input) ? [{ role: 'user', content: fields.input }] : listOf(fields.input);
+    const items = listItems(fields);
     const common = readCommonFacts(fields);
     return {
       ...common,
@@ -35,18 +40,21 @@ export const responses: ModelApi = {
     };
   },
 
+  readPrompt: (fields) => toPrompt(fields.instructions, listItems(fields).flatMap(readMessage)),
+
   prepare(fields, { route, outputMax }) {
     if (route === '/responses') limitAnswer(fields, 'max_output_tokens', outputMax);
     return {};
   },
 
-  openReply: (completion) => (event) => {
+  openReply: (completion, addText) => (event) => {
     if (event.type === 'error' || event.error) completion.fault ??= readFault(event.error || event);
     if (isText(event.delta) || isText(event.partial_image_b64)) completion.contentCount += 1;
-    if (event.type === 'response.output_text.delta') completion.text += readText(event.delta);
+    if (event.type === 'response.output_text.delta') addText(readText(event.delta));
     if (event.item) noteItem(completion, event.item);
     if (event.type === 'response.output_item.done') readCall(completion, Object(event.item));
-    if (event.response || event.type === undefined) readResponse(completion, event.response || event);
+    if (event.response || event.type === undefined)
+      readResponse(completion, event.response || event, addText);
 
     if (!lastEvents.includes(event.type)) return;
     completion.isEnded = true;
@@ -62,6 +70,15 @@ export const responses: ModelApi = {
 const isResult = ({ type }: Json) => isText(type) && /_(output|response)$/.test(type);
 /** Each kind of tool has its own type of item. Those that the caller runs have a `call_id`. */
 const isCall = (item: Json) => isText(item.call_id) && !isResult(item);
+
+const listItems = ({ input }: RequestFields) =>
+  isText(input) ? [{ role: 'user', content: input }] : listOf(input);
+
+function readMessage(item: Json): PromptMessage[] {
+  if (isResult(item)) return [{ role: 'tool', parts: [toResultPart(item.call_id, item.output)] }];
+  if (isCall(item)) return [{ role: 'assistant', parts: [toCallPart(toCall(item))] }];
+  return isText(item.role) ? [{ role: item.role, parts: toTextParts(item.content) }] : [];
+}
 
 function readTurn(item: Json): Turn {
   if (isResult(item)) return { role: 'tool', text: '' };
@@ -92,12 +109,15 @@ function readAccountState({ type, id, content, encrypted_content: encrypted }: J
   return encrypted ?? (isReference ? id : undefined);
 }
 
-function readResponse(completion: Completion, response: Json): void {
+function readResponse(completion: Completion, response: Json, addText: (delta: string) => void): void {
   if (completion.id === undefined && isText(response.id)) {
     completion.id = response.id;
     completion.accountState.push(response.id);
   }
   completion.usage = readUsage(response.usage) ?? completion.usage;
+  completion.model ??= textOf(response.model);
+  completion.cost = readCost(response.usage) ?? completion.cost;
+  if (response.incomplete_details?.reason === 'content_filter') completion.isFiltered = true;
   if (response.status === 'completed') completion.stop = 'done';
   if (response.status === 'incomplete') completion.stop = 'limit';
   if (response.error || response.status === 'failed')
@@ -106,7 +126,10 @@ function readResponse(completion: Completion, response: Json): void {
   // Most servers repeat the whole output in the last event.
   const items = listOf(response.output);
   if (items.length === 0) return;
-  completion.text = items.map(({ type, content }) => (type === 'message' ? readText(content) : '')).join('');
+  const text = items.map(({ type, content }) => (type === 'message' ? readText(content) : '')).join('');
+  if (completion.text === '') addText(text);
+  else completion.text = text;
+
   completion.calls.clear();
   for (const item of items) {
     noteItem(completion, item);
@@ -123,11 +146,10 @@ function noteItem(completion: Completion, item: Json): void {
 }
 
 function readCall(completion: Completion, item: Json): void {
-  if (!isCall(item)) return;
+  if (isCall(item)) addCall(completion, completion.calls.size, toCall(item));
+}
+
+function toCall(item: Json) {
   const input = item.arguments ?? item.input ?? item.action ?? item.actions ?? item.operation;
-  addCall(completion, completion.calls.size, {
-    id: item.call_id,
-    name: textOf(item.name) ?? item.type,
-    input,
-  });
+  return { id: item.call_id, name: textOf(item.name) ?? item.type, input };
 }

@@ -1,6 +1,6 @@
 /** What the mesh needs to know of a model API. Only the implementations of `ModelApi` know an API's fields. */
-import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
-import type { HostedApi, InferenceRoute } from '../../../protocol/models/shared-models.ts';
+import type { TokenCounts } from '../model-prices.ts';
+import type { HostedApi, InferenceRoute } from '../shared-models.ts';
 
 export type RequestFields = Record<string, unknown>;
 /** Unchecked data of a caller or a server. */
@@ -21,6 +21,29 @@ export interface Turn {
   readonly text: string;
   /** The id of its first tool call. */
   readonly callId?: unknown;
+}
+
+/** Prompts have the form of OpenTelemetry's GenAI conventions. Media are left out. */
+export type PromptPart =
+  | { readonly type: 'text'; readonly content: string }
+  | { readonly type: 'tool_call'; readonly id: string; readonly name: string; readonly arguments: string }
+  | { readonly type: 'tool_call_response'; readonly id: string; readonly response: string };
+
+export interface PromptMessage {
+  readonly role: string;
+  readonly parts: readonly PromptPart[];
+}
+
+export interface Prompt {
+  readonly system: string | undefined;
+  readonly messages: readonly PromptMessage[];
+}
+
+export interface ToolCall {
+  /** It is empty if the server states none. */
+  readonly id: string;
+  name: string;
+  input: string;
 }
 
 export interface RequestFacts {
@@ -53,23 +76,29 @@ export interface Fault {
 /** What has been read of a reply so far. Of several choices, `text` and `calls` are the first one's. */
 export interface Completion {
   id?: string | undefined;
+  /** The model that has answered, as its server names it. */
+  model?: string | undefined;
   text: string;
-  readonly calls: Map<unknown, { id: unknown; name: string; input: string }>;
+  readonly calls: Map<unknown, ToolCall>;
   readonly accountState: string[];
   /** The number of parts with text, reasoning, a tool call or other output. */
   contentCount: number;
   usage?: TokenCounts | undefined;
+  /** What a gateway such as OpenRouter has charged. */
+  cost?: number | undefined;
   /** `usage` does not include the answer yet. */
   isUsagePartial?: boolean;
   /** Why the model stopped. `limit` includes content filters. */
   stop?: 'done' | 'limit';
-  /** Chat completions only: a content filter has stopped the reply. */
+  /** A content filter has stopped the reply. */
   isFiltered?: boolean;
   /** Chat completions only: why the model has refused to answer. */
   refusal?: string;
   /** The last event has been read. */
   isEnded?: boolean;
   fault?: Fault;
+  /** The stream has ended with neither its last event, nor a reason, nor an error. */
+  isBroken?: boolean;
 }
 
 export interface UpstreamOptions {
@@ -101,10 +130,11 @@ export interface ModelApi {
   isServedBy(provider: HostedApi, route: InferenceRoute): boolean;
   mergeHeaders(owner: Record<string, string>, caller: Record<string, string>): Record<string, string>;
   readRequest(fields: RequestFields): RequestFacts;
+  readPrompt(fields: RequestFields): Prompt;
   /** Changes `fields` into what the server gets. */
   prepare(fields: RequestFields, options: UpstreamOptions): PreparedRequest;
-  /** Returns a function that adds an event, or a whole reply, to `completion`. */
-  openReply(completion: Completion): (event: Json) => void;
+  /** Returns a function that adds an event, or a whole reply, to `completion`. Its text goes through `addText`. */
+  openReply(completion: Completion, addText: (delta: string) => void): (event: Json) => void;
   toError(status: number, code: string | null, message: string): object;
   /** The event that makes the API's clients throw. */
   toErrorEvent(code: string, message: string): string;

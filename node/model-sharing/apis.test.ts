@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createConversations } from '../conversations.ts';
-import { readRequest } from '../inference-request.ts';
-import { answerOf, createReplyReader } from '../read-reply.ts';
+import { answerOf, createReplyReader } from '../../protocol/models/apis/index.ts';
+import { createConversations } from './conversations.ts';
+import { readRequest } from './inference-request.ts';
 
 const words = (text: string) => fc.constantFrom(...text.split(' '));
 const names = words(

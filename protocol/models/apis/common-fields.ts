@@ -1,5 +1,5 @@
 /** Reads the fields that all APIs share, and those that servers such as llama.cpp accept on every route. */
-import type { Completion, Json, RequestFields } from './model-api.ts';
+import type { Completion, Json, Prompt, PromptMessage, PromptPart, RequestFields } from './model-api.ts';
 
 const limitFields = ['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'] as const;
 /** The other fields of a message, such as its id, differ between the conversations of one task. */
@@ -55,10 +55,67 @@ export function readSystemMessage([first]: readonly Json[]): object | undefined 
 
 /** Adds a tool call, or a further piece of the call with this key. */
 export function addCall({ calls }: Completion, key: unknown, { id, name, input }: Json): void {
-  const call = calls.get(key) ?? { id, name: '', input: '' };
-  call.name += textOf(name) ?? '';
-  call.input += typeof input === 'string' ? input : (JSON.stringify(input ?? undefined) ?? '');
+  const call = calls.get(key) ?? { id: textOf(id) ?? '', name: '', input: '' };
+  call.name = textOf(name) ?? call.name;
+  call.input += toArguments(input);
   calls.set(key, call);
 }
 
 export const describeError = (error: Json): string => textOf(error.message) ?? JSON.stringify(error);
+
+const toArguments = (input: unknown) =>
+  typeof input === 'string' ? input : (JSON.stringify(input ?? undefined) ?? '');
+
+export function toTextParts(content: unknown): PromptPart[] {
+  const text = readText(content);
+  return text === '' ? [] : [{ type: 'text', content: text }];
+}
+
+export function toCallPart({ id, name, input }: Json): PromptPart {
+  return { type: 'tool_call', id: textOf(id) ?? '', name: textOf(name) ?? '', arguments: toArguments(input) };
+}
+
+export function toResultPart(id: unknown, content: unknown): PromptPart {
+  return { type: 'tool_call_response', id: textOf(id) ?? '', response: readText(content) };
+}
+
+/** The text of a message, with the results of its tools. */
+export function joinParts(parts: readonly PromptPart[]): string {
+  const textOfPart = (part: PromptPart) => (part.type === 'text' ? part.content : '');
+  return parts
+    .map((part) => (part.type === 'tool_call_response' ? part.response : textOfPart(part)))
+    .join('');
+}
+
+/** Without `instructions`, the first system message is the system prompt. */
+export function toPrompt(instructions: unknown, messages: readonly PromptMessage[]): Prompt {
+  const given = textOf(readText(instructions));
+  const first = given ? undefined : messages.find(({ role }) => role === 'system' || role === 'developer');
+  const system = given ?? first?.parts.find((part) => part.type === 'text')?.content;
+  return { system, messages: messages.filter((message) => message !== first) };
+}
+
+export function readCost(usage: Json): number | undefined {
+  return Number.isFinite(usage?.cost) && usage.cost >= 0 ? usage.cost : undefined;
+}
+
+export function parseJson(text: string, revive?: Parameters<typeof JSON.parse>[1]): unknown {
+  try {
+    return JSON.parse(text, revive);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reads the body of a request. Returns `undefined` for anything but a JSON object. */
+export function parseFields(text: string): RequestFields | undefined {
+  // A 64-bit seed, or a limit in a schema, must keep its digits.
+  const keepDigits = (_key: string, value: unknown, { source = '' } = {}) =>
+    typeof value === 'number' && /^-?\d{16,}$/.test(source)
+      ? (JSON as unknown as { rawJSON(text: string): unknown }).rawJSON(source)
+      : value;
+
+  const fields = parseJson(text, /[:,[]\s*-?\d{16}/.test(text) ? keepDigits : undefined);
+  const isObject = typeof fields === 'object' && fields !== null && !Array.isArray(fields);
+  return isObject ? (fields as RequestFields) : undefined;
+}

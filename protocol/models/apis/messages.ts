@@ -1,5 +1,5 @@
 /** Anthropic's Messages API. */
-import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
+import type { TokenCounts } from '../model-prices.ts';
 import {
   addCall,
   describeError,
@@ -7,11 +7,16 @@ import {
   limitAnswer,
   listOf,
   readCommonFacts,
+  readCost,
   readText,
   textOf,
+  toCallPart,
   tokensOf,
+  toPrompt,
+  toResultPart,
+  toTextParts,
 } from './common-fields.ts';
-import type { Completion, Json, Media, ModelApi, Turn } from './model-api.ts';
+import type { Completion, Json, Media, ModelApi, PromptMessage, PromptPart, Turn } from './model-api.ts';
 
 const errorTypes = new Map([
   [400, 'invalid_request_error'],
@@ -55,22 +60,25 @@ export const messages: ModelApi = {
     };
   },
 
+  readPrompt: (fields) => toPrompt(fields.system, listOf(fields.messages).map(readMessage)),
+
   prepare(fields, { outputMax }) {
     limitAnswer(fields, 'max_tokens', outputMax);
     return {};
   },
 
-  openReply(completion) {
+  openReply(completion, addText) {
     const usage: Json = Object.create(null);
     return (event) => {
       const message = event.message ?? event;
-      readContent(completion, event, message);
+      readContent(completion, event, message, addText);
       readEnd(completion, event, message);
       if (!message.usage) return;
 
       // The counts are cumulative, and a later event may leave out those that have not changed.
       for (const [name, value] of Object.entries(message.usage)) if (value) usage[name] = value;
       completion.usage = readUsage(usage);
+      completion.cost = readCost(message.usage) ?? completion.cost;
       completion.isUsagePartial = event.type === 'message_start';
     };
   },
@@ -91,6 +99,18 @@ function readTurn({ role, content }: Json): Turn {
   return { role, text: readText(content), callId: blocks.find(({ type }) => type === 'tool_use')?.id };
 }
 
+function readMessage({ role, content }: Json): PromptMessage {
+  const parts = isText(content) ? toTextParts(content) : listOf(content).flatMap(readPart);
+  return { role: textOf(role) ?? 'user', parts };
+}
+
+function readPart(block: Json): PromptPart[] {
+  if (block.type === 'tool_use') return [toCallPart(block)];
+  return block.type === 'tool_result'
+    ? [toResultPart(block.tool_use_id, block.content)]
+    : toTextParts(block.text);
+}
+
 function readMedia({ type, source, content }: Json, depth: number): Media[] {
   if (type === 'image') return [{ kind: 'image', data: source?.data }];
   if (type === 'document' && !['text', 'content'].includes(source?.type))
@@ -105,19 +125,32 @@ function readAccountState(block: Json): unknown {
   return block.type === 'redacted_thinking' ? block.data : (block.signature ?? block.encrypted_content);
 }
 
-function readContent(completion: Completion, event: Json, message: Json): void {
+function readContent(
+  completion: Completion,
+  event: Json,
+  message: Json,
+  addText: (delta: string) => void,
+): void {
   completion.id ??= textOf(message.id);
+  completion.model ??= textOf(message.model);
   completion.accountState.push(...[message.id, (event.delta ?? message).container?.id].filter(isText));
 
-  for (const [at, block] of listOf(message.content).entries()) readBlock(completion, at, block);
-  if (event.content_block) readBlock(completion, event.index, { ...event.content_block, input: '' });
-  if (event.type !== 'message_delta' && event.delta) readBlock(completion, event.index, event.delta);
+  const read = (index: unknown, block: Json) => {
+    readBlock(completion, index, block);
+    addText(textOf(block.text) ?? '');
+  };
+  for (const [at, block] of listOf(message.content).entries()) read(at, block);
+  if (event.content_block) read(event.index, { ...event.content_block, input: '' });
+  if (event.type !== 'message_delta' && event.delta) read(event.index, event.delta);
+
+  // A call without arguments has no pieces.
+  const ended = event.type === 'content_block_stop' ? completion.calls.get(event.index) : undefined;
+  if (ended !== undefined) ended.input ||= '{}';
 }
 
 /** Reads a whole block, its start, or a further piece of it. */
 function readBlock(completion: Completion, index: unknown, block: Json): void {
   if (block.text !== '') completion.contentCount += 1;
-  completion.text += textOf(block.text) ?? '';
 
   if (block.type === 'tool_use') addCall(completion, index, block);
   else if (completion.calls.has(index)) addCall(completion, index, { input: block.partial_json });
@@ -129,6 +162,7 @@ function readBlock(completion: Completion, index: unknown, block: Json): void {
 function readEnd(completion: Completion, event: Json, message: Json): void {
   const reason = (event.delta ?? message).stop_reason;
   if (reason) completion.stop = limitReasons.includes(reason) ? 'limit' : 'done';
+  if (reason === 'refusal') completion.isFiltered = true;
   if (event.type === 'message_stop') completion.isEnded = true;
   if (!event.error && event.type !== 'error') return;
 

@@ -1,14 +1,19 @@
 /** OpenAI's chat completions, with the text completions and embeddings that have the same usage and errors. */
-import { maxTokensRefusal } from '../../../protocol/models/shared-models.ts';
+import { maxTokensRefusal } from '../shared-models.ts';
 import {
   addCall,
   isText,
   limitAnswer,
   listOf,
   readCommonFacts,
+  readCost,
   readSystemMessage,
   readText,
   textOf,
+  toCallPart,
+  toPrompt,
+  toResultPart,
+  toTextParts,
 } from './common-fields.ts';
 import type {
   Completion,
@@ -16,6 +21,7 @@ import type {
   Media,
   ModelApi,
   PreparedRequest,
+  PromptMessage,
   RequestFields,
   Turn,
   UpstreamOptions,
@@ -41,13 +47,23 @@ export const chatCompletions: ModelApi = {
     };
   },
 
+  readPrompt({ prompt, messages }) {
+    const given = isText(prompt) ? [{ role: 'user', content: prompt }] : listOf(messages);
+    return toPrompt(undefined, given.map(readMessage));
+  },
+
   prepare,
 
-  openReply: (completion) => (event) => {
-    completion.id ??= textOf(event.id);
-    completion.usage = readUsage(event.usage) ?? completion.usage;
-    if (event.error || event.type === 'error') completion.fault ??= readFault(event.error || event);
-    for (const choice of listOf(event.choices)) readChoice(completion, choice);
+  openReply(completion, addText) {
+    const addPiece = openCalls(completion);
+    return (event) => {
+      completion.id ??= textOf(event.id);
+      completion.model ??= textOf(event.model);
+      completion.usage = readUsage(event.usage) ?? completion.usage;
+      completion.cost = readCost(event.usage) ?? completion.cost;
+      if (event.error || event.type === 'error') completion.fault ??= readFault(event.error || event);
+      for (const choice of listOf(event.choices)) readChoice(completion, choice, { addText, addPiece });
+    };
   },
 
   toErrorEvent: (code, message) => `data: ${JSON.stringify(openAi.toError(502, code, message))}\n\n`,
@@ -57,6 +73,32 @@ function readTurn({ role, content, tool_calls: calls }: Json): Turn {
   if (role === 'tool' || role === 'function') return { role: 'tool', text: '' };
   if (role !== 'user' && role !== 'assistant') return { role: 'system', text: '' };
   return { role, text: readText(content), callId: listOf(calls)[0]?.id };
+}
+
+function readMessage({ role, content, tool_calls: calls, tool_call_id: id }: Json): PromptMessage {
+  if (role === 'tool') return { role, parts: [toResultPart(id, content)] };
+  const called = listOf(calls).map((call) => toCallPart(readCall(call)));
+  return { role: textOf(role) ?? 'user', parts: [...toTextParts(content), ...called] };
+}
+
+function readCall(call: Json) {
+  const tool = Object(call.function ?? call.custom);
+  return { id: textOf(call.id), name: textOf(tool.name), input: tool.arguments ?? tool.input };
+}
+
+/** Returns a function that adds a piece of a tool call. Some servers give parallel calls one index, or none. */
+function openCalls(completion: Completion): (piece: Json, isWhole: boolean) => void {
+  const keyByIndex = new Map<unknown, number>();
+
+  return (piece, isWhole) => {
+    const call = readCall(piece);
+    const index = piece.index ?? undefined;
+    const open = completion.calls.get(keyByIndex.get(index));
+    const isNext =
+      call.id === undefined ? index === undefined && call.name !== undefined : call.id !== open?.id;
+    if (isWhole || isNext || open === undefined) keyByIndex.set(index, completion.calls.size);
+    addCall(completion, keyByIndex.get(index), call);
+  };
 }
 
 function readMedia(part: Json): Media[] {
@@ -101,12 +143,10 @@ function prepare(
   }
   setLimit();
 
-  const { stream_options: given } = fields;
-  const addsUsage = fields.stream === true && Object(given).include_usage !== true;
-  if (addsUsage) fields.stream_options = { ...Object(given), include_usage: true };
+  const usage = askForUsage(fields);
 
   return {
-    isHidden: (event) => addsUsage && event.choices?.length === 0 && Boolean(event.usage) && !event.error,
+    ...usage,
     adapt(refusal) {
       if (isChat && 'max_tokens' in fields && maxTokensRefusal.test(refusal)) {
         refusedFields.add('max_tokens');
@@ -114,30 +154,42 @@ function prepare(
         return true;
       }
 
-      // Some servers do not know `stream_options`.
-      if (fields.stream_options === given) return false;
+      return usage?.adapt(refusal) ?? false;
+    },
+  };
+}
+
+/** A stream states its usage only on request. Returns `undefined` if `fields` need no change for that. */
+export function askForUsage(fields: RequestFields): Required<PreparedRequest> | undefined {
+  const { stream_options: given } = fields;
+  if (fields.stream !== true || Object(given).include_usage === true) return undefined;
+  fields.stream_options = { ...Object(given), include_usage: true };
+
+  return {
+    isHidden: (event) => event.choices?.length === 0 && Boolean(event.usage) && !event.error,
+    // Some servers do not know the field.
+    adapt(refusal) {
+      if (fields.stream_options === given || !/stream_options|include_usage/.test(refusal)) return false;
       fields.stream_options = given;
       return true;
     },
   };
 }
 
-function readChoice(completion: Completion, choice: Json): void {
+interface Sinks {
+  addText(delta: string): void;
+  addPiece(piece: Json, isWhole: boolean): void;
+}
+
+function readChoice(completion: Completion, choice: Json, { addText, addPiece }: Sinks): void {
   const message = Object(choice.message ?? choice.delta);
   if (isText(choice.text) || hasContent(message)) completion.contentCount += 1;
   for (const state of readAccountState(message)) completion.accountState.push(state);
   if (choice.index) return;
 
-  completion.text += readText(message.content ?? choice.text);
+  addText(readText(message.content ?? choice.text));
   if (isText(message.refusal)) completion.refusal = (completion.refusal ?? '') + message.refusal;
-  for (const [at, call] of listOf(message.tool_calls).entries()) {
-    const tool = Object(call.function ?? call.custom);
-    addCall(completion, call.index ?? call.id ?? at, {
-      id: call.id,
-      name: tool.name,
-      input: tool.arguments ?? tool.input,
-    });
-  }
+  for (const piece of listOf(message.tool_calls)) addPiece(piece, !choice.delta);
   const { function_call: legacy } = message;
   if (legacy) addCall(completion, 'function', { name: legacy.name, input: legacy.arguments });
 
