@@ -1,7 +1,7 @@
 /** Chooses the one instance of an agent that handles an event. `python/ampmesh/connection/instances.py` does the same. */
 import type { Did } from '../../protocol/brand.ts';
 import { hashShare } from '../../protocol/collections/hash-share.ts';
-import type { AttachedAgent, Query } from '../connection/index.ts';
+import { type AttachedAgent, listServing, type Query } from '../connection/index.ts';
 import { readSurely } from './reconnect.ts';
 import type { AgentDefinition, Self } from './types.ts';
 
@@ -29,7 +29,12 @@ export function describeUndecided(definition: AgentDefinition): string | undefin
   return `Every replica of ${definition.name} would handle each event. For one replica, give it \`runOnce: ['${kinds.join("', '")}']\`. For all, as a cache needs, give it \`runOnce: []\`.`;
 }
 
-/** All instances see the event, and agree without a message, by rendezvous hashing. */
+/** All instances see the event, and agree without a message, by rendezvous hashing over those that are online. */
+export async function isOwnTurn(self: Self, event: string): Promise<boolean> {
+  const serving = listServing(await readInstances(self)).map(({ did }) => did);
+  return (chooseInstance(event, serving) ?? self.agent.did) === self.agent.did;
+}
+
 export function chooseInstance(event: string, dids: readonly Did[]): Did | undefined {
   const rank = (did: Did) => hashShare(`${event} ${did}`);
   return dids.toSorted((a, b) => rank(a) - rank(b))[0];

@@ -5,8 +5,7 @@
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { listServing } from '../connection/index.ts';
-import { chooseInstance, readInstances } from './run-once.ts';
+import { chooseInstance, isOwnTurn, readInstances } from './run-once.ts';
 import type { Self } from './types.ts';
 
 export interface SharedEvent {
@@ -62,10 +61,8 @@ export class SharedEvents {
 
   /** Runs the event if it is this replica's turn, and otherwise keeps it. @param turn chooses the replica */
   async take(turn: string, event: SharedEvent, run: () => Promise<unknown>): Promise<void> {
-    const serving = listServing(await readInstances(this.#self)).map(({ did }) => did);
-    const { did } = this.#self.agent;
     // A replica that has asked about the event may have taken it over since.
-    const isOwn = (chooseInstance(turn, serving) ?? did) === did && !covers(this.#othersKnow, event);
+    const isOwn = (await isOwnTurn(this.#self, turn)) && !covers(this.#othersKnow, event);
     if (isOwn) return this.#run(event, run);
     if (covers(this.#done, event)) return;
 

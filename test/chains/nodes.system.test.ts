@@ -1,5 +1,3 @@
-/** Loops on real nodes: what the commands show, thin agents, and a keepers' leader of 0.11.0. */
-import { join } from 'node:path';
 import { type AgentDefinition, defineAgent } from 'ampmesh';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, startAgents } from '../../client.ts';

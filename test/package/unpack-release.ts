@@ -61,9 +61,8 @@ export async function importPeer(release: Release): Promise<typeof createMeshPee
   return (components, init) => {
     const graphHost = components.graphHost && { ...components.graphHost, listOlderNodes: () => [] };
     const peer = module.createMeshPeer({ ...components, graphHost }, init);
-    // The simulator calls these, and releases before 0.11.0 lack them.
+    // The simulator calls this, and releases before 0.11.0 lack it.
     peer.agents.admitJoin ??= () => ({ ok: true });
-    peer.agents.listJoinFeatures ??= () => [];
     return peer;
   };
 }

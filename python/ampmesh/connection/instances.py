@@ -75,8 +75,13 @@ async def _list_named(connection: Connection, did: str) -> list[Message]:
     return list(found["items"])
 
 
+async def is_own_turn(connection: Connection, event: str) -> bool:
+    """Whether this instance handles an event that all instances see. They agree by rendezvous hashing."""
+    dids = [one["did"] for one in list_serving(await read_instances(connection))]
+    return choose_instance(event, dids) in (connection.did, None)
+
+
 def choose_instance(event: str, dids: Iterable[str]) -> str | None:
-    """All instances see the event, and agree without a message, by rendezvous hashing."""
     return min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest(), default=None)
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from ..calls.failover import call_replicas, failure_of
 from ..calls.outgoing import OutgoingCalls, Request
-from ..connection.instances import choose_instance, list_serving, read_instances
+from ..connection.instances import choose_instance, is_own_turn, read_instances
 from ..protocol.wire import AmpError, Message
 from .directory import Replica
 from .keyed.texts import warn_once
@@ -50,10 +50,8 @@ class SharedEvents:
 
     async def take(self, turn: str, event: SharedEvent) -> None:
         """Runs the event if it is this replica's turn, and otherwise keeps it. `turn` chooses the replica."""
-        serving = [one["did"] for one in list_serving(await read_instances(self._connection))]
-        is_own_turn = choose_instance(turn, serving) in (self._connection.did, None)
         # A replica that has asked about the event may have taken it over since.
-        if is_own_turn and self._others_know.get(event.key, -1) < event.at:
+        if await is_own_turn(self._connection, turn) and self._others_know.get(event.key, -1) < event.at:
             return await self._run(event)
         if self._done.get(event.key, -1) >= event.at:
             return
