@@ -7,7 +7,13 @@ import type { Did } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
-import { documentsCapability, documentsTag, modelsTag, toolsTag } from '../protocol/own-marks.ts';
+import {
+  agentSkillTag,
+  documentsCapability,
+  documentsTag,
+  modelsTag,
+  toolsTag,
+} from '../protocol/own-marks.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { attachmentSchema } from '../protocol/records.ts';
 import type { Verified } from '../protocol/signing/signing.ts';
@@ -205,8 +211,16 @@ export function resourceTagOf({
   return tags?.find((tag) => tag === documentsTag || tag === modelsTag || tag === toolsTag);
 }
 
-/** Whether the record is a model, a tool or one topic of an owner's summary. Lists of capabilities leave these out. */
+export function isAgentSkill({ tags }: Pick<CapabilityRecord, 'tags'>): boolean {
+  return tags?.includes(agentSkillTag) === true;
+}
+
+/**
+ * Whether the record is a model, a tool, one topic of an owner's summary, or a skill that is named after its agent. Lists
+ * of capabilities leave these out.
+ */
 export function isUnlisted(record: Pick<CapabilityRecord, 'tags' | 'capability'>): boolean {
+  if (isAgentSkill(record)) return true;
   return resourceTagOf(record) !== undefined && record.capability !== documentsCapability.capability;
 }
 

@@ -5,7 +5,7 @@ import type { Did, NodeId } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import * as f from '../protocol/message-fields.ts';
 import type { LookupHop } from '../protocol/ports.ts';
-import { type CapabilityRecord, examplesOf, resourceTagOf } from './capability-record.ts';
+import { type CapabilityRecord, examplesOf, isAgentSkill, resourceTagOf } from './capability-record.ts';
 import { multilingualSpace, sentenceSpace } from './embed/index.ts';
 import { discoveryLimits } from './limits.ts';
 import type { RankFactors } from './rank.ts';
@@ -199,6 +199,7 @@ export function passesFilter(
 ): boolean {
   if (record.withdrawn === true || load === undefined) return false;
   if (resourceTagOf(record) !== resourceTagOf(filter ?? {})) return false;
+  if (isAgentSkill(record) && skillTagOf(filter) === undefined) return false;
   if (filter === undefined) return true;
   return (
     load <= (filter.loadMax ?? 1) &&

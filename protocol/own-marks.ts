@@ -101,6 +101,8 @@ export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | un
 
 /** Among the tags of a capability that may have effects. A question runs it only if it names the agent. */
 export const effectsTag = 'amp/effects';
+/** Among the tags of a skill that is named after its agent. Only its name finds it, because the agent describes itself. */
+export const agentSkillTag = 'amp/agent';
 /** Part of the capability version of a program that does not repeat an interrupted task. */
 export const atMostOnceVersion = 'at-most-once';
 

@@ -73,6 +73,8 @@ export interface AttachedAgent {
   /** It is a source on another machine, which is serve-only. */
   readonly isServeOnly?: boolean;
   readonly isOnline: boolean;
+  /** Set if it has left without withdrawing these skills, while its node runs or has stopped in order. */
+  readonly away?: { readonly forMs: number; readonly skills: readonly string[] };
   /** Both are set while the agent's machine is silent. */
   readonly verdict?: 'suspect' | 'lost';
   readonly machine?: string;

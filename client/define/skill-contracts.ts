@@ -1,6 +1,7 @@
 /** What a caller without a skill's definition needs to know about it. It is read from the skill's capability. */
 import { callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { environmentOf } from '../../protocol/identity/environment.ts';
+import { agentSkillTag } from '../../protocol/own-marks.ts';
 import type { Agent, FoundSkill } from '../connection/index.ts';
 import { tagOf } from './define-skill.ts';
 import type { JsonSchema } from './json-schema.ts';
@@ -33,6 +34,14 @@ export function isTypedRecord(record: FoundSkill['hits'][number]['record']): boo
   return Reflect.get(record, 'input') !== undefined || letters.includes('i');
 }
 
+/** An LLM agent or a command is no replica of a defined skill that has its name. */
+export function preferDefined<
+  Hit extends { readonly record: { readonly tags?: readonly string[] | undefined } },
+>(hits: readonly Hit[]): readonly Hit[] {
+  const defined = hits.filter(({ record }) => !record.tags?.includes(agentSkillTag));
+  return defined.length > 0 ? defined : hits;
+}
+
 /** Returns one contract for each replica of the skill, or of all skills, in the agent's environment. */
 export async function findContracts(agent: Agent, name?: string) {
   const environment = environmentOf(agent.name);
@@ -40,7 +49,7 @@ export async function findContracts(agent: Agent, name?: string) {
   const terms = { limit: name === undefined ? contractsMax : 10, similarityMin: 0, filter: { tags: [tag] } };
   const found: readonly FoundSkill[] = await agent.discover(`${tag} ${callsTag}`, terms);
 
-  const hits = found.flatMap((one) => one.hits);
+  const hits = preferDefined(found.flatMap((one) => one.hits));
   const contracts = hits.flatMap(({ agent: did, capability, record }): SkillContract | [] => {
     const { text, tags = [], input, output } = record as typeof record & SkillContract['schemas'];
     if (!tags.includes(`skill:${capability}${environment && `~${environment}`}`)) return [];

@@ -12,7 +12,8 @@ import type { SealedAnnex } from '../vector-annex.ts';
 /** The busy and offline agents listed in a node's last heartbeat. */
 export interface Named {
   readonly loads: ReadonlyMap<string, number>;
-  readonly away: ReadonlySet<string>;
+  /** Since when heartbeats have listed each one. */
+  readonly away: ReadonlyMap<string, number>;
 }
 
 export interface KnownNode {

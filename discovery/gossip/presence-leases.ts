@@ -78,6 +78,14 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     return known?.named?.away.has(agent) === true ? undefined : (known?.named?.loads.get(agent) ?? 0);
   }
 
+  /** When an agent left that node, or the node stopped in order. `undefined` if it is there, or its node has crashed. */
+  leftAt(agent: string, node: NodeId, nowMs: number): number | undefined {
+    const { beacon, named } = this.#nodes.get(node) ?? {};
+    const listedAt = named?.away.get(agent);
+    if (beacon?.body.leaving === true) return listedAt ?? beacon.body.at;
+    return this.isUp(node, nowMs) ? listedAt : undefined;
+  }
+
   beaconOf(node: NodeId): Verified<SealedBeacon> | undefined {
     return this.#nodes.get(node)?.beacon;
   }
@@ -147,7 +155,8 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     // An earlier heartbeat may have had a longer lease than this one.
     const forgetAtMs = Math.max(atMs, body.at) + leaseMsOf(body) + limits.clockSkewMs;
     known.forgetAtMs = Math.max(known.forgetAtMs, forgetAtMs);
-    known.named = namedIn(body);
+    // The first heartbeat does not tell when its agents left.
+    known.named = namedIn(body, known.named, last === undefined ? Number.NEGATIVE_INFINITY : atMs);
     const effects: PresenceEffect[] = [];
     if (wasUp !== known.isUp) effects.push(this.#change(node, known.isUp));
     this.#setTimer(dueAtOf(known), effects);
@@ -211,10 +220,14 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
   }
 }
 
-function namedIn({ busy, away }: SealedBeacon['body']): Named | undefined {
+function namedIn(
+  { busy, away }: SealedBeacon['body'],
+  before: Named | undefined,
+  atMs: number,
+): Named | undefined {
   if (busy === undefined && away === undefined) return undefined;
   const loads = new Map((busy ?? []).map((entry) => [entry.agent as string, entry.load]));
-  return { loads, away: new Set(away) };
+  return { loads, away: new Map(away?.map((agent) => [agent, before?.away.get(agent) ?? atMs])) };
 }
 
 function dueAtOf(lease: KnownNode): number {

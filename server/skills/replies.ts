@@ -117,7 +117,7 @@ export async function sendFailure(response: Response, { code, message, facts }: 
   if (response.headersSent) response.end(toEvent('failed', body));
   else
     response
-      .status(kind === 'invalid' ? 400 : (statuses[code] ?? 502))
+      .status(kind === 'invalid' ? 400 : facts.isAway === true ? 503 : (statuses[code] ?? 502))
       .type('json')
       .send(body);
 }

@@ -1,5 +1,6 @@
 /** Agents with what they announce to the whole mesh, their record and their costs. */
 
+import { isAgentSkill } from '../../discovery/capability-record.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
@@ -18,7 +19,7 @@ import type { Traffic } from './traffic.ts';
 export const listPublic = ({ peer }: Observability) =>
   [...peer.capabilities.index.records()]
     .map(({ body }) => body)
-    .filter(({ audience, capability }) => audience === 'mesh' && !isProofCapability(capability));
+    .filter((one) => one.audience === 'mesh' && !isProofCapability(one.capability) && !isAgentSkill(one));
 
 export function showAgents(
   observability: Observability,

@@ -3,7 +3,7 @@
  * each task.
  */
 
-import { serveWork } from '../../../client/define/index.ts';
+import { serveAsSkill } from '../../../client/define/index.ts';
 import {
   findOwnSkills,
   offerAsCoder,
@@ -11,6 +11,7 @@ import {
   plainConfidence,
   reasonOf,
   repeatedTaskNotice,
+  reportUnknown,
   sendOrReport,
   type TeamContent,
   unknownOutcomeReason,
@@ -73,7 +74,9 @@ export function kindOfMember(
           if (skills.length === 0 && called.length > 0) return { refuse: 'nothing that I announced' };
           return { skills, confidence: plainConfidence, quality: plainConfidence };
         },
-        work(work) {
+        async work(work) {
+          // The program may have a provider of its own.
+          await reportUnknown(agent);
           if (recordStart(seat, work)) {
             if (hasEffects && !isIdempotent) throw new Error(unknownOutcomeReason);
             notifyRequester(agent, work, repeatedTaskNotice);
@@ -81,12 +84,20 @@ export function kindOfMember(
           return doTask(worker, work, seat);
         },
       };
-      const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
+      const service = serveAsSkill(agent, handler, {
+        description: can[0] ?? worker.name,
+        readOnly: !hasEffects,
+        idempotent: isIdempotent || !hasEffects,
+        concurrencyMax: worker.concurrencyMax,
+        store,
+        warn,
+      });
+      service.announce();
       const stopOffering = hasEffects
         ? offerIfNamed(agent)
         : findObstacle === undefined
           ? offerForAsks(agent, threshold, isPure)
-          : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => service.runningCount > 0 });
+          : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => !service.isIdle() });
       if (hasEffects) seat.onHealth?.({ summary: effectsSummary });
       const votes = serveVotes(worker, seat, isVoter);
       seat.onDrain(async () => {

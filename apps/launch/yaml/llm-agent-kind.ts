@@ -162,6 +162,7 @@ export async function openModelKind(
       const stop = serveModel(agent, {
         ...file,
         ...common,
+        isCallable: true,
         requires,
         documents: shared?.source,
         attachmentReader,

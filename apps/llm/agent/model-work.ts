@@ -2,7 +2,14 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Answer, Question } from '../../../client/decisions/index.ts';
-import { abstainFor, readVoteBounds, type Thought, think, whileWanted } from '../../../client/internal.ts';
+import {
+  abstainFor,
+  readVoteBounds,
+  readWorkScope,
+  type Thought,
+  think,
+  whileWanted,
+} from '../../../client/internal.ts';
 import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
@@ -96,7 +103,7 @@ export function createModelWorker(
     },
     async work(work) {
       const callContext = callContextFor(work, init.onNote);
-      const account = readAccount(work.mail?.facts.tracestate);
+      const account = readAccount(readWorkScope()?.tracestate);
       init.onNote?.(`works on a task: ${oneLine(callContext.request, 60)}`);
       try {
         return (

@@ -1,7 +1,7 @@
 /** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import { serveWork } from '../../../client/define/index.ts';
+import { serveAsSkill } from '../../../client/define/index.ts';
 import { answerBallots } from '../../../client/internal.ts';
 import { type Expert, type StopServing, serveJobs } from '../../jobs/job/index.ts';
 import { onDebate } from '../../patterns/index.ts';
@@ -28,7 +28,15 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   ];
   const role = createTeamRole(agent, agentLoop, init);
   const jobs = serveJobs(agent, { ...role, bidders: [role] }, { ...init, callMs: waitingMsMax });
-  const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
+  const work = serveAsSkill(agent, createModelWorker({ agent, agentLoop, callTool }, init), {
+    description: init.can,
+    isPaused: init.isPaused,
+    ...(init.store && { store: init.store }),
+    // Its tools have their own approvals.
+    llm: 'allow',
+    warn: (line) => init.onProblem?.(line),
+  });
+  if (init.isCallable) work.announce();
   endings.push(
     jobs,
     answerBroadcasts(agent, init),

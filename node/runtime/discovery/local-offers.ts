@@ -3,7 +3,7 @@
  * at once.
  */
 
-import { type CapabilityRecord, resourceTagOf } from '../../../discovery/capability-record.ts';
+import { type CapabilityRecord, isAgentSkill, resourceTagOf } from '../../../discovery/capability-record.ts';
 import { dot } from '../../../discovery/dht/bucket-keys.ts';
 import { embedWords } from '../../../discovery/layered-vector.ts';
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
@@ -36,7 +36,7 @@ export class LocalOffers {
   set(record: CapabilityRecord, isOffered: boolean): void {
     const agent = record.agent as Did;
     const own = this.#offers.get(agent) ?? new CompactMap<string, Offer>();
-    if (isOffered && resourceTagOf(record) === undefined)
+    if (isOffered && resourceTagOf(record) === undefined && !isAgentSkill(record))
       own.set(record.capability, { vector: embedWords(this.#vectors, record), record });
     else own.delete(record.capability);
 

@@ -19,6 +19,7 @@ MASKED_LENGTH_MIN = 6
 TOOLS_TAG = "amp/tools"
 # Tags of a skill's capability.
 CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/audience"
+AGENT_SKILL_TAG = "amp/agent"
 # In the `ext` of an award that stands for a call, and the only key of content that holds a payload as text.
 CALL_MARK = "amp/call"
 # Under `ext` of a result: its task was delivered again, so an earlier process of the worker may have begun it.
