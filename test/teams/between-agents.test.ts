@@ -107,6 +107,7 @@ describe('a contract', () => {
     const second = serveContracts(worker, answerOnce, { store: stores.worker });
     // The requester's process has ended too, so this result is not received.
     await finished.promise;
+    await new Promise((resolve) => setImmediate(resolve));
     second();
     const third = serveContracts(worker, answerOnce, { store: stores.worker });
     const [outcome] = await Promise.all(

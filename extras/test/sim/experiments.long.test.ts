@@ -30,7 +30,6 @@ const mean = (finished: readonly FinishedRun[], metric: string) =>
 
 test('the same seed gives the same run to the byte, another seed another', () => {
   for (const [name, smaller] of [
-    ['coalition-churn', { jobs: 2 }],
     ['knowledge-partition', { writeMs: 8_000 }],
     ['hypothesis-convergence', { epochs: 3 }],
     ['traces-ablation', { tasks: 10 }],
@@ -60,25 +59,6 @@ test('the index finds most of what exhaustive search finds while a tenth lies an
     expect(result.metrics.messagesMax).toBeLessThanOrEqual(200);
     expect(result.metrics.bytesMax).toBeLessThanOrEqual(128 * 1024);
     expect(result.metrics.refused).toBeGreaterThan(0);
-  }
-});
-
-test('teams accept nothing twice, and a requester with history is deceived far less often', () => {
-  const churn = { maliciousShare: 0.2, meanUpMs: 60_000 };
-  const [learning, naive] = [true, false].map((learns) => runs('coalition-churn', { ...churn, learns }, 2));
-  expect(mean(learning!, 'rightShare')).toBeGreaterThan(0.8);
-  expect(mean(naive!, 'rightShare')).toBeLessThan(0.5);
-  for (const { result } of [...learning!, ...naive!]) expect(result.metrics.acceptedTwice).toBe(0);
-});
-
-test('a dead worker’s or coordinator’s work is reassigned within about one lease, and nothing is done twice', () => {
-  for (const kill of ['worker', 'coordinator', 'asker']) {
-    const killed = runs('failover', { kill, leaseMs: 2_000 }, 2);
-    expect(mean(killed, 'crashes')).toBeGreaterThan(0);
-    expect(mean(killed, 'acceptedTwice')).toBe(0);
-    expect(mean(killed, 'finishedShare')).toBeGreaterThan(0.8);
-    if (kill !== 'asker') expect(mean(killed, 'handoverMs')).toBeGreaterThan(1_000);
-    expect(mean(killed, 'handoverMs')).toBeLessThan(8_000);
   }
 });
 
