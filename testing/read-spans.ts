@@ -37,7 +37,7 @@ const spanForm = z.union([otlpSpan, phoenixSpan]);
 /** Returns them in the order of their start. */
 export function readSpans(exported: string): readonly ExportedSpan[] {
   if (typeof exported !== 'string') fail('`readTrace` takes the text of a file.', 'debug');
-  const documents = parseDocuments(exported);
+  const documents = parseDocuments(exported.replace(/^\ufeff/, ''));
   // A viewer's API returns one page at a time.
   if (documents.length === 1 && z.object({ next_cursor: z.string() }).safeParse(documents[0]).success)
     fail('The text has only one page of the spans. Export them with a larger `limit`.', 'debug');
@@ -56,11 +56,9 @@ function parseDocuments(text: string): unknown[] {
 function parseLine(line: string, number: number): unknown {
   try {
     return JSON.parse(line);
-  } catch {
-    return fail(
-      `Line ${number} of the spans is no JSON. \`readTrace\` takes the text of a file, not its path.`,
-      'debug',
-    );
+  } catch (error) {
+    const todo = '`readTrace` takes the whole text of a file, not its path.';
+    return fail(`Line ${number} of the spans is no JSON: ${(error as Error).message}. ${todo}`, 'debug');
   }
 }
 

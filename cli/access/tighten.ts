@@ -154,9 +154,7 @@ export function describeWeakSpots(
   if (older.length > 0)
     lines.push(`Warning: these nodes do not enforce the limits until you upgrade them: ${older.join(', ')}.`);
   if (silent.length > 0)
-    lines.push(
-      `These nodes do not answer, and enforce the limits only from release ${hasServers ? '0.9.0' : '0.7.0'}: ${silent.join(', ')}.`,
-    );
+    lines.push(`These nodes do not answer, and get the limits when they are back: ${silent.join(', ')}.`);
   if (trustedCount < keepersWanted)
     lines.push(
       `Only ${countOf(trustedCount, 'trusted machine')} can store jobs and queues. To survive the loss of one, you need ${keepersWanted}.`,

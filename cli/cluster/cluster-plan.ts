@@ -1,7 +1,9 @@
 /** What a cluster's head stores, what it sends to each host, and what a host reports. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { findJobCluster } from '../../migrations/slurm-job.ts';
 import { machineName, sharedFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -101,9 +103,10 @@ export function readPlan(folder: string): ClusterPlan | undefined {
   const file = join(folder, 'plan.json');
   if (!existsSync(file)) return undefined;
   const plan = planSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
-  // Release 0.5.0 did not store the job's cluster.
-  const named = /(?:^|\s)(?:--clusters?[= ]|-M ?)(?!all\b)([\w.-]+)(?=\s|$)/.exec(plan.sbatch ?? '')?.[1];
-  return { ...plan, job: plan.job && { ...plan.job, cluster: plan.job.cluster ?? named } };
+  return {
+    ...plan,
+    job: plan.job && { ...plan.job, cluster: plan.job.cluster ?? findJobCluster(plan.sbatch) },
+  };
 }
 
 export function savePlan(folder: string, plan: ClusterPlan): void {

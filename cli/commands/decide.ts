@@ -36,7 +36,7 @@ export function addDecideCommand(program: Command): void {
 
 type Listed = Partial<DecisionOutcome> &
   Pick<DecisionOutcome, 'decision' | 'outcome'> & {
-    /** Absent up to 0.8.0. */
+    /** Absent in the stored outcomes of releases up to 0.8.0. */
     readonly ballots?: readonly VoterChoice[];
   };
 

@@ -29,7 +29,7 @@ export function markOfWrite<Mark extends { readonly epoch: string; readonly at: 
 ): Mark {
   if (keys.at(-1) !== copyTimesKey) return mark;
 
-  // Release 0.9.0 copies the list like any entry, so it counts only in its own epoch.
+  // A stored checkpoint of 0.9.0 has copied the list like any entry, so it counts only in its own epoch.
   const { epoch, times } = Object(update.structs.at(-1)!.value);
   if (epoch !== mark.epoch || !Array.isArray(times)) return mark;
 

@@ -14,7 +14,7 @@ import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord 
 
 /** The text of a question may be private, so it is never the kind of a task. */
 export const questionKind = 'question';
-/** Every other kind has this prefix, and then names skills. Up to release 0.10.0, it was the start of a goal. */
+/** Every other kind has this prefix, and then names skills. In signed records up to 0.10.0, it is the start of a goal. */
 export const skillsKindPrefix = 'skills:';
 const nodeDomain = 'amp/1/play-node';
 

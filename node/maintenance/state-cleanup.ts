@@ -1,4 +1,7 @@
 /** Frees the files of replaced states, and removes erased keys from this node's log and database. */
+
+import { isEarlierStateFile } from '../../migrations/state-files.ts';
+import { singleUseMark } from '../../protocol/calls/index.ts';
 import type { Clock } from '../../protocol/ports.ts';
 import { erasureKey, keeperBuckets, scrubbedKey } from '../../protocol/raft/index.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
@@ -6,7 +9,6 @@ import { type BlobStore, sha256Pattern } from '../blobs/blob-store.ts';
 import { forgetDeletedBlobs } from '../quotas/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { fileGraceMs } from '../runtime/replication/index.ts';
-import { isEarlierStateFile, isSingleUseFile } from './state-file-kind.ts';
 
 interface StateCleanupParts {
   readonly clock: Clock;
@@ -46,7 +48,7 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
     peer.events.note({ kind: 'upkeep', chore: 'states', problem: String(error) });
   }
 
-  /** A file of release 0.6.0 waits for a sweep, because a later state may have the same content. */
+  /** A file without the mark waits for a sweep, because a later state may have the same content. */
   function release(sha256: string): void {
     if (!sha256Pattern.test(sha256) || !isSingleUseFile(blobs, sha256) || keeping.needsFile(sha256)) return;
     blobs.remove(sha256);
@@ -117,4 +119,10 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
   }
 
   return { sweep };
+}
+
+/** Such a file is a JSON string that holds a JSON object, whose first field is the mark. */
+function isSingleUseFile(blobs: BlobStore, sha256: string): boolean {
+  const start = `"{\\"${singleUseMark}\\":`;
+  return blobs.readStart(sha256, start.length) === start;
 }

@@ -1,13 +1,11 @@
 /** Maintenance of the knowledge graph's stored rows. */
 
 import { frameBucket, newerFormatOf, readRow, writerBucket } from '../../crdt/replica/index.ts';
+import { newerFormat } from '../../migrations/store-formats.ts';
 import type { Keys, Store, StoredRow } from '../../protocol/ports.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
-import { newerFormat } from '../adapters/store-formats.ts';
 
 const pageRows = 2_000;
-/** Up to release 0.6.0, the vectors of claims were in the store. */
-const vectorBucket = 'memory-vector';
 const asideBucket = 'frames-aside-1';
 
 /**
@@ -23,7 +21,6 @@ export function prepareMemory(store: SqliteStore): void {
         if (format !== undefined) throw newerFormat(store.file, frameBucket, format);
   });
   deleteRows(store, writerBucket);
-  deleteRows(store, vectorBucket);
 }
 
 /**

@@ -95,7 +95,6 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
     const { askedAt } = report;
     const signal = AbortSignal.timeout(reportTimeoutMs);
     const stream = (await tunnels.connect(node)).request({ ':path': loadedPath }, { signal });
-    // A node before 0.10.0 refuses the request.
     const memories = memoriesSchema.safeParse(parseJson(await readAll(stream, 2 ** 20))).data ?? {};
     if (askedAt < (report.readAt ?? 0)) return;
 

@@ -59,3 +59,10 @@ export function summariseAnswer(answer: ApprovalAnswer): string {
   const { outcome, who, why } = describeAnswer(answer);
   return `${outcome}${who}${why && `: ${why}`}`;
 }
+
+export function withdrawalAt(
+  at: number,
+  why = 'the requester no longer waits for an answer here',
+): ApprovalAnswer {
+  return { verdict: 'deny', reason: withdrawnPrefix + why, at, isWithdrawn: true };
+}

@@ -37,7 +37,7 @@ export const ballotCertificateSchema = z.strictObject({
   equivocations: z.array(z.tuple([ballotSchema, ballotSchema])).max(votersMax),
   tieBreak: tieBreakSchema.optional(),
   outcome: decisionOutcomeSchema,
-  /** The proofs of the signers' keys, which `readKeyProofs` checks. Releases up to 0.9.0 wrote none. */
+  /** The proofs of the signers' keys, which `readKeyProofs` checks. Stored certificates up to 0.9.0 have none. */
   attachments: z.array(attachmentSchema).optional(),
 });
 export type BallotCertificate = Readonly<z.infer<typeof ballotCertificateSchema>>;

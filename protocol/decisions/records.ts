@@ -59,7 +59,7 @@ export const decisionSchema = z.strictObject({
   askerKey: f.did.optional(),
   /** A tie stays undecided. */
   tieBreak: z.literal(false).optional(),
-  /** Where the requester's node saw the voters. Releases up to 0.10.0 neither write nor read it. */
+  /** Where the requester's node saw the voters. Stored certificates up to 0.10.0 lack it. */
   machines: z
     .strictObject({
       /** For each voter, a number that the voters of one machine share, or 0 if its machine is unknown. */

@@ -1,5 +1,5 @@
 /**
- * The notes of a job's searches and of its answer. Release 0.8.0 and earlier wrote only their sentences, and read only those.
+ * The notes of a job's searches and of its answer. Stored jobs of 0.8.0 and earlier have only their sentences.
  * This file is the one place that recognises such a sentence.
  */
 import type { Note, TeamBrief } from './brief.ts';

@@ -24,7 +24,7 @@ export function createVoteDescriber(): (event: LoggedEvent) => readonly Sentence
   };
 }
 
-/** The events of releases up to 0.8.0 do not name the requester. */
+/** The stored events of releases up to 0.8.0 do not name the requester. */
 const askerOf = (event: LoggedEvent) => (event.asker === undefined ? 'an agent' : nameIn(event, event.asker));
 
 function describeOpening(event: LoggedEvent, vote: Vote): readonly Sentence[] {

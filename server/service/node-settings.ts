@@ -1,6 +1,8 @@
 /** Turns the `node` section of the state file into the environment of `ampmesh node`, so that no secret is an argument. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { removedSettings } from '../../migrations/removed-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { resolveSettings, type SettingName, settingNames, settings, toVariable } from '../settings.ts';
@@ -13,6 +15,8 @@ type Variables = Readonly<Record<string, string>>;
 export function toNodeVariables(node: ServiceState['node'], file = serviceFile()): Variables {
   const variables: Record<string, string> = {};
   for (const [name, value] of Object.entries(node).filter((one) => one[1] !== undefined)) {
+    if (removedSettings.includes(name)) continue;
+
     const fail = (what: string): never => {
       throw new AmpError('AMP-1501', `${file}: node: ${what}`);
     };

@@ -54,7 +54,7 @@ export class Sampler {
       ...(more && Object.keys(more).length > 0 && { more }),
     };
     if (temperature === 0) return this.draw(settings, plain);
-    // Before 0.3.0, all agents of a run shared the run's seed.
+    // In a recording from before 0.3.0, all agents of a run share the run's seed.
     return (
       this.#findReleased(settings, { ...plain, seed }) ??
       this.draw(settings, { ...plain, seed: deriveSampleSeed(seed, agent) })

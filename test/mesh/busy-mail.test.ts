@@ -2,18 +2,16 @@
 import { expect, test } from 'vitest';
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
 
-/** Clients before 0.6.0 set this mark. */
-const express = { ext: { 'amp/express': true } };
 const acceptedBy = (agent: TestAgent) => agent.of('receipt').flatMap(({ ids }) => ids as string[]);
 const idsHeardBy = (agent: TestAgent) => agent.messages().map(({ id }) => id);
 
 /** Ann at node 0 and Ben at node 1 write to each other every 2 ms. `sent` are Ann's messages. */
-function talk(count: number, more: (n: number) => object, seed = 1) {
+function talk(count: number, seed = 1) {
   const mesh = createSimMesh(2, seed);
   const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
   mesh.run(3_000);
   const sent = Array.from({ length: count }, (_, n) => {
-    const draft = { type: 'answer', content: `${n}`, ...more(n) };
+    const draft = { type: 'answer', content: `${n}` };
     const message = mesh.sign(0, ann.did, { ...draft, to: ben.did });
     ann.send(message);
     ben.send(mesh.sign(1, ben.did, { ...draft, to: ann.did }));
@@ -24,30 +22,16 @@ function talk(count: number, more: (n: number) => object, seed = 1) {
 }
 
 test('each message is accepted and delivered, in order', () => {
-  const { mesh, ann, ben, sent } = talk(300, (n) => (n % 7 === 0 ? {} : express));
+  const { mesh, ann, ben, sent } = talk(300);
   mesh.run(200);
   expect(idsHeardBy(ben)).toEqual(sent.map(({ id }) => id));
   expect(new Set(acceptedBy(ann)).size).toBe(sent.length);
 });
 
-test('a message that a node before 0.6.0 may have passed on before its crash is marked as redelivered', () => {
-  const { mesh, ann, ben } = talk(0, () => ({}));
-  const message = mesh.sign(0, ann.did, { type: 'answer', to: ben.did, content: 'once', ...express });
-  mesh.crash(1);
-  const store = mesh.disks[1]!.open();
-  store.commit([{ bucket: 'express', key: 'until', value: String(Number(message.at) + 1_000) }]);
-  store.close();
-  mesh.restart(1);
-  const again = mesh.join(1, 'ben', undefined, { resume: ben.resume! });
-  ann.send(message);
-  mesh.run(10_000);
-  expect(again.messages()).toMatchObject([{ content: 'once', delivery: { redelivered: true } }]);
-});
-
 test("after a crash of the receiver's node all arrive, and what comes twice says so", () => {
   let twiceCount = 0;
   for (let seed = 1; seed <= 6; seed++) {
-    const { mesh, ann, ben, sent } = talk(100 + 4 * seed, () => express, seed);
+    const { mesh, ann, ben, sent } = talk(100 + 4 * seed, seed);
     mesh.crash(1);
     mesh.restart(1);
     const again = mesh.join(1, 'ben', undefined, { resume: ben.resume! });
@@ -57,7 +41,7 @@ test("after a crash of the receiver's node all arrive, and what comes twice says
     for (const { delivery } of twice) expect(delivery).toEqual({ redelivered: true });
     twiceCount += twice.length;
 
-    ann.send(mesh.sign(0, ann.did, { type: 'answer', to: ben.did, content: 'later', ...express }));
+    ann.send(mesh.sign(0, ann.did, { type: 'answer', to: ben.did, content: 'later' }));
     mesh.run(200);
     expect(again.messages().at(-1)).toMatchObject({ content: 'later' });
     expect(again.messages().at(-1)).not.toHaveProperty('delivery');
@@ -68,7 +52,7 @@ test("after a crash of the receiver's node all arrive, and what comes twice says
 
 test("after a crash of the sender's node, sending again what was not accepted delivers each once", () => {
   for (let seed = 1; seed <= 6; seed++) {
-    const { mesh, ann, ben, sent } = talk(100 + 4 * seed, () => express, seed);
+    const { mesh, ann, ben, sent } = talk(100 + 4 * seed, seed);
     mesh.crash(0);
     const open = sent.filter(({ id }) => !acceptedBy(ann).includes(id));
     mesh.restart(0);
@@ -80,7 +64,7 @@ test("after a crash of the sender's node, sending again what was not accepted de
 });
 
 test('a node that does not know an award passes its result on without a warning', () => {
-  const { mesh, ann, ben } = talk(0, () => express);
+  const { mesh, ann, ben } = talk(0);
   const { id } = mesh.sign(0, ann.did, {});
   ben.send({ type: 'result', to: ann.did, parent: id, task: id, fencing: 1, content: 'done' });
   mesh.run(200);
@@ -90,7 +74,7 @@ test('a node that does not know an award passes its result on without a warning'
 
 test('the messages of a job share their receipts, and each is still stored before it is passed on', () => {
   const [task, job] = [1, 0].map((fencing) => {
-    const { mesh, ann, ben } = talk(0, () => ({}));
+    const { mesh, ann, ben } = talk(0);
     const ids = Array.from({ length: 6 }, () => {
       const { id: task } = mesh.sign(0, ann.did, {});
       const message = mesh.sign(0, ann.did, { type: 'progress', to: ben.did, task, fencing });

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, onTestFinished, test } from 'vitest';
-import { findDatabaseLeftovers } from '../../cli/database-leftovers.ts';
+import { findDatabaseLeftovers } from '../../migrations/database-leftovers.ts';
 import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';

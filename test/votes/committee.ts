@@ -19,6 +19,8 @@ export interface CommitteeInit {
   readonly nodes?: number;
   readonly seed?: number;
   readonly createPeer?: typeof createMeshPeer;
+  /** Whether a voter that loses its node goes to the next. @default true */
+  readonly mayVotersMove?: boolean;
   /** The library of the requester. */
   readonly chairClient?: Client;
 }
@@ -39,11 +41,15 @@ export function inCommittee<Value>(
 ) {
   const { nodes = 4, seed = 1, createPeer = createMeshPeer } = init;
   return runVirtually({ nodes, seed, link, timeLimitMs: 1e6, peers: { createPeer } }, async (virtual) =>
-    play(await startCommittee(virtual, ballots, init.chairClient)),
+    play(await startCommittee(virtual, ballots, init)),
   );
 }
 
-async function startCommittee(virtual: VirtualWorld, ballots: string, chairClient?: Client) {
+async function startCommittee(
+  virtual: VirtualWorld,
+  ballots: string,
+  { chairClient, mayVotersMove = true }: CommitteeInit,
+) {
   const { world, runOn } = virtual;
   const peers = world.places.map(({ index }) => world.boot(index));
   const asked: string[] = [];
@@ -51,7 +57,7 @@ async function startCommittee(virtual: VirtualWorld, ballots: string, chairClien
   async function start(
     node: number,
     definition: AgentDefinition,
-    mayMove = true,
+    mayMove = mayVotersMove,
     client = thisClient,
   ): Promise<RunningAgent> {
     const nodes = (mayMove ? [node, (node + 1) % peers.length] : [node]).map((place) =>

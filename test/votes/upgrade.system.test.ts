@@ -23,7 +23,7 @@ test.for(['majority', 'byzantine'] as const)(
 
     return inCommittee(
       'yes no no@9 no@9',
-      { createPeer, chairClient: olderClient },
+      { createPeer, chairClient: olderClient, mayVotersMove: false },
       async ({ vote, crash, world }) => {
         const voting = vote({ rule });
         await pause(2_000);

@@ -1,5 +1,7 @@
 /** Reads an env file as `node --env-file` does, and names each value that a shell or another library reads differently. */
+
 import { parseEnv } from 'node:util';
+import { AmpError } from '../../../protocol/errors.ts';
 import { readSavedText } from '../../host/settings-file.ts';
 
 export interface EnvFile {
@@ -32,6 +34,26 @@ export function readEnvFile(file: string | undefined): EnvFile {
     seen.add(name);
   }
   return { values, warnings };
+}
+
+/**
+ * Sets a variable in the text of an env file, or with `undefined` removes it. All other lines stay as they are.
+ * @throws AmpError AMP-1502 if no kind of quotes can hold the value
+ */
+export function setEnvVariable(text: string, name: string, value: string | undefined): string {
+  const own = [...text.matchAll(statement)].filter(({ groups }) => groups!.name === name);
+  let rest = text;
+  for (const { 0: line, index } of own.toReversed())
+    rest = rest.slice(0, index) + rest.slice(index + line.length + 1);
+  if (value === undefined) return rest;
+
+  const line = ["'", '`', '"']
+    .map((quote) => `${name}=${quote}${value}${quote}\n`)
+    .find((one) => parseEnv(one)[name] === value);
+  if (line === undefined) throw new AmpError('AMP-1502', `The value of ${name} cannot be saved.`);
+
+  if (own.length > 0) return rest.slice(0, own[0]!.index) + line + rest.slice(own[0]!.index);
+  return rest === '' || rest.endsWith('\n') ? rest + line : `${rest}\n${line}`;
 }
 
 function findDoubt(quoted: string, rest: string): string | undefined {

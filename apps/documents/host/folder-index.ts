@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { reasonOf } from '../../../client/internal.ts';
 import { quantizeDense } from '../../../discovery/internal.ts';
+import { importEarlierIndex, isStillValid } from '../../../migrations/documents-index.ts';
 import { folderOfAgents } from '../../host/agent-home.ts';
 import { readNamedPaths } from '../../host/release/withheld.ts';
 import {
@@ -23,7 +24,6 @@ import { type ListedFile, type Listing, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { RecentSearches } from './search/recent-searches.ts';
 import { type Scored, searchPassages } from './search/search-passages.ts';
-import { importEarlierIndex, isStillValid } from './upgrade-index.ts';
 
 export interface PassageEmbedder {
   readonly space: string;
@@ -49,7 +49,7 @@ export interface FolderIndexInit {
   readonly include?: readonly string[] | undefined;
   readonly isFile?: boolean | undefined;
   readonly index: PassageIndex;
-  /** Where release 0.3.0 kept the index. If that file exists, it is imported and deleted. */
+  /** The file of an index to import and delete, if it exists. */
   readonly earlierIndex?: string;
   /** @default extractDocument */
   readonly extract?: typeof extractDocument | undefined;

@@ -20,7 +20,7 @@ const cursorSchema = z.object({
   startedAt: z.number(),
   /** Each source's own cursor, by its id. */
   positions: z.record(z.string(), z.string()),
-  /** The machine and the name of each source whose loss has not been reported. Release 0.8.0 stored none. */
+  /** The machine and the name of each source whose loss has not been reported. A stored cursor of 0.8.0 has none. */
   names: z.record(z.string(), z.tuple([z.string(), z.string()])).default({}),
 });
 

@@ -14,7 +14,7 @@ export interface ReadableFile {
   readonly needs?: string | undefined;
 }
 
-/** Release 0.7.0 looked for a log only under these names. */
+/** A share's stored consent of 0.7.0 covers only the logs with these names. */
 const firstLogName = /[._-]log$|^[^.]*$|\.(?:out|err|jsonl|ndjson|txt|[ct]sv)$/i;
 
 /** A new reader adds a row. The newest come first. */
@@ -44,13 +44,4 @@ function isBesideOriginal(path: string, ending: RegExp): boolean {
 
 export function isNewFormat(file: ReadableFile, consented: number): boolean {
   return formats.some(({ level, matches }) => level > consented && matches(file));
-}
-
-/** Release 0.8.0 stored no consent. Only a setting that it introduced shows that a share was added with it. */
-export function inferFormats(settings: { readonly include?: readonly string[] | undefined }): number {
-  const fields = ['isFile', 'unmask', 'tables', 'zone', 'timeFormats', 'isFromProfile'];
-  const hasNewSetting =
-    Object.entries(settings).some(([field, value]) => value && fields.includes(field)) ||
-    settings.include?.some((one) => ['queries', 'journal', 'links', 'repositories'].includes(one));
-  return hasNewSetting ? formatLevels.wholeHistory : formatLevels.first;
 }

@@ -19,7 +19,7 @@ export interface ClassifiedFile extends RecordFile {
   readonly bytes: number;
   /** It is also a document, and so can be found by meaning. */
   readonly isIndexed: boolean;
-  /** Set if release 0.6.0 could not read it, so that an upgrade does not share it unasked. */
+  /** Set if the stored settings of a share of 0.6.0 do not cover it, so that an upgrade does not share it unasked. */
   readonly needs: Inclusion | undefined;
 }
 

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
+import { laterHistory } from '../../../migrations/share-consent.ts';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Listing } from '../../documents/host/list-folder.ts';
 import {
@@ -9,7 +10,6 @@ import {
   type HistoryRequest,
   hasWholeHistory,
   historyName,
-  laterHistory,
   openFolderHistory,
 } from '../kinds/git/folder-history.ts';
 import type { GitInput } from '../kinds/git/git-input.ts';

@@ -3,6 +3,8 @@
 import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { reasonOf } from '../../../client/internal.ts';
+import { openRule } from '../../../migrations/folder-audience.ts';
+import { inferFormats } from '../../../migrations/share-consent.ts';
 import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { embedderFeature } from '../../../protocol/own-marks.ts';
@@ -26,7 +28,6 @@ import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from '../../docume
 import type { Converters } from '../../documents/host/extract/extracted.ts';
 import { FolderIndex, type InPlaceFiles } from '../../documents/host/folder-index.ts';
 import { markFileOf } from '../../documents/host/folder-presence.ts';
-import { openRule } from '../../documents/host/open-rule.ts';
 import { PassageIndex } from '../../documents/host/passage-index.ts';
 import { findEnclosingRule } from '../../documents/host/private-places.ts';
 import { isDamage } from '../../documents/host/search/database.ts';
@@ -35,7 +36,6 @@ import { rememberPlace } from '../../host/release/registry.ts';
 import { hasLogName } from '../../host/release/rotations.ts';
 import { openConsentFile } from '../consent/consent-file.ts';
 import { adviseOnWaiting } from '../consent/describe-waiting.ts';
-import { inferFormats } from '../consent/formats.ts';
 import { readExitInit } from '../serve/open-exit.ts';
 import { type FolderRecords, openFolderRecords } from './folder-records.ts';
 import type { Inclusion } from './inclusions.ts';

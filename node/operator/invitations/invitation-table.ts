@@ -1,9 +1,7 @@
 /** Stores the invitations that this node has issued, and its replicas of the other operators' ones. */
 import type { Store } from '../../../protocol/ports.ts';
-import { publicKeyOfInvitation } from '../../adapters/invitation-protocol.ts';
 import { type Invitation, invitationsMax, isUsable } from './invitation-record.ts';
 
-/** Release 0.8.0 would spend all uses of a replica, so those have a bucket that it does not read. */
 const buckets = { own: 'invitations-1', replicas: 'invitation-replicas-1' } as const;
 /** How long an expired invitation stays in the list. */
 const listedMs = 90 * 86_400_000;
@@ -18,9 +16,7 @@ export function openInvitationTable(store: Store, self: string, nowMs: () => num
 
   for (const bucket of Object.values(buckets))
     for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
-      // The rows of earlier releases lack these three fields.
-      const row = { issuer: self, transfers: {}, ...JSON.parse(String(value)) };
-      invitations.set(key, { ...row, publicKey: row.publicKey ?? publicKeyOfInvitation(row.secret) });
+      invitations.set(key, JSON.parse(String(value)));
     }
 
   const list = () => [...invitations.values()].filter(isListed);

@@ -10,7 +10,7 @@ import {
   type DecisionRecord,
   decisionDomains,
   type Escalation,
-  withdrawnPrefix,
+  withdrawalAt,
 } from '../../../protocol/decisions/index.ts';
 import { accept, type Checked, type Refusal, refuse } from '../../../protocol/errors.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
@@ -30,8 +30,6 @@ const approvalsMax = 500;
 /** Limit per agent or issued token, so that one client cannot fill the queue. A heuristic value. */
 const waitingPerAgentMax = 100;
 
-/** Earlier releases stored this reason for every withdrawal, even if the action was approved elsewhere and ran. */
-const legacyReason = 'withdrawn: the work that asked has ended, and nothing was done';
 const reportedSchema = z.object({ verdict: z.enum(['approve', 'deny']), by: z.string().max(100).optional() });
 
 type Vote = EdgeMessageOf<'vote'>;
@@ -123,7 +121,7 @@ export function createApprovalService(
 ): ApprovalService {
   const waiting = new Map<string, PendingApproval>();
   for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
-    waiting.set(row.key, readApproval(row.value as string));
+    waiting.set(row.key, JSON.parse(row.value as string));
 
   const gateOf = (envelope: Envelope) => findGate(new Set(init.gates), envelope, listEntries);
 
@@ -375,15 +373,6 @@ export function createApprovalService(
 /** The error for the sender of a held message that a person has denied. */
 export function describeDenial({ reason = 'no reason given' }: ApprovalAnswer): Refusal {
   return { code: 'AMP-1860', message: `A person denied it: ${reason}.`, path: 'type' };
-}
-
-function withdrawalAt(at: number, why = 'the requester no longer waits for an answer here'): ApprovalAnswer {
-  return { verdict: 'deny', reason: withdrawnPrefix + why, at, isWithdrawn: true };
-}
-
-function readApproval(text: string): PendingApproval {
-  const one = JSON.parse(text) as PendingApproval;
-  return one.answer?.reason === legacyReason ? { ...one, answer: withdrawalAt(one.answer.at) } : one;
 }
 
 function withoutGaps(facts: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {

@@ -11,7 +11,7 @@ import { sourceSkill } from '../../../protocol/sources/index.ts';
 
 /** In base64, an entry is then the longest text that a packet may have. That is about 65 sources. */
 export const entryBytesMax = (limits.stringLengthMax / 4) * 3;
-/** Release 0.8.0 stored its own entry up to this size, although no other node could receive it. */
+/** The own entry that 0.8.0 has stored can have this size. */
 const storedBytesMax = 90 * 1024;
 /** In base64, the rest then fits into one direct message of 1 MiB. That is about 900 more. */
 export const overflowBytesMax = 700 * 1024;

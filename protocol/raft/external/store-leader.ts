@@ -244,7 +244,7 @@ export class StoreLeader implements LogLeader {
   }
 }
 
-/** Release 0.3.0 did not record the size of the rows in the log. */
+/** A log that 0.3.0 has stored in NATS does not record the size of its rows. */
 function measureRows(disk: KeeperDisk): number {
   let bytes = 0;
   for (const [key, value] of new Map(disk.unfolded.flatMap(rowsOfEntry)))

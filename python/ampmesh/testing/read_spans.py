@@ -22,7 +22,7 @@ def read_spans(exported: str) -> list[ExportedSpan]:
     if not isinstance(exported, str):
         raise misuse("`read_trace` takes the text of a file.", "debug")
 
-    documents = _parse_documents(exported)
+    documents = _parse_documents(exported.removeprefix("\ufeff"))
     # A viewer's API returns one page at a time.
     if len(documents) == 1 and isinstance(documents[0], dict) and documents[0].get("next_cursor"):
         raise misuse("The text has only one page of the spans. Export them with a larger `limit`.", "debug")
@@ -39,9 +39,9 @@ def _parse_documents(text: str) -> list[Any]:
 def _parse_line(line: str, number: int) -> Any:
     try:
         return json.loads(line)
-    except ValueError:
-        todo = "`read_trace` takes the text of a file, not its path."
-        raise misuse(f"Line {number} of the spans is no JSON. {todo}", "debug") from None
+    except ValueError as error:
+        todo = "`read_trace` takes the whole text of a file, not its path."
+        raise misuse(f"Line {number} of the spans is no JSON: {error}. {todo}", "debug") from None
 
 
 def _find_spans(value: Any) -> Iterator[ExportedSpan]:

@@ -25,7 +25,7 @@ export interface ChatTurn {
   readonly files: readonly FileReference[];
   /** The names of the only folders that were used. */
   readonly folders?: readonly string[] | undefined;
-  /** Such as `vote`. Absent in the turns of release 0.4.0. */
+  /** Such as `vote`. */
   readonly askOptions?: AskOptions | undefined;
   /** It is a new version of the turn before it, which later questions no longer include. */
   readonly isRevision?: boolean | undefined;

@@ -1,7 +1,9 @@
 /** The history of one repository in a shared folder, under the folder's own rules. */
+
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { laterHistory, selectFirstFormat } from '../../../../migrations/share-consent.ts';
 import { type Gap, hasWhole } from '../../../../protocol/sources/index.ts';
 import { openExit, type SendingShare } from '../../../host/release/exit.ts';
 import { toWaitingGaps } from '../../consent/describe-waiting.ts';
@@ -14,12 +16,10 @@ import type { GitInput } from './git-input.ts';
 import { narrowCommits } from './narrow-commits.ts';
 import { readArrivals } from './read-arrivals.ts';
 import { type Commit, commitsMax, type Head, readHead, readHistory, readTags } from './read-history.ts';
-import { judgePaths, listPaths, selectFirstFormat, selectShared, type Verdict } from './select-shared.ts';
+import { judgePaths, listPaths, selectShared, type Verdict } from './select-shared.ts';
 import { createWordIndex } from './word-index.ts';
 
 export const historyName = 'git history';
-/** Release 0.7.0 did not read these. */
-export const laterHistory = 'merges, old commits and renamed files in git history';
 /** One lookup reads new diffs for this share of its time, so that it still has time to answer. */
 const indexingShare = 0.6;
 /** The lookups of one question share the verdicts on all paths. A new listing of the folder ends them at once. */

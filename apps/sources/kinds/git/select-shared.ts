@@ -37,11 +37,6 @@ export function judgePaths(
   return leftOut;
 }
 
-/** The commits that release 0.7.0 read: among the newest 2,000, those with changes of their own. */
-export function selectFirstFormat(all: readonly Commit[]): readonly Commit[] {
-  return all.slice(0, 2_000).filter(({ parents, changes }) => parents.length < 2 && changes.length > 0);
-}
-
 export function selectShared(all: readonly Commit[], leftOut: ReadonlyMap<string, Verdict>) {
   const isWithheld = (file = '') => leftOut.get(file) === 'withheld';
   const commits = all.flatMap((commit): Commit[] => {
