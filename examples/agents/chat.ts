@@ -8,12 +8,10 @@ export const chat = defineSkill({
   state,
   stream: true,
   live: true,
-  replay: 'strict',
 });
 
 export const assistant = defineAgent({
   name: 'assistant',
-  boundSelf: true,
   skills: [
     chat.handle(async function* (text, self, work) {
       yield `This is turn ${work.state.turns.push(text)}.`;

@@ -134,7 +134,7 @@ export class VirtualSession {
         hosted,
         resume,
         seq,
-        features: [...listFeatures(), ...peer.agents.listJoinFeatures(agent, this.#join.features)],
+        features: listFeatures(),
       }),
     );
     const { capabilities, threshold, features } = this.#join;

@@ -1,12 +1,12 @@
-/** Loops on real nodes: what the commands show, thin agents, and a keepers' leader of 0.11.0. */
-import { execFile } from 'node:child_process';
+
+/** Loops on real nodes: what the commands show, and thin agents. */
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+
+
 import { type AgentDefinition, defineAgent } from 'ampmesh';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, startAgents } from '../../client.ts';
 import { addressOf } from '../calls/start-program.ts';
-import { bin } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until } from '../harness/nodes.ts';
 import { joinThin } from '../thin/join-thin.ts';
 import type { HandlerContext } from '../thin/thin-client.ts';
@@ -36,7 +36,6 @@ async function startCircle(mesh: NodesAsProcesses, budget?: AgentDefinition['bud
   const seen = { thoughts: 0, refusals: [] as unknown[] };
 
   async function onTopic(_: unknown, { call }: HandlerContext): Promise<void> {
-    if (seen.thoughts === 30) return;
     try {
       await call('think');
     } catch (error) {
@@ -58,20 +57,11 @@ async function startCircle(mesh: NodesAsProcesses, budget?: AgentDefinition['bud
   return { seen, begin: () => wake(user!, writer) };
 }
 
-test('`status` and `doctor` name a circle with a thin agent and a queue, and find no fault in it', async () => {
-  const mesh = openMesh();
-  const { seen, begin } = await startCircle(mesh);
+test('a circle with a thin agent and a queue ends after 100 thoughts', async () => {
+  const { seen, begin } = await startCircle(openMesh());
   await begin();
-  await until(() => seen.thoughts === 30);
-
-  const { httpUrl, token } = mesh.nodes[0]!;
-  const own = { AMPMESH_NODE: httpUrl, AMPMESH_TOKEN: token, AMPMESH_HOME: join(mesh.folder, 'home') };
-  for (const command of ['status', 'doctor']) {
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [bin, command], {
-      env: { ...process.env, ...own },
-    });
-    expect((stdout + stderr).replaceAll(/\s+/g, ' ')).toContain('The reactions of clerk, critic, writer');
-  }
+  await until(() => seen.refusals.length > 0 || seen.thoughts > 100);
+  expect(seen).toMatchObject({ thoughts: 100, refusals: [{ code: 'AMP-2102' }] });
 });
 
 test("a thin agent's budget ends one chain, and the next one is served", async () => {

@@ -102,7 +102,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     typed: {
       'ampmesh down':
-        'ampmesh down && ampmesh up && ampmesh people add erik && ampmesh group add finance erik',
+        'ampmesh down && ampmesh up && ampmesh people add erik --yes && ampmesh group add finance erik',
       'ampmesh add land': 'cd app && git init -q && git add . && git commit -q -m Start && ampmesh add land',
       '-- date': '-- date && ampmesh status',
     },
@@ -129,7 +129,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh up',
       'ampmesh people add me --machine $(ampmesh status --json | jq -r .did)',
       'ampmesh group add support me && ampmesh group add research me',
-      'ampmesh add notes && ampmesh add payroll --with support',
+      'ampmesh add notes --open && ampmesh add payroll --with support',
     ],
     typed: {
       ...oneModel,
@@ -160,7 +160,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh up --name gpu --set port=$PORT',
       'ampmesh people add ida',
       'ampmesh people add sam && ampmesh group add it sam',
-      'ampmesh add ./handbook',
+      'ampmesh add ./handbook --open',
     ],
     typed: {
       'wss://mesh.example.com:7700': 'http://127.0.0.1:$PORT',
@@ -212,7 +212,9 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['Successfully installed ampmesh'],
   },
   'reference/assistants#call-the-mesh-over-a2a': {
-    before: ['ampmesh agent run --can "Counts the words of a text" -- sh -c "jq -r .text | wc -w"'],
+    before: [
+      'ampmesh agent run --can "Counts the words of a text" --read-only -- sh -c "jq -r .text | wc -w"',
+    ],
     typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
     shows: ['TASK_STATE_COMPLETED'],
   },
@@ -236,7 +238,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'my-set/queries.jsonl': '{"id":"q","query":"I lost my card","relevant":{"cards":3},"kind":"lexical"}\n',
       'my-set/examples.jsonl': '{"id":"cards","examples":["freeze my account"]}\n',
     },
-    before: ['ampmesh agent run --can "Rodent control with traps and bait" -- cat'],
+    before: ['ampmesh agent run --can "Rodent control with traps and bait" --read-only -- cat'],
     skipped: /--embedder-models-folder/,
     // One agent is no contest, so the benchmark misses its goal of beating BM25.
     typed: { '--examples': '--examples || [ $? = 99 ]' },

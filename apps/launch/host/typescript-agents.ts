@@ -2,7 +2,12 @@
 import { registerHooks } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
+import {
+  type AgentDefinition,
+  describeUndecided,
+  type RunningAgent,
+  startAgents,
+} from '../../../client/define/index.ts';
 import { hasSdk } from '../../../client/internal.ts';
 import { listExportedAgents } from '../../../protocol/programs/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
@@ -77,16 +82,12 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
 
       const problem =
         definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
-      const skills = definitions
-        .flatMap((one) => one.skills ?? [])
-        .map(({ skill: { name, readOnly, llm, state } }) => ({
-          name,
-          isUnmarked: !(readOnly || llm || state),
-        }));
+      const skills = definitions.flatMap((one) => one.skills ?? []).map(({ skill: { name } }) => ({ name }));
       return {
         files: [...files],
         names: definitions.map(({ name }) => name),
         skills,
+        undecided: definitions.map(describeUndecided).find(Boolean),
         ...(problem && { problem }),
       };
     },
