@@ -255,7 +255,12 @@ export function addQueueCommand(program: Command): void {
       'only these people and groups may add and read tasks, besides you and the trusted machines',
     )
     .option('--daily <count>', 'how many tasks each person may add in a UTC day')
-    .addOption(new Option('--open', 'remove the audience and the daily budget').conflicts(['with', 'daily']))
+    .addOption(
+      new Option(
+        '--open',
+        'remove the audience and the daily budget. A state then serves every member',
+      ).conflicts(['with', 'daily']),
+    )
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');
   addKeyCommands(parent);
@@ -374,6 +379,7 @@ async function configure({ agent, queue, flags }: Asked): Promise<void> {
 
   const set = await queue.configure({
     ...(flags.open === true ? { audience: null, daily: null } : { audience, daily }),
+    ...(flags.open === true && isStateQueue(queue.name) && { isOpen: true }),
     leaseMs: readSpanMs('--lease', flags.lease),
     tries: readWhole('--tries', flags.tries),
     pauseMs: readSpanMs('--pause', flags.pause),

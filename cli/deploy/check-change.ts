@@ -31,7 +31,10 @@ export function checkReplicaCount(deployment: Deployment, replicas: readonly Rep
 }
 
 /** Only running code knows the versions of its states, so the plan keeps them for a later rollback. */
-export function noteStateVersions({ releases }: Deployment, replicas: readonly ReplicaReport[]): void {
+export function noteStateVersions(
+  { releases }: Deployment,
+  replicas: readonly Pick<ReplicaReport, 'version' | 'state' | 'skills'>[],
+): void {
   for (const release of releases) {
     const running = replicas.filter(
       ({ version, state }) => version === release.version && state === 'running',

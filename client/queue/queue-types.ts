@@ -1,7 +1,7 @@
 /** The public types of the queue API. */
 
 import type { FileReference } from '../../protocol/messages.ts';
-import type { QueueWith } from '../../protocol/queue/requests.ts';
+import type { Outsider, QueueWith } from '../../protocol/queue/requests.ts';
 import type {
   QueuedState,
   QueueSettings,
@@ -55,6 +55,8 @@ export interface QueuedTask<Value = unknown, State = unknown>
   readonly signal: AbortSignal;
   /** The last value that an earlier attempt passed to `progress`. */
   readonly lastProgress: unknown;
+  /** @internal Who has added a workflow run or a call, if the keepers do not trust that caller with every state. */
+  readonly outsider?: Outsider | undefined;
   /** Reports progress, in up to 8,000 characters of JSON. `show` returns the latest value. */
   progress(told: unknown): void;
   /** The notes sent to a workflow, as of the last lease renewal. */

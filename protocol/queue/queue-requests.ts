@@ -7,6 +7,7 @@ import { isOwnTask, maySee, type QueueAnswer, type QueueCall } from './queue-cal
 import type { QueueStateMachine } from './queue-state.ts';
 import type { OpenQueue } from './queue-stats.ts';
 import { isStateQueue, type QueueWith, queueLimits, type TaskConstraints } from './requests.ts';
+import { findOutsider } from './state-access.ts';
 import { deleteStates } from './state-queues.ts';
 
 /** `loadedCount` is the number of open tasks that this node has in memory. */
@@ -48,7 +49,7 @@ export function addTasks(
     );
 
   const items = named.map((task) => {
-    const isNew = book.add(task, call.owner, atMs);
+    const isNew = book.add({ ...task, outsider: findOutsider(book, call, task.outsider) }, call.owner, atMs);
     const known = isNew || task.fingerprint === undefined ? undefined : book.find(task.id)!;
     const isConflict = known !== undefined && known.fingerprint !== task.fingerprint;
     if (known && !isConflict && isOwnTask(call, known)) noteRepetition(book, known, task.value);

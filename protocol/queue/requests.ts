@@ -59,6 +59,10 @@ export const queueLimits = {
   chunkLengthMax: 8 * 1024,
 } as const;
 
+/** A caller that is no trusted machine. See `state-access.ts`. */
+const outsiderSchema = z.strictObject({ signer: f.did.optional(), person: f.name.optional() });
+export type Outsider = z.infer<typeof outsiderSchema>;
+
 /** The queue of detached jobs. Only nodes work on its tasks, and only their owners see them. */
 export const jobsQueue = '@jobs';
 /** The queue of workflow runs, which nodes execute like jobs. */
@@ -128,6 +132,8 @@ const callTerms = {
   fingerprint: word.optional(),
   /** A second key that may follow, read and cancel the call. */
   sharedWith: f.did.optional(),
+  /** Who has started the workflow that makes this call, unless that was a trusted machine. */
+  outsider: outsiderSchema.optional(),
   /** For a part of a coalition: only this agent, or the instances of this identity, get the call. */
   winner: f.did.optional(),
 };
@@ -203,6 +209,8 @@ export const queueRequests = {
     keepMs: f.unixMs.min(60_000).optional(),
     concurrency: f.count.optional(),
     isPaused: z.boolean().optional(),
+    /** Whether a state without an audience serves every member. */
+    isOpen: z.boolean().optional(),
     /** `null` removes the audience, or the daily budget. */
     audience: partRuleFields.with.unwrap().readonly().nullish(),
     daily: partRuleFields.daily.nullable(),

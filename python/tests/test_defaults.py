@@ -124,3 +124,27 @@ async def test_replicas_lose_no_event(mesh: Mesh, run_once: list[str], fault: st
         await asyncio.sleep(0.25)
     await asyncio.sleep(90)
     assert sorted(mails, key=int) == [str(at) for at in range(30) for _ in range(count)]
+
+
+@in_mesh
+@pytest.mark.parametrize(
+    ("options", "takes"),
+    [
+        ({}, False),
+        ({"read_only": True}, True),
+        ({"llm": "allow"}, True),
+        ({"read_only": True, "llm": "approve"}, False),
+    ],
+)
+@pytest.mark.parametrize("is_named", [False, True])
+async def test_a_question_runs_nothing_with_effects(mesh: Mesh, options: Any, takes: bool, is_named: bool) -> None:
+    shop, offers = Agent("shop"), []
+    shop.skill(Skill("voucher", "Sends a voucher to a customer", **options))(lambda _: "Sent")
+    asker = Agent("asker")
+    asker.on("capability_match")(lambda offer: offers.append(offer["ext"].get("skill")))
+    await mesh.start(shop, asker)
+
+    named: Any = {"to": shop.did, "ext": {"chosen": "by-name"}} if is_named else {}
+    await asker.send("broadcast", query="Did we send a voucher to the customer?", job=True, **named)
+    await asyncio.sleep(3)
+    assert offers == (["voucher"] if takes or is_named else [])

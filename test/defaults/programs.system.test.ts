@@ -108,3 +108,42 @@ export const till = defineAgent({ name: 'till', skills: [cart.handle((_, __, { s
   await office.run('deploy', 'rollback', 'till', '--force');
   expect([await count('ada'), await count('bo')]).toEqual(['', '2']);
 });
+
+test('a state serves another person only if its skill or its deployment admits her', async () => {
+  const source = `import { defineAgent, defineSkill } from 'ampmesh';
+const define = (name, more) => defineSkill({ name, description: 'Keeps turns', state: { name, initial: { turns: [] } }, ...more })
+  .handle((text, _, { state }) => (state.turns.push(text), state.turns.join('|')));
+export const desk = defineAgent({ name: 'desk', skills: [define('chat'), define('notes'), define('team', { audience: ['cy'] })] });`;
+  office.write('desk/agents.ts', source);
+  const token = (await office.run('people', 'add', 'cy')).trim();
+  await office.run('deploy', 'desk', '--trial', '0s');
+
+  const call = async (skill: string, ...flags: string[]) =>
+    (
+      await office.try(
+        'tools',
+        'call',
+        skill,
+        flags.length > 0 ? 'hello' : 'kestrel',
+        '--key',
+        'ada',
+        ...flags,
+      )
+    ).said;
+  const callAsCy = (skill: string) => call(skill, '--token', token);
+  office.write('peek.yaml', 'steps: { peek: { call: chat, key: ada, input: hello } }');
+  const peek = async (...flags: string[]) => (await office.try('flow', 'run', 'peek.yaml', ...flags)).said;
+
+  expect(await call('chat')).toContain('kestrel');
+  expect(await peek()).toContain('kestrel');
+  for (const said of [await callAsCy('chat'), await peek('--token', token)])
+    expect(said).toMatch(/^(?!.*kestrel).*serves only its owner/s);
+  expect(await callAsCy('team')).toMatch(/^hello$/m);
+
+  await office.run('queue', 'set', '@state.notes', '--open', '--operator');
+  expect(await callAsCy('notes')).toMatch(/^hello$/m);
+
+  await office.run('deploy', 'desk', '--trial', '0s', '--with', 'cy');
+  expect(await callAsCy('chat')).toContain('kestrel');
+  await office.run('deploy', 'remove', 'desk');
+});

@@ -16,6 +16,7 @@ export interface ReplicaLaunch {
   /** The replica's own `AMPMESH_HOME`, which holds its agents' keys. */
   readonly home: string;
   readonly secrets: Secrets;
+  readonly audience?: readonly string[] | undefined;
   readonly isOnTrial: boolean;
   readonly version?: number | undefined;
   readonly issueProof?: IssueProof | undefined;
@@ -127,11 +128,12 @@ export class Replica {
     while (!signal.aborted) {
       try {
         const folder = await install(log);
-        const { entries } = this.release;
+        const { entries, audience } = this.release;
         if (!signal.aborted)
           this.#process = launch({
             folder,
             entries,
+            audience,
             home,
             secrets,
             issueProof,

@@ -88,7 +88,9 @@ export function rollBack(deployment: Deployment, verdicts: VersionVerdicts): Rel
   const [, earlier, ...older] = listUsable(deployment, verdicts);
   if (earlier === undefined) throw new AmpError('AMP-1502', `${deployment.name} has no earlier version.`);
   deployment.lastVersion += 1;
-  deployment.releases = [{ ...earlier, version: deployment.lastVersion }, ...older];
+  // Earlier code must not bring back an earlier audience.
+  const { audience } = deployment.releases[0]!;
+  deployment.releases = [{ ...earlier, audience, version: deployment.lastVersion }, ...older];
   return earlier;
 }
 

@@ -43,6 +43,8 @@ const releaseSchema = z.object({
     .optional(),
   /** By name: the versions of its states that are above 1. It is absent until the deployer has seen a replica run. */
   states: z.record(z.string(), z.int()).optional(),
+  /** The people and groups that may use its agents. @default every member, except for states */
+  audience: z.array(z.string().max(64)).min(1).optional(),
   trialMs: z.int().min(0),
   /** It has passed a trial, so it needs no other. */
   isProven: z.boolean(),

@@ -199,6 +199,13 @@ class StateWorker:
         connection = self._connection
         declared = handler.skill.state
         assert declared is not None
+        if "outsider" in attempt.claimed and not {"audience", "users_from"} & handler.options.keys():
+            raise Refusal(
+                "denied",
+                f"its state {declared.name} serves only its owner and trusted machines. "
+                "To admit others, give the skill an `audience`, or add or deploy its agent with --with",
+            )
+
         task = _open_task(connection, attempt.claimed, call)
         # Its state holds the texts of other requests, and its recorded steps may be private.
         if stored or attempt.claimed.get("progress") is not None:
