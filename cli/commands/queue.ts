@@ -192,8 +192,9 @@ export function addQueueCommand(program: Command): void {
   add('cancel <queue> [id]', 'cancel a task, or dismiss a task that has failed permanently', (asked) =>
     asked.flags.all === true
       ? clearTasks(asked, ['waiting', 'working'], 'cancelled')
-      : changeTasks(asked, asked.queue.cancel),
+      : changeTasks(asked, (id) => cancelTask(asked, id)),
   )
+    .option('--force', 'cancel a call that has stopped on another path, although its steps may not be undone')
     .option('--dead', 'apply the command to all tasks that have failed permanently (dead letters)')
     .addOption(
       new Option(
@@ -331,6 +332,21 @@ async function* listInState(queue: Queue, state: QueuedState | 'failed'): AsyncI
   yield* queue.list(state === 'failed' ? 'dead' : state);
   if (state !== 'failed' || !isStateQueue(queue.name)) return;
   for await (const task of queue.list('done')) if (task.failure !== undefined) yield task;
+}
+
+/** @throws AmpError AMP-2004 for a stopped call, whose changed code may have lost the `undo` of a step */
+async function cancelTask({ queue, flags }: Asked, id: string): ReturnType<Queue['cancel']> {
+  const { wait } = isStateQueue(queue.name) && flags.force !== true ? await queue.show(id) : {};
+  if (wait?.problem === undefined || wait.hasUndo !== true) return queue.cancel(id);
+
+  const todo = 'Roll its agent back first. To cancel it anyway, add --force.';
+  throw new AmpError(
+    'AMP-2004',
+    `${id} may not undo its steps, because ${wait.problem}.`,
+    {},
+    undefined,
+    todo,
+  );
 }
 
 /** The owner of a state may retry the calls of others. */

@@ -88,3 +88,14 @@ test.for([
 ] as const)('the step %s "%s" may have an effect: %s', ([kind, name, expected]) => {
   expect(mayHaveEffect({ kind, name })).toBe(expected);
 });
+
+test.for([true, undefined])('a stopped call shows whether it has steps to undo: %s', (hasUndo) =>
+  testMesh(init, async (mesh) => {
+    const scene: Scene = (self, _, attempt) =>
+      self.step(`charge ${attempt}`, () => 1, hasUndo ? { undo: () => 0 } : {});
+    const { id, queue } = await placeOrder(mesh, scene);
+
+    await mesh.until(async () => (await queue.show(id)).wait?.problem);
+    expect((await queue.show(id)).wait!.hasUndo).toBe(hasUndo);
+  }),
+);

@@ -9,6 +9,7 @@ import {
   askOrRecall,
   composeAnswer,
   createMemoryStore,
+  getDone,
   requestTask,
   runFlow,
 } from '../../client.ts';
@@ -177,4 +178,36 @@ test('a command receives the earlier turns of a follow-up', async () => {
   const conversation = [{ role: 'user', text: 'Who won in 1966?' }] as const;
   const asked = { query: 'And before?', conversation, only: [echo.did], answers: createMemoryStore() };
   expect(composeAnswer(await askOrRecall(asker, asked)).text).toContain(JSON.stringify(conversation));
+});
+
+test.for([
+  [
+    'a question',
+    (did: string) => askOrRecall(asker, { query: 'Pay', only: [did as never], answers: createMemoryStore() }),
+  ],
+  [
+    'a workflow step without `does`',
+    (did: string) => runFlow(asker, { steps: { pay: { ask: 'Pay', who: did } } }),
+  ],
+  ['getDone', (did: string) => getDone(asker, [did as never], 'Pay')],
+] as const)('a command that a kill interrupts is not repeated for %s', async ([way, start]) => {
+  const name = `wages${way.length}`;
+  const log = join(mesh.folder, name);
+  const flags = [
+    '--can',
+    'Pays wages',
+    '--',
+    'sh',
+    '-c',
+    `[ -e ${log} ] || first=1; echo paid >> ${log}; [ -z $first ] || sleep 600; echo done`,
+  ];
+  const killed = await startWorker(name, ...flags);
+  const ended = Promise.allSettled([start(killed.did)]);
+
+  await until(() => existsSync(log));
+  killed.child.kill('SIGKILL');
+  await killed.ended;
+  await startWorker(name, ...flags);
+  await ended;
+  expect(readFileSync(log, 'utf8')).toBe('paid\n');
 });

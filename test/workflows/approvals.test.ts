@@ -62,7 +62,7 @@ test('the check names each path around an approval', () => {
 
 test("the check names steps that ignore a person's answer", () => {
   const warningsOf = (approve: WrittenStep, pay: Partial<WrittenStep<'ask'>>) =>
-    listApprovalWarnings(checkFlow({ steps: { approve, pay: ask('pay', { does: 'pay', ...pay }) } }));
+    listApprovalWarnings(checkFlow({ steps: { approve, pay: ask('pay', pay) } }));
   const choice = { person: 'Pay?', options: ['yes', 'later', 'no'] };
   expect(warningsOf(choice, { after: 'approve' })).toEqual([expect.stringContaining('"if: approve is yes"')]);
   expect(warningsOf(choice, { if: 'approve is yes' })).toEqual([]);

@@ -8,14 +8,21 @@ const bucket = 'started-task/1';
 /** Started tasks on record: far more than a worker has open at once. */
 const keptMax = 1_024;
 
-/** Records that the program starts this task. Returns true if it had already started the task before a restart. */
+/** Records that the program starts this task. Returns true if an earlier start was interrupted. */
 export function recordStart({ store }: AgentSeat, { id, from, isResumed }: Work): boolean {
   const key = `${id} ${from}`;
-  if (isResumed && store.load(bucket, key) !== undefined) return true;
+  const earlier = store.load(bucket, key);
+  // A requester may also award an interrupted task again.
+  if (earlier === 'started' || (isResumed && earlier !== undefined)) return true;
   // A task's id begins with its time, so the oldest come first.
   for (const old of store.keys(bucket).slice(0, -keptMax)) store.save(bucket, old, null);
   store.save(bucket, key, 'started');
   return false;
+}
+
+/** Records that the program has ended by itself, so that its requester may ask for another attempt. */
+export function recordEnd({ store }: AgentSeat, { id, from, signal }: Work): void {
+  if (!signal.aborted) store.save(bucket, `${id} ${from}`, 'ended');
 }
 
 /** Adds a line to the timeline of the requester's job or workflow. */

@@ -23,7 +23,7 @@ import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { atMostOnceVersion, effectsTag } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
-import { notifyRequester, recordStart } from './interrupted-tasks.ts';
+import { notifyRequester, recordEnd, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
 import { withTaskFolder } from './task-folder.ts';
 import type { OutsideTask, OutsideWorker } from './worker-types.ts';
@@ -78,7 +78,7 @@ export function kindOfMember(
             if (hasEffects && !isIdempotent) throw new Error(unknownOutcomeReason);
             notifyRequester(agent, work, repeatedTaskNotice);
           }
-          return doTask(worker, work, seat);
+          return doTask(worker, work, seat).finally(() => recordEnd(seat, work));
         },
       };
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });

@@ -86,21 +86,29 @@ export function listApprovalWarnings(flow: Pick<Flow, 'steps' | 'earlier'>): rea
 
 /** The warnings that are almost always mistakes: the person's answer has no effect on a step. */
 export function listIgnoredApprovals(flow: Pick<Flow, 'steps' | 'earlier'>): readonly string[] {
+  return listIgnoredChoices(flow).map(({ step, what }) => `${step} ${what}.`);
+}
+
+interface IgnoredChoice {
+  readonly step: string;
+  /** A sentence without its subject. */
+  readonly what: string;
+}
+
+export function listIgnoredChoices(flow: Pick<Flow, 'steps' | 'earlier'>): readonly IgnoredChoice[] {
   return flow.steps.flatMap((step) => (step.kind === 'person' ? listIgnoredAnswers(step, flow) : []));
 }
 
-/** Warns about steps that run whichever option the person chooses. */
+/** Lists the steps that run whichever option the person chooses. */
 function listIgnoredAnswers(
-  { name: approval, options }: FlowStep<'person'>,
-  { steps, earlier }: Pick<Flow, 'steps' | 'earlier'>,
-): readonly string[] {
-  if (options === undefined) return [];
+  { name: approval, options = [] }: FlowStep<'person'>,
+  flow: Pick<Flow, 'steps' | 'earlier'>,
+): readonly IgnoredChoice[] {
   const accepted = options.filter((option) => plainAnswer(option) !== refusingOption);
   if (accepted.length < 2) return [];
-  return listChoiceIgnorers(approval, { steps, earlier }).map(
-    (name) =>
-      `${name} runs for each of these options of ${approval}: ${accepted.join(', ')}. Add a condition such as "if: ${approval} is ${accepted[0]}".`,
-  );
+
+  const what = `runs for each of these options of ${approval}: ${accepted.join(', ')}. Add a condition such as "if: ${approval} is ${accepted[0]}", or "with: ${approval}" if its agent reads the choice`;
+  return listChoiceIgnorers(approval, flow).map((step) => ({ step, what }));
 }
 
 /**

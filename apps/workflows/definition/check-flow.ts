@@ -3,7 +3,7 @@ import { Cron } from 'croner';
 import type * as z from 'zod';
 import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { listUnapprovedEffects } from './approval-gates.ts';
+import { listIgnoredChoices, listUnapprovedEffects } from './approval-gates.ts';
 import { findBreach } from './constraints.ts';
 import {
   type Flow,
@@ -107,6 +107,8 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
         [],
         `has a side effect, but does not wait for ${approval}. Add "after: ${approval}", or "after: []" if it needs no approval`,
       );
+    for (const { step, what } of init.isStored ? [] : listIgnoredChoices(flow))
+      if (read.some((one) => one.name === step && hasEffect(one))) at(tell, step)([], what);
     for (const [index, must] of flow.must.entries()) {
       const breach = findBreach(must, flow);
       if (breach !== undefined) tell(['must', index], `"${must}" is not met: ${breach}`);

@@ -18,7 +18,7 @@ export async function findOpenStates(flags: OperatorFlags): Promise<readonly Wid
   // A first request would elect keepers.
   if (!hasKeepers || !operators.includes(did)) return [];
 
-  const asOperator = { ...flags, operator: true };
+  const asOperator = { ...flags, operator: true, json: true };
   let queues: readonly QueueStats[] = [];
   await asPerson(asOperator, async (agent) => {
     queues = await Array.fromAsync(
