@@ -25,6 +25,8 @@ type Stage = 'done' | 'running' | 'kept' | 'unknown';
 const eventsSkill = 'amp:events';
 /** How often a replica asks the others about the events that it has kept for at least this long. */
 const reviewMs = 2_000;
+/** A replica that gets an event this late was probably frozen, so it asks first whether another has taken over. */
+const lateMs = 10_000;
 const replyMs = 5_000;
 /** Their keys fit into one call. */
 const batchMax = 200;
@@ -59,11 +61,20 @@ export class SharedEvents {
     self.agent.calls.serve(eventsSkill, ({ from, value }) => this.#answer(from, value));
   }
 
-  /** Runs the event if it is this replica's turn, and otherwise keeps it. @param turn chooses the replica */
-  async take(turn: string, event: SharedEvent, run: () => Promise<unknown>): Promise<void> {
+  /**
+   * Runs the event if it is this replica's turn, and otherwise keeps it.
+   * @param turn chooses the replica
+   */
+  async take(
+    turn: string,
+    event: SharedEvent,
+    run: () => Promise<unknown>,
+    sentAtMs = Date.now(),
+  ): Promise<void> {
     // A replica that has asked about the event may have taken it over since.
     const isOwn = (await isOwnTurn(this.#self, turn)) && !covers(this.#othersKnow, event);
-    if (isOwn) return this.#run(event, run);
+    const isLate = Date.now() - sentAtMs > lateMs && (await readInstances(this.#self)).length > 1;
+    if (isOwn && !isLate) return this.#run(event, run);
     if (covers(this.#done, event)) return;
 
     this.#kept.set(event.key, { ...event, run, keptAtMs: Date.now() });

@@ -25,6 +25,21 @@ export function describeEntry(entry: PartEntry): { readonly kind: string; readon
   return { kind: kind ?? 'unknown', target: kind === undefined ? '' : [entry[kind]].flat().join(' ') };
 }
 
+/** For `status`: says so if the part is a command or an A2A agent that runs only for a question that names it. */
+export function describeEffects({ run }: PartEntry): { readonly summary?: string } {
+  const words = Array.isArray(run) ? run.map(String) : [];
+  const flags = (words.includes('--') ? words.slice(0, words.indexOf('--')) : words).map(
+    (word) => word.split('=')[0],
+  );
+  const hasAny = (...names: string[]) => names.some((name) => flags.includes(name));
+
+  const hasEffects =
+    words[1] === 'run' && hasAny('--can', '--a2a') && !hasAny('--read-only', '--pure', '--acp');
+  return hasEffects
+    ? { summary: 'may have effects, so a question must name it. If it has none, add it with --read-only' }
+    : {};
+}
+
 /** Whether questions can read the part's data. */
 export const isShare = (entry: PartEntry) =>
   ['folder', 'source', 'postgres'].includes(describeEntry(entry).kind);

@@ -29,7 +29,7 @@ import { describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { resolveSettings } from '../settings.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
-import { describeEntry } from './part-kinds.ts';
+import { describeEffects, describeEntry } from './part-kinds.ts';
 import { withCommandRule } from './part-rule.ts';
 import {
   isSecret,
@@ -151,7 +151,7 @@ export class Supervisor {
     const key = this.#keyOf(name, entry);
     const running = this.#processes.get(key);
     const own = running?.health ?? { state: 'starting' };
-    const head = { name, ...describeEntry(entry), pid: running?.pid };
+    const head = { name, ...describeEntry(entry), ...describeEffects(entry), pid: running?.pid };
     const host = this.#agentHosts.get(key)?.host;
     if (own.state === 'running' && host?.isStarted === false) return { ...head, ...own, state: 'starting' };
 

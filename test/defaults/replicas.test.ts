@@ -33,7 +33,7 @@ function sendOrders(runOnce: NonNullable<AgentDefinition['runOnce']>, fault: Fau
     }
     await disturbing;
     await mesh.sleep(90_000);
-    return mails;
+    return [...mails];
   });
 }
 
@@ -50,4 +50,16 @@ test.for<[string, Fault]>([
 ])('with `runOnce`, each event is handled once if %s', async ([, fault]) => {
   const mails = await sendOrders(['topics'], fault);
   expect(mails.toSorted()).toEqual(Array.from({ length: orderCount }, (_, at) => `order ${at}`).sort());
+});
+
+test('a machine that returns from a freeze repeats only the events that it had begun', async () => {
+  const mails = await sendOrders(['topics'], async (mesh) => {
+    await mesh.freeze(2);
+    await mesh.sleep(60_000);
+    await mesh.thaw(2);
+  });
+
+  const repeated = mails.filter((order, at) => mails.indexOf(order) !== at);
+  expect(new Set(mails).size).toBe(orderCount);
+  expect(repeated.filter((order) => Number(order.split(' ')[1]) >= 10)).toEqual([]);
 });

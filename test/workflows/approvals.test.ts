@@ -1,5 +1,6 @@
 /** A step behind an approval runs only after a yes. Runs in virtual time. */
 import { expect, test } from 'vitest';
+import { listUnapprovedEffects } from '../../apps/workflows/definition/approval-gates.ts';
 import { checkFlow, listApprovalWarnings, type WrittenStep } from '../../apps/workflows/index.ts';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
 
@@ -100,6 +101,8 @@ async function playRandomWorkflow({ world, hire, flows, kill, boot }: FlowWorld)
       : { ask: `s${at}`, who, ...(oneIn(2) && { does: 'pay' }), ...common };
   }
   const flow = { set: { flag: 'on' }, steps };
+  for (const { step } of listUnapprovedEffects(checkFlow(flow, { isStored: true }), steps))
+    steps[step]!.after = [];
   const approved = new Set<string>();
   const reported = listApprovalWarnings(checkFlow(flow));
   /** The oracle: every approval that a path leads back to, unless the check has reported that path as a bypass. */

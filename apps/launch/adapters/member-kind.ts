@@ -43,8 +43,6 @@ export interface MemberInit {
   readonly isVoter?: boolean | undefined;
 }
 
-const effectsSummary = 'may have effects, so a question must name it. Otherwise mark it as read-only';
-
 export function kindOfMember(
   worker: OutsideWorker,
   can: readonly string[],
@@ -87,7 +85,6 @@ export function kindOfMember(
         : findObstacle === undefined
           ? offerForAsks(agent, threshold, isPure)
           : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => service.runningCount > 0 });
-      if (hasEffects) seat.onHealth?.({ summary: effectsSummary });
       const votes = serveVotes(worker, seat, isVoter);
       seat.onDrain(async () => {
         stopOffering();

@@ -226,7 +226,16 @@ class Handlers:
             def react(event: Message) -> object:
                 id, ext = event["message"]["id"], event["message"].get("ext", {})
                 chain = chain_of_event(ext.get(CHAIN_MARK), id)
-                return self._react(connection, "on_topic", id, function, lambda: read(event), chain, of)
+                return self._react(
+                    connection,
+                    "on_topic",
+                    id,
+                    function,
+                    lambda: read(event),
+                    chain,
+                    of,
+                    sent_at=event["message"].get("at"),
+                )
 
             return react
 
@@ -279,6 +288,7 @@ class Handlers:
         chain: Chain | None = None,
         of: str = "",
         at: float = 0,
+        sent_at: int | None = None,
     ) -> asyncio.Task[None]:
         """Runs a handler for an event that every replica sees. `of` tells the handlers of one kind apart."""
 
@@ -288,7 +298,7 @@ class Handlers:
         async def handle() -> None:
             async with connection.workload.hold():
                 shared = self._shared_events if kind in self._run_once else None
-                await (shared.take(event, SharedEvent(f"{kind} {of} {event}", at, run)) if shared else run())
+                await (shared.take(event, SharedEvent(f"{kind} {of} {event}", at, run), sent_at) if shared else run())
 
         return connection.spawn(handle())
 

@@ -14,12 +14,13 @@ from typing import Any
 from ..calls.failover import call_replicas, failure_of
 from ..calls.outgoing import OutgoingCalls, Request
 from ..connection.instances import choose_instance, is_own_turn, read_instances
-from ..protocol.wire import AmpError, Message
+from ..protocol.wire import AmpError, Message, now_ms
 from .directory import Replica
 from .keyed.texts import warn_once
 
 EVENTS_SKILL = "amp:events"
 REVIEW_SECONDS = 2
+LATE_MS = 10_000
 REPLY_SECONDS = 5
 BATCH_MAX = 200
 EVENTS_MAX = 20_000
@@ -48,10 +49,12 @@ class SharedEvents:
         self._confirming = asyncio.Lock()
         self._reviewing: asyncio.Task[None] | None = None
 
-    async def take(self, turn: str, event: SharedEvent) -> None:
+    async def take(self, turn: str, event: SharedEvent, sent_at: int | None) -> None:
         """Runs the event if it is this replica's turn, and otherwise keeps it. `turn` chooses the replica."""
-        # A replica that has asked about the event may have taken it over since.
-        if await is_own_turn(self._connection, turn) and self._others_know.get(event.key, -1) < event.at:
+        # A replica that has asked about the event may have taken it over since. So may any, if this one was frozen.
+        is_own = await is_own_turn(self._connection, turn) and self._others_know.get(event.key, -1) < event.at
+        is_late = sent_at is not None and now_ms() - sent_at > LATE_MS
+        if is_own and not (is_late and len(await read_instances(self._connection)) > 1):
             return await self._run(event)
         if self._done.get(event.key, -1) >= event.at:
             return
