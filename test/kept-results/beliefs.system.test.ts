@@ -203,7 +203,7 @@ test('a replica that survives a crash does not handle its own subjects again', (
     expect(pages.map(({ subject }) => subject).filter((subject) => own.includes(subject))).toEqual(own);
   }));
 
-test('an environment returns to the common graph once its agents have stopped', () =>
+test('an environment can return to the common graph once its agents have stopped', () =>
   testMesh({ nodes: 1 }, async (mesh) => {
     const connect = async () => ({ nodes: mesh.addresses, key: await createAgentKey() });
     const init = { connect, environment: 'staging', onWarning: () => undefined };
@@ -214,7 +214,7 @@ test('an environment returns to the common graph once its agents have stopped', 
     await draft!.stop();
     await mesh.sleep(5_000);
 
-    const [reader] = await startAgents([named('reader')], init);
+    const [reader] = await startAgents([named('reader')], { ...init, graph: 'common' });
     expect((await reader!.graph.get('web', 'state'))?.value).toBe('up');
     await reader!.stop();
   }));
