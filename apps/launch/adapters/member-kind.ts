@@ -24,7 +24,7 @@ import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { atMostOnceVersion, effectsTag } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
-import { notifyRequester, recordStart } from './interrupted-tasks.ts';
+import { notifyRequester, recordEnd, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
 import { withTaskFolder } from './task-folder.ts';
 import type { OutsideTask, OutsideWorker } from './worker-types.ts';
@@ -43,8 +43,6 @@ export interface MemberInit {
   /** Ballots run the program too. */
   readonly isVoter?: boolean | undefined;
 }
-
-const effectsSummary = 'may have effects, so a question must name it. Otherwise mark it as read-only';
 
 export function kindOfMember(
   worker: OutsideWorker,
@@ -81,7 +79,7 @@ export function kindOfMember(
             if (hasEffects && !isIdempotent) throw new Error(unknownOutcomeReason);
             notifyRequester(agent, work, repeatedTaskNotice);
           }
-          return doTask(worker, work, seat);
+          return doTask(worker, work, seat).finally(() => recordEnd(seat, work));
         },
       };
       const service = serveAsSkill(agent, handler, {
@@ -98,7 +96,6 @@ export function kindOfMember(
         : findObstacle === undefined
           ? offerForAsks(agent, threshold, isPure)
           : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => !service.isIdle() });
-      if (hasEffects) seat.onHealth?.({ summary: effectsSummary });
       const votes = serveVotes(worker, seat, isVoter);
       seat.onDrain(async () => {
         stopOffering();
