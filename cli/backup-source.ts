@@ -37,7 +37,6 @@ export async function findBackupSource(flags: OperatorFlags): Promise<BackupSour
   };
 }
 
-/** A service's agents stop only together with its node, so their databases can be copied only then. */
 function findStoppedService(): BackupSource | undefined {
   if (!existsSync(serviceFile())) return undefined;
   const environment: NodeJS.ProcessEnv = {

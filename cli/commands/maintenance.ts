@@ -1,17 +1,17 @@
 /** `ampmesh link|backup|restore|compact|purge|forget`: node maintenance. */
 
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { folderOfAgents } from '../../apps/host/agent-home.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import type { Purged } from '../../node/maintenance/index.ts';
 import type { NamedMachine, PeopleChanged } from '../../node/operator/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { environmentFile, serviceFile } from '../../server/service/service-client.ts';
-import { listDeployKeys, restoreDeployKeys } from '../backup-deploy-keys.ts';
+import { restoreDeployKeys } from '../backup-deploy-keys.ts';
 import {
   type BackupList,
   readBackupList,
@@ -19,6 +19,7 @@ import {
   restoreBackup,
   savedConfigFile,
   savedServiceFile,
+  serviceFolder,
   writeBackup,
 } from '../backup-folder.ts';
 import { findBackupSource } from '../backup-source.ts';
@@ -47,14 +48,11 @@ export function addMaintenanceCommands(program: Command): void {
   withOperatorFlags(
     add(
       'backup <folder>',
-      'back up a running node, or a stopped service, into a new folder',
+      'back up a node with its agents and all keys into a new folder, without stopping anything',
       '  ampmesh backup /backups/monday',
     ),
   )
-    .option(
-      '--agents',
-      "also copy the keys and memories of this machine's agents, your own key and the passes of deployments; stop the agents first",
-    )
+    .addOption(new Option('--agents', 'has no effect, because every backup holds the agents').hideHelp())
     .action(backUp);
   add(
     'restore <folder>',
@@ -104,31 +102,15 @@ async function printLink(flags: OperatorFlags): Promise<void> {
   note('Anyone with this link can join the mesh. Treat it like a password.');
 }
 
-async function backUp(given: string, flags: OperatorFlags & { readonly agents?: boolean }): Promise<void> {
-  const source = await findBackupSource(flags);
-  const { name, service } = source;
+async function backUp(given: string, flags: OperatorFlags): Promise<void> {
   const folder = resolve(given);
-  const agents = flags.agents === true ? folderOfAgents() : undefined;
-  const { files, atMs } = await writeBackup(folder, { ...source, agents }).catch((error: unknown) => {
-    if (!(error instanceof AmpError) || error.code !== 'AMP-1302') throw error;
-    const todo =
-      service === undefined
-        ? 'Stop that agent first, or leave out --agents.'
-        : 'Run "ampmesh down", repeat this command, and then run "ampmesh up".';
-    throw new AmpError(error.code, error.what, error.facts, error, todo);
-  });
+  const { name, files, atMs } = await writeBackup(folder, await findBackupSource(flags));
   const fileCount = Object.keys(files).length;
   if (flags.json === true) return print(json({ folder, name, atMs, fileCount }));
   print(
-    `Wrote ${countOf(fileCount, 'file')} to ${folder}. They contain the node's keys${agents === undefined ? '' : ' and yours'}, so keep them private. To restore them:`,
+    `Wrote ${countOf(fileCount, 'file')} to ${folder}. They contain this machine's keys and secrets, so keep them private. Shared folders are not included. To restore them:`,
     command('ampmesh', 'restore', folder),
   );
-  if (agents === undefined && existsSync(folderOfAgents()))
-    note(`The agents' keys and memories in ${folderOfAgents()} are not included. --agents adds them.`);
-  if (agents === undefined && listDeployKeys().length > 0)
-    note('Your own key and the passes, which deployments need, are not included. --agents adds them.');
-  if (service !== undefined)
-    note(`Your shared folders and the variables and secrets in ${environmentFile()} are not included.`);
 }
 
 async function restore(
@@ -165,13 +147,19 @@ function restoreService(list: BackupList, data: string): boolean {
   const saved = join(data, savedServiceFile);
   const text = readFileSync(saved, 'utf8');
   const isInPlace = data === list.data && list.service === serviceFile();
-  if (isInPlace && !existsSync(serviceFile())) writePrivateFile(serviceFile(), text);
+  const files = join(data, serviceFolder);
+  if (isInPlace && !existsSync(serviceFile())) {
+    writePrivateFile(serviceFile(), text);
+    // With this copy, the service knows that it has run. So it keeps the grants of an earlier release.
+    writePrivateFile(homeFolder('service', 'last-valid.yaml'), text);
+    if (existsSync(files)) cpSync(files, homeFolder(), { recursive: true, force: false });
+    rmSync(files, { recursive: true, force: true });
+  }
   const isReady = isInPlace && readFileSync(serviceFile(), 'utf8') === text;
   if (!isReady) note(`${serviceFile()} was not changed. What the service ran is listed in ${saved}.`);
-  if (!existsSync(environmentFile()))
-    note(
-      `A backup does not include ${environmentFile()}. Put the service's secrets there before you start it.`,
-    );
+  if (existsSync(files)) note(`Its secrets are in ${join(files, 'service.env')}.`);
+  else if (!existsSync(environmentFile()))
+    note(`This backup lacks ${environmentFile()}. Put the service's secrets there before you start it.`);
   return isReady;
 }
 

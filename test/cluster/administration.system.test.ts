@@ -95,9 +95,8 @@ test('a backup has a snapshot of every database, and the agents on request', asy
   const agent = openSqliteStore({ file: agentFile });
   agent.commit([{ bucket: 'memory', key: 'a', value: 'remembered' }]);
   const backup = join(mesh.folder, 'backup');
-  expect((await ampmesh(0, 'backup', backup, '--agents')).err).toContain('AMP-1302');
-  agent.close();
   expect(await ampmesh(0, 'backup', backup, '--agents')).toMatchObject({ code: 0 });
+  agent.close();
   expect(
     readdirSync(backup)
       .filter((name) => name.includes('sqlite'))

@@ -66,6 +66,12 @@ export const probeSource = (name: string) => `import { defineAgent, defineSkill 
 const probe = defineSkill({ name: '${name}', description: 'Reads a variable', readOnly: true });
 export const agent = defineAgent({ name: '${name}', skills: [probe.handle((name) => process.env[name] ?? 'unset')] });`;
 
+/** An agent whose skill of the same name returns all inputs that a key has had. */
+export const chatSource = (name: string) => `import { defineAgent, defineSkill } from 'ampmesh';
+const chat = defineSkill({ name: '${name}', description: 'Keeps turns', state: { name: '${name}', initial: { turns: [] } } });
+const keep = (text, _self, { state }) => (state.turns.push(text), state.turns.join(' '));
+export const agent = defineAgent({ name: '${name}', skills: [chat.handle(keep)] });`;
+
 /** Waits until the skill is served, and returns its output. */
 export async function callSkill(machine: ServiceMachine, skill: string, input: string): Promise<string> {
   let output = '';

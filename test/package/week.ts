@@ -178,7 +178,7 @@ export function testWeek(command: string): void {
   test('Friday: a machine is lost, is named as missing, and returns from its backup', async () => {
     const { gpu, owner, colleague } = team;
     await gpu.run('down');
-    await gpu.run('backup', 'friday', '--agents');
+    await gpu.run('backup', 'friday');
     rmSync(join(gpu.home, '.ampmesh'), { recursive: true });
     expect(await ask(colleague, handbook.question)).toMatch(/^(?=.*28 days)(?=.*logs)/s);
     await endDay([]);

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { callSkill, chatSource, probeSource } from '../defaults/setup.ts';
 import { ownPortFlags, ServiceMachine } from './service-machine.ts';
 
 const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-backup-')));
@@ -17,7 +18,7 @@ test('a restore brings back what the service ran, and replaces no state file', a
   await machine.run('up', ...(await ownPortFlags()));
   await machine.run('add', 'queue', 'serve', 'shout', '--', 'tr', 'a-z', 'A-Z');
   const { did, mesh } = await machine.status();
-  expect((await machine.try('backup', 'monday')).said).toContain('service.env are not included');
+  await machine.run('backup', 'monday');
   await machine.run('down');
 
   writeFileSync(stateFile, 'edited');
@@ -34,7 +35,7 @@ test('a restore brings back what the service ran, and replaces no state file', a
   expect(await machine.run('queue', 'add', 'shout', 'hello', '--wait')).toContain('HELLO');
 });
 
-test('a backup inside a shared folder is not shared, and one with the agents works once the service is down', async () => {
+test('a backup inside a shared folder is not shared, and one of a stopped service holds the agents', async () => {
   machine.write('office/leave.md', 'Every employee has 30 vacation days.');
   await machine.run('add', 'office');
   await machine.run('backup', 'office/backup');
@@ -45,9 +46,8 @@ test('a backup inside a shared folder is not shared, and one with the agents wor
 
   const { did } = await machine.status();
   const key = readFileSync(join(home, 'agents/office-0/key'), 'utf8');
-  expect((await machine.try('backup', 'tuesday', '--agents')).said).toContain('Run "ampmesh down"');
   await machine.run('down');
-  await machine.run('backup', 'tuesday', '--agents');
+  await machine.run('backup', 'tuesday');
   rmSync(home, { recursive: true });
   await machine.run('restore', 'tuesday');
   await machine.run('up', '--detach');
@@ -61,8 +61,8 @@ test('after a restore, a deployment runs again, and can be upgraded and removed'
   machine.write('shop/agents.ts', source);
   await machine.run('deploy', 'allow');
   await machine.run('deploy', 'shop');
+  await machine.run('backup', 'wednesday');
   await machine.run('down');
-  await machine.run('backup', 'wednesday', '--agents');
 
   rmSync(home, { recursive: true });
   await machine.run('restore', 'wednesday');
@@ -78,4 +78,25 @@ test('after a restore, a deployment runs again, and can be upgraded and removed'
   writeFileSync(join(home, 'key'), 'another');
   expect((await machine.try('restore', 'wednesday', '--data', 'copy')).said).toContain('home-deploy/key');
   expect(readFileSync(join(home, 'key'), 'utf8')).toBe('another');
+});
+
+test('a backup of a running service brings back its states and its secrets', async () => {
+  await machine.run('down');
+  rmSync(home, { recursive: true });
+  await machine.run('up', ...(await ownPortFlags()));
+  machine.env.MAIL_KEY = 'for-the-mailer';
+  await machine.run('add', machine.write('chat.ts', chatSource('chat')));
+  await machine.run('add', machine.write('mailer.ts', probeSource('mailer')), '--env', 'MAIL_KEY');
+  delete machine.env.MAIL_KEY;
+  await callSkill(machine, 'chat?key=ada', 'before');
+
+  await machine.run('backup', 'thursday');
+  await machine.run('down');
+  rmSync(home, { recursive: true });
+  await machine.run('restore', 'thursday');
+  await machine.run('up', '--detach');
+
+  expect(await callSkill(machine, 'chat?key=ada', 'after')).toBe('before after');
+  expect(await callSkill(machine, 'mailer', 'MAIL_KEY')).toBe('for-the-mailer');
+  expect(await callSkill(machine, 'mailer', 'OPENAI_API_KEY')).toBe('unset');
 });
