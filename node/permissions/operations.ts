@@ -36,6 +36,7 @@ export const routes = {
   'GET /blobs/:sha256': ask,
   'PUT /blobs/:sha256': ask,
   'PUT /blobs/:sha256/audiences': ask,
+  'DELETE /blobs/:sha256': operate,
   'GET /resources': join,
   'POST /heartbeats/:id': join,
   'GET /shared-models': ask,

@@ -29,6 +29,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
     'Check whether the node stores the file with this hash. After an interrupted upload, the response header `x-amp-partial-bytes` says how many bytes have arrived.',
   'GET /blobs/:sha256':
     'Download a file. If the node does not have the file, it fetches the file from other nodes.',
+  'DELETE /blobs/:sha256': "Delete this node's copy of a file, unless stored work needs it.",
   'PUT /blobs/:sha256/audiences':
     'Limit an uploaded file to those who are within all of these audiences, as in `[["ops"]]`. Uploading it again lifts the limit.',
   'PUT /blobs/:sha256':

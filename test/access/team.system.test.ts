@@ -157,7 +157,6 @@ test.each(
     .map((words) => [words.join(' '), words] as const),
 )('"%s" names what it leaves out, and sends none of it', async (_, words) => {
   const { said } = await office.try(...words);
-  // Any member can fetch a file from the sender's node.
   expect(findMarkers(readDisk(office, 'node/blobs/**') + readDisk(bob))).toEqual([]);
   expect(said).toContain('secrets.json');
   expect(said).not.toMatch(/AMP-\d/);

@@ -66,6 +66,7 @@ test('compact frees disk space, removes old files and superseded history, and ke
   const [old, fresh] = await Promise.all(
     ['old', 'fresh'].map((text) => ann.blobs.put(text, 'text/plain', Buffer.from(text))),
   );
+  await ann.send({ type: 'question', to: ann.did, content: 'Seen?', attachments: [old!, fresh!] });
   utimesSync(join(mesh.folder, 'n0/blobs', old!.sha256), 1, 1);
   const compact = async (...flags: string[]) =>
     JSON.parse((await runCommand(node, 'compact', '--json', ...flags)).text);

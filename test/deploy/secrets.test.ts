@@ -1,4 +1,4 @@
-/** Every member of the mesh can read a bundle, so no secret may be uploaded in one. */
+/** Every trusted machine can read a bundle, so no secret may be uploaded in one. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
