@@ -9,7 +9,7 @@ import { readSavedText } from '../apps/host/settings-file.ts';
 import { isCopiedFolder } from '../node/local/host-binding.ts';
 import { writePrivateFile } from '../node/local/private-file.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { type JoinFacts, readJoinLink } from './join-link.ts';
+import { isLoopbackAddress, type JoinFacts, readJoinLink } from './join-link.ts';
 import {
   type ResolvedSettings,
   resolveSettings,
@@ -30,6 +30,7 @@ const joinedSchema = z.object({
   swarmKey: z.string().optional(),
   operators: z.array(z.string()).readonly().optional(),
   embedder: z.string().optional(),
+  open: z.boolean().optional(),
   listen: z.array(z.string()).readonly(),
   flags: z.record(z.string(), z.unknown()).optional(),
 });
@@ -72,8 +73,12 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
           ...{ invitation: undefined, fallbacks: undefined },
           format: 1,
           name: origins.name === 'default' ? String(earlierName ?? hostname()) : values.name,
+          // A mesh without a key that other machines can reach was opened by its creator.
+          ...(!link.swarmKey && !link.bootstrap.every(isLoopbackAddress) && { open: true }),
           listen:
-            origins.listen === 'default' ? await listenToAll(link.bootstrap, before?.listen) : values.listen,
+            origins.listen === 'default'
+              ? await chooseListen(link, values.open, before?.listen)
+              : values.listen,
         };
   // If the user names a different mesh, the saved settings and key of this one do not apply.
   const isMeant =
@@ -132,10 +137,11 @@ function readJoined(file: string): Joined | undefined {
 
 /**
  * Chooses listen addresses that other nodes can reach, with the same port after each restart. The agent port stays on
- * loopback.
+ * loopback, and so does a mesh without a key that was there.
  */
-async function listenToAll(
-  bootstrap: readonly string[],
+async function chooseListen(
+  { bootstrap, swarmKey }: JoinFacts,
+  isOpen: boolean,
   before: readonly string[] = [],
 ): Promise<readonly string[]> {
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
@@ -143,6 +149,8 @@ async function listenToAll(
   const isBeside = bootstrap.some((one) => own.some(({ address }) => one.includes(`/${address}/`)));
   const wanted = Number(/\/tcp\/(\d+)/.exec(before.join())?.[1] ?? (isBeside ? 0 : usualPort));
   const port = await tryPort(wanted).catch(() => tryPort(0));
+  if (!swarmKey && !isOpen && bootstrap.every(isLoopbackAddress)) return [`/ip4/127.0.0.1/tcp/${port}`];
+
   const hasIp6 = own.some(({ family, internal, scopeid }) => family === 'IPv6' && !internal && scopeid === 0);
   const isIp6 = hasIp6 || (isBeside && bootstrap.some((one) => one.startsWith('/ip6/')));
   return [`/ip4/0.0.0.0/tcp/${port}`, ...(isIp6 ? [`/ip6/::/tcp/${port}`] : [])];

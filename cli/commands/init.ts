@@ -1,10 +1,10 @@
-/** `ampmesh init`: a configuration, an identity, and for a closed mesh a swarm key and a join link. */
+/** `ampmesh init`: a configuration, an identity, a swarm key and a join link. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { stringify } from 'yaml';
 import { createAgentKey } from '../../client/connection/index.ts';
 import { openNodeKey } from '../../node/local/node-key.ts';
@@ -16,7 +16,7 @@ interface InitFlags {
   readonly mesh: string;
   readonly name: string;
   readonly dir: string;
-  readonly closed?: boolean;
+  readonly open?: boolean;
   readonly address?: string;
   readonly port: string;
   readonly json?: boolean;
@@ -29,9 +29,8 @@ export function addInitCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
-  ampmesh init --mesh lab                        a mesh without a swarm key, on loopback
-  ampmesh init --mesh lab --closed --address 10.0.0.5
-                                                 a mesh that only holders of the join link can connect to
+  ampmesh init --mesh lab                        a mesh on loopback
+  ampmesh init --mesh lab --address 10.0.0.5     a mesh that holders of the join link can connect to
   ampmesh node --config ampmesh.yaml             then run it
 `,
     )
@@ -39,8 +38,11 @@ export function addInitCommand(program: Command): void {
     .option('--name <name>', 'display name of this node', 'node')
     .option('--dir <folder>', 'folder for the configuration and the data', '.')
     .option(
-      '--closed',
-      'accept connections only from nodes that have the join link. The link then contains a shared secret (the libp2p swarm key). To require an invitation for each new node as well, run "ampmesh mesh close" later',
+      '--open',
+      'create no swarm key, so that every node that reaches this one can join as a trusted machine',
+    )
+    .addOption(
+      new Option('--closed', 'has no effect, because it is the default').hideHelp().conflicts('open'),
     )
     .option(
       '--address <ip>',
@@ -65,13 +67,13 @@ async function runInit(flags: InitFlags): Promise<void> {
   const did = openNodeKey(data);
   const recoveryKey = await createAgentKey();
   const operators = [did, recoveryKey.did];
-  const swarmKey = flags.closed === true ? randomBytes(32).toString('hex') : undefined;
+  const swarmKey = flags.open === true ? undefined : randomBytes(32).toString('hex');
   const config = {
     name: flags.name,
     mesh: flags.mesh,
     data,
     ...(flags.address === undefined ? { listen: announce } : { listen: listenFor(announce, port), announce }),
-    ...(swarmKey === undefined ? {} : { swarmKey }),
+    ...(swarmKey === undefined ? { open: true } : { swarmKey }),
     operators,
   };
   mkdirSync(dirname(file), { recursive: true });
@@ -100,7 +102,7 @@ async function runInit(flags: InitFlags): Promise<void> {
     `Wrote ${file}${swarmKey === undefined ? '' : ' (it holds the swarm key: keep it private)'}.`,
     `This node is ${did}.`,
     swarmKey === undefined
-      ? 'Any node that can reach this one can join. With --closed, only holders of the join link can.'
+      ? 'Any node that can reach this one can join.'
       : 'Only holders of the join link can connect. To require an invitation as well (invite-only), run "ampmesh mesh close".',
     `Move ${recoveryFile} to a safe place off this machine. If this node is lost, that key can make any other node an operator.`,
     '',

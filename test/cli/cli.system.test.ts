@@ -126,7 +126,7 @@ describe('ampmesh', () => {
 
   test('init writes a private configuration that config show reads, and never shows the swarm key', async () => {
     const dir = join(folder, 'lab');
-    const made = await run(['init', '--dir', dir, '--mesh', 'lab', '--closed', '--json']);
+    const made = await run(['init', '--dir', dir, '--mesh', 'lab', '--json']);
     const { config, link } = JSON.parse(made.stdout) as { config: string; link: string };
     expect(statSync(config).mode & 0o077).toBe(0);
     const { swarmKey } = readJoinLink(link);

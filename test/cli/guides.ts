@@ -27,7 +27,7 @@ const contract = 'Acme can cancel the contract with ninety days of notice.';
 
 /** Starts a mesh with the operator `alpha` and a second node. */
 const twoNodes = (second: string) => [
-  'ampmesh init --mesh lab --name alpha --closed --address 127.0.0.1 --port $PORT',
+  'ampmesh init --mesh lab --name alpha --address 127.0.0.1 --port $PORT',
   'ampmesh node --config ampmesh.yaml',
   `ampmesh link > first.link && ampmesh node --join first.link --name ${second} --data second --listen /ip4/127.0.0.1/tcp/0`,
   'ampmesh doctor --peers 1 --node alpha',

@@ -101,7 +101,7 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     const machines = [];
     for (const [at, mesh] of ['other', 'near', 'near'].entries()) {
       machines.push(await addMachine(`local${at}`, home!, 30 + at));
-      await machines[at]!.start('--mesh', mesh, '--mdns', '--listen', '/ip4/0.0.0.0/tcp/4001');
+      await machines[at]!.start('--mesh', mesh, '--open', '--mdns', '--listen', '/ip4/0.0.0.0/tcp/4001');
     }
     await untilAllMeet(machines.slice(1));
     expect(await machines[0]!.agent('get', '/peers')).toBe('[]');

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readJoinLink } from '../../server/join-link.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { answerInTerminal, askModel, callSkill, probeSource, startPaidProvider } from './setup.ts';
 
@@ -123,4 +124,27 @@ describe('invitations and shares', () => {
       isApplied: false,
     });
   });
+});
+
+test('init creates a swarm key, unless it gets --open', async () => {
+  const init = async (folder: string, ...flags: string[]) =>
+    readJoinLink(JSON.parse(await office.run('init', '--dir', folder, '--json', ...flags)).link);
+
+  expect((await init('closed')).swarmKey).toMatch(/^[\da-f]{64}$/);
+  expect((await init('open', '--open')).swarmKey).toBeUndefined();
+  expect(readFileSync(join(office.home, 'open/ampmesh.yaml'), 'utf8')).toContain('open: true');
+});
+
+test('a node without a key refuses an address beyond loopback', async () => {
+  const { code, said } = await office.try(
+    'node',
+    '--data',
+    'lone',
+    '--port',
+    '0',
+    '--listen',
+    '/ip4/198.51.100.1/tcp/0',
+  );
+  expect(code).toBe(2);
+  expect(said).toContain('--open');
 });

@@ -46,7 +46,15 @@ test.skipIf(whyNoHosts() !== undefined)(
       const peers = numbers
         .filter((one) => one !== number)
         .map((one) => `/ip4/${lan.prefix}.${one}/tcp/4001`);
-      const flags = ['--mesh', 'state', '--listen', '/ip4/0.0.0.0/tcp/4001', '--bootstrap', peers.join()];
+      const flags = [
+        '--mesh',
+        'state',
+        '--open',
+        '--listen',
+        '/ip4/0.0.0.0/tcp/4001',
+        '--bootstrap',
+        peers.join(),
+      ];
       const processes: ChildProcess[] = [];
       async function boot(): Promise<void> {
         const node = machine.spawn(['node', '--name', namespace.name, '--data', 'data', ...flags]);

@@ -3,12 +3,16 @@
  * `ampmesh access tighten` narrows them. To add a kind, write a function that finds them, and add it to `finders`.
  */
 import type { OperatorFlags } from '../../operator-calls.ts';
+import { findOpenMesh } from './open-mesh.ts';
 import { findPartGrants } from './part-grants.ts';
 import type { WideGrant } from './wide-grant.ts';
 
 export type { WideGrant };
 
-const finders: readonly ((flags: OperatorFlags) => Promise<readonly WideGrant[]>)[] = [findPartGrants];
+const finders: readonly ((flags: OperatorFlags) => Promise<readonly WideGrant[]>)[] = [
+  findPartGrants,
+  findOpenMesh,
+];
 
 /** It needs this machine's node. */
 export async function listWideGrants(flags: OperatorFlags): Promise<readonly WideGrant[]> {
