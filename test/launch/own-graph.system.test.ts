@@ -5,8 +5,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 import { defineAgent, defineSkill, type Self, startAgents } from '../../client.ts';
-import { bin, spawnNode } from '../harness/command.ts';
-import { unpackRelease } from '../package/unpack-release.ts';
+import { bin } from '../harness/command.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { useScene } from '../sharing/scene.ts';
 import { startOn } from '../thinking/trio.ts';
@@ -56,8 +55,8 @@ const dev = (...flags: string[]) =>
   ampmesh('agent', 'dev', 'draft.py', '--no-watch', '--for', '3s', ...flags);
 const listLive = async () => (await live.graph.query()).map(({ text }) => text);
 
-test('with `--graph own`, a draft’s claim stays in its environment, where the command `graph` finds it', async () => {
-  const output = await run(dev('--environment', 'staging', '--graph', 'own'), { TEXT: 'A test refund' });
+test('a draft’s claim stays in its environment, where the command `graph` finds it', async () => {
+  const output = await run(dev('--environment', 'staging'), { TEXT: 'A test refund' });
   expect(output).toMatch(/^(?!.*Warning).*written/s);
   expect(await listLive()).toEqual([]);
   expect(await run(ampmesh('graph', 'query', '--environment', 'staging'))).toContain('A test refund');
@@ -73,11 +72,11 @@ test('the command `graph` follows `--environment`, and the variables of a draft'
   expect(await run(ampmesh('graph', 'query'), variables)).toContain('A trial');
 });
 
-test('a draft moves aside for a running agent of its name, and is warned at its first write to the common graph', async () => {
+test('a draft moves aside for a running agent of its name, into its own graph', async () => {
   const output = await run(dev(), { TEXT: 'A shared claim' });
   expect(output).toMatch(/desk runs already, so your agents run in the environment dev-/);
-  expect(output.match(/Warning: desk~dev-\w+ has written[^\n]*--graph own/g)).toHaveLength(1);
-  expect(await listLive()).toEqual(['A shared claim']);
+  expect(output).toContain('written');
+  expect(await listLive()).toEqual([]);
 });
 
 test('Python is refused beside agents that disagree, and `ampmesh tools call` is not', async () => {
@@ -92,36 +91,4 @@ test('Python is refused beside agents that disagree, and `ampmesh tools call` is
 
   expect(await run([python, 'draft.py'], { AMPMESH_ENVIRONMENT: 'staging' })).toContain('AMP-1229');
   expect(await run(ampmesh('tools', 'call', 'ping', '--environment', 'staging'))).toContain('pong');
-});
-
-test('at a node of 0.10.0, both clients fail with that reason', async () => {
-  const command = unpackRelease('0.10.0', join(folder, 'release'));
-  const older = await spawnNode({
-    command,
-    name: 'older',
-    mesh: 'older',
-    data: join(folder, 'older'),
-    port: 0,
-    bootstrap: [],
-  });
-  scene.atEnd(() => older.kill());
-
-  const nodes = [{ url: older.agentUrl, token: older.agentToken }];
-  const starting = startAgents([defineAgent({ name: 'early' })], {
-    nodes,
-    environment: 'staging',
-    graph: 'own',
-  });
-  await expect(starting).rejects.toMatchObject({
-    code: 'AMP-1229',
-    message: expect.stringContaining('too old'),
-  });
-
-  const variables = {
-    AMPMESH_NODE: older.httpUrl,
-    AMPMESH_TOKEN: older.agentToken,
-    AMPMESH_ENVIRONMENT: 'staging',
-    AMPMESH_GRAPH: 'own',
-  };
-  expect(await run([python, 'draft.py'], variables)).toMatch(/AMP-1229.*too old/);
 });

@@ -51,8 +51,6 @@ export interface CallCounts extends WorkCounts {
 
 export interface LoadedSkill {
   readonly name: string;
-  /** A request may run it without naming it, and its author has not said that this is safe. */
-  readonly isUnmarked: boolean;
 }
 
 export interface LateOffer {
@@ -83,6 +81,8 @@ export type HostEvent =
       readonly files: readonly string[];
       readonly names: readonly string[];
       readonly skills?: readonly LoadedSkill[];
+      /** Why the agents cannot have several replicas: one has event handlers, and no `runOnce`. */
+      readonly undecided?: string | undefined;
       readonly problem?: string;
     }
   | { readonly kind: 'certify'; readonly name: string; readonly did: string }

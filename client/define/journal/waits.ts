@@ -5,9 +5,10 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
 import { type Agent, readSteadyTime, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
+import type { Scope } from '../handler-scope.ts';
 import { deriveId } from '../keyed/texts.ts';
 import { fail } from '../options.ts';
-import { type Scope, waitIn } from '../scope.ts';
+import { waitIn } from '../wait-in.ts';
 import type { Journal } from './journal.ts';
 import type { Step } from './journal-types.ts';
 
@@ -25,8 +26,7 @@ const startLengthMax = 4_096;
 const unanswered: PersonAnswer = { verdict: 'deny', reason: 'nobody answered in time' };
 const unverified: PersonAnswer = {
   verdict: 'deny',
-  reason:
-    'it was not checked against the skill’s approvers, which needs release 0.9.0 on the node and the keepers',
+  reason: 'it was not checked against the skill’s approvers',
 };
 
 /** The name of the error with which a worker accepts a caller's offer to wait for a person. Its data is the question. */

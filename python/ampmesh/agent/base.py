@@ -4,6 +4,7 @@ import asyncio
 import math
 import time
 from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
@@ -20,6 +21,7 @@ from ..define.handlers import Handlers
 from ..define.journal.steps import Steps
 from ..define.llm.llm import Script
 from ..define.llm.meter import AgentBudget, Meter, check_budget
+from ..define.scope import in_scope
 from ..define.serving import SkillHandler, check_shared_state
 from ..define.skills import DEFAULT_THRESHOLD, Bidder, Capability
 from ..define.sources import PER_MACHINE_TAG, FindRecords, ListChanges, ReadLog, SourceTable, define_source
@@ -61,7 +63,7 @@ class AgentBase(Handlers, Steps):
         at_once: int | None = None,
         description: str | None = None,
         failover: bool = False,
-        run_once: Sequence[Literal["on_topic", "on_fact", "on_belief", "on_trace"]] = (),
+        run_once: Sequence[Literal["on_topic", "on_fact", "on_belief", "on_trace"]] | None = None,
         budget: AgentBudget | None = None,
     ) -> None:
         super().__init__(run_once)
@@ -132,13 +134,20 @@ class AgentBase(Handlers, Steps):
         self.skill(skill)(answer)
 
     def can(
-        self, text: str, *, confidence: float = 0.6, examples: Iterable[str] = (), pure: bool = False
+        self,
+        text: str,
+        *,
+        confidence: float = 0.6,
+        examples: Iterable[str] = (),
+        read_only: bool = False,
+        pure: bool = False,
     ) -> Callable[[Worker], Worker]:
         """Register a handler that gets each `Task`, however it was assigned, and returns its result.
 
-        With `pure`, the same task always has the same result and no side effect, so its answers may be cached.
+        With `read_only`, it answers each question that fits, and not only those that name its agent.
+        With `pure`, the same task also has the same result each time, so its answers may be cached.
         """
-        return self._add_skill(text, confidence, False, pure, list(examples))
+        return self._add_skill(text, confidence, False, pure, list(examples), read_only)
 
     def contributes(self, text: str, *, confidence: float = 0.6) -> Callable[[Contributor], Contributor]:
         """Register a handler that gets a `Job` with the team's work. It is called again if its part needs revision."""
@@ -158,6 +167,10 @@ class AgentBase(Handlers, Steps):
     @property
     def did(self) -> str:
         return self._connection.did
+
+    def scope(self) -> AbstractContextManager[None]:
+        """Within `with agent.scope():`, a thread or a task does the agent's own work, and belongs to no request."""
+        return in_scope(None)
 
     def _find_caller(self) -> SkillCaller:
         _ = self._connection
@@ -180,14 +193,30 @@ class AgentBase(Handlers, Steps):
         return self._joined
 
     def _add_skill(
-        self, text: str, confidence: float, is_for_teams: bool, is_pure: bool, examples: list[str]
+        self,
+        text: str,
+        confidence: float,
+        is_for_teams: bool,
+        is_pure: bool,
+        examples: list[str],
+        read_only: bool = False,
     ) -> Callable[[Any], Any]:
         if not isinstance(text, str) or not text.strip() or self._joined:
             raise AmpError("AMP-1502", 'Declare a capability before joining: @agent.can("Counts the words of a text").')
 
         def add(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
             self._skills.append(
-                Capability(f"can-{len(self._skills)}", text, confidence, function, is_for_teams, is_pure, examples)
+                Capability(
+                    f"can-{len(self._skills)}",
+                    text,
+                    confidence,
+                    function,
+                    is_for_teams,
+                    is_pure,
+                    examples,
+                    None,
+                    read_only,
+                )
             )
             return function
 

@@ -21,6 +21,8 @@ export const askDeadlineMs = 3_600_000;
 
 export interface AskInit extends AskOptions {
   readonly query: string;
+  /** @internal Names the account that LLM agents and hired skills ask before each LLM call. */
+  readonly tracestate?: string | undefined;
   /** The job's id, a UUID of version 7. An ask that has one joins no equal ask. @default a new one */
   readonly id?: string | undefined;
   readonly files?: readonly FileReference[];
@@ -53,6 +55,8 @@ export interface AskInit extends AskOptions {
    * How `only` was chosen. With `by-name`, a command accepts the request regardless of its wording. @default 'by-name'
    */
   readonly chosen?: 'by-name' | 'by-guess';
+  /** @internal `only` lists all agents that the requester may ask. It has named none, so nothing with effects runs. */
+  readonly isUnnamed?: boolean;
   /** Only these shared folders are searched and read. Each is its owner's name or DID. @default all */
   readonly folders?: readonly string[] | undefined;
   /** @internal With `on`: the sources of the other machines. */
