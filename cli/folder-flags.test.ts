@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { listFolder } from '../apps/documents/host/list-folder.ts';
 import { readFolderFlags } from './folder-flags.ts';
 
@@ -47,9 +47,8 @@ test.each([
   expect(files.map(({ file }) => file)).toEqual(['open.md']);
 });
 
-test('only a pattern that matches nothing gets a warning', async () => {
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  await readFolderFlags({ exclude: [secret, 'hrr/', '!Trash'] }, folder);
-  expect(write.mock.calls.join().match(/"[^"]*" matches no file/g)).toEqual(['"hrr/" matches no file']);
+test('a pattern that matches nothing needs --force', async () => {
+  const exclude = [secret, '!Trash', 'hrr/'];
+  await expect(readFolderFlags({ exclude }, folder)).rejects.toThrow(/"hrr\/" matches no file.*--force/s);
+  expect((await readFolderFlags({ exclude, force: true }, folder)).exclude).toContain('hrr/');
 });

@@ -7,7 +7,6 @@ import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
 import { type Inclusion, inclusions } from '../apps/sources/folder/inclusions.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { note } from './screen.ts';
 
 /** In a larger folder, patterns are not checked for matches. */
 const checkedFilesMax = 50_000;
@@ -16,6 +15,7 @@ export interface FolderFlags {
   readonly name?: string;
   readonly with?: string;
   readonly open?: boolean;
+  readonly force?: boolean;
   readonly readers?: string | undefined;
   readonly hosted?: 'allow' | 'forbid';
   readonly files?: boolean;
@@ -134,7 +134,7 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
     keepLogDays,
     exclude:
       flags.exclude &&
-      (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder)),
+      (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder, flags.force)),
     include: flags.include === undefined ? undefined : readInclusions(flags.include),
     unmask: readUnmasked(flags.unmask),
     ...(await readTimeFlags(flags)),
@@ -184,8 +184,8 @@ function readInclusions(given: string): Inclusion[] {
   return inclusions.filter((one) => names.includes(one) || (one === 'history' && needsHistory));
 }
 
-/** Warns of each pattern that matches nothing, because a typo would leave its files shared. */
-async function readExclusions(given: readonly string[], folder: string): Promise<string[]> {
+/** @throws AmpError AMP-1502 for a pattern that matches nothing, because a typo would leave its files shared */
+async function readExclusions(given: readonly string[], folder: string, isForced = false): Promise<string[]> {
   const { listFolder } = await import('../apps/documents/host/list-folder.ts');
   const { default: ignore } = await import('ignore');
   const { files } = listFolder(folder, checkedFilesMax);
@@ -197,8 +197,16 @@ async function readExclusions(given: readonly string[], folder: string): Promise
     // A Mac can save "ä" as two code points, while a keyboard types one.
     const spellings = [...new Set([one, one.normalize('NFC'), one.normalize('NFD')])];
     const matching = spellings.map((spelling) => readExclusion(spelling, folder)).filter(mayMatch);
-    if (matching.length === 0 && !one.startsWith('!'))
-      note(`Warning: --exclude "${one}" matches no file, so it hides nothing.`);
+    if (matching.length === 0 && !one.startsWith('!') && !isForced) {
+      const todo = 'Correct it. If it is for files that come later, add --force.';
+      throw new AmpError(
+        'AMP-1502',
+        `--exclude "${one}" matches no file, so it would hide nothing.`,
+        {},
+        undefined,
+        todo,
+      );
+    }
     return [...new Set([...readExclusion(one, folder), ...matching.flat()])];
   });
 }

@@ -18,6 +18,7 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { ownsSharedFolder } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findServiceManager } from '../../server/service/autostart.ts';
+import { listProfileParts } from '../../server/service/profile/applied-profiles.ts';
 import { askService, awaitService, listServiceFaults } from '../../server/service/service-client.ts';
 import { json, note, print } from '../screen.ts';
 import {
@@ -48,6 +49,7 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
         'AMP-1502',
         'This is the machine that manages the cluster. Use "ampmesh add" on it.',
       );
+    refuseLostProfile(order);
     const flags = { ...applyOrder(order, true), perHost: !ownsSharedFolder() };
     const applied = await up(order.link, flags, order.cluster).finally(() => recordRelease(order));
     report({
@@ -58,6 +60,16 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
   } catch (error) {
     report(describeLostHost(machineName(), describeFailure(error)));
   }
+}
+
+/** Another machine may have started the cluster, and keeps its options. @throws AmpError AMP-1502 */
+function refuseLostProfile({ cluster }: HostOrder): void {
+  const parts = cluster?.lacksProfile ? listProfileParts(`cluster-${cluster.name}`) : [];
+  if (parts.length > 0)
+    throw new AmpError(
+      'AMP-1502',
+      `Without its profile, this host would lose ${parts.join(', ')}. Add --profile.`,
+    );
 }
 
 /** A release counts once the service runs it, even if its node fails. The next rollout then checks this host first. */

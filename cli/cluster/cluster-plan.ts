@@ -55,6 +55,8 @@ export const hostOrderSchema = z.object({
       name: z.string().regex(namePattern),
       labels: words,
       profile: profileSchema,
+      /** The head knows no profile, so `profile` is empty. */
+      lacksProfile: z.boolean().optional(),
     })
     .optional(),
   /** The installed release that runs this order. */

@@ -24,6 +24,7 @@ export function addDocumentCommands(program: Command): void {
       '--name <name>',
       'name of the shared folder in the mesh. ampmesh appends a number, so "handbook" becomes "handbook-0" (default: the name of the folder)',
     )
+    .option('--force', 'accept an exclusion that matches no file yet')
     .action(share);
   program
     .command('whoami')

@@ -99,7 +99,9 @@ export function addMaintenanceCommands(program: Command): void {
 
 async function printLink(flags: OperatorFlags): Promise<void> {
   printSecret(writeJoinLink(await findJoinFacts(flags)));
-  note('Anyone with this link can join the mesh. Treat it like a password.');
+  note(
+    'Unless the mesh is invite-only, anyone with this link can join it as a trusted machine. Treat it like a password.',
+  );
 }
 
 async function backUp(given: string, flags: OperatorFlags): Promise<void> {

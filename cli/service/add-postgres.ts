@@ -13,6 +13,7 @@ import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { reasonOf } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
+import { readLeftLimits } from '../../server/service/left-limits.ts';
 import { extendMasks } from '../../server/service/manage-parts.ts';
 import { refuseOpenShare, wouldBeOpen } from '../../server/service/open-shares.ts';
 import { openPart } from '../../server/service/part-kinds.ts';
@@ -101,7 +102,7 @@ export async function addPostgres(
     hosted,
     unmask,
     include,
-    mask: extendMasks(earlier?.mask, readNames(flags.mask)),
+    mask: extendMasks((earlier ?? readLeftLimits(name, url)).mask, readNames(flags.mask)),
     daily: readDailyFlag(flags.daily),
   };
   const entry = {

@@ -48,7 +48,6 @@ export interface AddFlags extends FolderFlags, ReviewFlags {
   readonly mcp?: string;
   readonly source?: string;
 
-  readonly force?: boolean;
   readonly json?: boolean | undefined;
 }
 
@@ -311,14 +310,9 @@ async function addWords(
 }
 
 export async function remove(name: string): Promise<void> {
-  const parts = existsSync(serviceFile()) ? readServiceState().parts : {};
   const { name: removed, secrets } = await removePart(name);
   print(`Removed ${removed}.`);
   if (secrets.length > 0) note(`No other part names ${secrets.join(', ')}, so the service has deleted it.`);
-  const patterns = exclusionsOf(parts[removed]);
-  if (patterns.length > 0) note(`If you add it again, repeat its exclusions: ${patterns.join(', ')}`);
-  const masks = [parts[removed]?.mask ?? []].flat();
-  if (masks.length > 0) note(`If you add it again, repeat its masks: ${masks.join(',')}`);
 }
 
 /** Copies the variables that settings name as `"env:NAME"` from this shell to the service. */

@@ -23,6 +23,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { forgetAgent } from './forget-removed.ts';
 import { inheritedGrantsFile, readInheritedGrants, settleGrants } from './inherited-grants.ts';
+import { leaveLimits, readLeftLimits } from './left-limits.ts';
 import { moveExclusions } from './move-exclusions.ts';
 import { refuseOpenShare, wouldBeOpen } from './open-shares.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';
@@ -183,11 +184,12 @@ export async function addFolder(
     allowsHosted: options.hosted,
   });
   const isOpenCopy = known !== undefined && parts[chosen] === undefined && options.with === undefined;
-  const earlier = [parts[isOpenCopy ? known : chosen]?.exclude ?? []].flat().map(String);
+  const settings: PartEntry = parts[chosen] ?? { ...readLeftLimits(chosen, folder) };
+  const earlier = [(isOpenCopy ? parts[known]! : settings).exclude ?? []].flat().map(String);
   const { exclude, unmatched } =
     moved === undefined ? { exclude: earlier, unmatched: [] } : moveExclusions(earlier, folder);
   const entry = {
-    ...parts[chosen],
+    ...settings,
     secrets: undefined,
     ...(exclude.length > 0 && { exclude }),
     folder,
@@ -209,7 +211,7 @@ export async function addFolder(
     (known ?? moved) === undefined,
   );
   if (options.tables?.join() === 'all') entry.tables = undefined;
-  entry.mask = extendMasks(parts[chosen]?.mask, options.mask);
+  entry.mask = extendMasks(settings.mask, options.mask);
   await openPart(JSON.parse(JSON.stringify({ ...entry, secrets: undefined })));
   await recordAdded(chosen, entry, { isNew: parts[chosen] === undefined });
   if (moved === undefined) return addPart(chosen, entry);
@@ -371,6 +373,7 @@ export async function removePart(wanted: string): Promise<{ name: string; secret
   for (const { did } of agents) await forgetAgent(before?.node.pid, did);
   const secrets = await removeSecrets(name, entry);
   settleGrants(name);
+  leaveLimits(name, entry);
   return { name, secrets };
 }
 

@@ -9,6 +9,7 @@ import { readAudienceFile } from '../../apps/host/release/stored-rule.ts';
 import type { Withheld } from '../../apps/host/release/withheld.ts';
 import type { Pending } from '../../apps/sources/consent/list-pending.ts';
 import type { RecordsPreview } from '../../apps/sources/serve/preview-share.ts';
+import { readLeftLimits } from './left-limits.ts';
 import {
   type addFolder,
   chooseInclusions,
@@ -43,14 +44,15 @@ export async function planShare(path: string, { alsoExclude = [], ...options }: 
   const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
   const name = options.name ?? known ?? toPartName(basename(folder));
   const earlier = name === known ? parts[name] : undefined;
+  const kept = earlier ?? readLeftLimits(name, folder);
 
-  const settings: FolderSettings = { ...earlier, ...JSON.parse(JSON.stringify(options)), folder, isFile };
+  const settings: FolderSettings = { ...kept, ...JSON.parse(JSON.stringify(options)), folder, isFile };
   const exclude = [...(settings.exclude ?? []), ...alsoExclude];
   const stored = readAudienceFile(folderOfAgent(`${name}-0`))?.rule;
   return {
     ...settings,
     exclude,
-    mask: extendMasks(earlier?.mask, options.mask),
+    mask: extendMasks(kept.mask, options.mask),
     tables: settings.tables?.join() === 'all' ? undefined : settings.tables,
     with: options.with ?? (earlier ? stored : (findEnclosingRule(folder) ?? stored))?.audience,
     include:

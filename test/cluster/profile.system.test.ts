@@ -2,7 +2,7 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -114,6 +114,17 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     ]);
     expect(countStarts()).toBe(before ?? 'some');
     expect(await head.untilOutput(/loaded config/, ...ask('--on', 'role=db'))).not.toContain('web01');
+  });
+
+  test('a head that lacks the options of the cluster removes no part', async () => {
+    const file = join(head.home, '.ampmesh/clusters/head-default/plan.json');
+    const plan = readFileSync(file, 'utf8');
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(plan), profile: undefined }));
+    const { code, out } = await head.try('cluster', 'up');
+    writeFileSync(file, plan);
+
+    expect(code).toBe(1);
+    expect(out).toContain('would lose log, audit');
   });
 
   test('--serve-only converts the running hosts, which keep their labels and get new ones', async () => {

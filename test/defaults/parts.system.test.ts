@@ -118,6 +118,16 @@ describe('invitations and shares', () => {
     expect(await office.run('add', 'handbook', '--files')).toContain('open to the whole mesh');
   });
 
+  test('a share that is removed and added again keeps its exclusions', async () => {
+    office.write('menu/recipes/secret.md', 'Add more salt.');
+    await office.run('add', 'menu', '--exclude', 'recipes/');
+    await office.run('remove', 'menu');
+
+    const preview = JSON.parse(await office.run('add', 'menu', '--dry-run', '--json'));
+    expect(preview.files).toMatchObject([{ file: 'text.md' }]);
+    expect((await office.try('add', 'menu', '--open')).said).toContain('Excluded: recipes/');
+  });
+
   test('what the owner has chosen is no grant of an upgrade', async () => {
     expect(JSON.parse(await office.run('access', 'tighten', '--json'))).toEqual({
       grants: [],

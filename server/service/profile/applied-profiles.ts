@@ -2,8 +2,11 @@
 import { globSync, readFileSync } from 'node:fs';
 import { homeFolder } from '../../../node/local/home-folder.ts';
 
-export function isFromProfile(name: string): boolean {
-  return globSync('profile-*.json', { cwd: homeFolder('service') }).some((file) =>
-    Object.hasOwn(JSON.parse(readFileSync(homeFolder('service', file), 'utf8')).parts, name),
+/** @param manager who has applied the profile, by default anybody */
+export function listProfileParts(manager = '*'): readonly string[] {
+  return globSync(`profile-${manager}.json`, { cwd: homeFolder('service') }).flatMap((file) =>
+    Object.keys(JSON.parse(readFileSync(homeFolder('service', file), 'utf8')).parts),
   );
 }
+
+export const isFromProfile = (name: string) => listProfileParts().includes(name);
