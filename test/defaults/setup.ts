@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import type { ServiceMachine } from '../service/service-machine.ts';
 
 /** At the list price of `gpt-5`, which is 1.25 and 10 dollars for a million tokens, this costs 35 cents. */
@@ -73,16 +73,14 @@ const keep = (text, _self, { state }) => (state.turns.push(text), state.turns.jo
 export const agent = defineAgent({ name: '${name}', skills: [chat.handle(keep)] });`;
 
 /** Waits until the skill is served, and returns its output. */
-export async function callSkill(machine: ServiceMachine, skill: string, input: string): Promise<string> {
-  let output = '';
+export function callSkill(machine: ServiceMachine, skill: string, input: string): Promise<string> {
   async function call(): Promise<string> {
     const response = await callNode(machine, `/skills/${skill}`, { method: 'POST', body: input });
     const text = await response.text();
-    if (response.ok) output = JSON.parse(text).output;
-    return response.ok ? 'served' : text;
+    if (!response.ok) throw new Error(text);
+    return JSON.parse(text).output;
   }
-  await expect.poll(call, { timeout: 120_000, interval: 500 }).toBe('served');
-  return output;
+  return vi.waitFor(call, { timeout: 120_000, interval: 500 });
 }
 
 /** Runs a command in a pseudo-terminal, answers each prompt once, and returns what it has shown. */
