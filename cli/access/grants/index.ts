@@ -4,6 +4,7 @@
  */
 import type { OperatorFlags } from '../../operator-calls.ts';
 import { findOpenStates } from './open-states.ts';
+import { findOpenMesh } from './open-mesh.ts';
 import { findPartGrants } from './part-grants.ts';
 import type { WideGrant } from './wide-grant.ts';
 
@@ -12,6 +13,7 @@ export type { WideGrant };
 const finders: readonly ((flags: OperatorFlags) => Promise<readonly WideGrant[]>)[] = [
   findPartGrants,
   findOpenStates,
+  findOpenMesh,
 ];
 
 /** It needs this machine's node. */
