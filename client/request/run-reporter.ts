@@ -24,6 +24,8 @@ export class RunReporter {
   #flushCount = 0;
   #isClosed = false;
   #partial: { readonly message: string; readonly text: string } | undefined;
+  /** The latest text of `showPartial`, until it is compared with `#partial`. */
+  #nextPartial: string | undefined;
 
   constructor(agent: Agent, listener: ListenerAddress, run: Omit<Report['run'], 'parent'>) {
     this.id = run.id;
@@ -35,6 +37,12 @@ export class RunReporter {
   add(step: RunStep): void {
     if (this.#isClosed) return;
 
+    if (step.type !== 'text') this.#takePartial();
+    this.#append(step);
+    this.#sending ??= this.#drain();
+  }
+
+  #append(step: RunStep): void {
     const length = measure(step);
     if (length > 0 && this.#pendingLength > pendingLengthMax) return this.#lose([step]);
     this.#pendingLength += length;
@@ -43,21 +51,34 @@ export class RunReporter {
     if (step.type === 'text' && last?.type === 'text' && last.message === step.message)
       last.delta += step.delta;
     else this.#pending.push({ ...step });
-    this.#sending ??= this.#drain();
   }
 
   /** Shows the whole text so far. One that does not continue the previous text replaces it. */
   showPartial(text: string): void {
+    if (this.#isClosed) return;
+
+    this.#nextPartial = text;
+    // A drain without steps would end before it is stored here.
+    this.#sending ??= Promise.resolve().then(() => this.#drain());
+  }
+
+  /** A comparison reads the whole text, so it happens once for each report, and not for each piece. */
+  #takePartial(): void {
+    const text = this.#nextPartial;
+    this.#nextPartial = undefined;
+    if (text === undefined) return;
+
     if (!text.startsWith(this.#partial?.text ?? '')) this.#endPartial(true);
 
     const { message = makeId(), text: shown = '' } = this.#partial ?? {};
     this.#partial = { message, text };
-    if (text !== shown) this.add({ type: 'text', message, delta: text.slice(shown.length) });
+    if (text !== shown) this.#append({ type: 'text', message, delta: text.slice(shown.length) });
   }
 
   /** Without `end`, another attempt continues the run. */
   async close(end?: { readonly error?: string }): Promise<void> {
     if (end !== undefined) {
+      this.#takePartial();
       this.#endPartial(end.error !== undefined);
       this.add({ type: 'end', ...end });
     }
@@ -77,7 +98,8 @@ export class RunReporter {
   }
 
   #endPartial(isVoid: boolean): void {
-    if (this.#partial !== undefined) this.add({ type: 'text-end', message: this.#partial.message, isVoid });
+    if (this.#partial !== undefined)
+      this.#append({ type: 'text-end', message: this.#partial.message, isVoid });
     this.#partial = undefined;
   }
 
@@ -85,7 +107,7 @@ export class RunReporter {
   async #drain(): Promise<void> {
     const { signal } = new AbortController();
 
-    while (this.#pending.length > 0) {
+    for (this.#takePartial(); this.#pending.length > 0; this.#takePartial()) {
       const steps = this.#pending.map((step) => this.#markIfBroken(step));
       this.#pending = [];
       this.#pendingLength = 0;

@@ -64,7 +64,11 @@ function readAnswer({ responseSchema }: Interrupt, text: string): unknown {
 }
 
 async function run(): Promise<void> {
-  const resume = answers;
+  // The client demands an entry for each open interrupt, also after a stop or an error.
+  const resume = agent.pendingInterrupts.map(
+    ({ id }): ResumeEntry =>
+      answers.find((one) => one.interruptId === id) ?? { interruptId: id, status: 'cancelled' },
+  );
   questions = [];
   answers = [];
   update(true);
@@ -93,11 +97,5 @@ stop.onclick = async () => {
   await fetch(`/chat?${new URLSearchParams({ thread: agent.threadId, message: messageId })}`, {
     method: 'DELETE',
   });
-  if (questions.length === 0) return;
-
-  questions = [];
-  answers = [];
-  agent.pendingInterrupts = [];
-  show('error', 'desk', 'Stopped.');
-  update(false);
+  if (questions.length > 0) await run();
 };

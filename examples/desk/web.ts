@@ -39,7 +39,11 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
     body: isStop ? null : await text(request),
     signal: left.signal,
   });
-  response.writeHead(reply.status, { 'content-type': reply.headers.get('content-type') ?? 'text/plain' });
+  // Without the second header, nginx holds the events back until the run ends.
+  response.writeHead(reply.status, {
+    'content-type': reply.headers.get('content-type') ?? 'text/plain',
+    'x-accel-buffering': 'no',
+  });
   return pipeline(reply.body ?? [], response);
 }
 

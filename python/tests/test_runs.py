@@ -20,6 +20,8 @@ from ampmesh.testing import Mesh
 order = Skill("order", "Handles an order", state=State("order"))
 check = Skill("check", "Checks a parcel")
 news = Topic("news")
+# Only a simulated node has a slow disk.
+ON_BOTH_DISKS = pytest.mark.parametrize("write_seconds", [0, pytest.param(0.12, marks=pytest.mark.mesh(seed=1))])
 
 
 class Declined(Exception):
@@ -90,7 +92,10 @@ def test_every_method_of_an_agent_declares_how_it_is_recorded() -> None:
         assert {*list_undeclared(get_type_hints(getter)["return"])} <= {"subscribe"}, name
 
 
-async def test_a_handler_that_runs_again_takes_the_same_path(mesh: Mesh) -> None:
+@ON_BOTH_DISKS
+async def test_a_handler_that_runs_again_takes_the_same_path(mesh: Mesh, write_seconds: float) -> None:
+    if write_seconds:
+        await mesh.slow_disk(0, write_seconds)
     heard: list[str] = []
     helper = Agent("helper")
     helper.skill(check)(lambda text: str(heard.append(text)))
@@ -191,7 +196,13 @@ async def test_a_handler_that_runs_again_takes_the_same_path(mesh: Mesh) -> None
         assert len({*shop.acts[key]}) == 1, key
 
 
-async def test_calls_undo_their_steps_and_stop_on_another_path(mesh: Mesh, caplog: pytest.LogCaptureFixture) -> None:
+@ON_BOTH_DISKS
+async def test_calls_undo_their_steps_and_stop_on_another_path(
+    mesh: Mesh, caplog: pytest.LogCaptureFixture, write_seconds: float
+) -> None:
+    if write_seconds:
+        await mesh.slow_disk(0, write_seconds)
+
     async def patch(run: Run) -> None:
         await run.act("mail")
         await run.act("drain", undo=lambda: run.act("undrain"))
@@ -344,3 +355,20 @@ async def test_only_a_skills_approvers_answer(mesh: Mesh) -> None:
     with pytest.raises(AmpError, match="board"):
         await mesh.answer("approve")
     selling.cancel()
+
+
+@pytest.mark.mesh(nodes=1, seed=1)
+async def test_equal_steps_warn_only_if_they_overlap(mesh: Mesh, caplog: pytest.LogCaptureFixture) -> None:
+    async def apart(run: Run) -> None:
+        await asyncio.gather(run.act("book", input=1), run.act("book", input=2))
+        await run.act("pay")
+        await run.act("pay")
+
+    async def overlapping(run: Run) -> None:
+        await asyncio.gather(run.act("book"), run.act("book"))
+
+    shop = Shop(mesh, apart, overlapping)
+    await mesh.start(shop.make())
+    for scene, count in ((apart, 0), (overlapping, 1)):
+        await shop.call(scene)
+        assert caplog.text.count("may swap their results") == count

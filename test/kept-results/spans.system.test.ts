@@ -1,7 +1,14 @@
 /** Programs that gave right results in 0.11.0, next to the spans and the new facts of errors. */
 import { context, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { AlwaysOffSampler, type ReadableSpan, type Sampler, TracerProvider } from '@opentelemetry/sdk-trace';
+import {
+  AlwaysOffSampler,
+  ParentBasedSampler,
+  type ReadableSpan,
+  type Sampler,
+  TraceIdRatioBasedSampler,
+  TracerProvider,
+} from '@opentelemetry/sdk-trace';
 import { createAgentKey, defineAgent, defineSkill, defineTopic, startAgents } from 'ampmesh';
 import { testMesh } from 'ampmesh/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -195,6 +202,23 @@ test('a nested timeout ends at the deadline, with an unknown outcome, although t
       ms: 2_000,
     });
   }));
+
+test('a sampler decides about a trace that no SDK has begun, once for all its spans', () => {
+  const spans = registerSdk(new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(0.25) }));
+  return testMesh({ nodes: 1 }, async ({ user, start }) => {
+    const [{ did }] = await start(...relays);
+    for (let count = 0; count < 200; count++)
+      await user.agent.calls.call(
+        { skill: 'relay', value: 'a', timeoutMs: 5_000 },
+        { replicas: () => [{ did }] },
+      );
+
+    const traces = [...Map.groupBy(spans, (span) => span.spanContext().traceId).values()];
+    expect(new Set(traces.map(({ length }) => length)).size).toBe(1);
+    // Five standard deviations on each side.
+    expect(Math.abs(traces.length - 50)).toBeLessThan(31);
+  });
+});
 
 test('an SDK that samples nothing leaves each call a valid trace of its own', () => {
   registerSdk(new AlwaysOffSampler());

@@ -14,6 +14,7 @@ const withOwnMesh = [
   'beliefs',
   'calls',
   'chains',
+  'chat_spans',
   'check_outages',
   'checks',
   'claims',
@@ -91,7 +92,7 @@ describe('with the development tools', () => {
   test('pytest passes the tests of the model client', async () => {
     const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
     const chosen = isGate ? ['-k', 'each_kind_of_call or (replays and chat and True-0.15)'] : [];
-    const files = ['model_client', 'same_result'].map((name) => `source/tests/test_${name}.py`);
+    const files = ['model_client', 'same_result', 'chat_spans'].map((name) => `source/tests/test_${name}.py`);
     const words = ['-m', 'pytest', '-q', command, ...chosen, ...files];
     const { code, stdout } = await launch([venv.python, ...words]).ended;
     expect(code, stdout).toBe(0);

@@ -2,6 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { HttpAgent, type ResumeEntry } from '@ag-ui/client';
 import { EventSchemas } from '@ag-ui/core/schemas';
+import { createOpenAICompatible } from '@ai-sdk/openai-compatible';
+import { generateText, stepCountIs } from 'ai';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import * as z from 'zod';
 import { defineSkill, type Self, type SkillWork } from '../../index.ts';
@@ -62,7 +64,28 @@ beforeAll(async () => {
     return text;
   });
 
-  await nodes.start(agent('concierge', [chat.handle(relay), quick.handle(relay), showing]));
+  const redoing = skill('redo').handle(async (_, self, { partial }) => {
+    partial('The price is 90.');
+    await self.sleep(100);
+    partial('It costs 120.');
+    return 'It costs 120.';
+  });
+  // The model gives each of its calls the same id.
+  const call = { id: 'call_0', type: 'function', function: { name: 'pay', arguments: '{}' } };
+  const choices = [
+    { index: 0, finish_reason: 'tool_calls', message: { role: 'assistant', tool_calls: [call] } },
+  ];
+  await nodes.shareProvider((_, response) =>
+    response.end(JSON.stringify({ data: [{ id: 'scripted' }], choices })),
+  );
+  const paying = skill('pay').handle(async (prompt, self) => {
+    const model = createOpenAICompatible({ name: 'mesh', ...self.modelClient({ show: true }) })('scripted');
+    const pay = { inputSchema: z.object({}), execute: () => log.push('pays') };
+    await generateText({ model, prompt, tools: { pay }, stopWhen: stepCountIs(2) });
+    return 'Paid.';
+  });
+
+  await nodes.start(agent('concierge', [chat.handle(relay), quick.handle(relay), showing, redoing, paying]));
   await nodes.start(
     agent('booker', [
       stored.handle(book),
@@ -89,9 +112,11 @@ function openThread(name: string, user = 'ada', threadId: string = randomUUID(),
 
   function say(content: string, id: string = randomUUID(), forwardedProps = {}): Promise<Json> {
     messageId = id;
-    client.pendingInterrupts = [];
     client.addMessage({ id, role: 'user', content });
-    return run({ forwardedProps });
+    const resume = client.pendingInterrupts.map(
+      ({ id }): ResumeEntry => ({ interruptId: id, status: 'cancelled' }),
+    );
+    return run({ forwardedProps, resume });
   }
 
   return {
@@ -252,6 +277,53 @@ test.each([
   { route: 'POST /skills/chat?key=k', body: '"hello"', status: 403 },
 ])('$route answers $status', async ({ route, body, status }) => {
   expect((await scene.call(0, route, body, { token: scene.tokens.web! })).status).toBe(status);
+});
+
+test('a run states its version, skips an attachment, and takes null for a field that is not set', async () => {
+  const image = {
+    type: 'image',
+    source: { type: 'data', mimeType: 'image/png', value: 'A'.repeat(4_500_000) },
+  };
+  const photo = (id: string) => ({
+    id,
+    role: 'user',
+    name: null,
+    content: [{ type: 'text', text: id }, image],
+  });
+  const body = { threadId: 't'.repeat(200), runId: 'r', resume: null, messages: [photo('a'), photo('b')] };
+
+  const route = 'POST /skills/chat?protocol=ag-ui&user=ada';
+  const events = await (await scene.call(0, route, body, { token: scene.tokens.web! })).text();
+  expect(events).toMatch(/"RUN_STARTED".*"protocolVersion":"1.0"[\s\S]*"result":"echo b"/);
+});
+
+test('a text that `partial` replaces leaves the transcript', async () => {
+  const thread = openThread('redo');
+  await thread.say('Price?');
+  expect(listTexts(thread.client)).toEqual(['own: It costs 120.']);
+});
+
+test('each tool call has an id of its own and a result, also in the last step', async () => {
+  const thread = openThread('pay');
+  await thread.say('Pay twice');
+
+  const { messages } = thread.client;
+  const ids = messages
+    .flatMap((one) => (one.role === 'assistant' ? (one.toolCalls ?? []) : []))
+    .map(({ id }) => id);
+  const results = messages.filter((one) => one.role === 'tool');
+  expect(new Set(ids).size).toBe(2);
+  expect(results).toMatchObject([
+    { toolCallId: ids[0], content: '1' },
+    { toolCallId: ids[1], content: '' },
+  ]);
+
+  thread.client.addMessage({ id: 'own', role: 'tool', toolCallId: ids[1]!, content: 'No such tool' });
+  expect((await thread.run()).result).toBe('Paid.');
+  expect([log, listTexts(thread.client).filter((text) => text.includes('Paid.'))]).toEqual([
+    ['pays', 'pays'],
+    ['own: Paid.'],
+  ]);
 });
 
 test.each(['stored', 'live'])(

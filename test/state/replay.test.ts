@@ -1,7 +1,7 @@
 /** A handler that runs again takes the same path, or says that it does not. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { defineAgent, defineSkill, defineTopic, type Self } from '../../client.ts';
-import { testMesh } from '../../testing/index.ts';
+import { testMesh } from './disk.ts';
 import { openShop, order, type Scene } from './shop.ts';
 
 const alone = { nodes: 1 };

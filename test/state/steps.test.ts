@@ -1,7 +1,8 @@
 /** Recorded steps, waits and live streams of calls with a key, on simulated nodes. */
-import { type TestMesh, testMesh } from 'ampmesh/testing';
+import type { TestMesh } from 'ampmesh/testing';
 import { expect, test, vi } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, type Self, startAgents } from '../../client.ts';
+import { testMesh } from './disk.ts';
 
 const state = { name: 'cart', initial: { notes: [] as string[] } };
 const add = defineSkill({ name: 'add', description: 'Adds to a cart', state });

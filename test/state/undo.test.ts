@@ -4,8 +4,8 @@ import { listRecentCalls, readCallHistory } from '../../apps/workflows/call-hist
 import { describeTaskState, QueueLink } from '../../client/queue/index.ts';
 import { defineAgent } from '../../client.ts';
 import { operatorAccess } from '../../node/permissions/index.ts';
-import { testMesh } from '../../testing/index.ts';
 import { createQueueWorld } from '../work/queue-world.ts';
+import { testMesh } from './disk.ts';
 import { openShop, order, orders, type Scene } from './shop.ts';
 
 const alone = { nodes: 1, timeLimitMs: 3_600_000 };

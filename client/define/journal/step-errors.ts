@@ -11,6 +11,8 @@ export interface Failure {
   readonly class?: string | undefined;
   readonly code?: ErrorCode | undefined;
   readonly what?: string | undefined;
+  /** A handler may pass it on, so it must be the same in each attempt. */
+  readonly stack?: string | undefined;
 }
 
 const builtIn: readonly ErrorClass[] = [TypeError, RangeError, SyntaxError, ReferenceError, URIError];
@@ -30,6 +32,7 @@ export async function describeFailure(error: unknown, declared: readonly ErrorCl
     class: [...declared, ...builtIn].find(isInstance)?.name,
     code: own?.code,
     what: own && maskSecrets(own.what),
+    stack: error instanceof Error && typeof error.stack === 'string' ? maskSecrets(error.stack) : undefined,
   };
 
   const fields = own?.facts ?? (await readFields(error, declared.some(isInstance)));
@@ -38,6 +41,12 @@ export async function describeFailure(error: unknown, declared: readonly ErrorCl
 }
 
 export function rebuildError(failure: Failure, fields: unknown, declared: readonly ErrorClass[]): Error {
+  const error = buildError(failure, fields, declared);
+  if (failure.stack !== undefined) error.stack = failure.stack;
+  return error;
+}
+
+function buildError(failure: Failure, fields: unknown, declared: readonly ErrorClass[]): Error {
   const { name, message, code, what = '' } = failure;
   if (code !== undefined && Object.hasOwn(errorTable, code))
     return Object.assign(new AmpError(code, what, Object(fields)), { name, message });

@@ -23,6 +23,8 @@ interface RecordedItems {
 
 /** For a stream that may never end. */
 const recordedItemsMax = 100_000;
+/** By journal: the running steps without an `input`. */
+const runningNames = new WeakMap<Journal, Set<string>>();
 
 /** For a method with which a handler opts into durable execution. @throws AmpError AMP-1502 outside a call with a key */
 export function requireJournal(method: string, scope: Scope | undefined): KeyedScope {
@@ -42,7 +44,8 @@ export function runStep(scope: KeyedScope, name: string, act: (step: StepWork) =
     );
   if (init.undo !== undefined && !hasAmbientScope) fail('`undo` does not work in a browser.');
 
-  return journal.run(
+  const endOverlap = init.input === undefined ? watchOverlap(scope, name) : undefined;
+  const running = journal.run(
     { ...init, parent, name: `the step ${name}`, note: { kind: 'step', name } },
     async (step) => {
       const describe = async () =>
@@ -53,6 +56,21 @@ export function runStep(scope: KeyedScope, name: string, act: (step: StepWork) =
       return journal.read(text, init.errors);
     },
   );
+  if (endOverlap !== undefined) running.then(endOverlap, endOverlap);
+  return running;
+}
+
+/** Equal steps are numbered as they begin, so those that overlap may swap their results. Returns the step's end. */
+function watchOverlap({ journal, step: parent }: KeyedScope, name: string): () => void {
+  const running = runningNames.get(journal) ?? new Set();
+  const key = `${parent?.id} ${name}`;
+  if (running.has(key))
+    journal.writer.warn(
+      `runs several steps named ${name} at once, which may swap their results. Give each an \`input\``,
+    );
+
+  runningNames.set(journal, running.add(key));
+  return () => running.delete(key);
 }
 
 export function streamStep<Item>(

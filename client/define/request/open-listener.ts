@@ -5,6 +5,7 @@ import { type Agent, makeId, reasonOf } from '../../connection/index.ts';
 import {
   type Listener,
   listen,
+  pulseMs,
   QuestionHandler,
   type RunEvent,
   RunWatcher,
@@ -55,8 +56,7 @@ export async function openListener({ onEvent, onQuestion }: RequestOptions, init
 
   const takeNote: Listener = async (note, signal) => {
     if (note.report) runs?.take(note.report);
-    if (note.question) init.onAsking();
-    if (note.question && questions) return questions.take(note.question, signal);
+    if (note.question && questions) return questions.take(note.question, note, signal);
 
     const goesUp = note.question ? outer?.takesQuestions : outer?.takesEvents;
     const reply = goesUp ? await sendUp(agent, outer!, note, signal) : undefined;
@@ -77,7 +77,13 @@ export async function openListener({ onEvent, onQuestion }: RequestOptions, init
     readsStored,
     run: outer?.run,
   };
-  const stop = listen(agent, listener.id, takeNote);
+  const stop = listen(agent, listener.id, (note, signal) => {
+    if (!note.question) return takeNote(note, signal);
+
+    init.onAsking();
+    const timer = setInterval(init.onAsking, pulseMs);
+    return takeNote(note, signal).finally(() => clearInterval(timer));
+  });
 
   return {
     origin: { ...origin, listener },

@@ -36,7 +36,8 @@ export async function followStoredQuestions(
     const withdrawn = new AbortController();
     open.set(question.id, withdrawn);
 
-    const answer = await init.onQuestion({ ...question, signal: withdrawn.signal });
+    const asked = { ...question, isStored: true, signal: withdrawn.signal };
+    const answer = await init.onQuestion(asked);
     if (!withdrawn.signal.aborted) await call.answer(listener, question.id, JSON.stringify(answer), signal);
   }
 

@@ -127,6 +127,8 @@ export interface ModelApi {
   readonly replyHeaders: readonly string[];
   /** The data of a stream's last event, if that is no JSON. */
   readonly endMarker?: string;
+  /** Its servers announce hidden reasoning, and may then send nothing for minutes. */
+  readonly maySilentlyReason?: boolean;
   isServedBy(provider: HostedApi, route: InferenceRoute): boolean;
   mergeHeaders(owner: Record<string, string>, caller: Record<string, string>): Record<string, string>;
   readRequest(fields: RequestFields): RequestFacts;

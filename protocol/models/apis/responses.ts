@@ -22,6 +22,7 @@ const lastEvents = ['response.completed', 'response.incomplete', 'response.faile
 export const responses: ModelApi = {
   ...openAi,
   routes: { '/responses': 'generate', '/responses/compact': 'compact', '/responses/input_tokens': 'count' },
+  maySilentlyReason: true,
   isServedBy: (provider) => provider === 'openai',
 
   readRequest(fields) {

@@ -1,7 +1,7 @@
 """The way from nested work up to the callers that listen. client/request/listen.ts has the forms of both directions."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 from ..calls.failover import call_agent
@@ -9,12 +9,17 @@ from ..calls.outgoing import OutgoingCalls, Request
 from ..define.directory import Replica, list_agents
 from ..protocol.origin import LISTEN_SKILL, ListenerAddress
 from ..protocol.wire import AmpError, Message
+from .pulses import Holders, Pulses, Replying
 
-Listener = Callable[[Message], Awaitable[Message]]
+Listener = Callable[[Message], Replying]
 """Gets a note with a `report` or a `question`, and returns a reply with a `state`."""
 
-# A listener holds a question's call for half of this time.
 SEND_SECONDS = 10
+
+
+def hold_seconds_of(note: Message) -> float:
+    """The time for which a listener holds a question's call. Release 0.12.0 sends no heartbeats, and repeats it."""
+    return 1800 if note.get("isHeld") else SEND_SECONDS / 2
 
 
 class RequestListeners:
@@ -25,25 +30,39 @@ class RequestListeners:
         self._outgoing = outgoing
         # Callers that share an idempotency key share an id.
         self._by_id: dict[str, list[Listener]] = {}
+        # By id: the open questions. They are released when a listener comes or goes, so that they find the latest one.
+        self._questions: dict[str, Holders] = {}
+        self._pulses = Pulses(self._send_pulse)
 
     @contextmanager
     def listening(self, id: str, listener: Listener) -> Iterator[None]:
         same = self._by_id.setdefault(id, [])
         same.append(listener)
+        questions = self._questions.setdefault(id, Holders())
+        questions.release()
         try:
             yield
         finally:
             same.remove(listener)
+            questions.release()
             if not same:
                 del self._by_id[id]
+                del self._questions[id]
 
     async def take(self, note: Message) -> Message:
+        if "pulse" in note:
+            return await self._pulses.while_heard(str(note["pulse"]), self._take(note))
+        return await self._take({**note, "isHeld": False})
+
+    async def _take(self, note: Message) -> Message:
         """All listeners get a report, and the latest one gets a question."""
         same = self._by_id.get(note["to"], [])
-        own = {kind: note[kind] for kind in ("report", "question") if note.get(kind)}
+        own = {kind: note[kind] for kind in ("report", "question", "isHeld") if note.get(kind)}
+        if same and "question" in own:
+            return await self._questions[note["to"]].hold(same[-1](own))
 
         reply: Message = {"state": "closed"}
-        for listener in same[-1:] if "question" in own else [*same]:
+        for listener in [*same]:
             reply = await listener(own)
         return reply
 
@@ -69,9 +88,19 @@ class RequestListeners:
 
     async def _send(self, did: str, note: Message) -> Message:
         if did == self.connection.did:
-            return await self.take(note)
+            return await self._take(note)
+        if not note.get("isHeld"):
+            return await self._call(did, note, SEND_SECONDS)
 
-        request = Request(LISTEN_SKILL, note, SEND_SECONDS, {}, waits=False)
+        seconds = hold_seconds_of(note) + SEND_SECONDS
+        return await self._pulses.while_answered(did, lambda pulse: self._call(did, {**note, "pulse": pulse}, seconds))
+
+    async def _send_pulse(self, did: str, pulse: str) -> bool:
+        reply = await self._call(did, {"to": "", "pulse": pulse}, SEND_SECONDS)
+        return bool(reply["state"] != "away")
+
+    async def _call(self, did: str, note: Message, seconds: float) -> Message:
+        request = Request(LISTEN_SKILL, note, seconds, {}, waits=False)
         try:
             reply = await call_agent(self._outgoing, Replica(did, "The listener", {}), request)
         except AmpError as error:

@@ -17,6 +17,7 @@ from ..protocol.origin import LISTENER_ID_LENGTH, USER_ID, ListenerAddress, Orig
 from ..protocol.wire import Message, new_id, reason_of
 from .listen import RequestListeners
 from .ownership import HandlerRequest, find_own_scope, owning
+from .pulses import PULSE_SECONDS
 from .questions import OnQuestion, Question, QuestionHandler, answer_with
 from .run_reporter import FLUSH_SECONDS
 from .run_watcher import RunWatcher
@@ -36,7 +37,9 @@ class RequestOptions:
 
     def check_request(self) -> None:
         if self.user is not None and not (isinstance(self.user, str) and USER_ID.fullmatch(self.user)):
-            raise misuse("`user` takes an id of up to 64 letters, digits and _.:@-.", "frameworks")
+            raise misuse(
+                "`user` takes an id of up to 64 letters, digits and _.:@-, so hash any other id.", "frameworks"
+            )
         if self.is_listening and not all(one is None or callable(one) for one in (self.on_event, self.on_question)):
             raise misuse("`on_event` and `on_question` take functions.", "frameworks")
 
@@ -66,16 +69,29 @@ async def open_listener(
     )
     handlers = _Handlers(listeners, options, address.run)
 
+    async def note_asking() -> None:
+        while True:
+            await asyncio.sleep(PULSE_SECONDS)
+            on_asking()
+
+    async def take_question(note: Message) -> Message:
+        if handlers.questions is not None:
+            return await handlers.questions.take(note)
+
+        answer = await listeners.send_up(outer, note) if outer and outer.takes_questions else {"state": "closed"}
+        # The asker takes a lasting listener's `closed` for a pause between two attempts, and would ask for ever.
+        if address.is_lasting and answer["state"] == "closed":
+            return {"state": "failed", "reason": "The caller that took questions no longer waits."}
+        return answer
+
     async def take(note: Message) -> Message:
         if "question" in note:
             on_asking()
-            if handlers.questions is not None:
-                return await handlers.questions.take(note["question"])
-            answer = await listeners.send_up(outer, note) if outer and outer.takes_questions else {"state": "closed"}
-            # The asker takes a lasting listener's `closed` for a pause between two attempts, and would ask for ever.
-            if address.is_lasting and answer["state"] == "closed":
-                return {"state": "failed", "reason": "The caller that took questions no longer waits."}
-            return answer
+            asking = asyncio.create_task(note_asking())
+            try:
+                return await take_question(note)
+            finally:
+                asking.cancel()
 
         if handlers.runs is not None:
             handlers.runs.take(note["report"])

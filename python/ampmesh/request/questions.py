@@ -1,4 +1,4 @@
-"""Both ends of a question. The asker repeats it until it is answered, so neither end stores anything."""
+"""Both ends of a question. Its call waits for the answer, and is repeated if it fails, so neither end stores it."""
 
 import asyncio
 import time
@@ -10,7 +10,8 @@ from ..calls.values import encode
 from ..define.running import call
 from ..protocol.origin import ListenerAddress
 from ..protocol.wire import AmpError, Message, reason_of
-from .listen import SEND_SECONDS, RequestListeners
+from .listen import RequestListeners, hold_seconds_of
+from .pulses import PULSE_LEASE_SECONDS
 
 # Open questions move a default deadline no further than this.
 ASKING_SECONDS = 3600
@@ -58,9 +59,13 @@ async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Mes
     heard_at = time.monotonic()
     lost_seconds = LOST_SECONDS_WITH_KEY if holds_key else LOST_SECONDS
     while True:
-        reply = await listeners.send_up(to, {"question": question})
+        sent_at = time.monotonic()
+        reply = await listeners.send_up(to, {"question": question, "isHeld": True})
         if reply["state"] != "away":
             heard_at = time.monotonic()
+        elif time.monotonic() - sent_at > PULSE_LEASE_SECONDS + RETRY_SECONDS:
+            # Only heartbeats keep a call open for longer than their lease.
+            heard_at = time.monotonic() - PULSE_LEASE_SECONDS
         is_lost = not to.is_lasting and time.monotonic() - heard_at > lost_seconds
 
         match "closed" if is_lost else reply["state"]:
@@ -89,14 +94,15 @@ class QuestionHandler:
         self._answer = answer
         self._questions: dict[str, _TakenQuestion] = {}
 
-    async def take(self, asked: Message) -> Message:
-        """Waits a few seconds for the answer."""
+    async def take(self, note: Message) -> Message:
+        """Waits for the answer, as long as the note allows."""
+        asked = note["question"]
         id = asked["id"]
         if id not in self._questions and len(self._questions) >= QUESTIONS_MAX:
             return {"state": "failed", "reason": f"A request takes at most {QUESTIONS_MAX} questions."}
 
         one = self._questions.get(id) or self._begin(asked)
-        await self._wait(id, one)
+        await self._wait(id, one, hold_seconds_of(note))
         # What `on_question` returns after the withdrawal is no answer.
         if self._questions.get(id) is not one:
             return {"state": "away"}
@@ -114,14 +120,14 @@ class QuestionHandler:
         one.answering.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
         return one
 
-    async def _wait(self, id: str, one: _TakenQuestion) -> None:
+    async def _wait(self, id: str, one: _TakenQuestion, seconds: float) -> None:
         if one.lease is not None:
             one.lease.cancel()
 
         lease_seconds = 0
         one.wait_count += 1
         try:
-            await asyncio.wait([one.answering], timeout=SEND_SECONDS / 2)
+            await asyncio.wait([one.answering], timeout=seconds)
             lease_seconds = LEASE_SECONDS
         finally:
             one.wait_count -= 1

@@ -33,11 +33,19 @@ class RunReporter:
         self._hurry: asyncio.Future[None] | None = None
         self._partial_id: str | None = None
         self._partial_text = ""
+        # The latest text of `show_partial`, until it is compared with `_partial_text`.
+        self._next_partial: str | None = None
 
     def add(self, step: Message) -> None:
         if self._is_closed:
             return
 
+        if step["type"] != "text":
+            self._take_partial()
+        self._append(step)
+        self._start_sending()
+
+    def _append(self, step: Message) -> None:
         length = sum(len(step.get(field, "")) for field in ("delta", "input", "name", "content"))
         if length > 0 and self._pending_length > PENDING_LENGTH_MAX:
             return self._lose([step])
@@ -48,21 +56,34 @@ class RunReporter:
             last["delta"] += step["delta"]
         else:
             self._pending.append({**step})
+
+    def _start_sending(self) -> None:
         if self._sending is None or self._sending.done():
             with in_scope(None):
                 self._sending = self._listeners.connection.spawn(self._drain())
 
     def show_partial(self, text: str) -> None:
         """Shows the whole text so far. One that does not continue the previous text replaces it."""
+        if not self._is_closed:
+            self._next_partial = text
+            self._start_sending()
+
+    def _take_partial(self) -> None:
+        """A comparison reads the whole text, so it happens once for each report, and not for each piece."""
+        text, self._next_partial = self._next_partial, None
+        if text is None:
+            return
+
         if not text.startswith(self._partial_text):
             self._end_partial(is_void=True)
 
         self._partial_id = self._partial_id or new_id()
         if delta := text.removeprefix(self._partial_text):
-            self.add({"type": "text", "message": self._partial_id, "delta": delta})
+            self._append({"type": "text", "message": self._partial_id, "delta": delta})
         self._partial_text = text
 
     def end(self, error: str | None = None) -> None:
+        self._take_partial()
         self._end_partial(is_void=error is not None)
         self.add(without_none({"type": "end", "error": error}))
         self.close()
@@ -86,12 +107,13 @@ class RunReporter:
 
     def _end_partial(self, is_void: bool) -> None:
         if self._partial_id is not None:
-            self.add({"type": "text-end", "message": self._partial_id, "isVoid": is_void})
+            self._append({"type": "text-end", "message": self._partial_id, "isVoid": is_void})
         self._partial_id = None
         self._partial_text = ""
 
     async def _drain(self) -> None:
         """One call is under way at a time, and takes all steps that have gathered."""
+        self._take_partial()
         while self._pending:
             steps = [self._mark_if_broken(one) for one in self._pending]
             self._pending = []
@@ -105,6 +127,7 @@ class RunReporter:
             if self._flush_count == 0:
                 self._hurry = asyncio.Future()
                 await asyncio.wait([self._hurry], timeout=GATHER_SECONDS)
+            self._take_partial()
 
     def _lose(self, steps: list[Message]) -> None:
         self._broken.update(one["message"] for one in steps if one["type"] == "text")

@@ -14,8 +14,8 @@ HOLD_SECONDS = 0.5
 @dataclass
 class _OpenRun:
     messages: dict[str, None] = field(default_factory=dict)
-    results: set[str] = field(default_factory=set)
-    """The tool calls whose result was shown. An LLM client sends it again when it retries."""
+    calls: dict[str, str] = field(default_factory=dict)
+    """By `toolCallId`: the model's own ids of the tool calls without a result, which may repeat."""
 
 
 class RunWatcher:
@@ -98,13 +98,15 @@ class RunWatcher:
             case {"type": "text-end", "message": str(message)}:
                 self._end_message(id, message, step.get("isVoid") is True)
             case {"type": "tool", "call": str(call), "name": str(name), "input": str(input)}:
-                run.results.discard(call)
-                self._emit("TOOL_CALL_START", id, toolCallId=f"{id}-{call}", toolCallName=name)
-                self._emit("TOOL_CALL_ARGS", id, toolCallId=f"{id}-{call}", delta=input)
-                self._emit("TOOL_CALL_END", id, toolCallId=f"{id}-{call}")
-            case {"type": "tool-result", "call": str(call), "content": str(content)} if call not in run.results:
-                run.results.add(call)
-                self._emit("TOOL_CALL_RESULT", id, toolCallId=f"{id}-{call}", messageId=new_id(), content=content)
+                run.calls[shown := new_id()] = call
+                self._emit("TOOL_CALL_START", id, toolCallId=shown, toolCallName=name)
+                self._emit("TOOL_CALL_ARGS", id, toolCallId=shown, delta=input)
+                self._emit("TOOL_CALL_END", id, toolCallId=shown)
+            # An LLM client sends a result again when it retries.
+            case {"type": "tool-result", "call": str(call), "content": str(content)} if call in run.calls.values():
+                shown = next(key for key, one in run.calls.items() if one == call)
+                del run.calls[shown]
+                self._emit("TOOL_CALL_RESULT", id, toolCallId=shown, messageId=new_id(), content=content)
 
     def _end_message(self, id: str, message: str, is_void: bool) -> None:
         if message in (messages := self._open[id].messages):
@@ -120,6 +122,8 @@ class RunWatcher:
             return
 
         self._void_messages(id)
-        del self._open[id]
+        # No further model call has shown these results.
+        for shown in self._open.pop(id).calls:
+            self._emit("TOOL_CALL_RESULT", id, toolCallId=shown, messageId=new_id(), content="")
         remember(self._ended, id, None)
         self._emit("SUBAGENT_FINISHED" if error is None else "SUBAGENT_ERROR", id, message=error)

@@ -5,4 +5,5 @@
  * @example
  * await threads.serve({ caller, skill, init, chooser }, body, response, closed);
  */
-export { Threads, type ThreadTerms } from './threads.ts';
+export type { ThreadTerms } from './thread-calls.ts';
+export { Threads } from './threads.ts';

@@ -25,9 +25,10 @@ export function listenToSkills(agent: Agent, init: AskInit, space: string): () =
     onEvent &&
     new RunWatcher((event) => void (async () => onEvent(event))().catch((error) => onProblem?.(error)));
   const questions = onQuestion && new QuestionHandler(onQuestion);
-  const stop = listen(agent, toListenerId(space), async ({ report, question }, signal) => {
+  const stop = listen(agent, toListenerId(space), async (note, signal) => {
+    const { report, question } = note;
     if (report) runs?.take(report);
-    return question && questions ? questions.take(question, signal) : { state: 'open' };
+    return question && questions ? questions.take(question, note, signal) : { state: 'open' };
   });
 
   return () => {
