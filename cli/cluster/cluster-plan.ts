@@ -32,6 +32,8 @@ const planSchema = z.object({
   install: z.boolean().optional(),
   allowDeploy: z.boolean().optional(),
   serveOnly: z.boolean().optional(),
+  /** Nobody has asked for `serveOnly`, so hosts that were trusted members before stay so. */
+  keepsMembers: z.boolean().optional(),
   /** The DID of each host's node. A reinstalled host replaces it, and no serve-only host can report another machine's. */
   nodes: z.record(z.string(), z.string()).optional(),
   /** By host. */
@@ -48,7 +50,6 @@ export const hostOrderSchema = z.object({
   ...work,
   head: z.string(),
   link: z.string(),
-  /** A head of release 0.7.0 sends none. */
   cluster: z
     .object({
       name: z.string().regex(namePattern),
@@ -75,7 +76,7 @@ export const hostHealthSchema = z.object({
   warnings: words.optional(),
   lacksAgents: z.boolean().optional(),
   release: z.string().optional(),
-  /** What `cluster up` has changed. A host of release 0.7.0 reports none. */
+  /** What `cluster up` has changed. */
   changes: words.optional(),
   /** The rollout stopped before this host. */
   isSkipped: z.boolean().optional(),

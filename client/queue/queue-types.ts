@@ -74,7 +74,7 @@ export interface QueuedTask<Value = unknown, State = unknown>
 export type SuspendTerms = Omit<QueueWith<'suspend'>['tasks'][number], 'id' | 'fencing'>;
 
 /** One attempt at a task of a state queue. */
-export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat' | 'hasHistory'> {
+export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat'> {
   /** The call was cancelled or has missed its deadline, and this attempt only undoes its steps. */
   readonly isUndoing: boolean;
   /** Aborts with `signal`, and when the attempt begins to undo its steps. */
@@ -134,8 +134,11 @@ export interface Queue<Value = unknown, Result = unknown> {
   remove(ids: readonly string[]): Promise<string[]>;
   /** Deletes the queue with all its tasks, results, schedules and settings. Needs the operator's token. */
   delete(): Promise<void>;
-  /** Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. */
-  retry(id: string): Promise<TaskShown>;
+  /**
+   * Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. With `force`, a
+   * durable call that has stopped on another path continues on that path.
+   */
+  retry(id: string, init?: { readonly force?: boolean | undefined }): Promise<TaskShown>;
   /** Begin again from a checkpoint, or from 0. Later checkpoints and the result are marked superseded. */
   rollback(id: string, to: number): Promise<TaskShown>;
   /** Add this task at each time of a cron pattern; the time zone defaults to UTC, and `overlap` to `allow`. */

@@ -3,12 +3,10 @@
  * says whether it still holds. Whatever loses either of them shows no texts. `python/ampmesh/protocol/show_mark.py`
  * does the same.
  *
- * Agents of 0.11.0 pass the entry on, also past an `audience`. So it names the end of its sender's DID.
+ * An agent on the raw protocol may pass the entry on, also past an `audience`. So it names the end of its sender's DID.
  */
 import { tracestateLengthMax } from './trace-context.ts';
 
-/** Among a node's features: it takes `shown` and `waits` in the frames of calls, `showTexts` in a vote, and `declined` in `report_work`. */
-export const causesFeature = 'causes';
 /** Among the features of one connection: the node enforces an audience for this agent. */
 export const audienceFeature = 'has-audience';
 /** In the `ext` of a ballot, a broadcast and an offer, which have no `tracestate`. */

@@ -129,7 +129,7 @@ const outcomeSchema = z.object({
   sources: z.array(evidenceSchema),
   /** Warnings for the reader, written by code. */
   notes: lines.optional(),
-  /** The same with their kinds. Release 0.8.0 has neither this nor `isUnsourced`. */
+  /** The same with their kinds. */
   typedNotes: z.array(typedNoteSchema).max(64).optional(),
   /** One of `missing` is that an LLM's reply rests on no source. */
   isUnsourced: z.boolean().optional(),
@@ -308,6 +308,7 @@ export const offerMarksSchema = z
     ),
     suffices: z.boolean().describe('This offer alone answers the request.'),
     pure: z.boolean().describe('The result of a plain agent may be cached.'),
+    skill: z.string().max(64).describe('The skill of a plain agent that offers. The `award` names it.'),
     direct: z.boolean().describe('The LLM agent takes the calls of a direct job.'),
     taskOnly: z
       .boolean()

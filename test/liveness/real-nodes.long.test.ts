@@ -1,5 +1,5 @@
 /**
- * Five services with nginx logs, one of release 0.8.0 and one with a Python agent. One is frozen in mid-work, and later
+ * Five services with nginx logs, one of release 0.12.0 and one with a Python agent. One is frozen in mid-work, and later
  * killed. With `npx vitest run`, `AMPMESH_TEST_COMMAND` can name an installed package's command.
  */
 import { spawnSync } from 'node:child_process';
@@ -62,7 +62,7 @@ test('work goes on when one of five real machines freezes or dies', { timeout: 1
     ServiceMachine,
     ServiceMachine,
   ];
-  older.command = unpackRelease('0.8.0', join(folder, 'release'));
+  older.command = unpackRelease('0.12.0', join(folder, 'release'));
   onTestFinished(
     async () => void (await Promise.all(machines.map((machine) => machine.try('down')))),
     120_000,
@@ -71,7 +71,7 @@ test('work goes on when one of five real machines freezes or dies', { timeout: 1
   const links: string[] = [];
   for (const [at, machine] of machines.entries()) {
     await machine.run('up', ...links, '--name', `web${at}`, ...(await ownPortFlags()));
-    if (at === 0) links.push((await asker.run('invite', '--uses', '4')).trim());
+    if (at === 0) links.push((await asker.run('invite', '--trusted', '--uses', '4')).trim());
     mkdirSync(join(machine.home, 'logs'));
     await sendLoad('nginx', join(machine.home, 'logs'));
     await machine.run('add', 'logs');

@@ -23,7 +23,7 @@ afterAll(async () => {
 });
 
 test('a folder that becomes private leaves the share around it, and its index', async () => {
-  expect(await machine.run('add', 'office')).toContain('open to the whole mesh');
+  expect(await machine.run('add', 'office', '--open')).toContain('open to the whole mesh');
   await machine.untilOutput(/zq91000/, 'search', salary);
   expect(await machine.run('add', 'office/pay', '--with', 'finance')).toContain('is shared with finance');
   await machine.untilPart('office', ({ summary }) => summary?.includes('from 1 file'));
@@ -45,6 +45,15 @@ test('a private answer is saved for its reader only, also inside a shared folder
     expect.stringContaining('zq91000'),
     0,
   ]);
+});
+
+test('`access set` refuses an unknown name unless it is forced', async () => {
+  const set = ['access', 'set', 'pay', '--with', 'dana,finanse'];
+  expect(await machine.try(...set)).toMatchObject({
+    code: 2,
+    said: expect.stringContaining('no person or group "finanse"'),
+  });
+  expect(await machine.run(...set, '--force')).toContain('dana, finanse');
 });
 
 test('adding a folder again sets the audience that was typed, but not an unknown name', async () => {
@@ -82,7 +91,7 @@ test('an open folder that moves to another drive does not expose the private fol
   machine.write('works/rota.md', 'The night shift starts at ten.');
   machine.write('works/board/merger.md', 'The merger is called zqfalcon.');
   await machine.run('add', 'works/board', '--with', 'finance');
-  await machine.run('add', 'works');
+  await machine.run('add', 'works', '--open');
   const merger = ['search', 'What is the merger called?'];
   const shift = ['search', 'When does the night shift start?'];
   await machine.untilOutput(/zqfalcon/, ...merger, '--token-file', 'dana.token');
@@ -104,7 +113,7 @@ test('an open folder that moves to another drive does not expose the private fol
 test('a share inside a private folder is private, even with the name of a removed open share', async () => {
   machine.write('plans/public.md', 'The open day is in May.');
   machine.write('nas/works/board/plans/sale.md', 'The buyer is called zqheron.');
-  expect(await machine.run('add', 'plans')).toContain('open to the whole mesh');
+  expect(await machine.run('add', 'plans', '--open')).toContain('open to the whole mesh');
   await machine.run('remove', 'plans');
   expect(await machine.run('add', 'nas/works/board/plans')).toContain('is shared with finance.');
   const buyer = ['search', 'What is the buyer called?'];

@@ -19,6 +19,7 @@ const withOwnMesh = [
   'checks',
   'claims',
   'crowds',
+  'defaults',
   'defined_agents',
   'endurance',
   'field_names',

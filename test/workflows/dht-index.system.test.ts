@@ -1,8 +1,6 @@
 /** Workflows on real nodes with the DHT index, where a node lists other nodes' agents without their capabilities. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { checkFlow } from '../../apps/workflows/definition/check-flow.ts';
 import { listUnguarded } from '../../apps/workflows/patterns/team-step.ts';
-import { listStaff } from '../../cli/workflows/plan-flow.ts';
 import {
   type Agent,
   type AgentKey,
@@ -13,7 +11,6 @@ import {
   type WrittenStep,
 } from '../../client.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const capability = 'Deletes old backups of the database';
@@ -43,7 +40,7 @@ beforeAll(async () => {
   owner = await host(near, 'owner');
   worker = await host(await mesh.start(), 'cleaner');
   serveWork(worker, { work: () => 'Deleted.' });
-  await worker.announce({ text: capability, version: { name: atLeastOnceVersion, trafficShare: 1 } });
+  await worker.announce({ text: capability, version: { name: 'read-only', trafficShare: 1 } });
   await until(async () => (await owner.discover(capability))[0]?.hits.length === 1);
 });
 
@@ -63,9 +60,4 @@ test('an agent that matches a rule cannot join a team', async () => {
     listUnguarded({ agent: owner, rules: async () => [{ never: [never], person: [] }] }, capability);
   expect(await list('order hardware')).toEqual([worker.did]);
   expect(await list('delete backups')).toEqual([]);
-});
-
-test('the check of a workflow warns of a side effect that can repeat', async () => {
-  const flow = checkFlow({ steps: { step: { ask: 'Make room', who: capability, does: 'frees space' } } }, {});
-  expect((await listStaff(owner, flow))[0]!.risks).toEqual([expect.stringContaining('--side-effects')]);
 });

@@ -41,6 +41,8 @@ const releaseSchema = z.object({
   needs: z
     .object({ gpuMemory: z.number().min(0), model: z.array(z.string()), tools: z.array(z.string()) })
     .optional(),
+  /** By name: the versions of its states that are above 1. It is absent until the deployer has seen a replica run. */
+  states: z.record(z.string(), z.int()).optional(),
   trialMs: z.int().min(0),
   /** It has passed a trial, so it needs no other. */
   isProven: z.boolean(),
@@ -56,6 +58,8 @@ const deploymentSchema = z.object({
   environment: z.string().regex(environmentPattern).optional(),
   /** The environment has its own knowledge graph and traces. */
   hasOwnGraph: z.literal(true).optional(),
+  /** With several replicas, its agents must say who handles an event. Deployments from before 0.13.0 need not. */
+  needsRunOnce: z.literal(true).optional(),
   /** These two are only in the signed plan. @see hideEnvironment */
   ownGraphEnvironment: z.string().regex(environmentPattern).optional(),
   ownLabel: nameSchema.optional(),
@@ -121,10 +125,7 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   return { ...plan, deployments: plan.deployments.map(restoreLabel) };
 }
 
-/**
- * A host of 0.6.0 would run it in the default environment, so it reads a label that no pass has. Hosts up to 0.10.0 would
- * ignore its own graph. They restore the label only if they see an environment.
- */
+/** The signed form of a deployment in a named environment, which hosts of 0.12.0 read and write too. */
 function hideEnvironment(deployment: Deployment): Deployment {
   const { environment, label, ...rest } = deployment;
   if (environment === undefined) return deployment;
@@ -139,6 +140,9 @@ function restoreLabel(signed: Deployment): Deployment {
 
   return { ...rest, environment, ...(ownLabel && { label: ownLabel }) };
 }
+
+export const hasSeveralReplicas = ({ replicas }: Pick<Deployment, 'replicas'>) =>
+  replicas === 'all' || replicas > 1;
 
 export function listDeployments(plan: Plan): Deployment[] {
   return plan.deployments.filter(({ releases }) => releases.length > 0);

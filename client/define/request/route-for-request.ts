@@ -3,12 +3,13 @@ import { type Origin, toRunId, writeOrigin } from '../../../protocol/calls/index
 import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
+import { signalIn } from '../../scope/index.ts';
+import type { Scope } from '../handler-scope.ts';
 import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';
-import { type Scope, signalIn } from '../scope.ts';
 import type { Waiting } from '../types.ts';
 import { addUser, openListener, takesQuestions } from './open-listener.ts';
-import { canReadStored, followStoredQuestions } from './stored-questions.ts';
+import { followStoredQuestions } from './stored-questions.ts';
 
 type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
 
@@ -42,7 +43,7 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
     const stored = options.readsStored &&
       state &&
       onQuestion && { agent, hint, state, sharedKey, onQuestion };
-    const readsStored = stored ? await canReadStored(stored) : false;
+    const readsStored = Boolean(stored);
 
     const ended = new AbortController();
     const hasClock = takesQuestions(options, origin) && options.timeoutMs === undefined && !options.delayMs;
@@ -52,7 +53,7 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
 
     function onAccepted(id: string): void {
       options.onAccepted?.(id);
-      if (stored && readsStored)
+      if (stored)
         followStoredQuestions(stored, id, own.origin.listener.id, ended.signal).catch((error) =>
           ended.abort(error),
         );

@@ -8,9 +8,9 @@ from collections import Counter, defaultdict
 from typing import Any
 
 from ...calls.values import encode, to_json
-from ...protocol.wire import AmpError, Message, log, mask_secrets, now_ms
+from ...protocol.wire import Message, log, mask_secrets, now_ms
 from ...queue.queues import Attempt
-from ..keyed.texts import derive_id, is_unsupported, warn_once, without_none, write_text
+from ..keyed.texts import derive_id, warn_once, without_none, write_text
 
 RECORDS_MAX = 20_000
 # Inner records, such as finished parts, count separately. The keepers delete them when their step has succeeded.
@@ -23,10 +23,21 @@ UNDO_WANTED = "undo"
 UNDO_BEGUN = "halted"
 UNDO_ENDED = "undone"
 NOTE_START = re.compile(r'\{(?:"amp/single-use":"[^"]*",)?"about":')
+HARMLESS_KINDS = re.compile(
+    r"llm|sleep|approval|decide|find|discover|broadcast|search|(sources|documents)\..+"
+    r"|(graph|memory|traces)\.(get|query|path|sense)"
+)
+
+
+def may_have_effect(note: Message) -> bool:
+    """Whether it matters outside the call how often this step runs. The steps inside it have their own notes."""
+    if note["kind"] == "fetch":
+        return not note["name"].startswith(("GET ", "HEAD "))
+    return not note.get("isRead") and not HARMLESS_KINDS.fullmatch(note["kind"])
 
 
 class RecordedSteps:
-    """A step's id is a hash of its name, its input and the number of equal steps before it, as in release 0.7.0."""
+    """A step's id is a hash of its name, its input and the number of equal steps before it."""
 
     def __init__(self, texts: dict[str, str]) -> None:
         self.texts = texts
@@ -35,6 +46,8 @@ class RecordedSteps:
         self.retried: dict[str, int] = {}
         """The steps that a retry repeats because they had failed, with the number of that retry."""
         self.retries: list[list[int]] = json.loads(texts["retries"])["value"] if "retries" in texts else []
+        self.released_up_to: int = json.loads(texts["released"])["value"] if "released" in texts else 0
+        """The steps up to this `order` no longer stop the call."""
         self.expected: dict[str | None, dict[str, Message]] = defaultdict(dict)
         """By their parent: the steps that the code must take again."""
         self.last_order = 0
@@ -48,6 +61,10 @@ class RecordedSteps:
         for id, note in sorted(self.notes.items(), key=lambda one: one[1]["order"]):
             if not any(first <= note["order"] <= last for first, last in self.retries):
                 self.expected[note.get("parent")][id] = note
+
+    def may_have_acted(self, id: str) -> bool:
+        """Whether this recorded step, or one inside it, may have had an effect."""
+        return may_have_effect(self.notes[id]) or any(map(self.may_have_acted, self.expected.get(id, ())))
 
     def identify(self, scope: str, name: str, input: Any) -> tuple[str, str]:
         """The step's id, and a second hash that ignores the order of keys."""
@@ -162,14 +179,9 @@ class RecordWriter:
 
     async def _send_deferred(self) -> None:
         async with self._lock:
-            try:
-                while self._deferred and self.is_durable:
-                    terms = {"tasks": await self._take_batch()}
-                    self._attempt.heed((await self._attempt.queue._call("record", terms, seconds=math.inf))[-1])
-            except AmpError as error:
-                if not is_unsupported(error):
-                    raise
-                self.stop("the keepers and this agent's node need release 0.7.0")
+            while self._deferred and self.is_durable:
+                terms = {"tasks": await self._take_batch()}
+                self._attempt.heed((await self._attempt.queue._call("record", terms, seconds=math.inf))[-1])
 
     async def _take_batch(self) -> list[Message]:
         batch: list[Message] = []

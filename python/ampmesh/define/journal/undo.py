@@ -33,7 +33,7 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
     handler.cancel()
 
     root = derive_id(forward.attempt.id, "undo", len(forward.init.recorded.retries))
-    init = replace(forward.init, root=root, may_wait=True, is_strict=False, is_on_trial=False, is_replay_only=False)
+    init = replace(forward.init, root=root, may_wait=True, replay="warn", is_on_trial=False, is_replay_only=False)
     journal = Journal(init)
     running = journal.start(_undo_in_scope(journal, forward, root))
     try:
@@ -46,8 +46,7 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
     if journal.is_interrupted:
         raise Suspended(journal.suspension.result()) if journal.suspension.done() else GivenBack
     running.result()
-    if "hasHistory" in journal.attempt.claimed:
-        await journal.attempt.report("record", step=UNDO_ENDED, value="{}")
+    await journal.attempt.report("record", step=UNDO_ENDED, value="{}")
 
 
 def _waits(journal: Journal, step: Step) -> bool:
