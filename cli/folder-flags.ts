@@ -7,6 +7,7 @@ import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
 import { type Inclusion, inclusions } from '../apps/sources/folder/inclusions.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { createEncodingOption, readEncodingFlag } from './encoding-flag.ts';
 import { note } from './screen.ts';
 
 /** In a larger folder, patterns are not checked for matches. */
@@ -23,6 +24,7 @@ export interface FolderFlags {
   readonly include?: string;
   readonly unmask?: string;
   readonly zone?: string;
+  readonly encoding?: string;
   readonly timeFormat?: readonly string[];
   readonly logFormat?: readonly string[];
   readonly accept?: readonly string[];
@@ -83,6 +85,7 @@ export function addFolderFlags(command: Command): Command {
       '--unmask <fields>',
       'do not mask these fields, whose names only suggest credentials. Give names or table.column, separated by commas, or none',
     )
+    .addOption(createEncodingOption())
     .option(
       '--zone <name>',
       "the time zone of logs that name none, such as UTC or Europe/Berlin (default: this machine's)",
@@ -141,6 +144,7 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
     logFormats: flags.logFormat && (await readLogFormats(flags.logFormat)),
     accept: flags.accept?.filter((pattern) => pattern !== 'none'),
     summary: flags.summary,
+    encoding: await readEncodingFlag(flags.encoding),
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
   };

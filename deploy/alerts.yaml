@@ -10,7 +10,7 @@ groups:
           summary: '{{ $labels.instance }} does not answer'
           description: 'See that its machine is on, its node runs and the token of Prometheus has not ended.'
       - alert: AmpmeshNodeFault
-        expr: ampmesh_problems{kind=~"alone|clock|link|disk|keepers"} > 0
+        expr: ampmesh_problems{level="fault"} > 0
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -25,14 +25,17 @@ jobs:
       options: --privileged --init --shm-size=1g
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Compatibility tests check out earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-python@v5
-        with:
-          python-version-file: .python-version
-      - uses: actions/setup-go@v5
+      # setup-python has downloads only for Ubuntu.
+      - uses: astral-sh/setup-uv@v8.1.0
+      - name: Install the Python of .python-version
+        run: |
+          uv python install --default
+          uv python dir --bin >> "$GITHUB_PATH"
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
           cache: false
@@ -46,8 +49,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
@@ -57,7 +60,7 @@ jobs:
           mkdir "$RUNNER_TEMP/release"
           npm pack --pack-destination "$RUNNER_TEMP/release"
           npm run downloads -- "$RUNNER_TEMP"/release/*.tgz
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: downloads
           path: ${{ runner.temp }}/release
@@ -71,15 +74,15 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # Compatibility tests check out earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
       - run: npm ci

@@ -23,6 +23,8 @@ export interface SourceInput {
   readonly times?: TimeSettings | undefined;
   /** The owner's formats of access logs, in the notation of nginx or Apache. */
   readonly logFormats?: readonly string[] | undefined;
+  /** The encoding that its owner has stated, unless it is in Unicode. */
+  readonly encoding?: string | undefined;
   /** Its owner has accepted that it is not fully read, so its gaps are only notices. */
   readonly isAccepted?: boolean | undefined;
 }

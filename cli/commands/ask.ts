@@ -20,6 +20,7 @@ import { continueFrom } from '../ask/earlier-job.ts';
 import { findPerson } from '../ask/find-person.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { exitCodeOfJob, isRemembered, printOutcome } from '../ask/print-outcome.ts';
+import { createEncodingOption, readEncodingFlag } from '../encoding-flag.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { groupFlags } from '../group-flags.ts';
@@ -60,6 +61,7 @@ interface AskFlags {
   readonly byzantine?: boolean;
   readonly each?: ItemKind;
   readonly columns?: readonly string[];
+  readonly encoding?: string;
   readonly answer?: readonly string[];
   readonly json?: boolean;
 }
@@ -156,6 +158,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'in a vote on each row of a table, the only columns that the LLMs read, separated by commas',
       splitLabels,
     )
+    .addOption(createEncodingOption())
     .option('--budget <limits>', 'one or more limits on LLM use, such as tokens=200000,cost=0.50,calls=40')
     .option(
       '--answer <text...>',
@@ -179,7 +182,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .action(runCommand);
   groupFlags(command, {
     'What to read': 'since until on folders attach continue',
-    'Who answers': 'agent needs review vote options byzantine each columns',
+    'Who answers': 'agent needs review vote options byzantine each columns encoding',
     Privacy: 'with as-me release',
     'Earlier answers': 'fresh max-age same-as share',
     'Limits and output': 'budget timeout answer detach priority out json',
@@ -189,10 +192,11 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {
   const vote = flags.vote === undefined ? flags.options && 'auto' : parseVote(flags.vote);
   const isLabelling = vote !== undefined && flags.each !== undefined && flags.continue !== true;
-  if (flags.columns !== undefined && (!isLabelling || flags.detach === true))
+  const itemFlag = (['columns', 'encoding'] as const).find((name) => flags[name] !== undefined);
+  if (itemFlag !== undefined && (!isLabelling || flags.detach === true))
     throw new AmpError(
       'AMP-1502',
-      '--columns needs --each line and --vote or --options, and cannot be used with --detach.',
+      `--${itemFlag} needs --each line and --vote or --options, and cannot be used with --detach.`,
     );
   if (flags.with !== undefined && (isLabelling || flags.detach === true))
     throw new AmpError('AMP-1502', '--with cannot be used with --detach, or with a vote on each item.');
@@ -292,6 +296,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       process.exitCode = await runLabels({
         ...init,
         itemColumns: flags.columns,
+        itemEncoding: await readEncodingFlag(flags.encoding),
         isFresh: flags.fresh === true,
       });
       return;

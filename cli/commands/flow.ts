@@ -115,9 +115,7 @@ export function addFlowCommand(program: Command): void {
     'follow <run>',
     'print the events of a workflow run as they happen, and then print the result',
     (about) => follow(about, about.shown.id),
-  )
-    .alias('result')
-    .option(...out);
+  ).option(...out);
   aboutRun(
     'approve <run> [question]',
     "approve a workflow step that is waiting for a person's approval",

@@ -9,6 +9,7 @@ import { isStateQueue, scheduleOverlaps, taskStates } from '../../protocol/queue
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { describePartRule, type RuleFlags, readRuleFlags } from '../access/rule-flags.ts';
 import { describeUnknownNames } from '../check-names.ts';
+import { createEncodingOption } from '../encoding-flag.ts';
 import { addTasks } from '../jobs/add-tasks.ts';
 import {
   addPersonCommand,
@@ -87,6 +88,7 @@ export function addQueueCommand(program: Command): void {
     'add <queue> [values...]',
     'add tasks to a queue. Each value that you give becomes the input of one task',
   )
+    .addOption(createEncodingOption())
     .option('--from <file>', 'read the values from this file, one per line. Give "-" to read from stdin')
     .option(
       '--files',

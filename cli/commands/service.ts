@@ -164,7 +164,8 @@ export function addServiceCommands(program: Command): void {
   groupFlags(addPart, {
     'What to share': 'name dry-run include exclude tables mask unmask files',
     'Who may use it': 'with open readers hosted daily keep-log',
-    'How files are read': 'zone time-format log-format accept convert summary embeddings embeddings-model',
+    'How files are read':
+      'encoding zone time-format log-format accept convert summary embeddings embeddings-model',
     'Commands, tools and models': 'source mcp env key only',
   });
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))

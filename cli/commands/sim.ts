@@ -11,7 +11,7 @@ import { mechanisms } from '../../sim/peers/scenario-rules.ts';
 import { listScenarios, openScenario } from '../../sim/scenario/built-in.ts';
 import { listUnknownMetrics } from '../../sim/scenario/caveats.ts';
 import { fingerprintCode } from '../../sim/scenario/code-version.ts';
-import { addReleasedNames, readAliased, resolveKeys } from '../../sim/scenario/deprecated-names.ts';
+import { readAliased, resolveKeys } from '../../sim/scenario/deprecated-names.ts';
 import { estimateUsage } from '../../sim/scenario/estimate.ts';
 import { runExperiment } from '../../sim/scenario/experiment.ts';
 import { describeReplay, describeUsage } from '../../sim/scenario/llm-responses.ts';
@@ -95,8 +95,8 @@ function addList(sim: Command): void {
               name,
               question,
               model: model.name,
-              parameters: addReleasedNames(parameters),
-              sweep: addReleasedNames(sweep),
+              parameters,
+              sweep,
               seeds,
             })),
           ),

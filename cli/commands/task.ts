@@ -1,4 +1,5 @@
 /** `ampmesh task`: the task board of the current git repository. */
+
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
@@ -30,6 +31,7 @@ import {
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { openWhenFree } from '../../server/mcp/assistant-home.ts';
+import { createEncodingOption } from '../encoding-flag.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { readTaskText } from '../jobs/add-tasks.ts';
@@ -42,6 +44,7 @@ import { block, json, note, print, table } from '../screen.ts';
 interface TaskFlags
   extends PersonFlags,
     Readonly<Partial<Record<'id' | 'from' | 'wait' | 'lease' | 'commit' | 'fencing', string>>> {
+  readonly encoding?: string;
   readonly after?: string[];
   readonly paths?: string[];
   readonly state?: BoardTask['state'];
@@ -108,6 +111,7 @@ More: docs/build.md
       '--paths <path...>',
       'files or folders to reserve for this task, relative to the repository root. Two tasks that reserve the same path never run at the same time',
     )
+    .addOption(createEncodingOption())
     .option(
       '--from <file>',
       'read the tasks from this file: one per open item of a Markdown list, or else one per line. A line is plain text, or a JSON object with the fields "text", "id", "after" and "paths". Give "-" to read from stdin',
@@ -249,7 +253,9 @@ async function listTasks(session: BoardSession, _args: readonly string[], flags:
 async function addTasks(session: BoardSession, texts: readonly string[], flags: TaskFlags): Promise<void> {
   const { id, after, paths, from } = flags;
   const list =
-    from === undefined ? { tasks: [], skipped: [] } : parseTaskList(await readTaskText(from), from);
+    from === undefined
+      ? { tasks: [], skipped: [] }
+      : parseTaskList(await readTaskText(from, flags.encoding), from);
   if (list.skipped.length > 0) {
     const examples = list.skipped.slice(0, 5).map((part) => `"${oneLine(part, 40)}"`);
     note(

@@ -16,6 +16,7 @@ import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { QueueStats, ScheduleOverlap, TaskEnded, TaskShown } from '../../protocol/queue/task-record.ts';
 import { decodeText } from '../../protocol/text/index.ts';
 import { readAttachFlag } from '../attach.ts';
+import { readEncodingFlag } from '../encoding-flag.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
@@ -27,6 +28,7 @@ type Worded =
   'from' | 'id' | 'on' | 'priority' | 'delay' | 'key' | 'limit' | 'tries' | 'timeout' | 'cron' | 'timezone';
 export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, string>>> {
   readonly attach?: readonly string[];
+  readonly encoding?: string;
   readonly after?: string[];
   readonly keys?: string[];
   readonly overlap?: ScheduleOverlap;
@@ -65,7 +67,10 @@ function warnAboutValues(said: readonly string[], texts: readonly string[]): voi
 }
 
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
-  const texts = [...said, ...(flags.from === undefined ? [] : await readTaskLines(flags.from))];
+  const texts = [
+    ...said,
+    ...(flags.from === undefined ? [] : await readTaskLines(flags.from, flags.encoding)),
+  ];
   const { id, key, after, keys, cron, timezone, overlap } = flags;
   if (texts.length === 0)
     throw new AmpError(
@@ -244,14 +249,15 @@ function readValue(agent: Agent, { id, input }: TaskShown): Promise<unknown> {
     .catch((error: Error) => note(`The value of ${id} is left out: ${error.message}`));
 }
 
-export async function readTaskLines(file: string): Promise<readonly string[]> {
-  return (await readTaskText(file)).split(/\r\n?|\n/).filter((line) => line.trim() !== '');
+export async function readTaskLines(file: string, encoding?: string): Promise<readonly string[]> {
+  return (await readTaskText(file, encoding)).split(/\r\n?|\n/).filter((line) => line.trim() !== '');
 }
 
-export async function readTaskText(file: string): Promise<string> {
+export async function readTaskText(file: string, encoding?: string): Promise<string> {
+  const stated = await readEncodingFlag(encoding);
   try {
     const bytes = await buffer(file === '-' ? process.stdin : createReadStream(file));
-    const decoded = decodeText(bytes);
+    const decoded = decodeText(bytes, stated);
     if (decoded === null) throw new Error('it holds binary data');
     for (const guess of decoded.notes) note(`${file}: ${guess}`);
     return decoded.text;

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { type AttachedFile, mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ItemKind } from '../../protocol/job/messages.ts';
+import { decodeText } from '../../protocol/text/index.ts';
 import { readAttachFlag } from '../attach.ts';
 import { isTableName, readItemRows } from './read-rows.ts';
 
@@ -21,8 +22,11 @@ interface UnitsInit {
   readonly kind: ItemKind;
   /** The columns of a table that the LLMs read. @default all */
   readonly columns?: readonly string[] | undefined;
+  readonly encoding?: string | undefined;
   readonly note: (line: string) => void;
 }
+
+const textName = /^[^.]*$|\.(?:txt|log|md|jsonl|ndjson|csv|tsv)$/i;
 
 export const unitsMax = 20_000;
 /** 20,000 lines of 5 KB. */
@@ -45,12 +49,21 @@ export async function listUnits(paths: readonly string[], init: UnitsInit): Prom
       );
     if (init.kind !== 'line') add({ place: file.name, digest: hash('sha256', bytes), file });
     else
-      for await (const [place, text, cells] of listLines(file, bytes, init))
+      for await (const [place, text, cells] of listLines(file, toUtf8(file.name, bytes, init), init))
         if (text.trim() !== '')
           add({ place: `${file.name}, ${place}`, digest: hash('sha256', text), text, cells });
   }
   if (units.length === 0) throw new AmpError('AMP-1502', 'The attached files have no items.');
   return units;
+}
+
+/** Converts a text file that is not in Unicode, and names an uncertain guess before any item is sent. */
+function toUtf8(name: string, bytes: Buffer, { encoding, note }: UnitsInit): Buffer {
+  const decoded = textName.test(name) ? decodeText(bytes, encoding) : null;
+  if (decoded === null || (decoded.encoding.startsWith('utf') && decoded.notes.length === 0)) return bytes;
+
+  for (const doubt of decoded.notes) note(`${name}: ${doubt}`);
+  return Buffer.from(decoded.text);
 }
 
 /** Excel's format "Unicode Text": a `.txt` file in UTF-16, with tabs between its cells. */
@@ -62,7 +75,7 @@ const tooMany = () =>
 
 /** Counts lines in the bytes, because a parsed file takes many times its size. Titles and totals may add some. */
 function hasTooManyLines(name: string, bytes: Buffer): boolean {
-  if (!/^[^.]*$|\.(?:txt|log|md|jsonl|ndjson|csv|tsv)$/i.test(name)) return false;
+  if (!textName.test(name)) return false;
   const [quote, hasQuotes] = [0x22, isTable(name, bytes)];
   const step = bytes[0] === 0xff && bytes[1] === 0xfe ? 2 : 1;
   let [count, isQuoted, isFilled] = [0, false, false];

@@ -35,13 +35,19 @@ export async function runLabels(
   init: AskCommandInit & {
     readonly signal: AbortSignal;
     readonly isFresh: boolean;
+    readonly itemEncoding?: string | undefined;
     readonly itemColumns?: readonly string[] | undefined;
   },
 ): Promise<number> {
   const { intent, out, team = {}, agents, needs, budget } = init;
   const { vote, options, each } = team;
   const tell = init.write === undefined ? () => undefined : note;
-  const units = await listUnits(init.attach, { kind: each!, columns: init.itemColumns, note: tell });
+  const units = await listUnits(init.attach, {
+    kind: each!,
+    columns: init.itemColumns,
+    encoding: init.itemEncoding,
+    note: tell,
+  });
   const run = hash('sha256', JSON.stringify([intent, vote, options, each, agents]));
   const progress = openProgressFile(out, run, init.isFresh);
   const resumedCount = units.filter(progress.find).length;

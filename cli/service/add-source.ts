@@ -1,9 +1,10 @@
 /** `ampmesh add --source`. */
+
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
+import { parseArgsStringToArgv } from 'string-argv';
 import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
-import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
 import { fillTemplate, takesIdentifier } from '../../apps/sources/kinds/command/command-template.ts';
 import { UndeclaredCodeError } from '../../apps/sources/kinds/command/run-command.ts';
 import { previewShare } from '../../apps/sources/serve/preview-share.ts';
@@ -62,7 +63,7 @@ export async function addSource(
     listGiven(flags).find((flag) => !allowed.includes(flag)),
     'a source',
   );
-  const words = splitWords(command);
+  const words = parseArgsStringToArgv(command);
   const sign = command
     .replaceAll(/"[^"]*"|'[^']*'/g, '')
     .split(/\s+/)

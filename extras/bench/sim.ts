@@ -113,7 +113,10 @@ async function compareWithSimPy(options: SimBenchOptions): Promise<BenchPart> {
     ours.push(runFlood(init, graph, nowSeconds));
     const other = await runFloodOnSimPy(init, 'callback', options.python);
     if (other === undefined)
-      return { figures: {}, goals: [skippedGoal(name, '>= 100', 'SimPy is not installed')] };
+      return {
+        figures: {},
+        goals: [skippedGoal(name, '>= 100', 'SimPy is not installed. Run "pip install simpy"')],
+      };
     checkSame(ours.at(-1)!, other);
     theirs.push(other);
   }

@@ -39,8 +39,8 @@ export function watchProblems(
   ];
   const gauge = new Gauge({
     name: 'ampmesh_problems',
-    help: 'Problems that "ampmesh doctor" would report, by kind.',
-    labelNames: ['kind'],
+    help: 'Problems that "ampmesh doctor" would report, by kind and level.',
+    labelNames: ['kind', 'level'],
     registers: [registry],
   });
   const told = new Map<string, Problem & { unseenChecks: number; wasFault: boolean }>();
@@ -61,7 +61,9 @@ export function watchProblems(
       told.delete(key);
       events.note({ kind: 'problem-over', problem: one.kind, peer: one.peer, what: one.what });
     }
-    for (const kind of problemKinds) gauge.set({ kind }, problems.filter((one) => one.kind === kind).length);
+    for (const kind of problemKinds)
+      for (const level of ['fault', 'note'] as const)
+        gauge.set({ kind, level }, problems.filter((one) => one.kind === kind && one.level === level).length);
     clock.setTimer(clock.nowMs() + checkEveryMs, check);
   }
 

@@ -35,7 +35,7 @@ export function holdsText(text: string, words: string): boolean {
     const apart = text.replaceAll(/(?<![\d.])\p{sc=Latin}\d+/gu, ' ');
     return listNumbers(apart).some((number) => isSameNumber(number, wanted));
   }
-  const escaped = words.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  const escaped = RegExp.escape(words);
   const before = /^\d/.test(words) ? String.raw`(?<!\d[.,]|(?<![\p{L}\p{N}])[-−])` : '';
   const after = /\d$/.test(words) ? String.raw`(?![.,]\d*[1-9])` : '';
   if (new RegExp(`(?<!${wordPart})${before}${escaped}${after}(?!${wordPart})`, 'iu').test(text)) return true;

@@ -8,8 +8,7 @@ test.each([
   ['windows-1252', 'Grüner Tee\nCafé\n'],
   ['windows-1252', 'The total is 5 € – “net”.\n'],
   ['windows-1251', 'Сумма счёта составляет семьсот рублей.\n'],
-  ['windows-1250', 'Proszę zapłacić fakturę do piątku.\n'],
-  ['shift_jis', '請求書の合計は七百円です。\n'],
+  ['cp932', '請求書の合計は七百円です。\n'],
   ['utf-16le', 'Grüner Tee\r\n'],
   ['utf-16be', 'Grüner Tee\r\n'],
   ['utf-8', 'GenÃ¨ve stays as it is, and so does \u001b[31mred\u001b[0m\n'],
@@ -17,6 +16,24 @@ test.each([
   expect(decodeText(iconv.encode(text, encoding))).toMatchObject({ text, encoding });
   if (encoding.startsWith('utf'))
     expect(decodeText(iconv.encode(text, encoding, { addBOM: true }))?.text).toBe(text);
+});
+
+test.each([
+  ['windows-1252', 'price\n5 £\n'],
+  ['windows-1250', 'Proszę zapłacić fakturę do piątku.\n'],
+])('a short text in %s has a note, unless its encoding is stated', (encoding, text) => {
+  const bytes = iconv.encode(text, encoding);
+  expect(decodeText(bytes)?.notes).toEqual([expect.stringContaining('uncertain guess')]);
+  expect(decodeText(bytes, encoding)).toEqual({ text, encoding, notes: [] });
+});
+
+test.each(['utf-8', 'utf-16le'])('a stated encoding does not apply to %s', (encoding) => {
+  expect(decodeText(iconv.encode('Grüner Tee\r\n', encoding), 'cp850')?.text).toBe('Grüner Tee\r\n');
+});
+
+test('a foreign line is detected after any number of plain ones', () => {
+  const text = `${'1,paid\n'.repeat(100_000)}2,Сумма счёта составляет семьсот рублей\n`;
+  expect(decodeText(iconv.encode(text, 'windows-1251'))?.text.slice(-50)).toBe(text.slice(-50));
 });
 
 test('binary data is not text', () => {

@@ -5,12 +5,6 @@
  * @example
  * const text = decodeText(bytes)?.text; // undefined for binary data
  */
-export { decodeAs, encodeAs } from './code-pages.ts';
-export {
-  type Decoded,
-  decodeSavedAscii,
-  decodeSavedText,
-  decodeText,
-  decodeUtf8,
-  nameBinary,
-} from './decode-text.ts';
+export { type Decoded, decodeSavedText, decodeText, encodingAdvice, isEncoding } from './decode-text.ts';
+export { decodeSavedAscii, decodeUtf8 } from './decode-unicode.ts';
+export { nameBinary } from './name-binary.ts';

@@ -1,12 +1,12 @@
 /** Describes claims, and who supports or disputes them. Each node that has the graph logs the same edits. */
 import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
-import { RecentMap } from './recent-map.ts';
+import { createRecentMap } from './recent-map.ts';
 import { listedMax } from './work-step.ts';
 
 export function createClaimDescriber(): (event: LoggedEvent) => readonly Sentence[] {
-  const edits = new RecentMap<true>();
+  const edits = createRecentMap<true>();
   /** By claim and stance. */
-  const counts = new RecentMap<number>();
+  const counts = createRecentMap<number>();
 
   return (event) => {
     const { agent, entity, stance, at, text = '(erased or unavailable)' } = event;

@@ -1,7 +1,7 @@
 /** Describes the machines that are suspected, lost or back. Each node judges alone, and the first one is quoted. */
 import { countOf } from '../formatting/count-of.ts';
 import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
-import { RecentMap } from './recent-map.ts';
+import { createRecentMap } from './recent-map.ts';
 
 /** Within this time, the same verdict of another node is about the same failure. */
 const sameFailureMs = 60_000;
@@ -13,7 +13,7 @@ const verdicts: Readonly<Record<string, { readonly severity: number; readonly wh
 };
 
 export function createMachineDescriber(): (event: LoggedEvent) => readonly Sentence[] {
-  const failures = new RecentMap<{ readonly severity: number; readonly atMs: number }>();
+  const failures = createRecentMap<{ readonly severity: number; readonly atMs: number }>();
 
   function describeFailure(event: LoggedEvent): readonly Sentence[] {
     const { peer, atMs, node } = event;

@@ -1,7 +1,7 @@
 /** Describes the members and messages of a space, such as that of a job. */
 import { cutText } from '../text/cut-text.ts';
 import { type LoggedEvent, nameIn, type Sentence } from './entry.ts';
-import { RecentMap } from './recent-map.ts';
+import { createRecentMap } from './recent-map.ts';
 
 interface Space {
   version: number;
@@ -29,9 +29,9 @@ const verbs: Readonly<Record<string, string>> = {
 const excerptMax = 90;
 
 export function createSpaceDescriber(): (event: LoggedEvent) => readonly Sentence[] {
-  const spaces = new RecentMap<Space>();
+  const spaces = createRecentMap<Space>();
   /** By message id. */
-  const authors = new RecentMap<string>();
+  const authors = createRecentMap<string>();
 
   function describeMembers(event: LoggedEvent, space: Space): readonly Sentence[] {
     if (Number(event.version) <= space.version) return [];

@@ -1,7 +1,7 @@
 /** Describes votes. Several nodes log the same question, ballot and outcome, and each is described once. */
 import { countOf } from '../formatting/count-of.ts';
 import { type LoggedEvent, listMissing, nameIn, type Sentence } from './entry.ts';
-import { RecentMap } from './recent-map.ts';
+import { createRecentMap } from './recent-map.ts';
 import { listedMax } from './work-step.ts';
 
 interface Vote {
@@ -12,7 +12,7 @@ interface Vote {
 }
 
 export function createVoteDescriber(): (event: LoggedEvent) => readonly Sentence[] {
-  const votes = new RecentMap<Vote>();
+  const votes = createRecentMap<Vote>();
 
   return (event) => {
     const vote = votes.get(event.decision) ?? { choices: new Map() };

@@ -7,7 +7,7 @@ import { createSpaceDescriber } from './describe-spaces.ts';
 import { createVoteDescriber } from './describe-votes.ts';
 import { describeWork } from './describe-work.ts';
 import { type LoggedEvent, nameIn, type Sentence, type TimelineEntry } from './entry.ts';
-import { RecentMap } from './recent-map.ts';
+import { createRecentMap } from './recent-map.ts';
 
 /**
  * Pass it the events in the order of their times. Something that several nodes have logged is described once.
@@ -21,9 +21,9 @@ export function createDescriber(
   const describeSpace = createSpaceDescriber();
   const describeVote = createVoteDescriber();
   /** The requester of each coalition. The id of a coalition is also that of its space. */
-  const requesters = new RecentMap<unknown>();
+  const requesters = createRecentMap<unknown>();
   /** From earlier events, because a node forgets the agents that have left. */
-  const names = new RecentMap<unknown>();
+  const names = createRecentMap<unknown>();
 
   function withKnownNames(event: LoggedEvent): LoggedEvent {
     const dids = [

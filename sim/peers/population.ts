@@ -1,7 +1,9 @@
 /** Assigns settings to user-defined agents: common values, overridden per group or per agent from a file. */
+
 import { readFileSync } from 'node:fs';
 import { parse as parseCsv } from 'csv-parse/sync';
 import { parse as parseYaml } from 'yaml';
+import { sniffDelimiter } from '../../analysis/tables/dialect.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
@@ -100,10 +102,10 @@ function readRows(path: string, readFile: (path: string) => Uint8Array): readonl
 }
 
 /**
- * Parses CSV, detecting the separator from the header. With other separators, a comma between digits is a decimal mark.
+ * Parses CSV. With another separator than a comma, a comma between digits is a decimal mark.
  */
 function parseTable(content: string): unknown {
-  const delimiter = /^\s*[^\r\n]*?([,;\t])/.exec(content)?.[1] ?? ';';
+  const delimiter = sniffDelimiter(content);
   const cast = (cell: string) => {
     if (/^(true|false)$/i.test(cell)) return toScalar(cell.toLowerCase());
     return toScalar(delimiter === ',' ? cell : cell.replace(/^(-?\d+),(\d+)$/, '$1.$2'));

@@ -62,7 +62,7 @@ export function readAliased<Value>(values: Readonly<Record<string, Value>>, name
   return values[name] ?? values[currentNames.get(name) ?? releasedNames.get(name) ?? name];
 }
 
-/** Adds each value under its released name too, for programs that read JSON output. */
+/** Adds each value under its alias too, because a user's scenario may name it so. */
 export function addReleasedNames<Value>(values: Readonly<Record<string, Value>>): Record<string, Value> {
   const aliases = Object.entries(values).flatMap(([name, value]) =>
     releasedNames.has(name) ? [[releasedNames.get(name), value]] : [],

@@ -11,7 +11,6 @@ import { readJoinLink, writeJoinLink } from '../../server/join-link.ts';
 import { resolveSettings } from '../../server/settings.ts';
 import { bin } from '../harness/command.ts';
 
-/** Only the command in the clone finds the clone's own Node. */
 const cloneCommand = join(import.meta.dirname, '../../cli/ampmesh.js');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-cli-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -50,7 +49,7 @@ function run(
 }
 
 describe('ampmesh', () => {
-  test('on an old Node, restarts with the clone’s Node', async () => {
+  test('on an old Node, names the version that it needs', async () => {
     const old = '/usr/bin/node';
     const version = existsSync(old)
       ? await new Promise<string>((resolve) =>
@@ -62,8 +61,8 @@ describe('ampmesh', () => {
       return;
     }
     const { code, stderr } = await run(['status'], { node: old });
-    expect(code).toBe(3);
-    expect(stderr).toContain('No node is running');
+    expect(code).toBe(2);
+    expect(stderr).toContain('needs Node 26');
   });
 
   test('says what a mistyped command could have meant, and exits 2', async () => {

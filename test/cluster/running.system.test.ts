@@ -92,7 +92,7 @@ test("a neighbour's wrong clock is named in status, events and metrics", async (
   await mesh.start({ name: 'hasty', time: ahead });
   for (const path of ['/status', '/events'])
     await expect.poll(() => view(right, path)).toMatch(/clock of \\"hasty.* is 3 days ahead/);
-  expect(await view(right, '/metrics')).toContain('ampmesh_problems{kind="clock"} 1');
+  expect(await view(right, '/metrics')).toContain('ampmesh_problems{kind="clock",level="fault"} 1');
 });
 
 test('a node on an old copy of its data loses no claim, though its agent writes before the first sync', async () => {

@@ -2,9 +2,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import iconv from 'iconv-lite';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Agent, searchDocuments } from '../../client.ts';
-import { encodeAs } from '../../protocol/text/index.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { reportMissing } from '../tiers.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from '../web-ui/browser.ts';
@@ -44,7 +44,7 @@ describe.skipIf(!hasOffice)('an article saved in five formats', () => {
     });
     const text = pages.map(({ heading, fact }) => `${heading}\r\n${fact} ${padding}\r\n`).join('');
     const folder = writeFiles(join(mesh.folder, 'saved'), {
-      'article.txt': Buffer.from(encodeAs(text, 'windows-1252')!),
+      'article.txt': iconv.encode(text, 'windows-1252'),
     });
     const convert = (format: string, to: string) =>
       execFileSync('soffice', [

@@ -1,4 +1,5 @@
 /** The commands and programs of `docs/query.md`, on a service that release 0.7.0 has set up. All data is invented. */
+
 import {
   appendFileSync,
   mkdirSync,
@@ -12,8 +13,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
+import { parseArgsStringToArgv } from 'string-argv';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
 import { reservePort } from '../harness/reserve-port.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
 import { openSharedVenv } from '../python/venv.ts';
@@ -25,7 +26,7 @@ const guide = readFileSync(join(import.meta.dirname, '../../docs/query.md'), 'ut
 const blocks = [...guide.matchAll(/^```(\w+)\n(.*?)^```$/gms)];
 const commands = blocks
   .flatMap(([, kind, body]) => (kind === 'sh' ? body!.replaceAll('\\\n', '').trim().split('\n') : []))
-  .map((line) => splitWords(line.replace(/\s+#\s.*/, '')).slice(1));
+  .map((line) => parseArgsStringToArgv(line.replace(/\s+#\s.*/, '')).slice(1));
 const request = (status: number, seconds: number) =>
   `192.0.2.7 - ann [09/Mar/2026:08:00:00 +0000] "GET /items/${status} HTTP/1.1" ${status} 5 rt=${seconds}\n`;
 

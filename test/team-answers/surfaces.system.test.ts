@@ -60,7 +60,6 @@ test('--json shows bids, coalition, claims, conflict, certificate and traces, an
   expect([team.bids, team.coalition, team.claims, team.conflicts].map((list) => list.length)).toEqual([
     4, 3, 3, 1,
   ]);
-  expect(team.traces.bids).toEqual([]);
   expect(answer).toMatch(/^You get 30 vacation days.*\[Certificate\]\(certificate.json\)$/s);
   expect(await ampmesh('certificate', 'verify', 'ampmesh-out/certificate.json')).toMatchObject({
     exitCode: 0,

@@ -54,6 +54,7 @@ export interface FolderIndexInit {
   /** @default extractDocument */
   readonly extract?: typeof extractDocument | undefined;
   readonly converters?: Converters | undefined;
+  readonly encoding?: string | undefined;
   readonly exclude?: readonly string[] | undefined;
   readonly unmask?: readonly string[] | undefined;
   /** Without it, and until it resolves, search works by words. It is tried again after a failure. */
@@ -214,8 +215,8 @@ export class FolderIndex {
     if (this.#embedder === undefined) this.#wakeEmbedder.resolve();
     if (!this.#isChecked) await this.#checkStored(files);
     if (this.#stopped.signal.aborted) return false;
-    const { converters, extract = extractDocument } = this.#init;
-    const version = `${indexVersion}.${readerStamp(converters)}`;
+    const { converters, encoding, extract = extractDocument } = this.#init;
+    const version = `${indexVersion}.${readerStamp(converters, encoding)}`;
     const isNamed = readNamedPaths(this.#init.exclude);
     const stampOf = ({ file, stamp }: ListedFile) => `${version}${isNamed(file) ? '-unmasked' : ''} ${stamp}`;
     const stamps = index.stamps();
@@ -239,6 +240,7 @@ export class FolderIndex {
           masksCredentials: !isNamed(file),
           unmask: this.#init.unmask,
           converters,
+          encoding,
           signal: this.#stopped.signal,
         }),
       );

@@ -89,10 +89,6 @@ export function reportTeam(view: JobView) {
       : [],
     vote: reportVote(team),
     traces: {
-      /** @deprecated Always empty, unless the requester runs an earlier release. */
-      bids: team.bids
-        .filter(({ trace }) => trace > 0)
-        .map(({ name, trace }) => ({ name, strength: round(trace) })),
       /** Items that each member chose by traces and finished. */
       items: [...Map.groupBy(done, ({ by }) => by)].map(([by, own]) => ({
         name: nameOf(by),

@@ -15,6 +15,7 @@ import {
   type Tool,
 } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
+import { parseArgsStringToArgv } from 'string-argv';
 import { toText } from '../../../client/internal.ts';
 import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -49,7 +50,7 @@ export async function openMcpTools(
   listener?: ToolListener,
 ) {
   const { mcp = '' } = entry;
-  const [command = '', ...args] = typeof mcp === 'string' ? splitWords(mcp) : mcp;
+  const [command = '', ...args] = typeof mcp === 'string' ? parseArgsStringToArgv(mcp) : mcp;
   const key = secrets.read(entry.key);
   // Beside these it gets PATH, HOME and the like, and so no key of a model.
   const [env, ownHeaders] = [entry.env, entry.headers].map((all = {}) =>
@@ -188,13 +189,6 @@ export async function openMcpTools(
 }
 
 const isReadOnly = (tool: Tool | undefined) => tool?.annotations?.readOnlyHint === true;
-
-/** Splits a command line at spaces outside quotes. No shell is involved, so `$`, `*` and `\` are literal. */
-export function splitWords(line: string): readonly string[] {
-  return (line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) =>
-    word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'),
-  );
-}
 
 /** Only this client can read the server's resources. So their content follows each link, or the reason why it does not. */
 async function addResources(

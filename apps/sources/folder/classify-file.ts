@@ -30,6 +30,7 @@ export interface ClassifierInit {
   readonly zone?: string | undefined;
   readonly timeFormats?: TimeSettings['formats'];
   readonly logFormats?: readonly string[] | undefined;
+  readonly encoding?: string | undefined;
 }
 
 /** `untimed` has the name of a log and no times, so it may be prose. */
@@ -57,6 +58,7 @@ export function createClassifier({
   zone,
   timeFormats: formats,
   logFormats,
+  encoding,
 }: ClassifierInit = {}): (files: readonly Listed[]) => ClassifiedFile[] {
   const times = { ...(zone && { zone }), ...(formats && { formats }) };
   let known = new Map<string, Kind | undefined>();
@@ -77,6 +79,7 @@ export function createClassifier({
       return {
         ...listed,
         ...(logFormats && { logFormats }),
+        ...(encoding && { encoding }),
         kind: kind === 'untimed' ? 'log' : kind,
         ...judge(listed, kind),
       };

@@ -23,7 +23,7 @@ import {
 } from '../../documents/host/announce-summary.ts';
 import { openDailyBudget } from '../../documents/host/daily-budget.ts';
 import { summariseMasked } from '../../documents/host/describe-masked.ts';
-import { describeShare } from '../../documents/host/describe-share.ts';
+import { describeGuesses, describeShare } from '../../documents/host/describe-share.ts';
 import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from '../../documents/host/erase-text.ts';
 import type { Converters } from '../../documents/host/extract/extracted.ts';
 import { FolderIndex, type InPlaceFiles } from '../../documents/host/folder-index.ts';
@@ -83,6 +83,8 @@ export interface Knowledge {
   /** Files whose gaps do not make a result incomplete, as patterns of a `.gitignore` file. */
   readonly accept?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
+  /** The encoding of text files that are not in Unicode. @default a guess for each file */
+  readonly encoding?: string | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
 }
@@ -164,6 +166,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       describeShare(index.size, index.files(), unread),
       ...(records?.describe() ?? []),
       ...summariseMasked([...masked, ...(records?.listMasked() ?? [])]),
+      ...describeGuesses(index.unread()),
     ].join(', ');
     announceRecords(
       agent,
@@ -241,6 +244,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     include: knowledge.include,
     isFile: knowledge.isFile,
     converters: knowledge.converters,
+    encoding: knowledge.encoding,
     exclude: knowledge.exclude,
     unmask: knowledge.unmask,
     index,

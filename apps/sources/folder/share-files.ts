@@ -23,13 +23,14 @@ interface SharedFolder extends MaskInit {
   readonly folder: string;
   readonly share: string;
   readonly exclude?: readonly string[] | undefined;
+  readonly encoding?: string | undefined;
 }
 
 const onlyPassages = 'it contains credentials, so only its masked passages are shared';
 
 /** `version` changes with the index. Only indexed files can be reached, so the folder's ignore rules apply. */
 export function shareFiles(
-  { folder, share, exclude, unmask }: SharedFolder,
+  { folder, share, exclude, unmask, encoding }: SharedFolder,
   folderIndex: FolderIndex,
   version: () => string,
   records?: FolderRecords,
@@ -85,7 +86,7 @@ export function shareFiles(
       if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
       const path = join(folder, request.file);
       const needsMask = hasCredentials(request.file) || (await isUnchecked(request.file));
-      const result = queryFile(path, { ...request, mask: needsMask ? { unmask } : undefined });
+      const result = queryFile(path, { ...request, encoding, mask: needsMask ? { unmask } : undefined });
       // An error may quote a cell too.
       return result.finally(() => records?.checkConsent(request.file));
     },

@@ -49,7 +49,7 @@ export function readScore(stdout: string, metric?: string): ReadScore {
 
 /** The last value of a metric, in JSON or as `name: value` or `name=value`. @throws Error if that is no number */
 export function findMetric(stdout: string, metric: string): ReadScore | undefined {
-  const name = metric.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  const name = RegExp.escape(metric);
   // "val loss: 1" is not the metric "loss", but "step 5 loss: 1" and "phase=val loss=1" are.
   const pattern = new RegExp(
     String.raw`(?:(?<=^|[,;:|{([]|\d\w{0,3}\s|\s\s)\s?["']?${name}["']?\s*[:=]|\s${name}=)\s*`,

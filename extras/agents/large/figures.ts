@@ -1,9 +1,9 @@
 /** Exact figures of every column of a table that is too large to hold, computed by DuckDB from the file itself. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { medianDeviation, sortedOf } from '../../../analysis/statistics.ts';
+import type { Dialect } from '../../../analysis/tables/dialect.ts';
 import { type Column, distinctMax } from '../../../apps/documents/files/table/column.ts';
 import type { ColumnOutliers, ColumnStatistics } from '../../../apps/documents/files/table/column-figures.ts';
-import type { Dialect } from '../../../apps/documents/files/table/dialect.ts';
 import { farFence, listedMax, mildFence, modifiedZMin, valuesMin } from '../work/outliers.ts';
 import { expressionOf, isMissingSql, literal } from './sql-forms.ts';
 

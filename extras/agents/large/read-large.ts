@@ -11,9 +11,9 @@ import { serialize } from 'node:v8';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import iconv from 'iconv-lite';
+import { parseRecords, sniffDialect } from '../../../analysis/tables/dialect.ts';
 import type { Corrections } from '../../../apps/documents/files/table/corrections.ts';
 import { decodeText, nameBinary } from '../../../apps/documents/files/table/decode.ts';
-import { parseRecords, sniffDialect } from '../../../apps/documents/files/table/dialect.ts';
 import { findFrame, usualWidth } from '../../../apps/documents/files/table/frame.ts';
 import {
   buildTable,

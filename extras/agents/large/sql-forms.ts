@@ -1,6 +1,7 @@
 /** SQL expressions that make DuckDB parse a column's cells in the same way as the in-memory table reader. */
+
+import type { DateForm } from '../../../analysis/tables/dates.ts';
 import type { Column } from '../../../apps/documents/files/table/column.ts';
-import type { DateForm } from '../../../apps/documents/files/table/dates.ts';
 
 /** Quotes a string as an SQL literal. */
 export function literal(text: string): string {

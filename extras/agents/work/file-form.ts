@@ -1,6 +1,7 @@
 /** Detects an attachment's file type from its name or, failing that, from its first lines. */
+
+import { parseRecords, sniffDialect } from '../../../analysis/tables/dialect.ts';
 import { decodeText } from '../../../apps/documents/files/table/decode.ts';
-import { parseRecords, sniffDialect } from '../../../apps/documents/files/table/dialect.ts';
 import { countFilled, usualWidth } from '../../../apps/documents/files/table/frame.ts';
 
 /** `other`: an image, a document, an archive: nothing that any agent here can read. */

@@ -72,7 +72,7 @@ export function runFlood(init: FloodInit, graph: FloodGraph, nowSeconds: () => n
 export function runFloodOnSimPy(
   init: FloodInit,
   style: 'process' | 'callback',
-  python = '/usr/bin/python3',
+  python = 'python3',
 ): Promise<FloodResult | undefined> {
   const script = fileURLToPath(new URL('./flood_simpy.py', import.meta.url));
   const numbers = [init.peerCount, init.degree, init.messageCount].map(String);

@@ -7,7 +7,7 @@
 /** Stays below the receiver's packet limit, leaving space for message headers and signatures. */
 const answerBytesMax = 192 * 1024;
 
-/** Maximum number of ids per list, and of messages per packet, that nodes of the first release accept. */
+/** Maximum number of ids per list, and of messages per packet, in what this node sends. */
 const listLengthMax = 200;
 
 /** Up to this many message ids are tracked, so that each is requested only once per heartbeat. */

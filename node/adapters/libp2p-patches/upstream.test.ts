@@ -4,83 +4,19 @@
  */
 import crypto from 'node:crypto';
 import { generateKeyPair } from '@libp2p/crypto/keys';
-import { gossipsub, TopicValidatorResult } from '@libp2p/gossipsub';
-import { identify } from '@libp2p/identify';
-import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface';
-import { kadDHT } from '@libp2p/kad-dht';
-import { noise } from '@libp2p/noise';
-import { peerIdFromPrivateKey } from '@libp2p/peer-id';
-import { ping } from '@libp2p/ping';
-import { tcp } from '@libp2p/tcp';
-import { yamux } from '@libp2p/yamux';
-import { createLibp2p } from 'libp2p';
+import { TopicValidatorResult } from '@libp2p/gossipsub';
+import type { Connection, Stream } from '@libp2p/interface';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { untilReal as until } from '../../../test/contracts/world.ts';
-import { createBoundedDatastore } from '../bounded-datastore.ts';
-import type { GossipStreams } from './gossip-streams.ts';
+import {
+  connectStockNodes,
+  makePeerId,
+  passHeartbeats,
+  startStockNode,
+  topic,
+} from './testing/stock-nodes.ts';
 
-interface GossipInside extends GossipStreams {
-  readonly heartbeatTicks: number;
-  readonly opts: object;
-  readonly seenCache: { readonly size: number };
-  readonly mesh: Map<string, Set<string>>;
-  readonly mcache: { getGossipIDs(topics: Set<string>): Map<string, Uint8Array[]> };
-  sendRpc(peer: string, packet: { messages: readonly unknown[] }): boolean;
-  handleControlMessage(peer: string, control: object): Promise<void>;
-  handleIHave(peer: string, offers: object[]): { messageIDs: Uint8Array[] }[];
-  selectPeersToForward(topic: string): Set<string>;
-}
-
-interface KadInside {
-  onPeerConnect(peer: PeerInfo): Promise<void>;
-  readonly routingTable: { readonly size: number };
-}
-
-const topic = 'upstream';
-const running: { stop(): void | Promise<void> }[] = [];
-
-afterEach(async () => {
-  vi.restoreAllMocks();
-  await Promise.all(running.splice(0).map((node) => node.stop()));
-});
-
-async function startStockNode() {
-  const datastore = createBoundedDatastore();
-  const libp2p = await createLibp2p({
-    addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
-    datastore,
-    transports: [tcp()],
-    connectionEncrypters: [noise()],
-    streamMuxers: [yamux()],
-    services: {
-      identify: identify(),
-      ping: ping(),
-      // The history must outlast a test on a busy machine.
-      pubsub: gossipsub({ heartbeatInterval: 50, mcacheLength: 600, mcacheGossip: 600 }),
-      dht: kadDHT({ clientMode: false, peerInfoMapper: (info) => info }),
-    },
-  });
-  running.push(libp2p);
-  const { pubsub } = libp2p.services;
-  pubsub.subscribe(topic);
-  const gossip = pubsub as unknown as GossipInside;
-  const dht = libp2p.services.dht as unknown as KadInside;
-  return { libp2p, datastore, pubsub, gossip, dht, id: libp2p.peerId.toString() };
-}
-
-async function connectStockNodes() {
-  const [a, b] = await Promise.all([startStockNode(), startStockNode()]);
-  const connection = await a.libp2p.dial(b.libp2p.getMultiaddrs());
-  await until('both are in the gossip mesh', () => [a, b].every((one) => one.gossip.mesh.get(topic)?.size));
-  return { a, b, connection };
-}
-
-async function passHeartbeats(gossip: GossipInside): Promise<void> {
-  const target = gossip.heartbeatTicks + 5;
-  await until('five heartbeats have passed', () => gossip.heartbeatTicks >= target);
-}
-
-const makePeerId = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'));
+afterEach(() => void vi.restoreAllMocks());
 
 describe('gossip-answers.ts', () => {
   test('gossipsub answers an IWANT with one packet, however large', async () => {

@@ -16,6 +16,7 @@ import { compileTimeFormat, timeFormatAdvice } from '../../../apps/sources/kinds
 import { isTimeZone } from '../../../apps/sources/kinds/log/time-zones.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
+import { encodingAdvice, isEncoding } from '../../../protocol/text/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { isFromProfile } from '../profile/applied-profiles.ts';
 import { resolveStatePath } from '../service-file.ts';
@@ -41,6 +42,7 @@ const schema = z
     mask: z.array(z.string().min(1)).optional(),
     tables: z.array(z.string().min(1)).optional(),
     zone: z.string().refine(isTimeZone, 'It must be a zone such as UTC or Europe/Berlin').optional(),
+    encoding: z.string().refine(isEncoding, encodingAdvice).optional(),
     timeFormats: z.array(z.string().refine(compileTimeFormat, timeFormatAdvice)).optional(),
     logFormats: z.array(z.string().refine(compileLogFormat, logFormatAdvice)).optional(),
     accept: z.array(z.string().min(1)).optional(),

@@ -1,13 +1,31 @@
 /** Infers the type of a table column from its cells, and parses its values. */
-import { isCurrency } from '../currency.ts';
+import { isCurrency } from '../../../../analysis/tables/currency.ts';
+import {
+  type DateForm,
+  type DateSurvey,
+  type DayOrder,
+  readDateAs,
+  surveyDates,
+} from '../../../../analysis/tables/dates.ts';
+import { isNumber } from '../../../../analysis/tables/dialect.ts';
+import {
+  type DecimalMark,
+  type NumberSurvey,
+  readNumber,
+  surveyNumbers,
+  toAsciiDigits,
+} from '../../../../analysis/tables/numbers.ts';
+import {
+  isDigitName,
+  isMissing,
+  isMissingWord,
+  readBoolean,
+  shapeOf,
+} from '../../../../analysis/tables/values.ts';
 import type { WholeFigures } from './column-figures.ts';
 import { type Corrections, isDeclaredDate } from './corrections.ts';
-import { type DateForm, type DateSurvey, type DayOrder, readDateAs, surveyDates } from './dates.ts';
-import { isNumber } from './dialect.ts';
 import { amountsIn, listAmbiguities } from './doubts.ts';
 import { areCodes, areMonths, areYears, type MomentUnit, momentIn, momentUnitOf } from './moments.ts';
-import { type DecimalMark, type NumberSurvey, readNumber, surveyNumbers, toAsciiDigits } from './numbers.ts';
-import { isDigitName, isMissing, isMissingWord, readBoolean, shapeOf } from './values.ts';
 
 export type ColumnType = 'number' | 'date' | 'boolean' | 'category' | 'text' | 'empty';
 

@@ -1,6 +1,6 @@
 /** The requester's corrections for ambiguous cells. The notes about a table suggest the phrases to use. */
-import type { DayOrder } from './dates.ts';
-import type { DecimalMark } from './numbers.ts';
+import type { DayOrder } from '../../../../analysis/tables/dates.ts';
+import type { DecimalMark } from '../../../../analysis/tables/numbers.ts';
 
 export interface Corrections {
   /** The date order that the user stated, as in “the dates are month first”. */

@@ -1,7 +1,7 @@
 /**
  * Notes about ambiguous cells. Nothing is guessed: each note names a cell and says how to request the other reading.
  */
-import { isNumber } from './dialect.ts';
+import { isNumber } from '../../../../analysis/tables/dialect.ts';
 import { momentIn, unitBehind } from './moments.ts';
 
 /** Lists other plausible readings of a numeric column. */

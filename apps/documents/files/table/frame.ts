@@ -1,6 +1,6 @@
 /** Locates the table within a file: preamble lines, header, a row of units, and footnotes. */
-import { isDate, isNumber } from './dialect.ts';
-import { isMissing, isMissingWord, readBoolean, shapeOf } from './values.ts';
+import { isDate, isNumber } from '../../../../analysis/tables/dialect.ts';
+import { isMissing, isMissingWord, readBoolean, shapeOf } from '../../../../analysis/tables/values.ts';
 
 type Row = readonly string[];
 

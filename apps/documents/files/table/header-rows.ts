@@ -1,6 +1,6 @@
 /** Gives each column of a sheet all the names above it, as in "2025 Q1". */
 import type { Range } from '@e965/xlsx';
-import { isQuantity } from './dialect.ts';
+import { isQuantity } from '../../../../analysis/tables/dialect.ts';
 import { countFilled } from './frame.ts';
 
 /** Headers are looked for in this many rows. */

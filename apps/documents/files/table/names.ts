@@ -1,6 +1,7 @@
 /** Names the columns of a table from its header rows. */
+
+import { isMissing } from '../../../../analysis/tables/values.ts';
 import { countFilled, type TableFrame, usualWidth } from './frame.ts';
-import { isMissing } from './values.ts';
 
 /** Maximum length of a column name. Survey questions often differ only at the end, so the middle is cut. */
 const nameCharsMax = 120;

@@ -1,8 +1,9 @@
 /** Separates the rows of a table from blank lines, repeated headers, footnotes and further tables. */
+
+import { isMissing } from '../../../../analysis/tables/values.ts';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { areNames, countFilled, hasLabelForDate, hasQuantity, type TableFrame } from './frame.ts';
 import { mayBeShifted } from './surplus-cells.ts';
-import { isMissing } from './values.ts';
 
 type Row = readonly string[];
 

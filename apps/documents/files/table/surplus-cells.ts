@@ -1,6 +1,7 @@
 /** A delimiter in a value without quotation marks, as in 1,450.00, splits that value and moves all later cells. */
+
+import { isMissing } from '../../../../analysis/tables/values.ts';
 import { hasQuantity, rowNamesNote, type TableFrame } from './frame.ts';
-import { isMissing } from './values.ts';
 
 type Row = readonly string[];
 

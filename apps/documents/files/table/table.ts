@@ -3,22 +3,22 @@
  * unusual, and refuses non-tables with a reason.
  */
 
+import { parseRecords, sniffDialect } from '../../../../analysis/tables/dialect.ts';
+import type { DecimalMark } from '../../../../analysis/tables/numbers.ts';
+import { isMissing } from '../../../../analysis/tables/values.ts';
 import { readSheets, type Sheet } from '../spreadsheet.ts';
 import { fillBlockLabels } from './block-labels.ts';
 import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.ts';
 import type { Corrections } from './corrections.ts';
 import { decodeText, nameBinary } from './decode.ts';
-import { parseRecords, sniffDialect } from './dialect.ts';
 import { findFooter } from './footer.ts';
 import { countFilled, findFrame, hasQuantity, type TableFrame } from './frame.ts';
 import { readJsonRecords } from './json-records.ts';
 import { nameColumns } from './names.ts';
-import type { DecimalMark } from './numbers.ts';
 import { keepRows, labelOf, listRows, type Rows, rowsMax } from './rows.ts';
 import { narrowFrame } from './surplus-cells.ts';
 import { contradictsTotal, findTotals, isTotalLabel } from './totals.ts';
 import { unpack } from './unpack.ts';
-import { isMissing } from './values.ts';
 
 export { rowsMax };
 

@@ -48,13 +48,14 @@ export function extractDocument(
     masksCredentials,
     unmask,
     converters,
+    encoding,
     signal,
   }: Omit<ExtractRequest, 'name' | 'bytes'> & { readonly signal?: AbortSignal } = {},
 ): Promise<Extracted> {
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file: name, reason }] });
   if (bytes.length > fileBytesMax) return Promise.resolve(unreadable(tooLargeReason));
   const readOn = (thread: Thread) =>
-    enqueue(thread, { name, bytes, skipsHidden, masksCredentials, unmask, converters }, signal);
+    enqueue(thread, { name, bytes, skipsHidden, masksCredentials, unmask, converters, encoding }, signal);
   const isSpareUseful =
     main.fileCount > 0 &&
     spare.fileCount === 0 &&
@@ -123,9 +124,10 @@ async function extractOnThread(
   }
 }
 
-/** Changes whenever files must be read again: with a new reader, another converter, or other OCR languages. */
-export function readerStamp(converters: Converters = {}): string {
+/** Changes whenever files must be read again: with a new reader, another converter or encoding, or other OCR languages. */
+export function readerStamp(converters: Converters = {}, encoding?: string): string {
   const tools = createHash('sha256').update(JSON.stringify([listOcrLanguages(), converters]));
+  if (encoding !== undefined) tools.update(encoding);
   return `${extractionVersion}-${tools.digest('hex').slice(0, 8)}`;
 }
 

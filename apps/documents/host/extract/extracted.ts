@@ -47,6 +47,9 @@ export interface Reading {
   /** The same for pictures beside the text, most of which contain no words. */
   readonly pictures: Set<string>;
   readonly runTool: RunTool;
+  readonly encoding?: string | undefined;
+  /** Set by the reader if the file's encoding is an uncertain guess. */
+  guessedEncoding?: string;
 }
 
 /** A call of Tesseract, or of the converter for an extension. */
@@ -67,6 +70,8 @@ export interface HiddenNotice extends UnreadFile {
   readonly isHidden: true;
   /** The original file must not leave the machine. */
   readonly hasCredentials?: true;
+  /** Nothing was skipped, but the encoding is an uncertain guess. */
+  readonly hasGuessedEncoding?: true;
   /** Readers learn this number, because a total of the other rows would mislead them. */
   readonly rowCount?: number | undefined;
 }
@@ -80,6 +85,8 @@ export interface ExtractRequest {
   readonly masksCredentials?: boolean | undefined;
   readonly unmask?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
+  /** The encoding of text files that are not in Unicode. @default a guess for each file */
+  readonly encoding?: string | undefined;
 }
 
 /** Increase it when stored indexes must read their files again. */

@@ -53,7 +53,7 @@ interface Budget {
 
 /** Never throws: what cannot be read is named in `unread`. Entries of an archive are called `archive.zip/entry`. */
 export async function readFile(request: ExtractRequest, runTool: RunTool): Promise<Extracted> {
-  const { name, bytes: content, skipsHidden, masksCredentials, unmask, converters = {} } = request;
+  const { name, bytes: content, skipsHidden, masksCredentials, unmask, converters = {}, encoding } = request;
   const excerpts: Excerpt[] = [];
   const unread: (UnreadFile | HiddenNotice)[] = [];
   const left: Budget = { bytes: unpackedBytesMax, entries: archiveEntriesMax };
@@ -71,6 +71,7 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
       missed: new Set(),
       pictures: new Set(),
       runTool,
+      encoding,
     };
     try {
       if (depth > nestingMax) throw new Unreadable(`is nested deeper than the limit of ${nestingMax} files`);
@@ -148,13 +149,20 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
 
 function describeGaps(
   file: string,
-  { skipped, skippedRowCount, missed, pictures }: Reading,
+  { skipped, skippedRowCount, missed, pictures, guessedEncoding }: Reading,
   hasText: boolean,
 ): (UnreadFile | HiddenNotice)[] {
   const gaps = [...missed, ...pictures];
   const reason = `has ${hasText ? 'content that was not read' : 'no text, and this was not read'}: ${gaps.slice(0, 20).join('; ')}`;
   const degree = hasText ? { isPartial: true, ...(missed.size === 0 && { isMinor: true }) } : {};
+  const guess = {
+    file,
+    reason: `is not all UTF-8, and its encoding is an uncertain guess (${guessedEncoding}). If names look wrong, state it with --encoding`,
+    isHidden: true,
+    hasGuessedEncoding: true,
+  } as const;
   return [
+    ...(guessedEncoding === undefined ? [] : [guess]),
     ...(gaps.length === 0 ? [] : [{ file, reason, ...degree }]),
     ...(skipped?.size
       ? [
@@ -188,7 +196,8 @@ export async function readContent(
     return (await import('./read-mail.ts')).readMbox(bytes);
   if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head))
     return (await import('./read-mail.ts')).readEml(bytes, reading);
-  const text = decodeText(bytes)?.text;
+  const decoded = decodeText(bytes, reading.encoding);
+  const text = decoded?.text;
   if (extension === 'xls' && (text === undefined || /<(ss:)?Workbook/.test(head)))
     return readSpreadsheet(bytes, reading);
   if (text === undefined) throw new Unreadable('is in a format that cannot be read without a converter');
@@ -199,6 +208,8 @@ export async function readContent(
   // Web applications export HTML under the names of Office files.
   if (/^x?html?$/.test(extension) || (/^(doc|xls)$/.test(extension) && /<(html|table)/i.test(head)))
     return readHtml(decodeDeclared(head, bytes) ?? text, reading, extension === 'xhtml' ? 'xhtml' : 'html');
+
+  if (decoded!.notes.length > 0) reading.guessedEncoding = decoded!.encoding;
   return /^([ct]sv|xls)$/.test(extension)
     ? readCsv(text)
     : readText(text, /^(md|mdx|markdown)$/.test(extension));

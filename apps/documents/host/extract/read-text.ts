@@ -1,4 +1,5 @@
 /** Plain text, source code, Markdown and CSV. Blocks keep their line numbers. */
+import { sniffDelimiter } from '../../../../analysis/tables/dialect.ts';
 import type { Block, Content, TextBlock } from './extracted.ts';
 import { arrangeRows, type GridRow } from './table.ts';
 
@@ -45,13 +46,7 @@ const isTableRule = (line: string) => /^[\s|:-]+$/.test(line) && line.includes('
 /** The rows keep their text. They are split into cells only to find the header. */
 export function readCsv(text: string): Content {
   const lines = splitLines(text);
-  const sample = lines.slice(0, 50).map((line) => line.replaceAll(/"[^"]*"/g, ''));
-  /** How many lines agree on the number of cells. */
-  const rate = (separator: string) => {
-    const counts = sample.map((line) => line.split(separator).length).filter((count) => count > 1);
-    return Math.max(0, ...[...Map.groupBy(counts, (count) => count).values()].map(({ length }) => length));
-  };
-  const [separator = ','] = ['\t', ';', ',', '|'].sort((a, b) => rate(b) - rate(a));
+  const separator = sniffDelimiter(text);
   const isOpen = (line: string) => line.split('"').length % 2 === 0;
   const rows: GridRow[] = [];
   for (let at = 0; at < lines.length; at++) {

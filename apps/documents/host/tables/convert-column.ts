@@ -1,13 +1,19 @@
 /** Writes the cells of one column in SQL's notation, and finds the SQL type that holds all of them. */
+
+import { isCurrency } from '../../../../analysis/tables/currency.ts';
+import { readDateParts } from '../../../../analysis/tables/date-parts.ts';
+import { type DateForm, readDateAs } from '../../../../analysis/tables/dates.ts';
+import { isNumber } from '../../../../analysis/tables/dialect.ts';
+import {
+  type DecimalMark,
+  readParts,
+  surveyNumbers,
+  toDecimal,
+} from '../../../../analysis/tables/numbers.ts';
+import { isError, isMissing, isMissingWord } from '../../../../analysis/tables/values.ts';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
-import { isCurrency } from '../../files/currency.ts';
 import type { Column } from '../../files/table/column.ts';
-import { readDateParts } from '../../files/table/date-parts.ts';
-import { type DateForm, readDateAs } from '../../files/table/dates.ts';
-import { isNumber } from '../../files/table/dialect.ts';
 import { momentIn } from '../../files/table/moments.ts';
-import { type DecimalMark, readParts, surveyNumbers, toDecimal } from '../../files/table/numbers.ts';
-import { isError, isMissing, isMissingWord } from '../../files/table/values.ts';
 
 export interface ColumnConverter {
   /** Returns `''` for NULL. A cell that does not fit the column's type is returned as it is, and makes the column text. */

@@ -6,6 +6,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
 import { type QueryRequest, tableName } from '../../client/file-schemas.ts';
+import { applyEncoding } from '../../files/table/decode.ts';
 import { createConverter } from './convert-column.ts';
 import { openMaskedTable } from './open-masked-table.ts';
 import { type OpenTable, openTable } from './open-table.ts';
@@ -16,6 +17,7 @@ export interface TableQuery extends QueryRequest {
   readonly content?: Uint8Array;
   /** If set, credentials are masked before the table is loaded. */
   readonly mask?: MaskInit | undefined;
+  readonly encoding?: string | undefined;
   /** An empty folder, which is removed afterwards. */
   readonly scratch: string;
 }
@@ -36,12 +38,16 @@ const toField = (cell: string) => (/[",\r\n]/.test(cell) ? quote(cell, '"') : ce
 /** @throws Error with the reason */
 export async function loadTable(
   db: DuckDBConnection,
-  { path, content, scratch, sheet, sql, mask }: TableQuery,
+  { path, content, scratch, sheet, sql, mask, encoding }: TableQuery,
 ): Promise<LoadedTable> {
   if (!tableName.test(path)) throw new Error('it is not a CSV file or a spreadsheet');
   if ((content?.length ?? statSync(path).size) > tableBytesMax)
     throw new Error(`it is larger than ${tableBytesMax / 2 ** 20} MiB`);
-  const bytes = content === undefined ? readFileSync(path) : Buffer.from(content);
+  const bytes = applyEncoding(
+    path,
+    content === undefined ? readFileSync(path) : Buffer.from(content),
+    encoding,
+  );
   const table = mask ? await openMaskedTable(path, bytes, sheet, mask) : openTable(path, bytes, sheet);
   const maskedColumns = new Set<number>();
   const names = nameColumns(table);
@@ -92,10 +98,7 @@ export async function loadTable(
   const usesAll = /(?:select|distinct|,|\.)\s*\*|^\s*(?:from|summarize)\b|columns\s*\(/.test(lower);
   const isNamed = (name: string) =>
     new RegExp(
-      `(?<![\\p{L}\\d_])${name
-        .toLowerCase()
-        .replaceAll('"', '""')
-        .replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}(?![\\p{L}\\d_])`,
+      `(?<![\\p{L}\\d_])${RegExp.escape(name.toLowerCase().replaceAll('"', '""'))}(?![\\p{L}\\d_])`,
       'u',
     ).test(lower);
   const masked = names.filter((_, at) => maskedColumns.has(at)).map((name) => `“${name}”`);

@@ -1,10 +1,10 @@
 /** Finds the table that a query means. A large CSV file is read in pieces, with the layout that a sample shows. */
 import { isUtf8 } from 'node:buffer';
+import { parseRecords, sniffDialect } from '../../../../analysis/tables/dialect.ts';
+import { readNumber } from '../../../../analysis/tables/numbers.ts';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import { decodeText } from '../../files/table/decode.ts';
-import { parseRecords, sniffDialect } from '../../files/table/dialect.ts';
-import { readNumber } from '../../files/table/numbers.ts';
 import { keepRows, rowsMax } from '../../files/table/rows.ts';
 import {
   describeTotals,

@@ -2,10 +2,11 @@
  * What a person sees in a sheet besides its values: strike-through, headings between the rows, comments and ditto marks.
  * The first three become columns, because only the question decides whether such a row counts.
  */
+
+import { readNumber } from '../../../../analysis/tables/numbers.ts';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import { countFilled } from '../../files/table/frame.ts';
-import { readNumber } from '../../files/table/numbers.ts';
 import { labelOf } from '../../files/table/rows.ts';
 import { type Layout, type Records, typeColumns } from '../../files/table/table.ts';
 import { isNear } from '../../files/table/totals.ts';

@@ -8,13 +8,13 @@ import { readTable } from './read-table.ts';
 export const parquetName = /\.parquet$/i;
 
 export const tableKind: SourceKind<FileInput<'table'>> = {
-  listTables: ({ file, path }) => [
+  listTables: ({ file, path, encoding }) => [
     {
       name: basename(file)
         .replace(/\.\w+(?:\.gz)?$/i, '')
         .replaceAll(/[^\p{L}\p{M}\d]+/gu, '_'),
-      version: readStamp(path),
-      open: (hints) => openFile(path, hints),
+      version: encoding === undefined ? readStamp(path) : `${readStamp(path)} ${encoding}`,
+      open: (hints) => openFile(path, hints, encoding),
     },
   ],
   async scan(input, scan) {
@@ -23,8 +23,8 @@ export const tableKind: SourceKind<FileInput<'table'>> = {
   },
 };
 
-async function openFile(path: string, hints: TableHints): Promise<OpenTable> {
-  if (!parquetName.test(path)) return (await import('./open-sheet.ts')).openSheet(path, hints);
+async function openFile(path: string, hints: TableHints, encoding?: string): Promise<OpenTable> {
+  if (!parquetName.test(path)) return (await import('./open-sheet.ts')).openSheet(path, hints, encoding);
 
   const { openParquet, readParquetColumns } = await import('./open-parquet.ts');
   return openParquet(path, await (hints.describeParquet ?? readParquetColumns)(path));

@@ -1,5 +1,7 @@
 /** The typed rows of a CSV file or a spreadsheet, without its titles and totals. */
+
 import { gunzipSync } from 'node:zlib';
+import { applyEncoding } from '../../../documents/files/table/decode.ts';
 import { createConverter } from '../../../documents/host/tables/convert-column.ts';
 import { nameColumns, tableBytesMax } from '../../../documents/host/tables/load-table.ts';
 import { openMaskedTable } from '../../../documents/host/tables/open-masked-table.ts';
@@ -8,11 +10,12 @@ import { readStart, readWhole } from '../read-file.ts';
 
 const sampledBytes = 128 * 1024;
 
-export async function openSheet(path: string, hints: TableHints): Promise<OpenTable> {
+export async function openSheet(path: string, hints: TableHints, encoding?: string): Promise<OpenTable> {
   const isSample = hints.isForCatalogue && /\.[ct]sv$/i.test(path);
   const stored = isSample ? readSample(path) : readWhole(path, tableBytesMax);
   const bytes = /\.gz$/i.test(path) ? gunzipSync(stored, { maxOutputLength: tableBytesMax }) : stored;
-  const table = await openMaskedTable(path.replace(/\.gz$/i, ''), bytes, undefined, hints);
+  const name = path.replace(/\.gz$/i, '');
+  const table = await openMaskedTable(name, applyEncoding(name, bytes, encoding), undefined, hints);
   const names = nameColumns(table);
   if (names.length === 0) throw new Error('it has no values');
 

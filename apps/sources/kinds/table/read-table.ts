@@ -1,7 +1,11 @@
 /** Reads a CSV or TSV file that has a time column, row by row. */
+
+import { isUtf8 } from 'node:buffer';
 import { pipeline } from 'node:stream/promises';
 import { parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
+import iconv from 'iconv-lite';
+import { sniffDelimiter } from '../../../../analysis/tables/dialect.ts';
 import { hasBound } from '../../../../protocol/sources/index.ts';
 import { tableOfFile } from '../../../host/release/mask-file.ts';
 import { maskRows } from '../../../host/release/mask-rows.ts';
@@ -11,7 +15,6 @@ import { yieldTurn } from '../../scan/turns.ts';
 import type { FileInput } from '../../source.ts';
 import { decodeLines, type OpenText } from '../log/open-text.ts';
 
-const delimiters = [',', ';', '\t', '|'];
 const sampledRowsMax = 20;
 const headRowsMax = 12;
 const pieceBytes = 64 * 1024;
@@ -30,29 +33,27 @@ export function readTableLayout(
 ) {
   const options = { ...leniency, to: headRowsMax + sampledRowsMax, skip_records_with_error: true };
   const countNames = (row: readonly string[]) => row.filter((cell) => cell !== '').length;
-  const readings = delimiters.flatMap((delimiter) => {
-    const rows = parseAll(head, { ...options, delimiter }).map((row) => row.map((cell) => cell.trim()));
-    // The header is the first row that is more than half as full as the fullest.
-    const start = rows.slice(0, headRowsMax);
-    const width = Math.max(...start.map(countNames));
-    const position = start.findIndex((row) => countNames(row) > width / 2);
-    const columns = rows[position] ?? [];
-    const body = rows.slice(position + 1);
-    const findTime = (sample: string[][]) => findTimeColumns(columns, sample, modifiedAtMs, times)[0];
-    const time = findTime(body) ?? findTime(body.slice(1));
-    if (time === undefined || time.format.read(columns[time.position]!) !== undefined) return [];
+  const delimiter = sniffDelimiter(head);
+  const rows = parseAll(head, { ...options, delimiter }).map((row) => row.map((cell) => cell.trim()));
+  // The header is the first row that is more than half as full as the fullest.
+  const start = rows.slice(0, headRowsMax);
+  const width = Math.max(...start.map(countNames));
+  const position = start.findIndex((row) => countNames(row) > width / 2);
+  const columns = rows[position] ?? [];
+  const body = rows.slice(position + 1);
+  const findTime = (sample: string[][]) => findTimeColumns(columns, sample, modifiedAtMs, times)[0];
+  const time = findTime(body) ?? findTime(body.slice(1));
+  if (time === undefined || time.format.read(columns[time.position]!) !== undefined) return undefined;
 
-    // The next row may be a second header. It is also read as a row, in case it is none.
-    const second = body.slice(0, 1).filter((row) => time.format.read(row[time.position] ?? '') === undefined);
-    return {
-      delimiter,
-      columns,
-      time,
-      headers: [...rows.slice(0, position + 1), ...second],
-      from: position + 2,
-    };
-  });
-  return readings.sort((a, b) => b.columns.length - a.columns.length)[0];
+  // The next row may be a second header. It is also read as a row, in case it is none.
+  const second = body.slice(0, 1).filter((row) => time.format.read(row[time.position] ?? '') === undefined);
+  return {
+    delimiter,
+    columns,
+    time,
+    headers: [...rows.slice(0, position + 1), ...second],
+    from: position + 2,
+  };
 }
 
 export async function readTable(input: FileInput, text: OpenText, scan: Scan): Promise<void> {
@@ -86,8 +87,13 @@ export async function readTable(input: FileInput, text: OpenText, scan: Scan): P
     }
   }
 
-  const decode = (cell: string) =>
-    /[^ -~]/.test(cell) ? decodeLines(Buffer.from(`${cell} `, 'latin1')) : cell;
+  function decode(cell: string): string {
+    if (!/[^ -~]/.test(cell)) return cell;
+
+    const bytes = Buffer.from(`${cell} `, 'latin1');
+    const isStated = input.encoding !== undefined && !isUtf8(bytes);
+    return isStated ? iconv.decode(bytes, input.encoding) : decodeLines(bytes);
+  }
   const parser = parse({
     ...leniency,
     delimiter,

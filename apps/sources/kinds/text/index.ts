@@ -12,9 +12,9 @@ const headBytes = 1_024;
 export const textKind: SourceKind<FileInput<'text'>> = {
   lines: {
     kind: 'text',
-    open({ file, path }) {
+    open({ file, path, encoding }) {
       if (!isPlainText(file, readStart(path, headBytes))) return undefined;
-      const text = decodeText(readWhole(path, fileBytesMax))?.text;
+      const text = decodeText(readWhole(path, fileBytesMax), encoding)?.text;
       if (text === undefined || isTranscript(text)) return undefined;
       return wrapText(text.includes('\n') ? text : text.replaceAll('\r', '\n'));
     },

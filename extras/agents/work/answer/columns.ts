@@ -1,8 +1,8 @@
 /** Matches words of a question to a table's columns. */
 
 import { deviationOf, meanOf, sortedOf } from '../../../../analysis/statistics.ts';
+import { dateWords as calendarOf } from '../../../../analysis/tables/month-names.ts';
 import type { Column } from '../../../../apps/documents/files/table/column.ts';
-import { dateWords as calendarOf } from '../../../../apps/documents/files/table/month-names.ts';
 import { levels, money, people, pieces, states } from './lexicon.ts';
 import { unitOfColumn } from './units.ts';
 import { closeness, questionWords, type Word } from './words.ts';

@@ -1,6 +1,6 @@
 /** Numbers and dates as questions name them: "5 million", "March", "5 March 2024", "2024-03", "Q2", "Mondays". */
-import { readDate } from '../../../../apps/documents/files/table/dates.ts';
-import { dateWords as calendarOf } from '../../../../apps/documents/files/table/month-names.ts';
+import { readDate } from '../../../../analysis/tables/dates.ts';
+import { dateWords as calendarOf } from '../../../../analysis/tables/month-names.ts';
 import { numberWords, ordinals, scales, weekdays } from './lexicon.ts';
 import type { Reading } from './piece.ts';
 import type { Day } from './query.ts';

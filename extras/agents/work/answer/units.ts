@@ -1,8 +1,8 @@
 /** Units that a question names, what a column is measured in, and how results are written. */
 import { convert, getMeasureKind, MeasureKind, type Unit } from 'convert';
-import { isCurrency } from '../../../../apps/documents/files/currency.ts';
+import { isCurrency } from '../../../../analysis/tables/currency.ts';
+import { readParts } from '../../../../analysis/tables/numbers.ts';
 import type { Column } from '../../../../apps/documents/files/table/column.ts';
-import { readParts } from '../../../../apps/documents/files/table/numbers.ts';
 import { figure, plain } from '../markdown.ts';
 import type { Query } from './query.ts';
 

@@ -1,6 +1,6 @@
 /** Links, e-mail addresses, dates, amounts of money, phone numbers and names in a text. Heuristics, stated as such. */
 
-import { readDate } from '../../../../apps/documents/files/table/dates.ts';
+import { readDate } from '../../../../analysis/tables/dates.ts';
 import { isProse } from '../judge.ts';
 import { plain, tableOf } from '../markdown.ts';
 import { finding } from '../table-work.ts';

@@ -102,14 +102,12 @@ function fromApache(format: string): string {
     });
 }
 
-const escapeText = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-
 /** `groups` has the variable of each group in `source`. */
 export function toPattern(format: string, more: Readonly<Record<string, Variable>> = {}) {
   const known = new Map(Object.entries({ ...variables, ...more }));
   const [start = '', ...parts] = format.split(variableName);
   const groups: Variable[] = [];
-  let source = escapeText(start);
+  let source = RegExp.escape(start);
   let isAmbiguous = false;
 
   for (let at = 0; at < parts.length; at += 3) {
@@ -118,7 +116,7 @@ export function toPattern(format: string, more: Readonly<Record<string, Variable
     const variable = known.get(name) ?? {};
     isAmbiguous ||= variable.form === undefined && next === '' && at + 3 < parts.length;
     if (variable.set !== undefined) groups.push(variable);
-    source += `(${variable.set ? '' : '?:'}${variable.form ?? matchUntil(next, name)})${escapeText(next)}`;
+    source += `(${variable.set ? '' : '?:'}${variable.form ?? matchUntil(next, name)})${RegExp.escape(next)}`;
   }
   return { source, groups, isAmbiguous };
 }
@@ -126,7 +124,7 @@ export function toPattern(format: string, more: Readonly<Record<string, Variable
 /** A value cannot contain the text that ends it, so a line that does not match costs little backtracking. */
 function matchUntil(next: string, name: string): string {
   if (next.startsWith('"')) return String.raw`[^"\\]*(?:\\.[^"\\]*)*`;
-  if (next !== '' && next !== ' ') return `(?:(?!${escapeText(next)}).)*`;
+  if (next !== '' && next !== ' ') return `(?:(?!${RegExp.escape(next)}).)*`;
   if (name === 'request') return String.raw`[A-Z]+ \S+ HTTP/[\d.]+|\S*`;
   if (/^upstream_|forwarded_for$/.test(name)) return wordList;
   return next === '' && name === 'http_user_agent' ? '.*' : String.raw`\S*`;

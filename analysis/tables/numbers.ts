@@ -2,7 +2,7 @@
  * Infers the number format of a column: its decimal mark, and any currency or unit. The format is decided for the whole
  * column, never cell by cell.
  */
-import { isCurrency } from '../currency.ts';
+import { isCurrency } from './currency.ts';
 
 /** Which character marks the decimals: `1,234.5` is point notation, `1.234,5` comma notation. */
 export type DecimalMark = 'point' | 'comma';
