@@ -155,9 +155,9 @@ describe('kad-routing.ts', () => {
     const { a } = await connectStockNodes();
     spareRefreshes(asMesh(a), () => isComplete);
     const refresher = a.dht.routingTableRefresh;
-    const lookUp = vi
-      .spyOn(refresher.peerRouting, 'getClosestPeers')
-      .mockImplementation(async function* () {});
+    const lookUp = vi.spyOn(refresher.peerRouting, 'getClosestPeers').mockImplementation(async function* () {
+      yield* [];
+    });
     const refreshBucket = vi.spyOn(refresher, '_refreshCommonPrefixLength');
 
     refresher.refreshTable(true);
