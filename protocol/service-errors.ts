@@ -116,10 +116,6 @@ export const serviceErrors = {
   'AMP-2303': { name: 'cannot-forget', todo: 'Run `ampmesh agents` to see the node of each agent.' },
   'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Free some space on the disk of the data folder.' },
   'AMP-2305': { name: 'nothing-to-reload', todo: 'Restart the node with its new settings.' },
-  'AMP-2306': {
-    name: 'older-node',
-    todo: 'Upgrade the older node, or send the message without the field that it cannot read.',
-  },
   'AMP-2401': { name: 'word-table-unreadable', todo: 'Install ampmesh again.' },
   'AMP-2402': {
     name: 'answer-not-shared',

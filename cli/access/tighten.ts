@@ -162,20 +162,12 @@ function printPreview(
 const isTrusted = ({ isPersonal, isServeOnly }: MeshMember) => !isPersonal && !isServeOnly;
 
 /** What keeps the limits of personal and serve-only machines from holding, and what they cost. */
-export function describeWeakSpots(
-  nodes: readonly MeshMember[],
-  hasServers = nodes.some(({ isServeOnly }) => isServeOnly),
-): readonly string[] {
+export function describeWeakSpots(nodes: readonly MeshMember[]): readonly string[] {
   const members = nodes.filter(({ state }) => state === 'member' || state === 'operator');
-  const older = members
-    .filter((one) => (hasServers ? one.trustsServers : one.trustsEveryMachine))
-    .map(showMachine);
   const silent = members.filter(({ answers }) => !answers).map(showMachine);
   const trustedCount = members.filter(isTrusted).length;
   const lines: string[] = [];
 
-  if (older.length > 0)
-    lines.push(`Warning: these nodes do not enforce the limits until you upgrade them: ${older.join(', ')}.`);
   if (silent.length > 0)
     lines.push(`These nodes do not answer, and get the limits when they are back: ${silent.join(', ')}.`);
   if (trustedCount < keepersWanted)

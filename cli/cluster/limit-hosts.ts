@@ -63,6 +63,6 @@ export async function limitHosts(plan: ClusterPlan, reports: readonly HostHealth
 
   const limited = reports.map(limit);
   const after = changed.length === 0 ? members : (await makeServers(own, changed)).nodes;
-  const warnings = [...describeWeakSpots(after, true), ...(await describeOpenInvitations(own, changed))];
+  const warnings = [...describeWeakSpots(after), ...(await describeOpenInvitations(own, changed))];
   return { reports: limited, nodes, warnings };
 }

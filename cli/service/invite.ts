@@ -96,7 +96,7 @@ async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonl
     return [
       `The machine will only answer from its own sources. It may have ${flags.label?.length ? `the labels ${flags.label.join(', ')}` : 'no labels, unless you add --label'}.`,
       serverSight,
-      ...describeWeakSpots(nodes, true),
+      ...describeWeakSpots(nodes),
     ];
 
   return [

@@ -14,7 +14,6 @@ import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import {
   type AdmissionChange,
   type Confirmations,
-  isMachineRecord,
   type NameRecord,
   type OperatorUpdate,
   otherNodes,
@@ -57,16 +56,12 @@ export interface MeshMember {
   readonly labels?: readonly string[];
   /** For a serve-only machine: the labels that it may have. */
   readonly allowedLabels?: readonly string[];
-  /** Its release does not enforce the limits of serve-only machines. */
-  readonly trustsServers?: boolean;
-  /** Its release does not enforce the limits of personal machines. */
-  readonly trustsEveryMachine?: boolean;
   readonly expiresAt?: number | undefined;
 }
 
 export interface MeshMembers {
   readonly invitedOnly: boolean;
-  /** False until the mesh first uses jobs or queues. Older nodes omit it. */
+  /** False until the mesh first uses jobs or queues. */
   readonly hasKeepers?: boolean;
   readonly nodes: readonly MeshMember[];
   /** The DIDs of all operators. One that is not among `nodes` is a recovery key, or a node that was never seen here. */
@@ -114,10 +109,6 @@ export class MembershipAdmin {
   readonly #seen = new Map<string, SeenNode>();
   /** Nodes that have the join link but no invitation. */
   readonly #knocking = new Set<string>();
-  /** Nodes whose latest reply came from a release that knows no personal machines. */
-  readonly #older = new Set<string>();
-  /** The same for serve-only machines. */
-  readonly #trustingServers = new Set<string>();
 
   constructor(
     { peer, store }: { readonly peer: MeshPeer; readonly store: Store },
@@ -188,16 +179,8 @@ export class MembershipAdmin {
   async tell(news: OperatorUpdate): Promise<readonly UnconfirmedNode[]> {
     const members = this.listMembers();
     const answers = await this.#call(members, news);
-    const hasServers = news.names?.some((one) => isMachineRecord(one) && one.limits !== undefined);
     return members
-      .filter(
-        (did) =>
-          answers.get(did)?.follows !== true ||
-          (((news.names ?? []).length > 0 || news.purge === true) && answers.get(did)?.hasPeople !== true) ||
-          (news.names?.some(isMachineRecord) === true && this.#older.has(did)) ||
-          (hasServers && this.#trustingServers.has(did)) ||
-          (news.operators !== undefined && answers.get(did)?.hasOperatorLog !== true),
-      )
+      .filter((did) => answers.get(did)?.follows !== true)
       .map((did) => ({ did, name: this.nameOf(did), why: answers.has(did) ? 'refuses' : 'silent' }));
   }
 
@@ -370,8 +353,6 @@ export class MembershipAdmin {
       expiresAt: admissions.of(did)?.expiresAt,
       ...this.#describeRole(did as NodeId),
       ...(this.#peer.roster.entries.get(did as NodeId)?.body.isRetired && { isRetired: true }),
-      ...(this.#trustingServers.has(did) && { trustsServers: true }),
-      ...(this.#older.has(did) && { trustsEveryMachine: true }),
     }));
     return {
       invitedOnly: !admissions.admits(otherNodes),
@@ -437,10 +418,6 @@ export class MembershipAdmin {
     return new Promise((resolve) =>
       this.#peer.tokens.confirm(nodes, news, (answers) => {
         this.#remember([...answers.keys()], answers);
-        for (const [node, { hasPersonalMachines, hasServers }] of answers) {
-          this.#older[hasPersonalMachines ? 'delete' : 'add'](node);
-          this.#trustingServers[hasServers ? 'delete' : 'add'](node);
-        }
         resolve(answers);
       }),
     );

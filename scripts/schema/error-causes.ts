@@ -245,8 +245,6 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2304': 'The disk has too little free space to compact the database.',
   'AMP-2305':
     'You asked the node to reload its configuration file. The node runs inside another program and has no such file.',
-  'AMP-2306':
-    'The message was not sent. Another node runs an older release of ampmesh, which cannot read one of the message’s fields.',
   'AMP-2401': 'The table of word vectors that ships with ampmesh is missing or damaged.',
   'AMP-2402':
     'You asked to share an answer with the mesh, but the answer is private, too long or not cacheable.',

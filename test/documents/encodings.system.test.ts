@@ -7,7 +7,7 @@ import { listUnits } from '../../cli/labels/list-units.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { makeFolder } from '../sources/local-share.ts';
 
-const table = iconv.encode('town,depot\nSącz,north\nLeeds,south\n', 'windows-1250');
+const table = iconv.encode('town,depot\nKaş,north\nLeeds,south\n', 'windows-1254');
 
 test('a share names an uncertain guess, and searches and queries in the stated encoding', async () => {
   const machine = new ServiceMachine(makeFolder());
@@ -17,12 +17,12 @@ test('a share names an uncertain guess, and searches and queries in the stated e
 
   await machine.run('add', 'depots');
   await machine.untilPart('depots', ({ summary }) => /uncertain encoding.*towns\.csv/.test(summary ?? ''));
-  expect(await machine.run('query', 'FROM towns')).not.toContain('Sącz');
+  expect(await machine.run('query', 'FROM towns')).not.toContain('Kaş');
   expect(await machine.try('add', 'depots', '--encoding', 'klingon')).toMatchObject({ code: 2 });
 
-  await machine.run('add', 'depots', '--encoding', 'windows-1250');
-  await machine.untilOutput(/Sącz/, 'search', 'north depot');
-  await machine.untilOutput(/Sącz/, 'query', 'FROM towns');
+  await machine.run('add', 'depots', '--encoding', 'windows-1254');
+  await machine.untilOutput(/Kaş/, 'search', 'north depot');
+  await machine.untilOutput(/Kaş/, 'query', 'FROM towns');
   await machine.untilPart('depots', ({ summary }) => summary?.includes('uncertain') === false);
 });
 
@@ -39,5 +39,5 @@ test('a batch names an uncertain guess before it starts, unless the encoding is 
   }
 
   expect((await read()).doubts).toEqual([expect.stringMatching(/^towns\.csv: /)]);
-  expect(await read('windows-1250')).toEqual({ text: 'town: Sącz; depot: north', doubts: [] });
+  expect(await read('windows-1254')).toEqual({ text: 'town: Kaş; depot: north', doubts: [] });
 });

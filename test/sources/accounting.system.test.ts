@@ -267,9 +267,9 @@ test('Parquet files are left to queries, each is a table, and an old codec is na
   expect([refresh(), describe()]).toEqual([[], ['2 Parquet tables']]);
   expect((await operate({ kind: 'describe' })).tables).toHaveLength(2);
 
-  // In the footer, the codec follows the column's name. Thrift writes Snappy as 2, and Hadoop's LZ4 as 10.
+  // In the footer, the codec follows the column's name. Thrift writes Snappy as 2, and LZO as 6.
   const bytes = readFileSync(join(folder, 'events/day=1/part-0.parquet'));
-  bytes[bytes.lastIndexOf('\x01n\x15\x02') + 3] = 10;
+  bytes[bytes.lastIndexOf('\x01n\x15\x02') + 3] = 6;
   writeFileSync(join(folder, 'old.parquet'), bytes);
   expect((await query('FROM old')).gaps).toMatchObject([{ text: expect.stringContaining('not supported') }]);
 });

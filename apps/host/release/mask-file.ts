@@ -1,7 +1,6 @@
 /** Masks a whole text that may contain tables: a file, an earlier version of one, or a command's output. */
 
 import { basename } from 'node:path';
-import { sniffDelimiter } from '../../../analysis/tables/dialect.ts';
 import {
   credentialMask,
   type FoundCredential,
@@ -18,6 +17,7 @@ interface Cell {
   readonly value: string;
 }
 
+const delimiters = ['\t', ';', ',', '|'];
 const headRowsMax = 12;
 const sampledChars = 16_384;
 const sampledLinesMax = 50;
@@ -66,8 +66,9 @@ export function findSecretCells(file: string, text: string, init: MaskInit): Fou
     .replaceAll(/"[^"]*"/g, '')
     .split(/\r\n?|\n/, sampledLinesMax)
     .filter(Boolean);
-  const delimiter = sniffDelimiter(lines.join('\n'));
-  const { width, count } = measure(lines, delimiter);
+  const { delimiter, width, count } = delimiters
+    .map((one) => measure(lines, one))
+    .sort((a, b) => b.count - a.count)[0]!;
   const names = lines[0]?.split(delimiter) ?? [];
   const looksLikeTable =
     count > Math.max(1, 0.8 * lines.length) &&
@@ -95,7 +96,7 @@ export function findInGrid(file: string, text: string, init: MaskInit, offset = 
 function measure(lines: readonly string[], delimiter: string) {
   const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1);
   const [most = []] = [...Map.groupBy(widths, (width) => width).values()].sort((a, b) => b.length - a.length);
-  return { width: most[0] ?? 1, count: most.length };
+  return { delimiter, width: most[0] ?? 1, count: most.length };
 }
 
 /** A CSV parser would not give the positions of the cells. */

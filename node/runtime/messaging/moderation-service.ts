@@ -64,9 +64,7 @@ export function moderate(
   // Invitations are read from disk, so commit now or an `accept` in this turn would find the revoked one.
   core.turn.flush();
   spaces.rollCall.call(nodes, { record }, (answers) => {
-    const unheard = nodes.filter(
-      (node) => answers.get(node)?.follows !== true || (wanted.erase && !answers.get(node)?.hasPeople),
-    );
+    const unheard = nodes.filter((node) => answers.get(node)?.follows !== true);
     done(accept({ version: record.version, unheard }));
   });
 }

@@ -11,17 +11,12 @@ import { limits } from '../../../protocol/limits.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 
+/** Without these, a node of 0.12.0 counts a reply as a refusal. */
+const abilities = { hasOperatorLog: true, hasPeople: true, hasPersonalMachines: true, hasServers: true };
+
 export interface NodeConfirmation {
   /** Whether the node applied the update. */
   readonly follows: boolean;
-  /** Absent in replies of releases that ignore changes of operators. */
-  readonly hasOperatorLog?: boolean;
-  /** Absent in replies of releases that ignore people, groups and purges. */
-  readonly hasPeople?: boolean;
-  /** Absent in replies of releases that trust every machine. */
-  readonly hasPersonalMachines?: boolean;
-  /** Absent in replies of releases that take a serve-only machine for a personal one. */
-  readonly hasServers?: boolean;
   /** The node's display name. */
   readonly name?: string | undefined;
 }
@@ -74,10 +69,11 @@ export class ConfirmedSender {
   /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
   onPacket(
     from: NodeId,
-    { call, answers, follows, name, hasOperatorLog, hasPeople, hasPersonalMachines, hasServers }: JsonObject,
+    { call, answers, follows, name }: JsonObject,
     confirm: () => NodeConfirmation,
   ): void {
-    if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
+    if (typeof call === 'string')
+      return this.send(from, { ...confirm(), ...abilities, answers: call.slice(0, 16) });
     if (typeof answers !== 'string') return;
     const open = this.#open.get(answers);
     if (open?.silent.delete(from) !== true) return;
@@ -85,10 +81,6 @@ export class ConfirmedSender {
     open.answers.set(from, {
       follows: follows === true,
       name: shortName,
-      hasOperatorLog: hasOperatorLog === true,
-      hasPeople: hasPeople === true,
-      hasPersonalMachines: hasPersonalMachines === true,
-      hasServers: hasServers === true,
     });
     if (open.silent.size === 0) this.#finish(answers, open);
   }
