@@ -165,7 +165,8 @@ export class SharedEvents {
       return (await this.#send(other, { asked })) as Stage[];
     } catch (error) {
       // A version without `runOnce`, or of an earlier release, handles events without confirming them.
-      if (['unsupported', 'no-skill'].includes(Object(error).facts?.kind)) return asked.map(() => 'done');
+      const kind = error instanceof AmpError && error.facts.kind;
+      if (kind === 'unsupported' || kind === 'no-skill') return asked.map(() => 'done');
       throw error;
     }
   }

@@ -4,12 +4,20 @@
  */
 import { isSamePerson, isTrustedMachine } from '../privacy/index.ts';
 import type { QueueCall } from './queue-call.ts';
-import type { QueueStateMachine } from './queue-state.ts';
+import type { QueueRows } from './queue-rows.ts';
 import { flowsQueue, isStateQueue, type Outsider } from './requests.ts';
 import { isStateOwner } from './state-queues.ts';
+import type { QueueSettings } from './task-record.ts';
+
+interface Book {
+  readonly name: string;
+  readonly rows: QueueRows;
+  readonly settings: QueueSettings;
+  configure(change: { isOpen?: boolean }): void;
+}
 
 /** Call it before a worker's claim. A state that release 0.12.0 has given an owner has no `isOpen`, and stays open. */
-export function noteStateWorker(book: QueueStateMachine, call: QueueCall): void {
+export function noteStateWorker(book: Book, call: QueueCall): void {
   if (call.request.do !== 'claim' || !isStateQueue(book.name)) return;
 
   const isNew = book.rows.readStateOwner() === undefined;
@@ -24,11 +32,7 @@ export function noteStateWorker(book: QueueStateMachine, call: QueueCall): void 
  * Returns who adds a task, if that may keep it from a state. A workflow's runner passes on who has started the run.
  * @param stated what the caller says about that
  */
-export function findOutsider(
-  book: QueueStateMachine,
-  call: QueueCall,
-  stated?: Outsider,
-): Outsider | undefined {
+export function findOutsider(book: Book, call: QueueCall, stated?: Outsider): Outsider | undefined {
   const mayBeClosed = isStateQueue(book.name) && (isClosed(book) || book.rows.readStateOwner() === undefined);
   if (!mayBeClosed && book.name !== flowsQueue) return undefined;
 
@@ -38,12 +42,11 @@ export function findOutsider(
 }
 
 /** Returns the outsider that a task's worker must know of. */
-export function showOutsider(book: QueueStateMachine, outsider: Outsider | undefined): Outsider | undefined {
+export function showOutsider(book: Book, outsider: Outsider | undefined): Outsider | undefined {
   if (outsider === undefined || !isStateQueue(book.name)) return outsider;
 
   const isOwner = isSamePerson(book.rows.head.stateWorker ?? {}, { ...outsider, agent: '', groups: [] });
   return isClosed(book) && !isOwner ? outsider : undefined;
 }
 
-const isClosed = ({ settings }: QueueStateMachine) =>
-  settings.isOpen === false && settings.audience === undefined;
+const isClosed = ({ settings }: Book) => settings.isOpen === false && settings.audience === undefined;

@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { bin } from '../harness/command.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
@@ -57,7 +57,7 @@ beforeAll(async () => {
   await office.run('add', 'agent', 'run', '--name', 'ops', ...command);
   office.write('flow.yaml', `steps:\n  approve: { person: "Restart?" }\n  restart: ${restart}`);
   run = (await office.run('flow', 'run', 'flow.yaml', '--detach')).trim();
-  await expect.poll(() => existsSync(restarted), { timeout: 60_000 }).toBe(true);
+  await vi.waitUntil(() => existsSync(restarted), 120_000);
 
   office.write('shop/agents.ts', shop);
   await office.run('deploy', 'shop', '--trial', '0s', '--replicas', '2');

@@ -2,13 +2,8 @@
 import { registerHooks } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import {
-  type AgentDefinition,
-  describeUndecided,
-  type RunningAgent,
-  startAgents,
-} from '../../../client/define/index.ts';
-import { hasSdk } from '../../../client/internal.ts';
+import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
+import { describeUndecided, hasSdk } from '../../../client/internal.ts';
 import { listExportedAgents } from '../../../protocol/programs/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
 import { loadExport, wantsExport } from './tracing/index.ts';
