@@ -99,8 +99,8 @@ export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | un
   return typeof commit === 'string' ? commit : undefined;
 }
 
-/** Among the tags of a capability that may have effects. A question runs it only if it names the agent. */
-export const effectsTag = 'amp/effects';
+/** Among the `guarantees` of a capability that may have effects. A tag would change its embedding. */
+export const effectsMark = 'amp/effects';
 /** Part of the capability version of a program that does not repeat an interrupted task. */
 export const atMostOnceVersion = 'at-most-once';
 

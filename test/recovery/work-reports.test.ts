@@ -171,6 +171,6 @@ test.for([true, false])(
     });
 
     for (const { capabilities } of [thinking, command])
-      expect(capabilities[0]!.tags?.includes(idempotentTag) ?? false).toBe(idempotent);
+      expect(capabilities[0]!.tags).toEqual(idempotent ? [idempotentTag] : undefined);
   },
 );

@@ -21,7 +21,7 @@ import { offerForAsks } from '../../../client/work/index.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import { atMostOnceVersion, effectsTag } from '../../../protocol/own-marks.ts';
+import { atMostOnceVersion, effectsMark } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { notifyRequester, recordEnd, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
@@ -52,14 +52,14 @@ export function kindOfMember(
   const hasEffects = !isPure && !isReadOnly;
   // Removing --pure changes the version, so answers that were cached until then are not reused.
   const version = { name: isPure ? 'pure' : hasEffects ? atMostOnceVersion : 'read-only', trafficShare: 1 };
-  const tags = [...(isIdempotent ? [idempotentTag] : []), ...(hasEffects ? [effectsTag] : [])];
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({
       capability: `can-${at}`,
       text,
       version,
-      ...(tags.length > 0 && { tags }),
+      ...(isIdempotent && { tags: [idempotentTag] }),
+      ...(hasEffects && { guarantees: [effectsMark] }),
     })),
     // A follow-up such as "Use euros" resembles no capability, so a coding agent receives all requests.
     threshold: findObstacle === undefined ? threshold * wakeShare : 0,

@@ -15,7 +15,7 @@ from ..calls.outgoing import OutgoingCalls
 from ..connection.connection import Connection
 from ..protocol.auction.forms import AUCTION_MARK, BUSY, DECLINED, Terms
 from ..protocol.well_formed import cut_text
-from ..protocol.wire import EFFECTS_TAG, AmpError, Content, Message, as_text, log, new_id, remember
+from ..protocol.wire import EFFECTS_MARK, AmpError, Content, Message, as_text, log, new_id, remember
 from ..request.ownership import binding_request
 from ..work.broadcasts import decline
 from .directory import discover_all
@@ -103,7 +103,7 @@ class Capability:
             **(self.typed.describe(needs_mail) if self.typed else {}),
         }
         if self.typed is None and not self.takes_questions:
-            capability["tags"] = [EFFECTS_TAG]
+            capability["guarantees"] = [EFFECTS_MARK]
         if self.examples:
             capability["examples"] = self.examples
         if self.is_pure:

@@ -27,7 +27,7 @@ THINKING_MARK = "amp/thinking"
 
 log = logging.getLogger("ampmesh")
 # The tag of a skill that must be named, so that callers do not choose it by meaning.
-EFFECTS_TAG = "amp/effects"
+EFFECTS_MARK = "amp/effects"
 NAMED_TAG = "amp/named"
 
 
