@@ -5,7 +5,7 @@ import { callsTag, idempotentTag, vacancyGuarantee } from '../../protocol/calls/
 import { qualify } from '../../protocol/identity/environment.ts';
 import { checkJson } from '../../protocol/json.ts';
 import { thinkingMark } from '../../protocol/models/thinking.ts';
-import { effectsTag } from '../../protocol/own-marks.ts';
+import { effectsMark } from '../../protocol/own-marks.ts';
 import { toAudienceTags } from '../../protocol/privacy/index.ts';
 import { isSourceSkill, operationTags, sourceSkill } from '../../protocol/sources/index.ts';
 import type { CapabilityAnnouncement } from '../connection/index.ts';
@@ -44,13 +44,13 @@ export function describeSkill(
     ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
     ...(isIdempotent(skill) ? [idempotentTag] : []),
     ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),
-    ...(takesQuestions(skill) || skill.state || isSourceSkill(skill.name) ? [] : [effectsTag]),
     ...(mustBeNamed(skill) ? [namedTag] : []),
     ...listFormTags(skill, fits && (skill.input === undefined || schemas.input !== undefined)),
   ];
   const bidding = [
     thinkingMark,
     vacancyGuarantee,
+    ...(takesQuestions(skill) ? [] : [effectsMark]),
     ...listUsersMarks(skill.usersFrom),
     ...guarantees,
     ...(skill.bidsSeeInput ? [bidGuarantees.input] : []),
