@@ -85,7 +85,10 @@ async function savePart(
     const { kind, settings } = await openPart(saved);
     await kind.check?.(settings);
   }
-  const granted = [...listSecrets(entry), ...(await findNamedSecrets(saved))];
+  const implied = listGrantedSecrets(saved);
+  const granted = [...listSecrets(entry), ...(await findNamedSecrets(saved))].filter(
+    (one) => !implied.includes(one),
+  );
   const before = await askService();
   let isChanged = false;
   const name = await editServiceFile((document, state) => {

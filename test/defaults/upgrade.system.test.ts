@@ -150,7 +150,9 @@ test('the state file states each grant, doctor lists it, and a preview changes n
   });
   expect(await listGrants(office)).toEqual(
     expect.arrayContaining(
-      [/openai have no budget/, /plain gets secrets/, /can read handbook/].map(expect.stringMatching),
+      [/openai have no budget/, /plain gets secrets/, /can read handbook/].map((one) =>
+        expect.stringMatching(one),
+      ),
     ),
   );
   expect(await listGrants(laptop)).toEqual([expect.stringContaining('Documents')]);
