@@ -194,8 +194,9 @@ export function addQueueCommand(program: Command): void {
   add('cancel <queue> [id]', 'cancel a task, or dismiss a task that has failed permanently', (asked) =>
     asked.flags.all === true
       ? clearTasks(asked, ['waiting', 'working'], 'cancelled')
-      : changeTasks(asked, asked.queue.cancel),
+      : changeTasks(asked, (id) => cancelTask(asked, id)),
   )
+    .option('--force', 'cancel a call that has stopped on another path, although its steps may not be undone')
     .option('--dead', 'apply the command to all tasks that have failed permanently (dead letters)')
     .addOption(
       new Option(
@@ -257,7 +258,12 @@ export function addQueueCommand(program: Command): void {
       'only these people and groups may add and read tasks, besides you and the trusted machines',
     )
     .option('--daily <count>', 'how many tasks each person may add in a UTC day')
-    .addOption(new Option('--open', 'remove the audience and the daily budget').conflicts(['with', 'daily']))
+    .addOption(
+      new Option(
+        '--open',
+        'remove the audience and the daily budget. A state then serves every member',
+      ).conflicts(['with', 'daily']),
+    )
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');
   addKeyCommands(parent);
@@ -330,6 +336,21 @@ async function* listInState(queue: Queue, state: QueuedState | 'failed'): AsyncI
   for await (const task of queue.list('done')) if (task.failure !== undefined) yield task;
 }
 
+/** @throws AmpError AMP-2004 for a stopped call, whose changed code may have lost the `undo` of a step */
+async function cancelTask({ queue, flags }: Asked, id: string): ReturnType<Queue['cancel']> {
+  const { wait } = isStateQueue(queue.name) && flags.force !== true ? await queue.show(id) : {};
+  if (wait?.problem === undefined || wait.hasUndo !== true) return queue.cancel(id);
+
+  const todo = 'Roll its agent back first. To cancel it anyway, add --force.';
+  throw new AmpError(
+    'AMP-2004',
+    `${id} may not undo its steps, because ${wait.problem}.`,
+    {},
+    undefined,
+    todo,
+  );
+}
+
 /** The owner of a state may retry the calls of others. */
 async function retryTask({ agent, queue, flags }: Asked, id: string): ReturnType<Queue['retry']> {
   for (const owner of isStateQueue(queue.name) ? await listStateKeys() : []) {
@@ -376,6 +397,7 @@ async function configure({ agent, queue, flags }: Asked): Promise<void> {
 
   const set = await queue.configure({
     ...(flags.open === true ? { audience: null, daily: null } : { audience, daily }),
+    ...(flags.open === true && isStateQueue(queue.name) && { isOpen: true }),
     leaseMs: readSpanMs('--lease', flags.lease),
     tries: readWhole('--tries', flags.tries),
     pauseMs: readSpanMs('--pause', flags.pause),

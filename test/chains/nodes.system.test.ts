@@ -1,8 +1,3 @@
-
-/** Loops on real nodes: what the commands show, and thin agents. */
-import { join } from 'node:path';
-
-
 import { type AgentDefinition, defineAgent } from 'ampmesh';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, startAgents } from '../../client.ts';

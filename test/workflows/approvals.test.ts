@@ -1,5 +1,6 @@
 /** A step behind an approval runs only after a yes. Runs in virtual time. */
 import { expect, test } from 'vitest';
+import { listUnapprovedEffects } from '../../apps/workflows/definition/approval-gates.ts';
 import { checkFlow, listApprovalWarnings, type WrittenStep } from '../../apps/workflows/index.ts';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
 
@@ -62,7 +63,7 @@ test('the check names each path around an approval', () => {
 
 test("the check names steps that ignore a person's answer", () => {
   const warningsOf = (approve: WrittenStep, pay: Partial<WrittenStep<'ask'>>) =>
-    listApprovalWarnings(checkFlow({ steps: { approve, pay: ask('pay', { does: 'pay', ...pay }) } }));
+    listApprovalWarnings(checkFlow({ steps: { approve, pay: ask('pay', pay) } }));
   const choice = { person: 'Pay?', options: ['yes', 'later', 'no'] };
   expect(warningsOf(choice, { after: 'approve' })).toEqual([expect.stringContaining('"if: approve is yes"')]);
   expect(warningsOf(choice, { if: 'approve is yes' })).toEqual([]);
@@ -100,6 +101,8 @@ async function playRandomWorkflow({ world, hire, flows, kill, boot }: FlowWorld)
       : { ask: `s${at}`, who, ...(oneIn(2) && { does: 'pay' }), ...common };
   }
   const flow = { set: { flag: 'on' }, steps };
+  for (const { step } of listUnapprovedEffects(checkFlow(flow, { isStored: true }), steps))
+    steps[step]!.after = [];
   const approved = new Set<string>();
   const reported = listApprovalWarnings(checkFlow(flow));
   /** The oracle: every approval that a path leads back to, unless the check has reported that path as a bypass. */
