@@ -12,13 +12,13 @@ import { openModelKind } from '../../../apps/launch/yaml/llm-agent-kind.ts';
 import { startThinAgent } from '../../../client/thin/index.ts';
 import {
   type AgentDefinition,
-  type CallInit,
   createAgentKey,
   defineAgent,
   defineSkill,
   type RunningAgent,
   startAgents,
 } from '../../../client.ts';
+import type { CallInit } from '../../../client/define/index.ts';
 import { until } from '../../harness/nodes.ts';
 import { openSharedVenv } from '../../python/venv.ts';
 import { type HeldServer, useScene } from '../../sharing/scene.ts';
