@@ -16,7 +16,7 @@ interface Backlog {
   movedAtMs: number;
 }
 
-/** AG-UI sends the largest output twice, and a node with a heap of 384 MB has room for that beside its heap. */
+/** There is room for the largest output, which AG-UI sends twice. */
 const defaults: ResponseLimits = { bytesMax: 160 * 2 ** 20, stallMs: 60_000 };
 /** A route that waits for its reader holds less. Such a reader may pause, as a pager does. */
 const smallBytesMax = 2 ** 20;

@@ -20,7 +20,11 @@ CHAT = Skill("chat", "Runs a turn")
 
 
 @pytest.mark.parametrize("route", ["/chat/completions", "/responses", "/messages"])
-async def test_a_reply_with_a_tool_call_is_shown_and_replayed(mesh: Mesh, spans: Spans, route: str) -> None:
+async def test_a_reply_with_a_tool_call_is_shown_and_replayed(
+    mesh: Mesh, spans: Spans, route: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # That SDK would make the span itself.
+    monkeypatch.setenv("ANTHROPIC_OPEN_TELEMETRY", "false")
     desk = Agent("desk")
 
     @desk.skill(CHAT)

@@ -46,6 +46,7 @@ test.each([
   'auction',
   'belief_faults',
   'beliefs',
+  'bounds',
   'chains',
   'check_outages',
   'checks',

@@ -12,6 +12,7 @@ const withOwnMesh = [
   'auction',
   'belief_faults',
   'beliefs',
+  'bounds',
   'calls',
   'chains',
   'chat_spans',

@@ -123,7 +123,7 @@ test('the agent’s own budget limits a framework too', async () => {
   expect(provider.calls).toHaveLength(3);
 });
 
-test('a provider that the mesh does not share is limited and billed, without a price', async () => {
+test('a local provider that the mesh does not share is limited and counted, and is free', async () => {
   const handler = withAiSdk('chat', true, { baseURL: providerUrl, apiKey: 'own' });
   const { bill } = await ask(handler, 'loop', { budget: { calls: 3 } });
   expect(bill).toEqual({ calls: 3, tokens: 300, cost: 0, unknown: [] });
