@@ -59,7 +59,10 @@ export function retryWhile<T>(
 
     const { status, retryAfterMs } = error instanceof AmpError ? error.facts : {};
     const limitMs = Math.max(firstPauseMs, Number(retryAfterMs));
-    pauseMs = status === 429 && Date.now() + limitMs < deadlineAt ? limitMs : tries.failed(error, Date.now());
+    pauseMs =
+      status === 429 && deadlineAt < Infinity && Date.now() + limitMs < deadlineAt
+        ? limitMs
+        : tries.failed(error, Date.now());
     if (pauseMs !== undefined) onFailure?.(error);
     return pauseMs !== undefined;
   }

@@ -17,7 +17,12 @@ export const script = ({ prompt }: { readonly prompt: string }) =>
 
 export async function askWithTool(self: Self, { api, isStreamed }: (typeof apis)[number], prompt: string) {
   const client = self.modelClient();
-  const model = api === 'messages' ? createAnthropic(client)('m') : createOpenAI(client)[api]('m');
+  const openAi = createOpenAI(client);
+  const model = {
+    chat: openAi.chat('m'),
+    responses: openAi.responses('m'),
+    messages: createAnthropic(client)('m'),
+  }[api];
   const look = {
     inputSchema: z.object({ city: z.string() }),
     execute: ({ city }: { city: string }) => `dry in ${city}`,

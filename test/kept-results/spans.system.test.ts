@@ -206,7 +206,7 @@ test('a nested timeout ends at the deadline, with an unknown outcome, although t
 test('a sampler decides about a trace that no SDK has begun, once for all its spans', () => {
   const spans = registerSdk(new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(0.25) }));
   return testMesh({ nodes: 1 }, async ({ user, start }) => {
-    const [{ did }] = await start(...relays);
+    const { did } = (await start(...relays))[0]!;
     for (let count = 0; count < 200; count++)
       await user.agent.calls.call(
         { skill: 'relay', value: 'a', timeoutMs: 5_000 },

@@ -13,6 +13,7 @@ import { Agent as Dispatcher } from 'undici';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { CallInit } from '../../client/define/index.ts';
 import type { AgentDefinition, ModelClient, RunningAgent, Usage } from '../../index.ts';
+import { until } from '../harness/nodes.ts';
 import {
   type MockProvider,
   price,
@@ -70,7 +71,7 @@ beforeAll(async () => {
   nodes.scene.atEnd(provider.stop);
   nodes.scene.atEnd(() => echo.close().closeAllConnections());
 
-  nodes.scene.share(0, 'provider', { url: provider.url, price });
+  nodes.scene.share(0, 'provider', { url: provider.url, price, concurrency: 4 });
   await nodes.scene.untilListed(model, 1);
   user = await nodes.start(agent('user'));
   await startWorker(run);
@@ -234,4 +235,29 @@ test.each([
   const own = skill(`own${bill.calls}`);
   await startWorker(own, { budget: { ...budget, per: 'job' } });
   expect((await inHandler(askFiveTimes(host, name), {}, own)).bill?.calls).toBe(bill.calls);
+});
+
+test('a call that gets no slot before its deadline names the busy model, and is not billed', async () => {
+  const own = skill('write');
+  await nodes.start(
+    agent(
+      own.name,
+      own.handle((text, self) => self.llm(text, { model })),
+    ),
+  );
+  provider.decide = () => ({ text: 'Tea', fault: 'silence' });
+  provider.calls.length = 0;
+
+  const stop = new AbortController();
+  const stalled = range(4).map(() => outcome(user.call(own, 'Tea?', { signal: stop.signal })));
+  await until(() => provider.calls.length === 4);
+  const { result, bill } = await inHandler(async () => '', { timeoutMs: 10_000 }, own);
+  stop.abort();
+
+  expect([result, bill?.calls, bill?.unknown]).toEqual([
+    expect.stringContaining('The model m is busy'),
+    0,
+    [],
+  ]);
+  await Promise.all(stalled);
 });

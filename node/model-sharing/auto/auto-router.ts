@@ -205,6 +205,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
       const caller: Caller = {
         ...routed.caller,
         isBackground: true,
+        slotDueAtMs: undefined,
         signal: AbortSignal.timeout(exploreMs),
       };
       const left = listModels().filter(({ name }) => !asked.includes(name));

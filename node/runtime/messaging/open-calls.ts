@@ -1,6 +1,6 @@
 /** The calls that a node has forwarded in one direction and seen no end of. They exist only in memory. */
 import type { Did } from '../../../protocol/brand.ts';
-import { callLimits, type FrameOf } from '../../../protocol/calls/index.ts';
+import { callLimits, type FrameOf, listenSkill } from '../../../protocol/calls/index.ts';
 
 export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace' | 'parentSpan'> {
   readonly caller: Did;
@@ -14,6 +14,8 @@ export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace'
 export class OpenCalls {
   /** By local agent, and then by the other agent and the id. */
   readonly #calls = new Map<Did, Map<string, OpenCall>>();
+  /** By local agent: its calls that carry questions and events. Each relayed call may have one, so they count apart. */
+  readonly #listenCounts = new Map<Did, number>();
   readonly #local: 'caller' | 'worker';
 
   /** @param local the end that is attached to this node */
@@ -29,8 +31,14 @@ export class OpenCalls {
   add(call: OpenCall): boolean {
     const own = call[this.#local];
     const calls = this.#calls.get(own) ?? new Map<string, OpenCall>();
-    if (calls.size >= callLimits.openMax) return false;
-    this.#calls.set(own, calls.set(`${this.#otherOf(call)} ${call.id}`, call));
+    const listenCount = this.#listenCounts.get(own) ?? 0;
+    const count = call.skill === listenSkill ? listenCount : calls.size - listenCount;
+    if (count >= callLimits.openMax) return false;
+
+    const key = `${this.#otherOf(call)} ${call.id}`;
+    this.#count(own, calls.get(key), -1);
+    this.#count(own, call, 1);
+    this.#calls.set(own, calls.set(key, call));
     return true;
   }
 
@@ -42,6 +50,7 @@ export class OpenCalls {
     const calls = this.#calls.get(own);
     const key = `${other} ${id}`;
     const call = calls?.get(key);
+    this.#count(own, call, -1);
     if (calls?.delete(key) && calls.size === 0) this.#calls.delete(own);
     return call;
   }
@@ -54,6 +63,14 @@ export class OpenCalls {
   list(own?: Did): readonly OpenCall[] {
     const tables = own === undefined ? [...this.#calls.values()] : [this.#calls.get(own)];
     return tables.flatMap((calls) => [...(calls?.values() ?? [])]);
+  }
+
+  #count(own: Did, call: OpenCall | undefined, change: number): void {
+    if (call?.skill !== listenSkill) return;
+
+    const count = (this.#listenCounts.get(own) ?? 0) + change;
+    if (count === 0) this.#listenCounts.delete(own);
+    else this.#listenCounts.set(own, count);
   }
 
   #otherOf(call: OpenCall): Did {
