@@ -4,21 +4,22 @@ import { nothingSpent, type Usage } from '../../protocol/models/thinking.ts';
 import { type CallRequest, startSpan } from '../calls/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { awaitListener } from './await-listener.ts';
+import type { Route, Stage } from './call-stages.ts';
 import type { CallOptions, CallOutput } from './keyed/call-by-key.ts';
 import { openAccount } from './llm/open-account.ts';
 
-type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
-
-/** @param send makes the call by the route that it is given, or replays its record */
-export async function billCall(
+/** A durable run records the call between the two stages. Its replay opens no account, and reports the recorded bill. */
+export function createBillStages(
   agent: Agent,
   { budget, onUsage, signal: given }: CallOptions,
-  route: Route,
-  send: (route: Route) => Promise<CallOutput>,
-): Promise<CallOutput> {
+): Record<'reportBill' | 'chargeAccount', Stage> {
   let usage: Usage | undefined;
 
-  async function routeOnAccount(request: CallRequest, options: CallOptions): Promise<CallOutput> {
+  async function chargeAccount(
+    request: CallRequest,
+    options: CallOptions,
+    route: Route,
+  ): Promise<CallOutput> {
     const { tracestate, signal, traceparent = startSpan(undefined, request.traceId).trace } = request;
     const own = await openAccount(agent, {
       tracestate,
@@ -50,10 +51,14 @@ export async function billCall(
     throw end.reason;
   }
 
-  const [end] = await Promise.allSettled([send(routeOnAccount)]);
-  const recorded = end.status === 'fulfilled' ? end.value.usage : Object(end.reason).facts?.usage;
-  await awaitListener(onUsage?.(usage ?? recorded ?? { ...nothingSpent, unknown: [agent.name] }), given);
+  async function reportBill(request: CallRequest, options: CallOptions, route: Route): Promise<CallOutput> {
+    const [end] = await Promise.allSettled([route(request, options)]);
+    const recorded = end.status === 'fulfilled' ? end.value.usage : Object(end.reason).facts?.usage;
+    await awaitListener(onUsage?.(usage ?? recorded ?? { ...nothingSpent, unknown: [agent.name] }), given);
 
-  if (end.status === 'rejected') throw end.reason;
-  return end.value;
+    if (end.status === 'rejected') throw end.reason;
+    return end.value;
+  }
+
+  return { reportBill, chargeAccount };
 }

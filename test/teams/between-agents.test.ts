@@ -100,14 +100,13 @@ describe('a contract', () => {
       consider: () => offer,
       work({ isResumed, fencing }: ContractTask) {
         workCount += 1;
-        finished.resolve();
         return { isResumed, fencing };
       },
     };
     const second = serveContracts(worker, answerOnce, { store: stores.worker });
+    worker.on('sent', ({ type }) => type === 'result' && finished.resolve());
     // The requester's process has ended too, so this result is not received.
     await finished.promise;
-    await new Promise((resolve) => setImmediate(resolve));
     second();
     const third = serveContracts(worker, answerOnce, { store: stores.worker });
     const [outcome] = await Promise.all(

@@ -4,14 +4,13 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import { signalIn } from '../../scope/index.ts';
+import type { Route } from '../call-stages.ts';
 import type { Scope } from '../handler-scope.ts';
 import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { Waiting } from '../types.ts';
 import { addUser, openListener, takesQuestions } from './open-listener.ts';
 import { followStoredQuestions } from './stored-questions.ts';
-
-type Route = (request: CallRequest, options: CallOptions) => Promise<CallOutput>;
 
 export interface RequestRouteInit {
   readonly agent: Agent;

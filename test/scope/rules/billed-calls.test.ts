@@ -1,7 +1,8 @@
 /** The bill that `onUsage` gets for one call. */
 import { expect, test } from 'vitest';
 import type { CallRequest } from '../../../client/calls/index.ts';
-import { billCall } from '../../../client/define/bill-call.ts';
+import { createBillStages } from '../../../client/define/bill-call.ts';
+import { chainStages } from '../../../client/define/call-stages.ts';
 import type { CallOptions, CallOutput } from '../../../client/define/keyed/call-by-key.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { nothingSpent, readAccount, type Usage } from '../../../protocol/models/thinking.ts';
@@ -28,7 +29,9 @@ async function callWorker(given: object, error?: AmpError, signal?: AbortSignal)
   }
 
   const request = partial<CallRequest>({ signal });
-  const [end] = await Promise.allSettled([billCall(boss, options, route, (send) => send(request, options))]);
+  const [end] = await Promise.allSettled([
+    chainStages(Object.values(createBillStages(boss, options)), route)(request, options),
+  ]);
   return { bills, end };
 }
 
@@ -67,9 +70,9 @@ test.each<[string, () => Promise<object>, Usage]>([
 ])('the replay of %s reports what is known of the spending', async (_outcome, replay, bill) => {
   const bills: Usage[] = [];
   const options = partial<CallOptions>({ onUsage: (usage: Usage) => bills.push(usage) });
-  const route = () => Promise.reject(new Error('a replay makes no call'));
+  const { reportBill } = createBillStages(linkAgents().boss, options);
   await Promise.allSettled([
-    billCall(linkAgents().boss, options, route, replay as () => Promise<CallOutput>),
+    reportBill(partial<CallRequest>({}), options, replay as () => Promise<CallOutput>),
   ]);
   expect(bills).toEqual([bill]);
 });
