@@ -199,6 +199,7 @@ test.skipIf(!hasChromium)(
     await closeDialog(page);
 
     await press('link', 'SQL');
+    expect(page.url()).not.toContain('since=');
     await press('link', 'Lines per hour and machine');
     await page.getByRole('img', { name: 'The result over time' }).waitFor();
     await inspect('sql', 'dark');
@@ -213,6 +214,13 @@ test.skipIf(!hasChromium)(
     const csv = readFileSync(await download.path(), 'utf8');
     expect(csv).toContain(`note\r\n"'${awkwardLine.slice(0, 11)}`);
     expect(csv).not.toContain('\u001b');
+
+    // A change of the window runs the statement that is shown, and its grouping column is the label.
+    await page.getByRole('checkbox', { name: /each source/ }).uncheck();
+    await page.getByRole('textbox', { name: /SQL/ }).fill('SELECT count(*) n, 1000 + x y FROM range(2) t(x) GROUP BY 2');
+    await page.getByRole('combobox', { name: /time|window/i }).selectOption({ label: 'Last 24 hours' });
+    await see('2 rows.');
+    expect(new URLSearchParams(page.url().split('?')[1]).get('sql')).toContain('GROUP BY 2');
 
     const flood = (count: number) =>
       appendFileSync(logOf(2), `${new Date().toISOString()} WARN flood of the queue\n`.repeat(count));

@@ -156,6 +156,34 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     expect((await runCommand(scene.node, 'why', id)).text).toMatch(/close +approved by/);
   });
 
+  test('a double click approves one request, and a late denial says that it was refused', async () => {
+    onTestFinished(runDetachedWork(scene.node));
+    const flows = openFlows(asker);
+    await go('Inbox');
+    const ids: string[] = [];
+    for (const order of ['tea', 'coffee']) {
+      ids.push(await flows.start({ steps: { buy: { person: `Buy ${order}?` } } }));
+      await region('Approval wanted').getByText(`Buy ${order}?`).waitFor();
+    }
+    const listOpen = () => scene.node.peer.approvals.list().filter(({ answer }) => answer === undefined);
+
+    await page.getByRole('button', { name: 'Approve' }).first().dblclick({ delay: 150 });
+    await region('Approval closed').getByText('You approved this.').waitFor();
+    expect((await flows.result(ids[0]!)).end).toBe('complete');
+    expect(listOpen().map(({ question }) => question)).toEqual([expect.stringContaining('Buy coffee?')]);
+
+    // Somebody else answers while the denial is on its way.
+    await page.route('**/approvals/*', async (route) => {
+      await runCommand(scene.node, 'approvals', 'approve', listOpen()[0]!.id);
+      await route.continue();
+    });
+    await press('Deny');
+    await region('Approval closed')
+      .getByText(/was answered already\. Approved by/)
+      .waitFor();
+    await page.unrouteAll();
+  });
+
   test('reads the history of a failed call, and retries it', async () => {
     const nodes = [{ url: scene.node.agentUrl, token: scene.node.agentToken }];
     const definition = defineShop(async (self, _act, { fencing }) => {

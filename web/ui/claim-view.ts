@@ -149,6 +149,7 @@ export function ClaimView({
             ActForm,
             {
               isQuiet: true,
+              isCleared: true,
               buttons: {
                 support: 'Support',
                 dispute: 'Dispute',

@@ -23,6 +23,7 @@ import {
   tonedCard,
   ul,
 } from './parts/tags.ts';
+import { useLasting } from './parts/use-lasting.ts';
 import { ActForm, numberIn, textIn } from './parts/widgets.ts';
 
 const kinds = {
@@ -53,6 +54,7 @@ export function InboxView({
 }) {
   const [allowed, setAllowed] = useState(permission);
   const nameOf = useNames(me.may.includes('ask'));
+  const lasting = useLasting(approvals);
   const hiddenCount = waitingCount - approvals.length - inbox.length;
   const told = {
     default: button(
@@ -69,6 +71,9 @@ export function InboxView({
       'split',
       div(
         'stack',
+        lasting.map(({ item: approval, isEnded }) =>
+          h(ApprovalCard, { key: approval.id, approval, isEnded, nameOf }),
+        ),
         waitingCount === 0 &&
           card(
             'Your inbox is empty',
@@ -77,7 +82,6 @@ export function InboxView({
               `${me.may.includes('approve') ? `Approvals for the agents of ${node}, ballots` : 'Ballots'} and work for you appear here.`,
             ),
           ),
-        approvals.map((approval) => h(ApprovalCard, { key: approval.id, approval, nameOf })),
         inbox.map(drawInboxItem),
         hiddenCount > 0 && para('quiet', `${hiddenCount} more appear as you answer these.`),
         answered.length > 0 &&
@@ -137,24 +141,31 @@ export function InboxView({
 /** The approver sees the complete action. */
 export function ApprovalCard({
   approval,
+  isEnded = false,
   nameOf,
 }: {
   readonly approval: PendingApproval;
+  readonly isEnded?: boolean;
   readonly nameOf: NameOf;
 }) {
   const { id, question, from, fromName = '', tokenName, why, at, options, opinions, held } = approval;
-  const onSend = (verdict: string, fields: FormData) =>
-    postToNode(`approvals/${id}`, {
+  const [given, setGiven] = useState<string>();
+  async function onSend(verdict: string, fields: FormData): Promise<void> {
+    await postToNode(`approvals/${id}`, {
       verdict,
       reason: textIn(fields, 'reason'),
       option: (verdict === 'approve' && fields.get('option')) || undefined,
     });
+    setGiven(verdict === 'approve' ? 'You approved this.' : 'You denied this.');
+  }
+
+  const receipt = given ?? (isEnded ? 'Somebody else has answered this, or its work has ended.' : undefined);
   const details = held === undefined ? opinions : JSON.parse(held);
   return div(
     { key: id },
     tonedCard(
-      'warning',
-      'Approval wanted',
+      receipt === undefined ? 'warning' : 'plain',
+      receipt === undefined ? 'Approval wanted' : 'Approval closed',
       para('said', question),
       small(
         [`From ${fromName} (…${from.slice(-8)})`, tokenName && `token ${tokenName}`, why, momentText(at)]
@@ -164,7 +175,7 @@ export function ApprovalCard({
       details !== undefined && drawFields(details, nameOf),
       h(
         ActForm,
-        { buttons: { approve: 'Approve', deny: 'Deny' }, draft: id, onSend },
+        { buttons: { approve: 'Approve', deny: 'Deny' }, draft: id, receipt, onSend },
         options.map((value) => checkable(value, { type: 'radio', name: 'option', value, required: true })),
         // Use a text area. In a one-line field, pressing Enter after a reason for denial would approve.
         labelled('Reason (optional)', { name: 'reason', rows: 1, maxLength: 1_000 }),

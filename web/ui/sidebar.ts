@@ -75,7 +75,7 @@ export function Sidebar({
     tag('nav')(
       { 'aria-label': 'Pages' },
       link('chat', 'New chat', 'pencil'),
-      link('search', 'Explore', 'search', '?since=24h'),
+      link('search', 'Explore', 'search', '?since=24h&usual=24h'),
       link('shared', 'Shared', 'folder'),
       (waitingCount > 0 || may('join') || may('approve')) && link('inbox', 'Inbox', 'inbox'),
     ),

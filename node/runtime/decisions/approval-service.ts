@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
+import { summariseAnswer } from '../../../protocol/decisions/approval-answer.ts';
 import {
   type Approval,
   type ApprovalAnswer,
@@ -288,7 +289,8 @@ export function createApprovalService(
     const one = waiting.get(id);
     if (one === undefined) return refuse('AMP-1859', `No approval request has the id ${id}.`, 'id');
     if (one.answer?.isWithdrawn) return refuse('AMP-1859', `${id} was ${one.answer.reason}.`, 'id');
-    if (one.answer !== undefined) return refuse('AMP-1859', `${id} was answered already.`, 'id');
+    if (one.answer !== undefined)
+      return refuse('AMP-1859', `${id} was answered already. ${summariseAnswer(one.answer)}.`, 'id');
     const admitted = admitApprover({ ...who, machine: core.nameOfNode(core.self) }, one.opinions);
     if (!admitted.ok) return admitted;
 

@@ -211,9 +211,8 @@ export function openChats(
   async function withdraw(id: string): Promise<void> {
     const { notes, unanswered } = await removeNote(await delegate.agent(), id);
     const reasons = unanswered.map(({ name, reason }) => `${name}: ${reason}`).join('; ');
-    // With neither, the note has lapsed or was replaced.
-    if (notes.length === 0 && reasons !== '')
-      throw new AmpError('AMP-1521', `It was not withdrawn. ${reasons}.`);
+    const absent = 'No shared folder has it. If its folder is no longer shared, share it and withdraw again';
+    if (notes.length === 0) throw new AmpError('AMP-1521', `It was not withdrawn. ${reasons || absent}.`);
     const receipt = reasons === '' ? 'Withdrawn.' : `Withdrawn, but not from every folder. ${reasons}.`;
     const isUsed = ({ version }: Evidence) => version === `${correctionPrefix}${id}`;
     const mark = (source: Evidence) => (isUsed(source) ? { ...source, notices: [withdrawnNotice] } : source);

@@ -50,9 +50,12 @@ export function ExplorePage({
     if (document.activeElement === document.body) results.current?.focus({ preventScroll: true });
   }, [key]);
 
+  const sqlDraft = useRef<View>({});
+
   /** Any control also sends what has been typed. An unchanged view is read again. */
   function run(change: View = {}): void {
-    const next = { ...view, q: field.current?.value.trim() ?? q, ...change };
+    const typed = tab === 'sql' ? sqlDraft.current : { q: field.current?.value.trim() ?? q };
+    const next = { ...view, ...typed, ...('since' in change && { usual: undefined }), ...change };
     if (linkTo(next) === linkTo(view)) setRunCount(runCount + 1);
     else goTo(next);
   }
@@ -103,7 +106,7 @@ export function ExplorePage({
     ),
     failure(error),
     hasRecords === undefined && loading(machines.error),
-    scope && tab === 'sql' && h(SqlPane, { view, scope, runKey: key, onRun: run }),
+    scope && tab === 'sql' && h(SqlPane, { view, scope, runKey: key, draft: sqlDraft, onRun: run }),
     scope &&
       tab !== 'sql' &&
       hasRecords &&
@@ -150,10 +153,16 @@ function choosePane({ tab, show }: View): FunctionComponent<PaneProps> {
   return show === 'live' ? LivePane : LogsPane;
 }
 
+/** A window that nobody has chosen applies to logs, and never cuts a table. */
 function drawTabs(view: View) {
-  return [...tabs].map(([tab, words]) =>
-    tag('a')({ href: linkTo({ ...view, tab }), 'aria-current': tab === view.tab && 'page' }, words),
-  );
+  const isUsual = view.usual !== undefined && view.until === undefined;
+  return [...tabs].map(([tab, words]) => {
+    const since = !isUsual ? view.since : tab === 'sql' ? undefined : view.usual;
+    return tag('a')(
+      { href: linkTo({ ...view, tab, since }), 'aria-current': tab === view.tab && 'page' },
+      words,
+    );
+  });
 }
 
 function drawSwitches(view: View, run: (change: View) => void) {

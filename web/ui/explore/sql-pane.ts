@@ -17,22 +17,23 @@ import type { View } from './view.ts';
 interface SqlProps extends PaneProps {
   /** It changes with each run. */
   readonly runKey: string;
+  /** Gets what has been typed, because every control of the page runs that. */
+  readonly draft: { current: View };
   onRun(change: View): void;
 }
 
 const asWhole: View = { whole: '1', merge: undefined };
 
-export function SqlPane({ view, scope, runKey, onRun }: SqlProps) {
+export function SqlPane({ view, scope, runKey, draft, onRun }: SqlProps) {
   const { on, owner, path, sql, merge, contains } = view;
   const catalogue = useSources('catalogue', { on, owner, path });
   const tables = catalogue.value ? listTables(catalogue.value) : [];
   const [shownTables, moreTables] = useFirst(tables, 30);
-  const draft = useRef<View>({});
   // A link without `whole` runs at each source.
   const isViewWhole = view.whole !== undefined || (sql ?? merge) === undefined;
   const [isWhole, setWhole] = useState(isViewWhole);
   useEffect(() => setWhole(isViewWhole), [isViewWhole, sql]);
-  const run = () => onRun({ ...draft.current, ...(isWhole ? asWhole : { whole: undefined }) });
+  const run = () => onRun(isWhole ? asWhole : { whole: undefined });
 
   const editor = (field: 'sql' | 'merge', label: string) =>
     h(Editor, {

@@ -80,6 +80,15 @@ function download({ columns, rows, coverage }: QueryResult): void {
   );
 }
 
+/** The column that the statement's last `GROUP BY` names first, or else the first one. */
+function findLabelColumn(sql: string, columns: readonly Column[]): number {
+  const [, key = ''] = [...sql.matchAll(/\bGROUP\s+BY\s+"?(\w+)/gi)].at(-1) ?? [];
+  return Math.max(
+    0,
+    columns.findIndex(({ name }, at) => name === key || String(at + 1) === key),
+  );
+}
+
 /** One time column with numbers gives lines, and texts with a number give bars. */
 function drawChart(view: View, { columns, rows }: QueryResult) {
   const positionsOf = (fits: (column: Column) => boolean) =>
@@ -91,13 +100,14 @@ function drawChart(view: View, { columns, rows }: QueryResult) {
   if (numbers.length === 0 || rows.length < 2) return undefined;
 
   if (moments.length !== 1) {
-    const last = numbers.at(-1)!;
+    const label = findLabelColumn(view.sql ?? '', columns);
+    const last = numbers.findLast((at) => at !== label) ?? numbers.at(-1)!;
     if (rows.length > barsMax || columns.length === 1) return undefined;
     return div(
       'wide',
       drawBars(
         columns[last]!.name,
-        rows.map((row) => ({ name: nameOf(row) || String(row[0]), amount: Number(row[last]) })),
+        rows.map((row) => ({ name: nameOf(row) || String(row[label]), amount: Number(row[last]) })),
       ),
     );
   }

@@ -14,13 +14,25 @@ interface ActFormProps extends WithChildren {
   readonly isQuiet?: boolean;
   /** Under this name, what was typed outlives a change of view. */
   readonly draft?: string;
+  /** Empties the fields once they are sent. */
+  readonly isCleared?: boolean;
+  /** Replaces the buttons, when the form can no longer be sent. A refusal stays visible. */
+  readonly receipt?: string | undefined;
   onSend(pressed: string, fields: FormData): Promise<unknown>;
 }
 
 export const drafts = new Map<string, Readonly<Record<string, unknown>>>();
 
 /** A form that cannot be sent twice at once, and keeps what was typed when the node refuses. */
-export function ActForm({ buttons, isQuiet, draft = '', onSend, children }: ActFormProps) {
+export function ActForm({
+  buttons,
+  isQuiet,
+  isCleared,
+  receipt,
+  draft = '',
+  onSend,
+  children,
+}: ActFormProps) {
   const ref = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => {
     const form = ref.current!;
@@ -42,12 +54,13 @@ export function ActForm({ buttons, isQuiet, draft = '', onSend, children }: ActF
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: string }>({});
   function onSubmit(event: SubmitEvent): void {
     event.preventDefault();
-    if (isBusy) return;
+    if (isBusy || receipt !== undefined) return;
     setState({ isBusy: true });
     const pressed = (event.submitter as HTMLButtonElement | null)?.value ?? '';
     onSend(pressed, new FormData(event.currentTarget as HTMLFormElement)).then(
       () => {
         drafts.delete(draft);
+        if (isCleared) ref.current?.reset();
         setState({});
       },
       ({ message }: Error) => setState({ error: message }),
@@ -60,6 +73,8 @@ export function ActForm({ buttons, isQuiet, draft = '', onSend, children }: ActF
         class: at === 0 && !isQuiet ? 'primary' : '',
         formNoValidate: at > 0,
         'aria-disabled': isBusy,
+        // The second click of a double click may hit a form that has only just moved under the pointer.
+        onClick: (event: MouseEvent) => event.detail > 1 && event.preventDefault(),
       },
       words,
     ),
@@ -67,7 +82,9 @@ export function ActForm({ buttons, isQuiet, draft = '', onSend, children }: ActF
   return tag('form')(
     { ref, onSubmit, onInput },
     children,
-    div('row', row, isBusy && div({ class: 'quiet', role: 'status' }, 'Sending…')),
+    receipt === undefined
+      ? div('row', row, isBusy && div({ class: 'quiet', role: 'status' }, 'Sending…'))
+      : div({ class: 'row', role: 'status' }, receipt),
     failure(error),
   );
 }
