@@ -21,9 +21,9 @@ export function createDescriber(
   const describeSpace = createSpaceDescriber();
   const describeVote = createVoteDescriber();
   /** The requester of each coalition. The id of a coalition is also that of its space. */
-  const requesters = createRecentMap<unknown>();
+  const requesters = createRecentMap<string>();
   /** From earlier events, because a node forgets the agents that have left. */
-  const names = createRecentMap<unknown>();
+  const names = createRecentMap<string>();
 
   function withKnownNames(event: LoggedEvent): LoggedEvent {
     const dids = [
@@ -47,7 +47,8 @@ export function createDescriber(
   function describe(event: LoggedEvent): readonly Sentence[] {
     switch (event.kind) {
       case 'work':
-        if (event.step === 'goal') requesters.set(event.space, event.agent);
+        if (event.step === 'goal' && typeof event.agent === 'string')
+          requesters.set(event.space, event.agent);
         return describeWork(event);
       case 'decision-opened':
       case 'ballot-cast':

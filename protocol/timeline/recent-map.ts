@@ -11,5 +11,5 @@ interface RecentMap<Value> {
 }
 
 /** A map that forgets its oldest keys, because a timeline may be followed for months. */
-export const createRecentMap = <Value>(): RecentMap<Value> =>
-  new LRUCache<string, Value & {}>({ maxSize: keysMax, sizeCalculation: () => 1 });
+export const createRecentMap = <Value extends NonNullable<unknown>>(): RecentMap<Value> =>
+  new LRUCache<string, Value>({ maxSize: keysMax, sizeCalculation: () => 1 });

@@ -13,16 +13,19 @@ test('a share names an uncertain guess, and searches and queries in the stated e
   const machine = new ServiceMachine(makeFolder());
   onTestFinished(async () => void (await machine.try('down')));
   writeFileSync(machine.write('depots/towns.csv', ''), table);
+  writeFileSync(machine.write('depots/note.txt', ''), iconv.encode('Go to Muş\n', 'windows-1254'));
   await machine.run('up', ...(await ownPortFlags()));
 
   await machine.run('add', 'depots');
   await machine.untilPart('depots', ({ summary }) => /uncertain encoding.*towns\.csv/.test(summary ?? ''));
   expect(await machine.run('query', 'FROM towns')).not.toContain('Kaş');
+  expect(await machine.run('query', 'SELECT text FROM lines')).not.toContain('Muş');
   expect(await machine.try('add', 'depots', '--encoding', 'klingon')).toMatchObject({ code: 2 });
 
   await machine.run('add', 'depots', '--encoding', 'windows-1254');
   await machine.untilOutput(/Kaş/, 'search', 'north depot');
   await machine.untilOutput(/Kaş/, 'query', 'FROM towns');
+  expect(await machine.run('query', 'SELECT text FROM lines')).toContain('Muş');
   await machine.untilPart('depots', ({ summary }) => summary?.includes('uncertain') === false);
 });
 

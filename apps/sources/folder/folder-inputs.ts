@@ -19,6 +19,7 @@ export interface FolderInputsInit extends ShareRules, GapRules {
   readonly folder: string;
   readonly include: readonly Inclusion[];
   readonly converters?: Converters | undefined;
+  readonly encoding?: string | undefined;
   readonly classify: (files: readonly ListedFile[]) => ClassifiedFile[];
 }
 
@@ -87,7 +88,7 @@ export function openFolderInputs(init: FolderInputsInit) {
 const isLog = (input: Input) => input.kind === 'log';
 
 function takeSnapshot(init: FolderInputsInit) {
-  const { folder, exclude, agentFolder, isFile, include, converters = {} } = init;
+  const { folder, exclude, agentFolder, isFile, include, converters = {}, encoding } = init;
   const startMs = Date.now();
   const listing = listFolder(folder, undefined, { exclude, agentFolder, isFile, include });
   const readTimes = () => listing.folders.map((path) => stat(path)?.mtimeMs ?? 0);
@@ -102,8 +103,8 @@ function takeSnapshot(init: FolderInputsInit) {
     .filter(({ file }) => !Object.hasOwn(converters, extname(file).slice(1).toLowerCase()))
     .flatMap(({ file, path, modifiedAtMs }): Input[] => {
       if (tableName.test(file) || parquetName.test(file))
-        return [{ kind: 'table', file, path, modifiedAtMs }];
-      return isPlainText(file) ? [{ kind: 'text', file, path, modifiedAtMs }] : [];
+        return [{ kind: 'table', file, path, modifiedAtMs, encoding }];
+      return isPlainText(file) ? [{ kind: 'text', file, path, modifiedAtMs, encoding }] : [];
     });
 
   const included = found.filter(({ needs }) => needs === undefined || include.includes(needs));

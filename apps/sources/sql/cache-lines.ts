@@ -57,7 +57,7 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
 
   for (const { input } of sized.filter((one) => !isSmall(one)))
     try {
-      const listKey = createKey(input.file, input.path && readStamp(input.path));
+      const listKey = createKey(input.file, input.path && stampOf(input));
       segments.push(...(await cacheFile(input, listKey, context)));
       keys.push(listKey);
     } catch (error) {
@@ -142,7 +142,7 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
 
 async function cachePack(kind: string, inputs: readonly Input[], context: QueryContext): Promise<Segment> {
   const { cache, order } = context;
-  const stamps = inputs.map(({ file, path }) => `${file} ${readStamp(path!)}`).sort();
+  const stamps = inputs.map((input) => `${input.file} ${stampOf(input)}`).sort();
   // No file has such a name, so the group is forgotten whenever the share's files change.
   const key = createKey(`/${kind}${order.request.path === undefined ? '' : '/some'}`, stamps);
   const known = cache.readFacts<Segment>(key);
@@ -164,4 +164,9 @@ async function cachePack(kind: string, inputs: readonly Input[], context: QueryC
   const segment = { key, rowsKey: key, shape: fullShape, path: cache.pathOf(key), facts, gaps };
   cache.writeFacts(key, segment);
   return segment;
+}
+
+/** Another encoding gives other lines. */
+function stampOf({ path, encoding }: Input): string {
+  return encoding === undefined ? readStamp(path!) : `${readStamp(path!)} ${encoding}`;
 }
