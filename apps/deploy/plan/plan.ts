@@ -63,7 +63,7 @@ const deploymentSchema = z.object({
   /** These two are only in the signed plan. @see hideEnvironment */
   ownGraphEnvironment: z.string().regex(environmentPattern).optional(),
   ownLabel: nameSchema.optional(),
-  /** Lets the admitted passes certify replicas as instances. A plan of 0.6.0 has none. */
+  /** Lets the admitted passes certify replicas as instances. A stored plan of 0.6.0 has none. */
   grant: grantSchema.optional(),
   lastVersion: z.int().min(0),
   /** The newest first. A removed deployment has none. */
