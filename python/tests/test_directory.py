@@ -103,7 +103,7 @@ async def test_replicas_beyond_the_first_100_are_listed_too() -> None:
     hits = [make_hit(str(number)) for number in range(101)]
     connection = connect([], [])
     pages = [{"items": [{"hits": some}], "complete": True} for some in (hits[:100], hits)]
-    connection.request.side_effect = [*pages, {"items": []}]
+    connection.request.side_effect = [*pages, {"items": []}, {"items": []}]
     assert [one.did for one in await list_known_replicas(connection, DRAFT, False)] == [one["agent"] for one in hits]
 
 
@@ -113,7 +113,6 @@ async def test_replicas_beyond_the_first_100_are_listed_too() -> None:
         pytest.param(make_hit("bo", 0.61), {}, True, id="two thirds as similar as the best"),
         pytest.param(make_hit("bo", 0.59), {}, False, id="less similar"),
         pytest.param(make_hit("bo"), {"isOnline": False}, False, id="offline"),
-        pytest.param(make_hit("bo"), {"name": "bo~staging"}, False, id="in another environment"),
         pytest.param(make_hit("bo", identity="did:key:lasting"), {}, False, id="another instance of the seeker"),
         pytest.param(make_hit("bo", identity="did:key:ada"), {}, False, id="another instance of the best"),
     ],

@@ -32,3 +32,10 @@ def test_a_stored_step_names_a_class_as_earlier_releases_do(value: object, kind:
     packed = _pack(value)
     assert packed[0] == kind
     assert _unpack(packed, None) == value
+
+
+def test_a_stored_step_may_lack_newer_fields_or_have_them_aside() -> None:
+    empty = ["dict", {}]
+    stored = ["ampmesh.calls:Coalition", {"results": empty, "workers": empty}, {"receipt": ["dict", {"mesh": "a"}]}]
+    read = _unpack(stored, None)
+    assert (read.price, read.receipt) == (None, {"mesh": "a"})

@@ -34,7 +34,10 @@ async def test_a_call_moves_only_to_a_known_healthy_replica(
     suggestions: Message, health_of_b: Message, path: str
 ) -> None:
     connection = make_connection()
-    replicas = [Replica("a", "a", {}, is_here=True), Replica("b", "b", {}, health=health_of_b)]
+    replicas = [
+        Replica("a", "a", {}, is_here=True, needs_mail=True),
+        Replica("b", "b", {}, health=health_of_b, needs_mail=True),
+    ]
     visits: list[tuple[str, float]] = []
 
     async def send(replica: Replica, seconds_left: float, scope: str | None) -> None:

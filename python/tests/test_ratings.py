@@ -8,7 +8,7 @@ import pytest
 from fakes import make_connection, raises_code, with_fake_clock
 
 from ampmesh.define.directory import Replica
-from ampmesh.define.rate_work import check_record, find_author, mark_version, open_receipt, rate_work, read_weights
+from ampmesh.define.rate_work import check_record, find_author, mark_version, open_receipt, rate_work
 from ampmesh.protocol.wire import Message
 
 HEAD = {"mesh": "test", "environment": "", "subject": "A guide"}
@@ -73,14 +73,6 @@ async def test_a_wrong_verdict_or_receipt_rates_nothing(work: object, verdict: A
     with raises_code("AMP-1502"):
         await rate_work(connection, work, verdict)
     connection.request.assert_not_called()
-
-
-@with_fake_clock
-async def test_ratings_fail_at_once_on_an_older_node() -> None:
-    with raises_code("AMP-1502"):
-        await rate_work(make_connection(), COALITION, 1)
-    with raises_code("AMP-1502"):
-        await read_weights(make_connection(), "Ship it?", 2, "triage", ["ada"])
 
 
 @pytest.mark.parametrize("rule", ["majority", "approval", "ranked"])

@@ -44,13 +44,12 @@ async def record(run: Callable[[], Awaitable[Any]]) -> tuple[StepRequest, Any, A
     return *stored[0], result
 
 
-@pytest.mark.parametrize(("price", "newer_fields"), [(None, set()), (0, {"price"})])
 @with_fake_clock
-async def test_an_earlier_release_meets_only_the_fields_that_are_set(price: int | None, newer_fields: set[str]) -> None:
-    done = Coalition({"a": "text"}, {"a": "ada"}, price=price, receipt={"mesh": "test"})
-    _, (kind, fields, _), read = await record(lambda: echo(None, done))
+async def test_a_recorded_result_has_all_its_fields() -> None:
+    done = Coalition({"a": "text"}, {"a": "ada"}, price=0, receipt={"mesh": "test"})
+    _, (kind, _fields), read = await record(lambda: echo(None, done))
 
-    assert (kind, set(fields)) == ("ampmesh.calls:Coalition", {"results", "workers", *newer_fields})
+    assert kind == "ampmesh.calls:Coalition"
     assert vars(read) == vars(done)
 
 

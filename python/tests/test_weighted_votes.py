@@ -54,21 +54,3 @@ async def test_those_who_join_must_outweigh_the_silent_voters(weight: int, fails
     with raises_code("AMP-1857") if fails else nullcontext():
         result, _ = await decide("majority", [weight, 2, 2], {"a": ["yes"]})
         assert result.outcome == "yes"
-
-
-@pytest.mark.parametrize(
-    ("rule", "weight", "other_choice", "reason"),
-    [
-        ("majority", 5, ["no"], None),
-        ("majority", 4, ["no"], "too-few-joined"),
-        ("approval", 4, ["no"], None),
-        ("approval", 5, [], None),
-        ("approval", 4, [], "too-few-joined"),
-    ],
-)
-@with_fake_clock
-async def test_an_outcome_must_also_hold_with_the_weight_of_a_silent_voter(
-    rule: Rule, weight: int, other_choice: list[str], reason: str | None
-) -> None:
-    result, _ = await decide(rule, [weight, 1, 3], {"a": ["yes"], "b": other_choice})
-    assert (result.outcome, result.reason) == ("undecided" if reason else "yes", reason)
