@@ -136,7 +136,7 @@ export function addServiceCommands(program: Command): void {
     .action(async (target, flags) => (await import('../service/add.ts')).add(target, flags));
   addPart.option(
     '--force',
-    'accept names of people and groups that the mesh does not know yet, and a folder that resembles a missing private one',
+    'accept names of people and groups that the mesh does not know yet, an exclusion that matches no file yet, and a folder that resembles a missing private one',
   );
   addPart.option(
     '--daily <count>',
@@ -164,7 +164,8 @@ export function addServiceCommands(program: Command): void {
   groupFlags(addPart, {
     'What to share': 'name dry-run include exclude tables mask unmask files',
     'Who may use it': 'with open readers hosted daily keep-log',
-    'How files are read': 'zone time-format log-format accept convert summary embeddings embeddings-model',
+    'How files are read':
+      'encoding zone time-format log-format accept convert summary embeddings embeddings-model',
     'Commands, tools and models': 'source mcp env key only',
   });
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readBackupList, restoreBackup } from '../../cli/backup-folder.ts';
 import { createNodeLog } from '../../cli/log.ts';
 import { type MessageId, openMemory } from '../../client.ts';
-import { migrateStore } from '../../node/adapters/store-formats.ts';
+import { migrateStore } from '../../migrations/store-formats.ts';
 import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
@@ -66,6 +66,7 @@ test('compact frees disk space, removes old files and superseded history, and ke
   const [old, fresh] = await Promise.all(
     ['old', 'fresh'].map((text) => ann.blobs.put(text, 'text/plain', Buffer.from(text))),
   );
+  await ann.send({ type: 'question', to: ann.did, content: 'Seen?', attachments: [old!, fresh!] });
   utimesSync(join(mesh.folder, 'n0/blobs', old!.sha256), 1, 1);
   const compact = async (...flags: string[]) =>
     JSON.parse((await runCommand(node, 'compact', '--json', ...flags)).text);

@@ -12,8 +12,10 @@ const withOwnMesh = [
   'auction',
   'belief_faults',
   'beliefs',
+  'bounds',
   'calls',
   'chains',
+  'chat_spans',
   'check_outages',
   'checks',
   'claims',
@@ -92,7 +94,7 @@ describe('with the development tools', () => {
   test('pytest passes the tests of the model client', async () => {
     const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
     const chosen = isGate ? ['-k', 'each_kind_of_call or (replays and chat and True-0.15)'] : [];
-    const files = ['model_client', 'same_result'].map((name) => `source/tests/test_${name}.py`);
+    const files = ['model_client', 'same_result', 'chat_spans'].map((name) => `source/tests/test_${name}.py`);
     const words = ['-m', 'pytest', '-q', command, ...chosen, ...files];
     const { code, stdout } = await launch([venv.python, ...words]).ended;
     expect(code, stdout).toBe(0);
