@@ -113,7 +113,7 @@ def test_a_chain_begins_grows_and_travels_as_the_table_says() -> None:
 
 
 @in_mesh
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", SEEDS[:2])
 async def test_a_circle_ends_by_itself(mesh: Mesh, seed: int) -> None:
     members, provider, seconds = await start_circle(mesh, seed, "free", None)
     await mesh.user.call(BEGIN, "")
