@@ -1,4 +1,6 @@
 /** Assembles what decides on a node's files, and what transfers them. */
+
+import { guardStoredFiles } from '../../migrations/stored-files.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -7,7 +9,6 @@ import { type BlobExchangeInit, createBlobExchange } from './blob-exchange.ts';
 import { chooseBlobPeers } from './blob-peers.ts';
 import type { BlobStore } from './blob-store.ts';
 import { openFileUses } from './file-uses.ts';
-import { guardStoredFiles } from './guard-stored-files.ts';
 import type { ValueStore } from './value-store.ts';
 
 interface BlobComponents {

@@ -17,6 +17,7 @@ import {
   openPrivatePlaces,
 } from '../../apps/documents/host/private-places.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import { writeOutGrants } from '../../migrations/service-grants.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -51,7 +52,6 @@ import {
   saveServiceVariables,
 } from './service-file.ts';
 import { defaultOwner, nameOfMachine } from './supervisor.ts';
-import { writeOutGrants } from './write-out-grants.ts';
 
 /** How long adding waits for a part to start. Indexing is not waited for. */
 const startMs = 20_000;

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
 import { describeFailure } from '../../apps/host/backoff.ts';
+import { writeOutGrants } from '../../migrations/service-grants.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { unlessDiskFull } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
@@ -17,7 +18,6 @@ import { watchRemovedParts } from './forget-removed.ts';
 import { controlSocket, environmentFile, hasService, serviceFile } from './service-client.ts';
 import { openServiceLog } from './service-log.ts';
 import { Supervisor } from './supervisor.ts';
-import { writeOutGrants } from './write-out-grants.ts';
 
 /** Files are polled, because editors replace them and network file systems send no events. */
 const pollMs = 2_000;

@@ -189,6 +189,9 @@ test('after tighten, secrets, budgets and audiences are those of a new mesh', {
   expect((await server.try('search', 'settlement')).said).not.toContain('48000');
   await laptop.untilOutput(/28 days/, 'search', 'days of leave');
   await laptop.untilOutput(/70000/, 'search', 'What does Bob earn?');
+  expect((await callNode(laptop, '/skills/chat?key=ada', { method: 'POST', body: 'Hello' })).status).toBe(
+    403,
+  );
   expect(await callSkill(office, 'chat?key=bob', 'three')).toBe('one two three');
   expect(await readMembers()).toEqual(members);
 });
