@@ -101,6 +101,8 @@ export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | un
 
 /** Among the `guarantees` of a capability that may have effects. A tag would change its embedding. */
 export const effectsMark = 'amp/effects';
+/** Among the tags of a skill that is named after its agent. Only its name finds it, because the agent describes itself. */
+export const agentSkillTag = 'amp/agent';
 /** Part of the capability version of a program that does not repeat an interrupted task. */
 export const atMostOnceVersion = 'at-most-once';
 
