@@ -158,3 +158,13 @@ test('a node without a key refuses an address beyond loopback', async () => {
   expect(code).toBe(2);
   expect(said).toContain('--open');
 });
+
+test('tighten makes a mesh invite-only that an upgrade has left open', async () => {
+  // A real one would listen beyond loopback. `server/open-mesh.test.ts` shows that it gets this record.
+  office.write('.ampmesh/node/inherited-grants.json', '{"open":true}');
+  await office.run('mesh', 'open');
+
+  const { grants } = JSON.parse(await office.run('access', 'tighten', '--yes', '--json'));
+  expect(grants).toMatchObject([{ kind: 'mesh' }]);
+  expect(JSON.parse(await office.run('mesh', 'members', '--json')).invitedOnly).toBe(true);
+});
