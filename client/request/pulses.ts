@@ -8,12 +8,15 @@ import { makeId } from '../connection/index.ts';
 export const pulseMs = 5_000;
 /** Two heartbeats may be lost. */
 export const pulseLeaseMs = 3 * pulseMs;
+/** The other end may only be overloaded. If thousands of questions were repeated at once, it would stay so. */
+const abortsMax = 100;
+const abortMs = 1_000;
 
 /** Aborts its holders unless it is renewed in time. It has no timer while it has no holder. */
 class Lease {
   readonly #holders = new Set<AbortController>();
   readonly #onFree: () => void;
-  #timer: ReturnType<typeof setInterval> | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(onFree: () => void) {
     this.#onFree = onFree;
@@ -21,10 +24,15 @@ class Lease {
   }
 
   renew(): void {
-    clearInterval(this.#timer);
-    this.#timer = setInterval(() => {
-      for (const holder of this.#holders) holder.abort();
-    }, pulseLeaseMs);
+    this.#expireIn(pulseLeaseMs);
+  }
+
+  #expireIn(ms: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => {
+      this.#expireIn(abortMs);
+      for (const holder of this.#holders.values().take(abortsMax)) holder.abort();
+    }, ms);
   }
 
   async hold<Value>(signal: AbortSignal, wait: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
@@ -35,7 +43,7 @@ class Lease {
     } finally {
       this.#holders.delete(holder);
       if (this.#holders.size === 0) {
-        clearInterval(this.#timer);
+        clearTimeout(this.#timer);
         this.#onFree();
       }
     }

@@ -27,6 +27,8 @@ class RequestListeners:
 
     def __init__(self, outgoing: OutgoingCalls) -> None:
         self.connection = outgoing.connection
+        self.retrying_count = 0
+        """The questions of this agent that wait to be repeated."""
         self._outgoing = outgoing
         # Callers that share an idempotency key share an id.
         self._by_id: dict[str, list[Listener]] = {}

@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 from collections.abc import Awaitable, Callable, Coroutine
+from itertools import islice
 from typing import Any
 
 from ..protocol.wire import Message, new_id
@@ -10,6 +11,8 @@ from ..protocol.wire import Message, new_id
 PULSE_SECONDS = 5
 # Two heartbeats may be lost.
 PULSE_LEASE_SECONDS = 3 * PULSE_SECONDS
+# The other end may only be overloaded. If thousands of questions were repeated at once, it would stay so.
+RELEASES_PER_SECOND = 100
 
 Replying = Coroutine[Any, Any, Message]
 
@@ -33,8 +36,8 @@ class Holders:
             self._tasks.discard(task)
             task.cancel()
 
-    def release(self) -> None:
-        for task in self._tasks:
+    def release(self, count: int | None = None) -> None:
+        for task in islice(self._tasks, count):
             task.cancel()
 
 
@@ -52,8 +55,8 @@ class _Lease(Holders):
         self.timer = asyncio.get_running_loop().call_later(PULSE_LEASE_SECONDS, self._expire)
 
     def _expire(self) -> None:
-        self.release()
-        self.renew()
+        self.release(RELEASES_PER_SECOND)
+        self.timer = asyncio.get_running_loop().call_later(1, self._expire)
 
 
 class Pulses:

@@ -19,6 +19,8 @@ ASKING_SECONDS = 3600
 LEASE_SECONDS = 10
 # No event tells that a listener is back.
 RETRY_SECONDS = 1
+# For all questions of an agent, so that thousands do not overload a listener that is only slow.
+RETRIES_PER_SECOND = 100
 # A listener that has crashed never answers, and the asker's key or lock would stay blocked for an hour.
 LOST_SECONDS_WITH_KEY, LOST_SECONDS = 30, 300
 QUESTIONS_MAX = 1000
@@ -76,7 +78,11 @@ async def ask_up(listeners: RequestListeners, to: ListenerAddress, question: Mes
             case "closed":
                 raise AmpError("AMP-1407", "The caller that took questions no longer waits.")
             case state if state != "open":
-                await asyncio.sleep(RETRY_SECONDS)
+                listeners.retrying_count += 1
+                try:
+                    await asyncio.sleep(max(RETRY_SECONDS, listeners.retrying_count / RETRIES_PER_SECOND))
+                finally:
+                    listeners.retrying_count -= 1
 
 
 @dataclass(eq=False)
