@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readJoinLink } from '../../server/join-link.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { answerInTerminal, askModel, callSkill, probeSource, startPaidProvider } from './setup.ts';
 
@@ -117,10 +118,43 @@ describe('invitations and shares', () => {
     expect(await office.run('add', 'handbook', '--files')).toContain('open to the whole mesh');
   });
 
+  test('a share that is removed and added again keeps its exclusions', async () => {
+    office.write('menu/recipes/secret.md', 'Add more salt.');
+    await office.run('add', 'menu', '--exclude', 'recipes/');
+    await office.run('remove', 'menu');
+
+    const preview = JSON.parse(await office.run('add', 'menu', '--dry-run', '--json'));
+    expect(preview.files).toMatchObject([{ file: 'text.md' }]);
+    expect((await office.try('add', 'menu', '--open')).said).toContain('Excluded: recipes/');
+  });
+
   test('what the owner has chosen is no grant of an upgrade', async () => {
     expect(JSON.parse(await office.run('access', 'tighten', '--json'))).toEqual({
       grants: [],
       isApplied: false,
     });
   });
+});
+
+test('init creates a swarm key, unless it gets --open', async () => {
+  const init = async (folder: string, ...flags: string[]) =>
+    readJoinLink(JSON.parse(await office.run('init', '--dir', folder, '--json', ...flags)).link);
+
+  expect((await init('closed')).swarmKey).toMatch(/^[\da-f]{64}$/);
+  expect((await init('open', '--open')).swarmKey).toBeUndefined();
+  expect(readFileSync(join(office.home, 'open/ampmesh.yaml'), 'utf8')).toContain('open: true');
+});
+
+test('a node without a key refuses an address beyond loopback', async () => {
+  const { code, said } = await office.try(
+    'node',
+    '--data',
+    'lone',
+    '--port',
+    '0',
+    '--listen',
+    '/ip4/198.51.100.1/tcp/0',
+  );
+  expect(code).toBe(2);
+  expect(said).toContain('--open');
 });

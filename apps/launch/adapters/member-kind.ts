@@ -3,7 +3,7 @@
  * each task.
  */
 
-import { serveWork } from '../../../client/define/index.ts';
+import { serveAsSkill } from '../../../client/define/index.ts';
 import {
   findOwnSkills,
   offerAsCoder,
@@ -11,6 +11,7 @@ import {
   plainConfidence,
   reasonOf,
   repeatedTaskNotice,
+  reportUnknown,
   sendOrReport,
   type TeamContent,
   unknownOutcomeReason,
@@ -21,9 +22,9 @@ import { offerForAsks } from '../../../client/work/index.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import { atMostOnceVersion, effectsTag } from '../../../protocol/own-marks.ts';
+import { atMostOnceVersion, effectsMark } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
-import { notifyRequester, recordStart } from './interrupted-tasks.ts';
+import { notifyRequester, recordEnd, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
 import { withTaskFolder } from './task-folder.ts';
 import type { OutsideTask, OutsideWorker } from './worker-types.ts';
@@ -43,8 +44,6 @@ export interface MemberInit {
   readonly isVoter?: boolean | undefined;
 }
 
-const effectsSummary = 'may have effects, so a question must name it. Otherwise mark it as read-only';
-
 export function kindOfMember(
   worker: OutsideWorker,
   can: readonly string[],
@@ -54,14 +53,14 @@ export function kindOfMember(
   const hasEffects = !isPure && !isReadOnly;
   // Removing --pure changes the version, so answers that were cached until then are not reused.
   const version = { name: isPure ? 'pure' : hasEffects ? atMostOnceVersion : 'read-only', trafficShare: 1 };
-  const tags = [...(isIdempotent ? [idempotentTag] : []), ...(hasEffects ? [effectsTag] : [])];
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({
       capability: `can-${at}`,
       text,
       version,
-      ...(tags.length > 0 && { tags }),
+      ...(isIdempotent && { tags: [idempotentTag] }),
+      ...(hasEffects && { guarantees: [effectsMark] }),
     })),
     // A follow-up such as "Use euros" resembles no capability, so a coding agent receives all requests.
     threshold: findObstacle === undefined ? threshold * wakeShare : 0,
@@ -73,21 +72,30 @@ export function kindOfMember(
           if (skills.length === 0 && called.length > 0) return { refuse: 'nothing that I announced' };
           return { skills, confidence: plainConfidence, quality: plainConfidence };
         },
-        work(work) {
+        async work(work) {
+          // The program may have a provider of its own.
+          await reportUnknown(agent);
           if (recordStart(seat, work)) {
             if (hasEffects && !isIdempotent) throw new Error(unknownOutcomeReason);
             notifyRequester(agent, work, repeatedTaskNotice);
           }
-          return doTask(worker, work, seat);
+          return doTask(worker, work, seat).finally(() => recordEnd(seat, work));
         },
       };
-      const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
+      const service = serveAsSkill(agent, handler, {
+        description: can[0] ?? worker.name,
+        readOnly: !hasEffects,
+        idempotent: isIdempotent || !hasEffects,
+        concurrencyMax: worker.concurrencyMax,
+        store,
+        warn,
+      });
+      service.announce();
       const stopOffering = hasEffects
         ? offerIfNamed(agent)
         : findObstacle === undefined
           ? offerForAsks(agent, threshold, isPure)
-          : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => service.runningCount > 0 });
-      if (hasEffects) seat.onHealth?.({ summary: effectsSummary });
+          : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => !service.isIdle() });
       const votes = serveVotes(worker, seat, isVoter);
       seat.onDrain(async () => {
         stopOffering();

@@ -3,6 +3,8 @@
 import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { reasonOf } from '../../../client/internal.ts';
+import { openRule } from '../../../migrations/folder-audience.ts';
+import { inferFormats } from '../../../migrations/share-consent.ts';
 import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { embedderFeature } from '../../../protocol/own-marks.ts';
@@ -21,12 +23,11 @@ import {
 } from '../../documents/host/announce-summary.ts';
 import { openDailyBudget } from '../../documents/host/daily-budget.ts';
 import { summariseMasked } from '../../documents/host/describe-masked.ts';
-import { describeShare } from '../../documents/host/describe-share.ts';
+import { describeGuesses, describeShare } from '../../documents/host/describe-share.ts';
 import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from '../../documents/host/erase-text.ts';
 import type { Converters } from '../../documents/host/extract/extracted.ts';
 import { FolderIndex, type InPlaceFiles } from '../../documents/host/folder-index.ts';
 import { markFileOf } from '../../documents/host/folder-presence.ts';
-import { openRule } from '../../documents/host/open-rule.ts';
 import { PassageIndex } from '../../documents/host/passage-index.ts';
 import { findEnclosingRule } from '../../documents/host/private-places.ts';
 import { isDamage } from '../../documents/host/search/database.ts';
@@ -35,7 +36,6 @@ import { rememberPlace } from '../../host/release/registry.ts';
 import { hasLogName } from '../../host/release/rotations.ts';
 import { openConsentFile } from '../consent/consent-file.ts';
 import { adviseOnWaiting } from '../consent/describe-waiting.ts';
-import { inferFormats } from '../consent/formats.ts';
 import { readExitInit } from '../serve/open-exit.ts';
 import { type FolderRecords, openFolderRecords } from './folder-records.ts';
 import type { Inclusion } from './inclusions.ts';
@@ -83,6 +83,8 @@ export interface Knowledge {
   /** Files whose gaps do not make a result incomplete, as patterns of a `.gitignore` file. */
   readonly accept?: readonly string[] | undefined;
   readonly converters?: Converters | undefined;
+  /** The encoding of text files that are not in Unicode. @default a guess for each file */
+  readonly encoding?: string | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
 }
@@ -164,6 +166,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       describeShare(index.size, index.files(), unread),
       ...(records?.describe() ?? []),
       ...summariseMasked([...masked, ...(records?.listMasked() ?? [])]),
+      ...describeGuesses(index.unread()),
     ].join(', ');
     announceRecords(
       agent,
@@ -241,6 +244,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     include: knowledge.include,
     isFile: knowledge.isFile,
     converters: knowledge.converters,
+    encoding: knowledge.encoding,
     exclude: knowledge.exclude,
     unmask: knowledge.unmask,
     index,
