@@ -21,7 +21,9 @@ export function createNodeModules(
   refuse: RefuseCall,
   replaced: Readonly<Record<string, object>>,
 ): (id: string) => object {
-  const own: Readonly<Record<string, object>> = { fs: outside.files, process: { env: outside.env } };
+  // Without `nextTick`, the client batches its frames in microtasks, which run in virtual time.
+  const ownProcess = { env: outside.env, nextTick: undefined };
+  const own: Readonly<Record<string, object>> = { fs: outside.files, process: ownProcess };
   const made = new Map<string, object>();
   return (id) => {
     const name = id.replace(/^node:/, '');
