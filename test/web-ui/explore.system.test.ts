@@ -217,10 +217,15 @@ test.skipIf(!hasChromium)(
 
     // A change of the window runs the statement that is shown, and its grouping column is the label.
     await page.getByRole('checkbox', { name: /each source/ }).uncheck();
-    await page.getByRole('textbox', { name: /SQL/ }).fill('SELECT count(*) n, 1000 + x y FROM range(2) t(x) GROUP BY 2');
-    await page.getByRole('combobox', { name: /time|window/i }).selectOption({ label: 'Last 24 hours' });
+    await page
+      .getByRole('textbox', { name: /SQL/ })
+      .fill('SELECT count(*) n, 1000 + x y FROM range(2) t(x) GROUP BY 2');
+    await page.getByRole('button', { name: /Time window/ }).click();
+    await page.getByText('Last 24 hours').click();
     await see('2 rows.');
-    expect(new URLSearchParams(page.url().split('?')[1]).get('sql')).toContain('GROUP BY 2');
+    expect(await page.locator('.bars .cut').allTextContents()).toEqual(
+      expect.arrayContaining(['1000', '1001']),
+    );
 
     const flood = (count: number) =>
       appendFileSync(logOf(2), `${new Date().toISOString()} WARN flood of the queue\n`.repeat(count));
