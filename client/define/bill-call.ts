@@ -4,7 +4,7 @@ import { nothingSpent, type Usage } from '../../protocol/models/thinking.ts';
 import { type CallRequest, startSpan } from '../calls/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { awaitListener } from './await-listener.ts';
-import type { Route, Stage } from './call-stages.ts';
+import type { Route, Stage } from './call-route.ts';
 import type { CallOptions, CallOutput } from './keyed/call-by-key.ts';
 import { openAccount } from './llm/open-account.ts';
 
@@ -28,8 +28,9 @@ export function createBillStages(
       within: options.within,
       ledger: options.ledger,
     });
-    // The keepers hold a call with a key. Any other call ends with this attempt, and may have gone on spending.
-    const isLasting = options.key !== undefined;
+    // The keepers hold a call with a key, and a workflow's next runner has the same DID. Any other call ends with this
+    // attempt, and may have gone on spending.
+    const isLasting = (options.key ?? options.ledger) !== undefined;
     if (!isLasting && (options.within?.journal.init.task.attempt ?? 1) > 1)
       own.account.addUnknown(agent.name);
 

@@ -1,7 +1,7 @@
 /** Checks a call's input and output against the caller's definition of the skill, and rebuilds its declared errors. */
 import { AmpError } from '../../protocol/errors.ts';
 import type { CallRequest } from '../calls/index.ts';
-import type { Route } from './call-stages.ts';
+import type { Route } from './call-route.ts';
 import type { CallOptions, CallOutput } from './keyed/call-by-key.ts';
 import { adapt, parse, toJsonSchema } from './schema.ts';
 import type { SkillInit } from './types.ts';

@@ -2,7 +2,7 @@
 import { AmpError } from '../errors.ts';
 
 /** The version in package.json; `test/cluster/upgrade.test.ts` keeps the two equal. */
-export const release = '0.12.0';
+export const release = '0.13.0';
 
 /** States the release in a `join` and a `welcome`. It is a feature, because a `join` may have no unknown field. */
 export const releaseFeature = `release/${release}`;

@@ -1,13 +1,12 @@
 /** Agents with what they announce to the whole mesh, their record and their costs. */
 
-import { isAgentSkill } from '../../discovery/capability-record.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
 import { limits } from '../../protocol/limits.ts';
-import { toolsTag } from '../../protocol/own-marks.ts';
+import { agentSkillTag, toolsTag } from '../../protocol/own-marks.ts';
 import { isSuperseded } from '../../protocol/selection/describe-records.ts';
 import type { AgentDetail, ShownAgents, ShownProof, ShownTrackRecord } from './browser/api-types.ts';
 import { type JobViews, maySeeMessages } from './jobs.ts';
@@ -19,7 +18,10 @@ import type { Traffic } from './traffic.ts';
 export const listPublic = ({ peer }: Observability) =>
   [...peer.capabilities.index.records()]
     .map(({ body }) => body)
-    .filter((one) => one.audience === 'mesh' && !isProofCapability(one.capability) && !isAgentSkill(one));
+    .filter(
+      (one) =>
+        one.audience === 'mesh' && !isProofCapability(one.capability) && !one.tags?.includes(agentSkillTag),
+    );
 
 export function showAgents(
   observability: Observability,

@@ -3,7 +3,6 @@
  * each task.
  */
 
-import { serveAsSkill } from '../../../client/define/index.ts';
 import {
   findOwnSkills,
   offerAsCoder,
@@ -13,6 +12,7 @@ import {
   repeatedTaskNotice,
   reportUnknown,
   sendOrReport,
+  serveAsSkill,
   type TeamContent,
   unknownOutcomeReason,
   wakeShare,

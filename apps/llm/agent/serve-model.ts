@@ -1,8 +1,8 @@
 /** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import { serveAsSkill } from '../../../client/define/index.ts';
-import { answerBallots } from '../../../client/internal.ts';
+
+import { answerBallots, serveAsSkill } from '../../../client/internal.ts';
 import { type Expert, type StopServing, serveJobs } from '../../jobs/job/index.ts';
 import { onDebate } from '../../patterns/index.ts';
 import { answerBroadcasts } from './answer-broadcasts.ts';

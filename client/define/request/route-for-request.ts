@@ -4,7 +4,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import { signalIn } from '../../scope/index.ts';
-import type { Route } from '../call-stages.ts';
+import type { Route } from '../call-route.ts';
 import type { Scope } from '../handler-scope.ts';
 import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
 import { deriveId } from '../keyed/texts.ts';

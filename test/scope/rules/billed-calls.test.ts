@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { CallRequest } from '../../../client/calls/index.ts';
 import { createBillStages } from '../../../client/define/bill-call.ts';
-import { chainStages } from '../../../client/define/call-stages.ts';
+import { chainStages } from '../../../client/define/call-route.ts';
 import type { CallOptions, CallOutput } from '../../../client/define/keyed/call-by-key.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { nothingSpent, readAccount, type Usage } from '../../../protocol/models/thinking.ts';
