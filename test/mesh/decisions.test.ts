@@ -242,7 +242,7 @@ describe('a decision that the asker counts', () => {
   test('a tie goes to the leader whom the ballots trust', () => {
     const mesh = createSimMesh(2, 13);
     const agents = gather(mesh);
-    ask(mesh, agents[0]!, 'majority');
+    ask(mesh, agents[0]!, 'majority', { tieBreak: true });
     mesh.run(200);
     for (const [at, agent] of agents.entries())
       agent.send({ type: 'vote', decision, choice: [options[at]], leader: agents[1]!.did });

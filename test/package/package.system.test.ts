@@ -58,27 +58,20 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 test('table queries and Parquet files need no further installation', async () => {
   mkdirSync(join(home, 'sales'));
   writeFileSync(join(home, 'sales/orders.csv'), 'item,amount\npump,40\nvalve,2\n');
-  const query = `import { connectAgent, createAgentKey, queryTable } from 'ampmesh/client';
-    const agent = await connectAgent({ nodes: [JSON.parse(process.argv[1])], name: 'asker', key: await createAgentKey() });
-    const sum = queryTable(agent, { file: 'orders.csv', sql: 'SELECT sum(amount) FROM t' });
-    console.log(await sum.then(({ rows }) => JSON.stringify(rows), String));
-    agent.close();`;
   const settings = ['port=0', 'embedder=builtin', 'data=node', 'listen=/ip4/127.0.0.1/tcp/0'];
   await runInstalled('up', '--detach', ...settings.flatMap((one) => ['--set', one]));
   try {
     await runInstalled('add', 'sales');
     await expect.poll(() => runInstalled('status'), { interval: 500 }).toContain('1 file');
     const { httpUrl } = JSON.parse(await runInstalled('status', '--json')).service.node;
-    const token = readFileSync(join(home, 'node/agent-token'), 'utf8').trim();
-    const node = JSON.stringify({ url: `${httpUrl.replace('http', 'ws')}/amp/mesh`, token });
-    const ask = () => run(process.execPath, ['--input-type=module', '-e', query, node]);
-    expect(await ask()).toContain('42');
+    const url = `${httpUrl.replace('http', 'ws')}/amp/mesh`;
+    expect(await runInstalled('query', 'SELECT sum(amount) FROM orders')).toContain('42');
 
     const rows = 'SELECT CASE WHEN range = 17 THEN 987 ELSE 10 + range % 5 END AS amount FROM range(40)';
     await (await DuckDBConnection.create()).run(`COPY (${rows}) TO '${join(home, 'orders.parquet')}'`);
     writeFileSync(join(home, 'cut.parquet'), readFileSync(join(home, 'orders.parquet')).subarray(0, 60));
     const agents = join(modules, 'ampmesh/dist/extras/agents/many.js');
-    const flags = ['--node', JSON.parse(node).url, '--token-file', join(home, 'node/agent-token')];
+    const flags = ['--node', url, '--token-file', join(home, 'node/agent-token')];
     const outliers = spawn(process.execPath, [agents, ...flags, 'outliers'], { stdio: 'ignore' });
     onTestFinished(() => void outliers.kill('SIGKILL'));
     const find = (file: string) => runInstalled('ask', 'Find the outliers', '--attach', file, '--fresh');
@@ -90,7 +83,7 @@ test('table queries and Parquet files need no further installation', async () =>
 });
 
 test(
-  'the exports of 0.5.0 remain, and its running service survives an upgrade in place',
+  'a running service of 0.12.0 survives an upgrade in place',
   () => expectUpgradeInPlace(join(modules, 'ampmesh')),
   600_000,
 );

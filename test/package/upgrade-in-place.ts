@@ -1,6 +1,6 @@
-/** The installed package against release 0.12.0: its exports, and an upgrade of the files below a running service. */
+/** The installed package against release 0.12.0: an upgrade of the files below a running service. */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -25,6 +25,8 @@ export async function expectUpgradeInPlace(installed: string): Promise<void> {
     source,
     `await (await import('./scripts/build-command.ts')).buildCommand(${JSON.stringify(place)}, true)`,
   );
+  // The release needs libraries that the installed package no longer has.
+  symlinkSync(join(source, 'node_modules'), join(place, 'node_modules'));
   machine.command = join(place, 'cli/ampmesh.js');
   const flags = await ownPortFlags();
   await machine.run('up', ...flags);

@@ -20,7 +20,7 @@ function holdVotes() {
   return inCommittee('yes yes no no', {}, async ({ vote, world, peers, chair, voters, start }) => {
     const { certificate: agreement } = await vote({ rule: 'byzantine' });
     const other = findCount((await vote({ rule: 'byzantine' })).certificate)!;
-    const certificate = findCount((await vote()).certificate)!;
+    const certificate = findCount((await vote({ tieBreak: true })).certificate)!;
     const stranger = (await start(0, { name: 'stranger' })).did;
 
     const count = findCount(agreement)!;
