@@ -136,9 +136,7 @@ describe.each(clients)('$name', (client) => {
       expect(await callMesh(client, { model: 'wren', stream }, unstatedTokens)).toEqual(failed);
 
       allow();
-      // After a 400, the node repeats a chat stream without the field that it has added.
-      const isRepeated = step.status === 400 && stream && client === clients[0];
-      const takers = script(step, isRepeated ? step : { text }, { text });
+      const takers = script(step, { text }, { text });
       const fields = { model: 'ampmesh:auto', stream };
       // The model's rest must not end before the next request.
       vi.setSystemTime(Date.now());
