@@ -43,7 +43,10 @@ test.each(cases)('the budget of %s steps holds while their runner moves, with se
 
       // The runner holds the account of a `call` step, and never learns the size of a call that is running when it is lost.
       const lostMax = kind === 'call' ? 100 * poetsPlace : 0;
-      expect({ end, spent: spent.tokens }).toEqual({ end: expect.not.stringMatching('complete'), spent: 1_000 });
+      expect({ end, spent: spent.tokens }).toEqual({
+        end: expect.not.stringMatching('complete'),
+        spent: 1_000,
+      });
       expect(logged).toBeGreaterThanOrEqual(1_000);
       expect(logged).toBeLessThanOrEqual(1_000 + lostMax);
     },

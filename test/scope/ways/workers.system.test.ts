@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openCommandWorker } from '../../../apps/launch/adapters/command-worker.ts';
 import { kindOfMember } from '../../../apps/launch/adapters/member-kind.ts';
 import { openModelKind } from '../../../apps/launch/yaml/llm-agent-kind.ts';
+import type { CallInit } from '../../../client/define/index.ts';
 import { startThinAgent } from '../../../client/thin/index.ts';
 import {
   type AgentDefinition,
@@ -18,7 +19,6 @@ import {
   type RunningAgent,
   startAgents,
 } from '../../../client.ts';
-import type { CallInit } from '../../../client/define/index.ts';
 import { until } from '../../harness/nodes.ts';
 import { openSharedVenv } from '../../python/venv.ts';
 import { type HeldServer, useScene } from '../../sharing/scene.ts';
