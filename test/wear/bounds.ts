@@ -48,7 +48,7 @@ const agentCaches = {
   'client/connection/agent.ts seen': 4_096,
   'client/connection/outbox.ts pendings': 4_096,
   'client/define/auction/make-bids.ts mailed': 1_000,
-  'client/define/auction/part-work.ts recent': 256,
+  'client/patterns/part-spaces.ts recent': 256,
   'client/define/lost-voters.ts choices': 1_000,
   'client/define/serve-skills.ts assignments': callLimits.openMax,
   'client/thinking/report-router.ts closed': 1_000,
