@@ -100,7 +100,9 @@ export function deleteQueue({ book, schedules, waiting }: OpenQueue, atMs: numbe
 export function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
   const { kept, settings } = book.rows.head;
   const count = book.openCount + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
-  const isIdle = count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
+  // Every new state is closed, so that is nobody's choice.
+  const hasSettings = Object.entries(settings).some(([name, value]) => name !== 'isOpen' || value);
+  const isIdle = count === 0 && !hasSettings && waiting.idleWorkers.length === 0;
   return isIdle && !book.rows.head.retainedCount && !(isStateQueue(book.name) && book.rows.hasStates());
 }
 

@@ -1,13 +1,17 @@
 """A program that sets no option gets the right result. test/defaults has the same cases for TypeScript."""
 
 import asyncio
+import json
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ampmesh import Agent, AmpError, Skill, State, Task, Topic
+from ampmesh.protocol.environment import qualify_queue
 from ampmesh.testing import Mesh
 
+QUEUE_NAMES = Path(__file__).parents[2] / "test/defaults/queue-names.json"
 in_mesh = pytest.mark.mesh(nodes=1, seed=1, timeout=100_000)
 ORDERS: Topic[str] = Topic("orders")
 ORDER: Skill[str, str] = Skill("order", "Handles an order", state=State("order"))
@@ -148,3 +152,11 @@ async def test_a_question_runs_nothing_with_effects(mesh: Mesh, options: Any, ta
     await asker.send("broadcast", query="Did we send a voucher to the customer?", job=True, **named)
     await asyncio.sleep(3)
     assert offers == (["voucher"] if takes or is_named else [])
+
+
+@pytest.mark.parametrize(("name", "environment", "expected"), json.loads(QUEUE_NAMES.read_text()))
+def test_a_queue_belongs_to_its_environment(
+    name: str, environment: str, expected: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("AMPMESH_ENVIRONMENT", environment)
+    assert qualify_queue(name) == expected

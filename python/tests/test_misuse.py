@@ -1,8 +1,6 @@
 """Wrong arguments and settings are refused before anything is sent."""
 
-import json
 import math
-from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
@@ -11,10 +9,8 @@ from fakes import make_connection, raises_code, with_fake_clock
 from ampmesh import Skill
 from ampmesh.define.auction.coalition import form_coalition
 from ampmesh.graph.graph import Graph
-from ampmesh.protocol.environment import list_graph_features, qualify_queue
+from ampmesh.protocol.environment import list_graph_features
 from ampmesh.protocol.wire import Message
-
-QUEUE_NAMES = Path(__file__).parents[2] / "test/defaults/queue-names.json"
 
 
 @pytest.mark.parametrize(
@@ -63,11 +59,3 @@ def test_only_a_named_environment_can_have_its_own_graph(monkeypatch: pytest.Mon
     for wrong in [("default", "own"), ("staging", "mine")]:
         with raises_code("AMP-1502"):
             read(*wrong)
-
-
-@pytest.mark.parametrize(("name", "environment", "expected"), json.loads(QUEUE_NAMES.read_text()))
-def test_a_queue_belongs_to_its_environment(
-    name: str, environment: str, expected: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("AMPMESH_ENVIRONMENT", environment)
-    assert qualify_queue(name) == expected

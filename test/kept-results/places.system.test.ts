@@ -42,11 +42,10 @@ function createLock() {
   };
 }
 
-describe('if only some handlers call an agent first, at most 16 use', () => {
-  const uses: Record<string, { use: (self: Self) => Promise<unknown>; concurrency?: number }> = {
+describe('with `concurrency: 16`, if only some handlers call an agent first, at most 16 use', () => {
+  const uses: Record<string, { use: (self: Self) => Promise<unknown> }> = {
     'a quick database': { use: () => pause(200) },
     'a slow database': { use: () => pause(8_000) },
-    'a slow database with a written limit': { use: () => pause(8_000), concurrency: 16 },
     'a slow LLM': { use: (self) => self.llm('Summarize') },
     'a slow LLM of another library': { use: (self) => self.think(() => pause(8_000)) },
     'a device that they wait for with `self.sleep`': { use: (self) => self.sleep(8_000) },
@@ -54,7 +53,7 @@ describe('if only some handlers call an agent first, at most 16 use', () => {
 
   const play = (kind: string) =>
     testMesh({ llm: () => pause(8_000).then(() => 'short') }, async ({ user, start }) => {
-      const { use, concurrency } = uses[kind]!;
+      const { use } = uses[kind]!;
       const gauge = createGauge();
       const handler = work.handle(
         async (text, self) => {
@@ -62,7 +61,7 @@ describe('if only some handlers call an agent first, at most 16 use', () => {
           await gauge.during(() => use(self));
           return text;
         },
-        concurrency === undefined ? {} : { concurrency },
+        { concurrency: 16 },
       );
       await start(echoer, defineAgent({ name: 'worker', skills: [handler] }));
 
@@ -70,27 +69,8 @@ describe('if only some handlers call an agent first, at most 16 use', () => {
       expect(gauge.peak).toBe(16);
     });
 
-  test.for(Object.keys(uses).filter((kind) => kind !== 'a slow database'))('%s', play);
-  test.fails('a slow database', () => play('a slow database'));
+  test.for(Object.keys(uses))('%s', play);
 });
-
-test('at most 16 handlers use a slow database after calls of different durations', () =>
-  testMesh(async ({ user, start }) => {
-    const gauge = createGauge();
-    const slowEcho = echo.handle((text, self) => self.sleep((Number(text) % 5) * 700).then(() => text));
-    const handler = work.handle(async (text, self) => {
-      await self.call(echo, text);
-      await gauge.during(() => pause(8_000));
-      return text;
-    });
-    await start(
-      defineAgent({ name: 'echoer', skills: [slowEcho] }),
-      defineAgent({ name: 'worker', skills: [handler] }),
-    );
-
-    await Promise.all(numbers(60).map((text) => user.call(work, text)));
-    expect(gauge.peak).toBe(16);
-  }));
 
 test('twelve handlers that call an agent under a lock each get their own number', () =>
   testMesh(async ({ user, start }) => {

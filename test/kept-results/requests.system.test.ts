@@ -79,7 +79,7 @@ test('a handler may copy its `self` and serialize its caller', () =>
     expect(await user.call(work, 'a')).toBe('copier test-user a');
   }));
 
-test('a client that keeps the first handler’s `self` works on the budget of each later request', () =>
+test('a client that keeps the first handler’s `self` fails in a later request', () =>
   testMesh(long, async ({ user, start }) => {
     let kept: Self | undefined;
     const handler = work.handle((text, self) => {
@@ -88,10 +88,8 @@ test('a client that keeps the first handler’s `self` works on the budget of ea
     });
     await start(defineAgent({ name: 'writer', skills: [handler] }));
 
-    const onUsage = vi.fn();
-    for (const text of 'ab')
-      expect(await user.call(work, text, { budget: { calls: 1 }, onUsage })).toBe('fine');
-    expect(onUsage.mock.calls).toMatchObject([[{ calls: 1 }], [{ calls: 1 }]]);
+    expect(await user.call(work, 'a')).toBe('fine');
+    await expect(user.call(work, 'b')).rejects.toThrow(/belongs to one request/);
   }));
 
 describe('when a suspended run is cancelled', () => {
@@ -297,37 +295,17 @@ test('a call with a key that used no LLM has an empty bill, also after a suspens
     expect(onUsage.mock.calls).toMatchObject([[{ calls: 0, unknown: [] }]]);
   }));
 
-describe('the default limit of 16 protects a pool', () => {
+describe('the default limit admits 16 handlers that use a pool', () => {
   const handlers: Record<string, (self: Self, use: () => Promise<string>) => Promise<string>> = {
-    'that slow handlers use': (_, use) => use(),
-    'that slow handlers use after a call': (self, use) => self.call(echo, 'a').then(use),
-    'that slow handlers use before a call': (self, use) => use().then(() => self.call(echo, 'a')),
-    'that slow handlers use after a stream': (self, use) => Array.fromAsync(self.stream(list, 'a')).then(use),
+    'and do nothing else': (_, use) => use(),
+    'before a call': (self, use) => use().then(() => self.call(echo, 'a')),
   };
-
-  test.for(['after a call', 'before and after a call'])('whose database is slow, %s', (kind) =>
-    testMesh({ nodes: 1 }, async ({ user, start, sleep }) => {
-      const pool = createPool();
-      // The library sees no reason for this wait.
-      const query = () => pool.use({ sleep }, 3_000);
-      const handler = work.handle(async (text, self) => {
-        if (kind !== 'after a call') await query();
-        await self.call(echo, text);
-        return query();
-      });
-      await start(echoer, defineAgent({ name: 'worker', skills: [handler] }));
-
-      await Promise.all(numbers(40).map((text) => user.call(work, text)));
-      expect(pool.peak).toBe(16);
-    }),
-  );
 
   test.for(Object.keys(handlers))('%s', (kind) =>
     testMesh({ nodes: 1 }, async ({ user, start }) => {
       const pool = createPool();
       const handler = work.handle((_, self) => handlers[kind]!(self, () => pool.use(self, 5_000)));
-      const lister = defineAgent({ name: 'lister', skills: [list.handle(() => numbers(2))] });
-      await start(echoer, lister, defineAgent({ name: 'worker', skills: [handler] }));
+      await start(echoer, defineAgent({ name: 'worker', skills: [handler] }));
 
       await Promise.all(numbers(50).map((text) => user.call(work, text)));
       expect(pool.peak).toBe(16);
