@@ -1,4 +1,4 @@
-/** A `testMesh` whose disks `slow-disk.test.ts` can slow down. */
+/** A `testMesh` whose disks `slow-disk.system.test.ts` can slow down. */
 import { testMesh as runMesh, type TestMesh, type TestMeshInit } from '../../testing/index.ts';
 
 type Play<Value> = (mesh: TestMesh) => Promise<Value>;

@@ -2,8 +2,9 @@
 import { expect, test, vi } from 'vitest';
 import { recordedMethods } from '../../client/define/recorded-methods.ts';
 import type { Self } from '../../client.ts';
-import { type TestMesh, testMesh } from '../../testing/index.ts';
+import type { TestMesh } from '../../testing/index.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
+import { testMesh } from './disk.ts';
 import { actions, defineHelper, generateProgram, runProgram } from './generated-handlers.ts';
 import { openShop, type Scene } from './shop.ts';
 

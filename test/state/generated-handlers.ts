@@ -55,7 +55,11 @@ export const actions: Readonly<Record<string, Action>> = {
   find: async (self) => (await self.find(check.description))[0].name,
   broadcast: async (self, label) => (await self.broadcast(label)).map(({ offer }) => offer),
   publish: (self, label) => self.publish(news, label),
-  formCoalition: (self, goal) => self.formCoalition({ goal, parts: { one: check.with(goal) } }),
+  // The bill of a coalition that has resumed names its requester as unknown.
+  async formCoalition(self, goal) {
+    const { results, workers } = await self.formCoalition({ goal, parts: { one: check.with(goal) } });
+    return { results, workers };
+  },
   async rate(self, name) {
     const goal = `${name} formCoalition`;
     return self.rate(await self.formCoalition({ goal, parts: { one: check.with(goal) } }), true);
@@ -109,7 +113,7 @@ export const actions: Readonly<Record<string, Action>> = {
   /** Either may win. A second winner would be a second effect with another id. */
   async race(self, label, effect) {
     const input = await Promise.race([
-      self.step('rival', () => jitter().then(() => 'step')),
+      self.step('rival', () => jitter().then(() => 'step'), { input: label }),
       self.sleep(750),
     ]);
     await self.step(label, ({ id }) => effect(label, id), { input });

@@ -1,9 +1,10 @@
 /** Kills the worker, its node or the leader at every step of a run, on simulated nodes. */
-import { testMesh } from 'ampmesh/testing';
+
 import { expect, test, vi } from 'vitest';
 import { QueueLink } from '../../client/queue/index.ts';
 import { defineAgent, type Self } from '../../client.ts';
 import { isLong, readFirstSeed } from '../tiers.ts';
+import { testMesh } from './disk.ts';
 import { defineStepper, type Effect, findRepeats, tenSteps } from './ten-steps.ts';
 
 const seeds = Array.from({ length: isLong ? 20 : 1 }, (_, at) => readFirstSeed(1) + at);

@@ -5,6 +5,6 @@ import { disk } from './disk.ts';
 beforeAll(() => void Object.assign(disk, { commitMs: 120 }));
 afterAll(() => void Object.assign(disk, { commitMs: 0 }));
 
-describe.each(['replay', 'steps', 'undo', 'model-replies'])('%s', async (name) => {
+describe.each(['replay', 'steps', 'undo', 'model-replies', 'kills', 'disturbed'])('%s', async (name) => {
   await import(/* @vite-ignore */ `./${name}.test.ts?slow`);
 });
