@@ -64,10 +64,10 @@ function listUnnamedSecrets(entry: PartEntry): readonly string[] {
 }
 
 function isUnlimited(
-  { models, budget = 'none', personBudget, hosted, provider, only }: PartEntry,
+  { models, budget = 'none', hosted, provider, only }: PartEntry,
   isHosted: (url: string) => boolean,
 ): boolean {
-  if (typeof models !== 'string' || budget !== 'none' || personBudget !== undefined) return false;
+  if (typeof models !== 'string' || budget !== 'none') return false;
   if (typeof hosted === 'boolean') return hosted;
   // A local Ollama passes the models with this tag on to its makers' servers.
   const hasCloudModel = [only ?? []].flat().some((name) => /[:-]cloud$/.test(String(name)));

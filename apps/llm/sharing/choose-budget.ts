@@ -5,22 +5,26 @@ import type { ModelShareSettings } from './share-settings.ts';
 
 type BudgetSettings = Pick<ModelShareSettings, 'budget' | 'personBudget' | 'per'>;
 
-/** A hosted server without any budget of its owner's gets the default one. */
+/** One budget has one period, so beside a person's monthly limit the default total covers this many days. */
+const daysPerMonth = 30;
+
+/** A hosted server whose owner has stated no total gets the default one. */
 export function chooseBudget(
   { budget, personBudget: person, per = 'day' }: BudgetSettings,
   isHosted: boolean,
   models: readonly Pick<ModelFacts, 'price'>[],
 ): ModelServer['budget'] {
   const total = budget === 'none' ? undefined : budget;
-  if ((total ?? person) !== undefined) return { per, total, person };
-  if (budget === 'none' || !isHosted) return undefined;
+  if (budget !== undefined || !isHosted) return (total ?? person) && { per, total, person };
 
+  const days = person !== undefined && per === 'month' ? daysPerMonth : 1;
   return {
-    per: 'day',
+    per: days === 1 ? 'day' : 'month',
     total: {
-      ...(models.some(({ price }) => price !== undefined) && { cost: defaultBudget.cost }),
-      ...(models.some(({ price }) => price === undefined) && { tokens: defaultBudget.tokens }),
+      ...(models.some(({ price }) => price !== undefined) && { cost: days * defaultBudget.cost }),
+      ...(models.some(({ price }) => price === undefined) && { tokens: days * defaultBudget.tokens }),
     },
+    person,
   };
 }
 
