@@ -85,6 +85,8 @@ async function doWork(handler: WorkHandler, text: string, work: Work): Promise<T
   const isPacked = typeof content !== 'string' && content?.[callMark] !== undefined;
   const isCall = mail === undefined || mail.facts.checked === true;
 
-  const result = await handler.work(isCall || isPacked ? { ...work, content: text } : work);
+  // Reading `space` would make the coalition open one.
+  const own = { content: { value: isCall || isPacked ? text : content }, space: { value: undefined } };
+  const result = await handler.work(Object.create(work, own));
   return isCall && typeof result !== 'string' ? JSON.stringify(result) : result;
 }

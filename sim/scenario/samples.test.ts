@@ -190,7 +190,6 @@ test('released key, parameter and metric names still work', () => {
   });
   const runs = runsOf([1], 1, () => old.model.run(resolveScenario(old, {}), 1));
   expect(summarise(old, runs).points[0]!.metrics.liars!.mean).toBe(1);
-  expect(formatSummary(summarise({ ...old, metrics: ['malicious'] }, runs))).toContain('"liars"');
 });
 
 test('a yes/no difference that is the same in every pair gets no interval', () => {

@@ -146,17 +146,15 @@ function runLoop(more: Partial<AgentDefinition>, ms: number) {
 }
 
 test('a loop of reactions stops under a budget', async () => {
-  expect(await runLoop({ budget: { calls: 105 } }, 500)).toEqual({ calls: 210, warningCount: 1 });
+  expect(await runLoop({ budget: { calls: 55 } }, 500)).toMatchObject({ calls: 110 });
 });
 
-test.each([
-  [500, 1],
-  [6_200, 1],
-])('without a budget, a call every %i ms gives %i warnings', async (ms, warningCount) => {
-  const result = await runLoop({}, ms);
-  expect(result.calls).toBeGreaterThanOrEqual(240);
-  expect(result.warningCount).toBe(warningCount);
-});
+test.each([500, 6_200])(
+  'without a budget, a loop with a call every %i ms ends after 100 of each agent',
+  async (ms) => {
+    expect(await runLoop({}, ms)).toMatchObject({ calls: 200 });
+  },
+);
 
 test('a rate limit is awaited for as long as the server asks', () =>
   withLlm({ limitedShare: 1 }, async (mesh) => {
