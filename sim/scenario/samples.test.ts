@@ -12,7 +12,7 @@ import { describeIntervals } from './methods.ts';
 import type { RunResult } from './model.ts';
 import type { FinishedRun } from './run-task.ts';
 import { loadScenario, resolveScenario, type ScenarioAbout } from './scenario-file.ts';
-import { formatSummary, summarise } from './summary.ts';
+import { summarise } from './summary.ts';
 
 const about: ScenarioAbout = {
   name: 'a',
