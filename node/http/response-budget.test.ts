@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, get, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ResponseBudget } from './response-budget.ts';
 
@@ -43,7 +44,9 @@ test('a reader is disconnected after a minute without progress, but not while it
   const slow = (await open())[Symbol.asyncIterator]();
 
   for (let step = 0; step < 3; step++) {
-    for (let bytes = 0; bytes < 3 * megabyte;) bytes += (await slow.next()).value.length;
+    for (let bytes = 0; bytes < 6 * megabyte;) bytes += (await slow.next()).value.length;
+    // The server refills the sockets' buffers.
+    await sleep(100);
     vi.advanceTimersByTime(40_000);
   }
   expect(listCut()).toEqual([true, false]);

@@ -37,7 +37,11 @@ export function decodeText(bytes: Uint8Array, stated?: string): Decoded | null {
 
   const { encoding, confidence } = detectEncoding(bytes);
   if (encoding === undefined) return null;
-  if (encoding.startsWith('utf-16')) return { text: iconv.decode(bytes, encoding), encoding, notes: [] };
+  if (encoding.startsWith('utf-16')) {
+    // The detector takes much binary data with zeros for UTF-16 without a byte order mark.
+    const text = iconv.decode(bytes, encoding);
+    return bytes[0]! < 0xfe && mayBeBinary.test(text) ? null : { text, encoding, notes: [] };
+  }
   if (asUtf8 !== undefined) return asUtf8;
 
   const repaired = repairUtf8(bytes, stated ?? 'windows-1252');

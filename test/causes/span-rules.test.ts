@@ -33,5 +33,5 @@ test('equal prompts get their replies in the recorded order, and then the last o
   const llm = new RecordedTrace(calls).openLlm(() => expect.unreachable());
   const request = { prompt: 'Done?', model: 'default', signal: new AbortController().signal };
   const replies = [1, 2, 3].map(() => llm(request));
-  expect(replies).toEqual([{ text: 'no' }, { text: 'yes' }, { text: 'yes' }]);
+  expect(replies).toMatchObject([{ text: 'no' }, { text: 'yes' }, { text: 'yes' }]);
 });

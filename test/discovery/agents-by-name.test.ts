@@ -20,6 +20,7 @@ function lookUp(labels: readonly Label[], { isDhtNeeded = true, name = 'ann', li
   const known = new Map(labels.map((label) => [agents[label].agent, agents[label]]));
   const find = vi.fn((_name: string, reply: () => void) => reply());
   const index = {
+    heartbeats: { leftAt: () => undefined },
     loadOf: (agent: string) => (agent === agents.withoutHeartbeat.agent ? undefined : 0),
     heldOf: () => [],
     recordsOf: () => [],

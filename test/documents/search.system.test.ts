@@ -199,7 +199,7 @@ test('an owner with an audience is hidden from others, and refuses them', async 
     content: { 'amp/1/search': { text: 'Globex', limit: 5 } },
   });
   expect(await answered).toMatchObject({
-    content: { 'amp/1/search': { passages: [], problem: expect.any(String) } },
+    content: { 'amp/1/search': { passages: [], isRefused: true } },
   });
   owner.agent.close();
   const listMissing = async (by: Agent) =>
@@ -228,7 +228,7 @@ test('`ampmesh share` serves until Ctrl-C, and the command, MCP and Python find 
   writeFiles(join(mesh.folder, 'home/agents/Team notes-0'), {
     'documents-1.db': 'not a database '.repeat(99),
   });
-  const owner = launch([...ampmesh, 'share', folder]);
+  const owner = launch([...ampmesh, 'share', folder, '--open']);
   await until(async () => (await best('guest wifi'))?.file === 'wifi.md');
 
   const searched = await launch([...ampmesh, 'search', '--json', 'guest', 'wifi']).ended;

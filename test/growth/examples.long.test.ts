@@ -143,7 +143,7 @@ test('an answer cites the minute of a recording', async () => {
     /^(HF_|SSL_|REQUESTS_)|_PROXY$/i.test(name),
   );
   const { said } = launch(
-    [...ampmesh, 'share', 'meetings', '--convert', converter],
+    [...ampmesh, 'share', 'meetings', '--open', '--convert', converter],
     Object.fromEntries(download),
   );
 

@@ -114,7 +114,7 @@ test('two uncovered subjects give two proposals, which answer once approved, and
     at('cases.yaml'),
     JSON.stringify(printers.slice(1, 3).map((one) => ({ ask: one, expect: 'printers' }))),
   );
-  launch([...ampmesh, 'share', 'manuals', '--name', 'manuals'], { AMPMESH_EMBEDDER: 'builtin' });
+  launch([...ampmesh, 'share', 'manuals', '--open', '--name', 'manuals'], { AMPMESH_EMBEDDER: 'builtin' });
   const duty = defineSkill({
     name: 'duty',
     description: 'Looks up customs duty and import tariffs',
