@@ -219,8 +219,8 @@ test.skipIf(!hasChromium)(
     await page.getByRole('checkbox', { name: /each source/ }).uncheck();
     await page
       .getByRole('textbox', { name: /SQL/ })
-      .fill('SELECT count(*) n, 1000 + x y FROM range(2) t(x) GROUP BY 2');
-    await page.getByRole('button', { name: /Time window/ }).click();
+      .fill('SELECT count(*) n, 1000 + line % 2 y FROM lines GROUP BY 2');
+    await page.getByRole('button', { name: 'Any time' }).click();
     await page.getByText('Last 24 hours').click();
     await see('2 rows.');
     expect(await page.locator('.bars .cut').allTextContents()).toEqual(

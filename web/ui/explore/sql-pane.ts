@@ -33,7 +33,8 @@ export function SqlPane({ view, scope, runKey, draft, onRun }: SqlProps) {
   const isViewWhole = view.whole !== undefined || (sql ?? merge) === undefined;
   const [isWhole, setWhole] = useState(isViewWhole);
   useEffect(() => setWhole(isViewWhole), [isViewWhole, sql]);
-  const run = () => onRun(isWhole ? asWhole : { whole: undefined });
+  Object.assign(draft.current, isWhole ? asWhole : { whole: undefined });
+  const run = () => onRun({});
 
   const editor = (field: 'sql' | 'merge', label: string) =>
     h(Editor, {
