@@ -132,6 +132,14 @@ test('removing a front end ends the passes that it has signed', async () => {
   await nodes.start(agent('later', handler));
   const former = await nodes.start(agent('former'), nodes.addressOf(scene.tokens.former));
 
+  await run(
+    scene.mesh.nodes[0]!.token,
+    'queue',
+    'set',
+    `@state.${later.state!.name}`,
+    '--open',
+    '--operator',
+  );
   await former.submit(later, '', { key: 'k', user: 'ada' });
   await run(scene.mesh.nodes[0]!.token, 'people', 'remove', 'former');
   removed.resolve();
