@@ -152,6 +152,13 @@ function verifyTeamOutcome(
   object: Readonly<Record<string, unknown>>,
   keys: Pick<Keys, 'verify'>,
 ): Checked<VerifiedCertificate> {
+  if (object.sig === undefined)
+    return refuse(
+      'AMP-1101',
+      'The outcome is not signed, because its requester has no key of its own.',
+      'sig',
+    );
+
   const read = matchSchema(teamOutcomeSchema, object as never);
   if (!read.ok) return read;
   const team: TeamOutcome = read.value;

@@ -35,6 +35,8 @@ describe.each<[Side, Side]>([
   ['last', 'now'],
 ])('a requester of %s and a worker of %s', (asking, working) => {
   const [requesting, serving] = [clients[asking], clients[working]];
+  // The lower `formCoalition` of the last release invites only workers of that release into its space.
+  const hasLowerSpace = asking === 'now';
 
   test('share a task, a contract, a team with its space, and a handoff', async () => {
     const skills = ['bakes bread'];
@@ -43,7 +45,7 @@ describe.each<[Side, Side]>([
       await connect(working, 'baker', skills[0]),
     ];
     const helper = await connect(asking, 'helper');
-    requesting.serveWork(helper, { consider: () => undefined, work: ({ content }) => `${content}, helped` });
+    requesting.serveWork(helper, { consider: () => true, work: ({ content }) => `${content}, helped` });
     serving.serveWork(baker, {
       async work({ content, space, handOn }) {
         if (content === 'a cake') return handOn(helper.did);
@@ -71,8 +73,9 @@ describe.each<[Side, Side]>([
     const posts: unknown[] = [];
     requester.on('message', (message) => message.type === 'proposal' && posts.push(message.content));
     const team = await requesting.formCoalition(requester, { ...terms, to, skills, goal: 'a roll' });
-    expect((await team.ended).results.get(skills[0]!)?.content).toMatch(/, baked in a team$/);
-    await expect.poll(() => posts).toContain('The oven is hot');
+    const { content } = (await team.ended).results.get(skills[0]!)!;
+    expect(content).toMatch(hasLowerSpace ? /, baked in a team$/ : /, baked$/);
+    if (hasLowerSpace) await expect.poll(() => posts).toContain('The oven is hot');
   });
 
   test('share a part whose defined agent uses its space', async () => {
@@ -100,6 +103,8 @@ describe.each<[Side, Side]>([
 
     const lower = { ...terms, to: [mixer.agent.did], goal: 'rye', skills: ['Mixes dough'] };
     const team = await requesting.formCoalition(cook.agent, lower);
-    expect((await team.ended).results.get('Mixes dough')?.content).toMatch(/, mixed$/);
+    expect((await team.ended).results.get('Mixes dough')?.content).toMatch(
+      hasLowerSpace ? /, mixed$/ : /^no space$/,
+    );
   });
 });

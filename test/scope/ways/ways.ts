@@ -43,6 +43,6 @@ export const ways: Readonly<Record<string, Way>> = {
   "a workflow's ask step": ({ agent }, { name }, text) =>
     runFlow(agent, { steps: { poem: { ask: text, who: name, tries: 1 } } }),
   "a workflow's call step": ({ agent }, { skill }, input) =>
-    runFlow(agent, { steps: { poem: { call: skill.name, input, tries: 1 } } }),
+    runFlow(agent, { steps: { poem: { call: skill.name, input } } }),
   ask: ({ agent }, _, query) => ask(agent, { query }),
 };
