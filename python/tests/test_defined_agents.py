@@ -122,7 +122,7 @@ async def test_equal_bidders_share_the_parts_and_new_values_replace_old_ones(mes
 async def test_a_tie_is_broken(mesh: Mesh) -> None:
     await mesh.start(make_worker("ada", "yes", []), make_worker("bo", "no", []))
     for _ in range(4):
-        decided = await mesh.user.decide("Ship?", ["yes", "no"], voters=["ada", "bo"])
+        decided = await mesh.user.decide("Ship?", ["yes", "no"], voters=["ada", "bo"], tie_break=True)
         assert decided.reason == "tie-break"
     assert "certificate" not in repr(decided)
     assert len(await mesh.user.find("reviews releases", count=1)) == 1
