@@ -1,6 +1,6 @@
-/** Handlers that share a queue or a lock, and programs that keep one `self`. */
+/** Handlers that share a queue or a lock. */
 import { describe, expect, test } from 'vitest';
-import type { CallInit, Self } from '../../client/define/types.ts';
+import type { CallInit } from '../../client/define/types.ts';
 import type { TestMesh } from '../../testing/index.ts';
 import { agent, inMesh, keyed, openQueue, outcome, pause, range, skill } from './rig.ts';
 
@@ -8,7 +8,7 @@ const write = skill('write');
 const look = skill('look');
 const order = keyed('order');
 
-describe('with boundSelf, behind a shared queue', () => {
+describe('behind a shared queue', () => {
   /** Each request asks for some LLM calls. Resolves with each one's result and its billed calls. */
   async function askInTurn(mesh: TestMesh, ...requests: readonly (readonly [string, number, CallInit])[]) {
     const inTurn = openQueue();
@@ -17,7 +17,7 @@ describe('with boundSelf, behind a shared queue', () => {
       await Promise.all(range(Number(count)).map(() => inTurn(() => self.llm(name!))));
       return 'done';
     });
-    await mesh.start(agent('writer', handler, { boundSelf: true }));
+    await mesh.start(agent('writer', handler));
 
     const ends = requests.map(async ([name, count, init], at) => {
       await pause(200 * at);
@@ -62,7 +62,7 @@ describe('with boundSelf, behind a shared queue', () => {
         await pause(8_000);
         return receipt.slice(-2);
       });
-      const shop = await mesh.deploy(agent('shop', handler, { boundSelf: true }), { replicas: [1] });
+      const shop = await mesh.deploy(agent('shop', handler), { replicas: [1] });
       const keys = ['ab', 'cd', 'ef'];
       const ends = Promise.all(keys.map((key) => mesh.user.call(order, '', { key, timeoutMs: 200_000 })));
 
@@ -78,59 +78,18 @@ describe('with boundSelf, behind a shared queue', () => {
   test('the background work of a finished handler is not billed to the request before it', () =>
     inMesh(async (mesh, { prompts }) => {
       const inTurn = openQueue();
-      const handler = write.handle(async (text, self) => {
-        if (text === 'later') void inTurn(() => self.llm(text));
+      const handler = write.handle(async (text, self, work) => {
+        if (text === 'later') void inTurn(() => work.scope(() => self.llm(text)));
         else await inTurn(() => pause(2_000)).then(() => pause(5_000));
         return '';
       });
-      await mesh.start(agent('writer', handler, { boundSelf: true }));
+      await mesh.start(agent('writer', handler));
 
       const bills: number[] = [];
       const first = mesh.user.call(write, 'now', { onUsage: ({ calls }) => void bills.push(calls) });
       await pause(500);
       await Promise.all([first, mesh.user.call(write, 'later')]);
       expect({ bills, prompts }).toEqual({ bills: [0], prompts: ['later'] });
-    }));
-});
-
-describe('without boundSelf', () => {
-  test('all handlers get the same self', () =>
-    inMesh(async (mesh) => {
-      const pools = new WeakMap<Self, string>();
-      const handler = look.handle((_, self) => pools.get(self) ?? 'no pool');
-      await mesh.start(agent('desk', handler, { onStart: (self) => void pools.set(self, 'pool') }));
-      expect(await mesh.user.call(look, '')).toBe('pool');
-    }));
-
-  test('a kept self spends the budget of the request that uses it', () =>
-    inMesh(async (mesh) => {
-      let kept: Self | undefined;
-      const handler = write.handle(async (_, self) => {
-        kept ??= self;
-        for (const _ of range(3)) await kept.llm('Price?');
-        return 'ok';
-      });
-      await mesh.start(agent('desk', handler));
-
-      const first = mesh.user.call(write, '', { budget: { calls: 3 } });
-      await pause(500);
-      expect(await Promise.all([first, mesh.user.call(write, '')])).toEqual(['ok', 'ok']);
-    }));
-
-  test('a kept self records its steps in the journal of the run that uses it', () =>
-    inMesh(async (mesh) => {
-      let kept: Self | undefined;
-      const handler = order.handle(async (text, self) => {
-        kept ??= self;
-        await pause(2_000);
-        const read = await kept.step('read', () => text);
-        await pause(2_000);
-        await self.sleep(120_000);
-        return read;
-      });
-      await mesh.start(agent('shop', handler));
-      const ends = ['a', 'b'].map((key) => mesh.user.call(order, key, { key }));
-      expect(await Promise.all(ends)).toEqual(['a', 'b']);
     }));
 });
 
@@ -142,21 +101,21 @@ describe('handlers that call another agent while they hold a lock', () => {
       return inTurn(() => self.call(look, text));
     });
     const records = look.handle(() => 'ok');
-    const options = { boundSelf: true, ...(concurrency > 0 && { concurrency }) };
+    const options = concurrency > 0 ? { concurrency } : {};
     await mesh.start(agent('desk', handler, options), agent('records', records));
     return (count: number) => Promise.all(range(count).map(() => outcome(mesh.user.call(write, ''))));
   }
 
   test.each([
-    { count: 16, callsFirst: false, warningCount: 0 },
-    { count: 17, callsFirst: false, warningCount: 1 },
-    { count: 200, callsFirst: false, warningCount: 1 },
-    { count: 40, callsFirst: true, warningCount: 1 },
-  ])('finish $count requests (an earlier call: $callsFirst)', ({ count, callsFirst, warningCount }) =>
+    { count: 16, callsFirst: false },
+    { count: 17, callsFirst: false },
+    { count: 200, callsFirst: false },
+    { count: 40, callsFirst: true },
+  ])('finish $count requests (an earlier call: $callsFirst)', ({ count, callsFirst }) =>
     inMesh(async (mesh, { warnings }) => {
       const ask = await startDesk(mesh, { callsFirst });
       expect(await ask(count)).toEqual(range(count).map(() => 'ok'));
-      expect(warnings).toHaveLength(warningCount);
+      expect(warnings).toEqual([]);
     }),
   );
 
@@ -168,7 +127,7 @@ describe('handlers that call another agent while they hold a lock', () => {
         return inTurn(() => self.call(look, text));
       });
       const records = look.handle((text) => pause(text === 'holder' ? 500 : 0).then(() => 'ok'));
-      await mesh.start(agent('desk', handler, { boundSelf: true }), agent('records', records));
+      await mesh.start(agent('desk', handler), agent('records', records));
 
       const texts = ['holder', ...range(16).map(String)];
       const replies = await Promise.all(texts.map((text) => outcome(mesh.user.call(write, text))));
@@ -186,8 +145,8 @@ describe('handlers that call another agent while they hold a lock', () => {
 
   test.each([
     { limit: 1, wait: 'its own work', options: { concurrency: 1 } },
-    { limit: 16, wait: 'an LLM', options: {} },
-  ])('a limit of $limit holds beside handlers that wait for $wait', ({ limit, wait, options }) =>
+    { limit: 16, wait: 'an LLM', options: { concurrency: 16 } },
+  ])('a written limit of $limit holds beside handlers that wait for $wait', ({ limit, wait, options }) =>
     inMesh(async (mesh) => {
       let runningCount = 0;
       let peak = 0;
