@@ -113,3 +113,10 @@ def raises_code(code: str) -> Iterator[pytest.ExceptionInfo[AmpError]]:
     with pytest.raises(AmpError) as raised:
         yield raised
     assert raised.value.code == code
+
+
+@asynccontextmanager
+async def open_idle_account(_: object, tracestate: str | None) -> AsyncIterator[Any]:
+    """The account of a task that makes no LLM call."""
+    spent = {"tokens": 0, "cost": 0, "calls": 0}
+    yield Mock(tracestate=tracestate, spent=spent, usage=None, has_refused=False, unmetered=set())

@@ -88,7 +88,9 @@ async def test_a_tool_that_is_kept_never_acts_for_its_maker_in_another_request()
         made_in = find_own_scope()
         assert await asyncio.create_task(use()) == "ada"
     with owning(scope_of("bob")):
-        assert [await asyncio.create_task(use()), await use()] == [None, "bob"]
+        for used in (asyncio.create_task(use()), use()):
+            with pytest.raises(Exception, match=r"AMP-1502.*belongs to one request"):
+                await used
     with owning(replace(scope_of("a check of ada"), family=ada.life)):
         assert await asyncio.create_task(use()) == "a check of ada"
 

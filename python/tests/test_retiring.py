@@ -5,7 +5,7 @@ import time
 from unittest.mock import AsyncMock, Mock, patch
 
 import pytest
-from fakes import make_connection, with_fake_clock
+from fakes import make_connection, open_idle_account, with_fake_clock
 
 from ampmesh.apps.launch.retiring import retire
 from ampmesh.calls.limiter import Limiter, Refusal
@@ -29,7 +29,7 @@ class Worker:
 
         limiter = Limiter(1)
         self.overflow = open_task_overflow(OutgoingCalls(self.connection), limiter)
-        self.tasks = Tasks(self.connection, self._work, limiter, self.overflow, lambda _: is_typed)
+        self.tasks = Tasks(self.connection, self._work, limiter, self.overflow, lambda _: is_typed, open_idle_account)
 
     def award(self, task: str, **fields: object) -> None:
         self.tasks.start({"type": "award", "id": task, "from": "requester", "task": task, "fencing": 1, **fields})

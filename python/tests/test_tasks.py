@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from fakes import open_idle_account
 
 from ampmesh.calls.limiter import Limiter
 from ampmesh.calls.place_claim import Claim
@@ -39,6 +40,7 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             return Claim()
 
         connection: Any = SimpleNamespace(
+            name="worker",
             features=(),
             send=send,
             confirm=confirm,
@@ -48,7 +50,7 @@ def award_twice(first: dict[str, Any], second: dict[str, Any], fails: bool = Fal
             workload=SimpleNamespace(hold=nullcontext, scopes={}),
         )
         overflow: Any = SimpleNamespace(await_place=stay)
-        tasks = Tasks(connection, work, Limiter(1), overflow, lambda _: False)
+        tasks = Tasks(connection, work, Limiter(1), overflow, lambda _: False, open_idle_account)
         for key, fields in (("a", first), ("b", second)):
             ended.clear()
             tasks.start({"type": "award", "id": key, "from": "runner", "task": "pay", "fencing": 1, **fields})

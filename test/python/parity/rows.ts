@@ -268,6 +268,7 @@ export const withoutRow = {
     'start',
     'stop',
     'drain',
+    'scope',
   ],
   'registers a handler': ['skill', 'source', 'can', 'contributes', 'serves', 'votes', 'on'],
   'needs real nodes': [
