@@ -41,14 +41,16 @@ test.each([
     onTestFinished(() => agent.close());
     return { agent, store: fromStore(openSqliteStore({ file: join(mesh.folder, `${name}.db`) })) };
   }
-  const handler = { consider: () => undefined, work: () => '42' };
+  const offer = {
+    cost: { tokens: 0, moneyMicros: 0, timeMs: 0 },
+    quality: 0.9,
+    confidence: 0.9,
+    skills: ['sum'],
+  };
+  const handler = { consider: () => offer, work: () => '42' };
   const asker = await connect('asker');
   const member = await connect('member');
   onTestFinished(serveCoalitions(member.agent, handler, { store: member.store }).stop);
-  // The member reports before the asker listens, so the asker must ask again.
-  await new Promise<void>((resolve) =>
-    asker.agent.on('message', ({ type }) => type === 'result' && resolve()),
-  );
   const [coalition] = await resumeCoalitions(asker.agent, { store: asker.store });
   const [contract] = resumeContracts(asker.agent, { store: asker.store });
   const contractor = await connect('contractor');
