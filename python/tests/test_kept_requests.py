@@ -146,8 +146,10 @@ async def test_a_handler_still_gets_the_group_that_its_step_raises(mesh: Mesh) -
     assert await mesh.user.call(order, "valve", key="ada") == "several failed"
 
 
-@pytest.mark.parametrize("at_once", [None, 4], ids=["default", "written"])
-@pytest.mark.parametrize("steps", ["query", "call query", "query call query"])
+# The default limit only admits new work.
+@pytest.mark.parametrize(
+    ("at_once", "steps"), [(None, "query"), (4, "query"), (4, "call query"), (4, "query call query")]
+)
 async def test_a_limit_of_four_protects_a_pool(mesh: Mesh, at_once: int | None, steps: str) -> None:
     worker = Agent("worker", at_once=at_once)
     using: set[str] = set()
