@@ -138,6 +138,8 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   [/^node\/runtime\/core\/peer-core.ts ignoredCounts$/, 16],
   // Entries for each day or hour with requests, which stay for two months in memory and for three on disk.
   [/^node\/model-sharing\/ledger.ts totals$|^rows of access-log-1$/, 20],
+  // The library refuses a cache without a limit.
+  [/^lru-cache\//, Infinity],
   // Schemas are built when they are first used.
   [/^zod\//, 200],
   // What is under way. With N = 1, a leak adds three.

@@ -85,18 +85,7 @@ class Player {
   }
 
   #define(row: AgentRow) {
-    const {
-      name,
-      confidence = 0.6,
-      promisedSeconds,
-      concurrency,
-      boundSelf,
-      bid,
-      ballot,
-      offer,
-      topic,
-      start,
-    } = row;
+    const { name, confidence = 0.6, promisedSeconds, concurrency, bid, ballot, offer, topic, start } = row;
     const react = (step: Step, self: Self) => this.run(step, { self, input: '' });
     const handlers = Object.entries(row.skills ?? {}).map(([skill, step]) =>
       this.#skillOf(skill as SkillName).handle(async (input, self, work) => {
@@ -110,7 +99,6 @@ class Player {
       name,
       skills: handlers,
       ...(concurrency && { concurrency }),
-      ...(boundSelf && { boundSelf }),
       async onBid(_, self) {
         if (bid) await react(bid, self);
         return confidence === null
@@ -169,8 +157,10 @@ class Player {
           if (!(error instanceof AmpError)) throw error;
           return `failed: ${error.what}`;
         });
-      case 'queue':
-        return this.#inTurn(() => this.#runAll(step.of, context));
+      case 'queue': {
+        const job = () => this.#runAll(step.of, context);
+        return this.#inTurn(step.isScoped ? () => work!.scope(job) : job);
+      }
       case 'as':
         return this.#runAll(step.of, { self: this.#selves.get(step.name)!, input });
       case 'log': {

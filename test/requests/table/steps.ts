@@ -53,7 +53,7 @@ export type Step =
   | { readonly op: 'think'; readonly count: number }
   /** `inTurn` joins the texts that are not empty with spaces, and `all` with commas. `catch` gives `failed: MESSAGE`. */
   | { readonly op: 'inTurn' | 'all' | 'catch' | 'background'; readonly of: readonly Step[] }
-  /** Runs in the agent's one queue, whose jobs inherit the context of the first. With `isScoped`, Python uses `task.scope()`. */
+  /** Runs in the agent's one queue, whose jobs inherit the context of the first. With `isScoped`, the job enters its request. */
   | { readonly op: 'queue'; readonly isScoped: boolean; readonly of: readonly Step[] }
   /** `log` records `NAME: TEXT`. `as` runs as that agent, outside its handlers. `undo` takes a step that `of` reverses. */
   | { readonly op: 'log' | 'as' | 'undo'; readonly name: string; readonly of: readonly Step[] }
@@ -77,7 +77,6 @@ export interface AgentRow {
   readonly promisedSeconds?: number;
   readonly concurrency?: number;
   /** For TypeScript. */
-  readonly boundSelf?: boolean;
   readonly bid?: Step;
   readonly ballot?: Step;
   readonly offer?: Step;

@@ -47,10 +47,7 @@ const everyPath = inTurn(
 function behindQueue(isScoped: boolean, via?: 'tool'): Pick<Row, 'agents' | 'script'> {
   const job = queued(isScoped, sleep(0.1), caught(call('who', via && { via })));
   return {
-    agents: [
-      quietRecords,
-      { name: 'desk', on: 2, boundSelf: isScoped, skills: { wide: inTurn(job, sleep(1)) } },
-    ],
+    agents: [quietRecords, { name: 'desk', on: 2, skills: { wide: inTurn(job, sleep(1)) } }],
     script: all(...times(100, (at) => log(`u${at}`, call('wide', { user: `u${at}` })))),
   };
 }
@@ -149,9 +146,13 @@ export const userRows: readonly Row[] = [
       name: `without its scope, a ${via ?? 'call'} behind a shared queue has its own user or none`,
       ...behindQueue(false, via),
       check({ logs, warnings }) {
-        expect(logs.filter((line) => !/^(u\d+): (\1$|.*has none)/.test(line))).toEqual([]);
+        expect(
+          logs.filter((line) => !/^(u\d+): (\1$|.*has none|.*belongs to one request)/.test(line)),
+        ).toEqual([]);
         expect(logs).toHaveLength(100);
-        expect(warnings).toContainEqual(expect.stringContaining('lost its user'));
+        expect([...warnings, ...logs]).toContainEqual(
+          expect.stringMatching(/lost its user|belongs to one request/),
+        );
       },
     },
   ]),
@@ -163,7 +164,6 @@ export const userRows: readonly Row[] = [
         {
           name: 'desk',
           on: 2,
-          boundSelf: isScoped,
           skills: {
             front: inTurn(queued(isScoped, sleep(5)), sleep(5)),
             plan: background(queued(isScoped, log('late', caught(call('who'))))),
@@ -171,7 +171,10 @@ export const userRows: readonly Row[] = [
         },
       ],
       script: all(call('front', { user: 'bob' }), after(1, call('plan', ada))),
-      check: ({ logs }) => expect(logs).toEqual([refused]),
+      check: ({ logs }) =>
+        expect(logs).toEqual([
+          expect.stringMatching(isScoped ? /failed: .*`user`/ : /failed: .*(`user`|one request)/),
+        ]),
     }),
   ),
   {
