@@ -79,7 +79,7 @@ test.skipIf(!hasChromium || isGate)(
     await page.mouse.up();
     await page.waitForURL((url) => url.href !== before);
 
-    const window = Object.fromEntries(new URLSearchParams(page.url().split('?')[1]));
+    const { usual: _, ...window } = Object.fromEntries(new URLSearchParams(page.url().split('?')[1]));
     const { rows } = await sources.query({
       sql: 'SELECT count(*) AS n FROM lines',
       merge: 'SELECT sum(n) FROM parts',
@@ -220,8 +220,8 @@ test.skipIf(!hasChromium)(
     await page
       .getByRole('textbox', { name: /SQL/ })
       .fill('SELECT count(*) n, 1000 + line % 2 y FROM lines GROUP BY 2');
-    await page.getByRole('button', { name: 'Any time' }).click();
-    await page.getByText('Last 24 hours').click();
+    await page.getByTitle('Any time').click();
+    await page.getByRole('button', { name: 'Last 24 hours' }).click();
     await see('2 rows.');
     expect(await page.locator('.bars .cut').allTextContents()).toEqual(
       expect.arrayContaining(['1000', '1001']),
