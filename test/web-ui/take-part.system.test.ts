@@ -182,6 +182,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
       .getByText(/was answered already\. Approved by/)
       .waitFor();
     await page.unrouteAll();
+    expect(faults.splice(0)).toEqual([expect.stringContaining('status of 404')]);
   });
 
   test('reads the history of a failed call, and retries it', async () => {
