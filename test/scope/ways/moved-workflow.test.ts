@@ -39,7 +39,7 @@ test.each(cases)('the budget of %s steps holds while their runner moves, with se
         await pass(40_000);
         await boot(place);
       }
-      const { end, spent } = await flows.result(id);
+      const { end, spent, entries } = await flows.result(id);
 
       // The runner holds the account of a `call` step, and never learns the size of a call that is running when it is lost.
       const lostMax = kind === 'call' ? 100 * poetsPlace : 0;
@@ -49,6 +49,7 @@ test.each(cases)('the budget of %s steps holds while their runner moves, with se
       });
       expect(logged).toBeGreaterThanOrEqual(1_000);
       expect(logged).toBeLessThanOrEqual(1_000 + lostMax);
+      if (logged > 1_000) expect(JSON.stringify(entries)).toContain('its spending may lack');
     },
     { seed, nodeCount: 4 },
   ),
