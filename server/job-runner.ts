@@ -45,8 +45,8 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
     });
     try {
       const worker = serve(runner, {
-        connect: (key) =>
-          connectAgent({ nodes: by(node.agentToken), name: 'asker', key }).then(actOnlyForOthers),
+        connect: (key, own = 'asker') =>
+          connectAgent({ nodes: by(node.agentToken), name: own, key }).then(actOnlyForOthers),
         narrate: followJob,
       });
       await Promise.race([worker.ended, stopped.promise]);

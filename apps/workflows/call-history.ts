@@ -1,5 +1,6 @@
 /** Reads the history of a call with a key, as the entries and steps that a workflow run has. */
 
+import * as z from 'zod';
 import type { Agent } from '../../client/connection/index.ts';
 import { describeTaskState, QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
@@ -31,6 +32,10 @@ export interface CallHistory extends CallShown {
 }
 
 type Noted = StepShown & { readonly note: StepNote };
+
+const partsForm = z.object({
+  result: z.object({ workers: z.record(z.string(), z.string()), results: z.record(z.string(), z.unknown()) }),
+});
 
 /** The queue does not have the call, is closed to the viewer, or has a leader without histories. */
 const isAbsent = (error: unknown) =>
@@ -167,6 +172,12 @@ function readResult({ text = '{}' }: Noted): unknown {
 
 function describeResult(record: Noted): string {
   const { kind, summary } = record.note;
+  const parts = kind === 'formCoalition' ? partsForm.safeParse(readResult(record)).data?.result : undefined;
+  if (parts !== undefined)
+    return Object.entries(parts.workers)
+      .map(([key, worker]) => `${key}: ${worker}: ${outputText(parts.results[key] ?? '')}`)
+      .join('; ');
+
   const value = summary ?? readResult(record) ?? '';
   if (typeof value !== 'object' || kind === 'step') return outputText(value);
 

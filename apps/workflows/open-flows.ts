@@ -5,7 +5,7 @@ import { QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
-import { flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
+import { batchStage, flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { type CheckFlowInit, checkFlow } from './definition/check-flow.ts';
@@ -117,6 +117,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     // A recurring run alternates between the two states, so one of them is listed twice.
     for (const state of ['waiting', 'working', 'waiting'] as const)
       for await (const run of queue.list(state)) {
+        if (run.stage === batchStage) continue;
         if (run.label !== name || run.owner !== (init.owner ?? agent).did || !isActive(run)) continue;
         const { flow, set = {} } = await link.unpack<FlowOrder>((await queue.show(run.id)).input);
         if (flow.on !== undefined && toCanonicalJson(set) === toCanonicalJson(order.set ?? {})) return run.id;
@@ -169,7 +170,8 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       add({ format: flowFormat, flow, set, files, baseCommit }, id),
     async list() {
       const runs = new Map<string, TaskRecord>();
-      for (const state of taskStates) for await (const run of queue.list(state)) runs.set(run.id, run);
+      for (const state of taskStates)
+        for await (const run of queue.list(state)) if (run.stage !== batchStage) runs.set(run.id, run);
       return [...runs.values()].sort((a, b) => a.addedAt - b.addedAt);
     },
     async result(id, waiting) {

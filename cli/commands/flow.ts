@@ -1,6 +1,7 @@
 /** `ampmesh flow`: runs workflows defined in YAML. */
 
 import type { Command } from 'commander';
+import { openRuns } from '../../apps/runs/index.ts';
 import {
   describeFlowState,
   describeListedRun,
@@ -9,6 +10,7 @@ import {
   openFlows,
 } from '../../apps/workflows/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';
@@ -73,7 +75,7 @@ export function addFlowCommand(program: Command): void {
           word,
           flags,
           owner: init.owner?.did,
-          shown: await flows.show(await findRun(flows, run!)),
+          shown: await flows.show(await findRun(agent, init, run!)),
         });
       });
     });
@@ -214,25 +216,16 @@ export function addFlowCommand(program: Command): void {
     .action(printPlans);
 }
 
-/** Finds a run by its id, an id prefix or its workflow's name. A name selects the active run, or else the latest. */
-async function findRun(flows: Flows, said: string): Promise<string> {
-  const all = await flows.list();
-  if (all.some(({ id }) => id === said)) return said;
-  const named = all.filter(({ label }) => label === said.replace(/\.ya?ml$/, ''));
-  const open = named.filter(({ endedAt }) => endedAt === undefined);
-  const found =
-    [open, named.slice(-1), all.filter(({ id }) => said !== '' && id.startsWith(said))].find(
-      (some) => some.length > 0,
-    ) ?? [];
-  if (found.length === 1) return found[0]!.id;
-  if (found.length > 1) {
-    note(tableOfRuns(await describeRuns(flows, found)));
-    throw new AmpError('AMP-1502', `"${said}" matches several runs. Name one by its id.`);
+async function findRun(agent: Agent, init: QueueInit, said: string): Promise<string> {
+  try {
+    return (await openRuns(agent, init).show(said, ['workflow'])).id;
+  } catch (error) {
+    if (!(error instanceof AmpError && error.code === 'AMP-2002')) throw error;
+    throw new AmpError(
+      'AMP-1502',
+      `You have no run "${said}". \`ampmesh flow list\` shows your runs. Add --operator to see the runs of all users.`,
+    );
   }
-  throw new AmpError(
-    'AMP-1502',
-    `You have no run "${said}". \`ampmesh flow list\` shows your runs. Add --operator to see the runs of all users.`,
-  );
 }
 
 async function list(flows: Flows, flags: FlowFlags): Promise<void> {

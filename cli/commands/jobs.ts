@@ -53,7 +53,7 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
   add('show', "show a job's state, attempts and checkpoints", async (jobs, id, flags) =>
     printJob(await jobs.show(id), flags),
   );
-  add('follow', "print a job's events until it ends", follow);
+  add('follow', "print a job's events until it ends", followJob);
   add('result', 'wait for a job to finish, and get its answer and files', fetchResult).option(
     '--out <folder>',
     'folder for the answer and its files',
@@ -82,7 +82,7 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
   );
 }
 
-function printJob(job: TaskShown, flags: JobsFlags): void {
+export function printJob(job: TaskShown, flags: PersonFlags): void {
   const order = job.input.value as JobOrder | undefined;
   const { by, ...spent } = (job.progress as DetachedProgress | undefined)?.spent ?? { by: [] };
   printTask(job, flags, {
@@ -93,7 +93,7 @@ function printJob(job: TaskShown, flags: JobsFlags): void {
   });
 }
 
-async function follow(jobs: Jobs, id: string, flags: JobsFlags): Promise<void> {
+export async function followJob(jobs: Jobs, id: string, flags: PersonFlags): Promise<void> {
   const isJson = flags.json === true;
   const job = await jobs.follow(id, (line) =>
     print(isJson ? json(line) : `${showMoment(line.at).slice(11)}  ${line.who.padEnd(18)} ${line.text}`),
@@ -102,7 +102,12 @@ async function follow(jobs: Jobs, id: string, flags: JobsFlags): Promise<void> {
   if (job.state !== 'done' || job.isDegraded === true) process.exitCode = exitCodes.failure;
 }
 
-async function fetchResult(jobs: Jobs, id: string, flags: JobsFlags, agent: Agent): Promise<void> {
+export async function fetchResult(
+  jobs: Jobs,
+  id: string,
+  flags: Omit<JobsFlags, 'to'>,
+  agent: Agent,
+): Promise<void> {
   const job = await jobs.show(id);
   if (job.endedAt === undefined)
     note(`The job is ${describeTaskState(job)}. Waiting for it; it keeps running if you press Ctrl-C.`);

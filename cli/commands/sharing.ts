@@ -3,20 +3,17 @@
 import type { Command } from 'commander';
 import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
-import type { Agent } from '../../client/connection/index.ts';
-import type { CallToolInit } from '../../client/tools/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { describeLeft, describeLimit, describeReset } from '../../protocol/models/model-budgets.ts';
 import { rankChatModels, type SharedModel, type UsageReport } from '../../protocol/models/shared-models.ts';
-import type { SkillFlags } from '../call-skill.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { suggestProvider } from '../hosted-providers.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { callAsOperator, withOperatorFlags } from '../operator-calls.ts';
-import { block, json, note, print, table } from '../screen.ts';
+import { json, note, print, table } from '../screen.ts';
 import {
   addModelFlags,
   addServerFlags,
@@ -25,6 +22,8 @@ import {
   readToolShare,
   type ShareFlags,
 } from '../share-flags.ts';
+import { withAgent } from '../with-agent.ts';
+import { addCallCommand } from './call.ts';
 
 type ForegroundFlags = NodeChoice & ShareFlags & { readonly name?: string };
 
@@ -74,24 +73,7 @@ export function addSharingCommands(program: Command): void {
       'Examples:\n  ampmesh tools "report a broken printer" --json      with the tools’ arguments\n',
     )
     .action(listTools);
-  addNodeFlags(tools.command('call'))
-    .argument('<id>', 'SERVER/NAME, or the name of a skill')
-    .argument('[arguments]', 'a JSON object, or the text for a skill without an input schema')
-    .option('--key <key>', 'for a skill with state: the key whose state it gets')
-    .option('--delay <time>', 'with --key: begin after this time, such as 30s or 2d')
-    .option('--idempotency-key <text>', 'with --key: a repetition gets the outcome of the first call')
-    .option('--detach', "with --key: print the call's id as soon as it is stored")
-    .option('--timeout <time>', 'deadline for a skill (default: 60s, not counting long waits)')
-    .option('--environment <name>', 'environment of the skill, such as staging')
-    .option('--user <id>', 'the end user, for a skill with usersFrom')
-    .option('--show-texts', 'let OpenTelemetry spans hold the inputs, prompts and outputs of this call')
-    .option('--answer <text...>', 'answer the skill’s questions in turn (default: ask in the terminal)')
-    .summary('call a shared tool or a skill')
-    .addHelpText(
-      'before',
-      `Examples:\n  ampmesh tools call tickets/create '{"title": "The printer is down"}'\n  ampmesh tools call chat Hello --key ada\n`,
-    )
-    .action(call);
+  addCallCommand(tools);
   addToolFlags(addForegroundFlags(tools.command('share')))
     .argument('<server>', 'the command that starts an MCP server, or its URL')
     .option('--env <name...>', 'environment variables that the command gets: NAME or NAME=VALUE')
@@ -204,14 +186,6 @@ async function runInForeground(kind: AgentKind, flags: ForegroundFlags) {
   await (await import('./agent.ts')).runAgentsOf([kind], flags, { first: 0, count: 1, seconds: undefined });
 }
 
-async function withAgent(flags: NodeChoice, act: (agent: Agent) => Promise<void>): Promise<void> {
-  const { connectAgent } = await import('../../client/connection/index.ts');
-  const agent = await connectAgent({
-    nodes: findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token })),
-  });
-  await act(agent).finally(() => agent.flush().finally(() => agent.close()));
-}
-
 function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
   return withAgent(flags, async (agent) => {
     const shared = await import('../../client/tools/index.ts');
@@ -232,46 +206,5 @@ function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
       [isReadOnly && 'read-only', needsApproval && 'needs approval'].filter(Boolean).join(', '),
     ]);
     print(table(['tool', 'description', 'notes'], rows));
-  });
-}
-
-async function call(id: string, text: string | undefined, flags: SkillFlags): Promise<void> {
-  const cancelled = new AbortController();
-  const reason = flags.key === undefined ? 'The call was cancelled.' : 'The command was interrupted.';
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => cancelled.abort(new Error(reason)));
-
-  const { key, delay, idempotencyKey, detach, timeout, environment, user, showTexts } = flags;
-  if (
-    !id.includes('/') ||
-    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined
-  )
-    return (await import('../call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
-
-  const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
-  if (typeof input !== 'object' || input === null || Array.isArray(input))
-    throw new AmpError(
-      'AMP-1502',
-      `The arguments must be a JSON object, such as '{"NAME": "value"}'. To send plain text to a skill, name it without its agent.`,
-    );
-  await withAgent(flags, async (agent) => {
-    const { callTool, toText } = await import('../../client/tools/index.ts');
-    const send = (trace?: CallToolInit) =>
-      callTool(agent, id, input, {
-        ...trace,
-        signal: cancelled.signal,
-        onProgress: ({ message, progress, total }) =>
-          note(message ?? `${progress}${total === undefined ? '' : ` of ${total}`}`),
-      });
-
-    const onQuestion = (await import('../ask-in-terminal.ts')).openTerminalQuestions(flags.answer);
-    const result = onQuestion
-      ? await (await import('../../client/define/index.ts')).whileListening(
-          agent,
-          { onQuestion, hint: note },
-          send,
-        )
-      : await send();
-    print(flags.json === true ? json(result) : block(toText(result)));
-    if (result.isError === true) process.exitCode = exitCodes.failure;
   });
 }

@@ -2,7 +2,9 @@
 import type { Command } from 'commander';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
+import { followAddress } from '../../node/local/local-nodes.ts';
 import { durationUnitsMs } from '../../protocol/formatting/duration.ts';
+import { qualify } from '../../protocol/identity/environment.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
 import { watchQueueRequests } from './queue-notices.ts';
@@ -35,12 +37,13 @@ export function addPersonCommand(parent: Command, usage: string, summary: string
 export async function asPerson(
   flags: PersonFlags,
   act: (agent: Agent, init: QueueInit) => Promise<void>,
+  environment = '',
 ): Promise<void> {
   const nodes = findNodes(flags, flags.operator === true ? 'operator' : 'agent');
   const owner = await openPersonKey();
   const agent = await connectAgent({
-    nodes: nodes.map((node) => ({ url: node.agentUrl, token: node.token })),
-    name: 'asker',
+    nodes: nodes.map(followAddress),
+    name: qualify('agent', 'asker', environment),
     key: await createAgentKey(),
     transient: true,
     reachMs: 5_000,

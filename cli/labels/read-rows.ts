@@ -32,7 +32,15 @@ export function readItemRows(path: string, bytes: Uint8Array) {
   const rows = records
     .map((cells, at) => ({ cells, number: at + 1 }))
     .filter(({ number }) => number > headerAt + 1 && !totals.has(number));
-  return { columns, headerAt, rows, totals: [...totals] };
+  const doubts = new Map(layout?.columns.map(({ at, column }) => [at, column.doubts ?? []]));
+  return {
+    columns,
+    headerAt,
+    rows,
+    totals: [...totals],
+    decimalMark: layout?.decimalMark ?? 'point',
+    doubts,
+  };
 }
 
 function readOneTable(path: string, bytes: Uint8Array): Records | undefined {

@@ -36,6 +36,8 @@ export class ReportRouter {
   readonly #closed = new Map<string, Answer>();
   readonly #relays = new Map<string, Relay>();
 
+  holdsUnknown = false;
+
   static of(agent: Agent): ReportRouter {
     if (!routers.has(agent)) routers.set(agent, new ReportRouter(agent));
     return routers.get(agent)!;
@@ -102,13 +104,18 @@ export class ReportRouter {
       return sendReport(this.#agent, relay.to, report);
 
     const answer = this.#open.get(report.account) ?? this.#closed.get(report.account);
-    return answer?.(report) ?? 'closed';
+    return answer?.(report) ?? (this.holdsUnknown && report.step === 'ask' ? 'wait' : 'closed');
   }
 }
 
 /** Call it when the agent joins. Otherwise it would refuse reports to an account of its earlier life, which admits them. */
 export function answerReports(agent: Agent): void {
   ReportRouter.of(agent);
+}
+
+/** Makes an LLM call wait if its account is not open. A batch's next runner opens the accounts of stored calls one by one. */
+export function holdUnknownAccounts(agent: Agent): void {
+  ReportRouter.of(agent).holdsUnknown = true;
 }
 
 /**

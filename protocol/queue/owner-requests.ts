@@ -5,8 +5,8 @@ import { KeyedQueue } from './keyed/keyed-queue.ts';
 import { releaseSteps } from './keyed/prepare-retry.ts';
 import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { EndedState } from './queue-rows.ts';
-import type { QueueStateMachine } from './queue-state.ts';
-import { flowsQueue, isMeshQueue, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
+import { addNote, type QueueStateMachine } from './queue-state.ts';
+import { batchStage, flowsQueue, isMeshQueue, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
 import { isStateOwner } from './state-queues.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 
@@ -62,10 +62,14 @@ function change(
   }
   if (request.do === 'tell') {
     if (book.name !== flowsQueue && isMeshQueue(book.name)) return 'is not a workflow run';
-    if (!isOpen) return `is ${task.state} already`;
     const { about, text } = request.with;
+    // The note that retries a batch also reopens it, so that no runner begins without the note.
+    const isReopened = task.stage === batchStage && about === 'retry';
+    if (!isOpen && !isReopened) return `is ${task.state} already`;
     task.changedBy = ticket;
-    book.tell(task, { at: atMs, by: owner, name, isOperator: role === 'operator', about, text });
+    const note = { at: atMs, by: owner, name, isOperator: role === 'operator', about, text };
+    if (isOpen) book.tell(task, note);
+    else addNote(task, note);
     if (book.name === flowsQueue && task.lease === undefined)
       book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
   }

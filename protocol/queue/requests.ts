@@ -46,8 +46,10 @@ export const queueLimits = {
   innerRecordsMax: 20_000,
   /** How long a call that was cancelled, or is past its deadline, may take to undo its steps. */
   undoMs: 3_600_000,
-  /** How long a call that has failed or waited is kept, unless its queue sets `keepMs`. Workflow runs last as long. */
+  /** How long a call that has failed, waited or taken steps is kept, unless its queue sets `keepMs`. Other runs last as long. */
   historyMs: 7 * 86_400_000,
+  /** The size of those histories in one state queue. Beyond it the oldest go, and successes before failures. */
+  historyBytesMax: 256 * 2 ** 20,
   /** A user's answer to a stored question, as JSON. With its escapes, it fits a request. */
   answerLengthMax: 16_000,
   /** The approvals, and the other calls, that one call waits for at once. */
@@ -67,6 +69,8 @@ export type Outsider = z.infer<typeof outsiderSchema>;
 export const jobsQueue = '@jobs';
 /** The queue of workflow runs, which nodes execute like jobs. */
 export const flowsQueue = '@flows';
+/** The stage of the batches in `@flows`. Only a runner that asks for it gets one. */
+export const batchStage = 'batch';
 /** The queue that stores the mesh-wide workflow rules. Operators add to it, and no worker consumes it. */
 export const rulesQueue = '@rules';
 /** The queue that stores the signed plan of each deployer. No worker consumes it. */
@@ -222,14 +226,14 @@ export const queueRequests = {
     cron: z.string().max(200),
     timezone: f.name.optional(),
     overlap: z.enum(scheduleOverlaps).optional(),
-    task: z.strictObject({ ...terms, ...payload }),
+    task: z.strictObject({ ...terms, stage, ...payload }),
   }),
   unschedule: z.strictObject({ name: word }),
   stats: z.strictObject({ after: f.line.optional() }),
   keepers: z.strictObject({}),
   recover: z.strictObject({}),
 
-  // For state queues.
+  // For state queues. Batches take `record` and `history` too.
   record: batch({ ...fenced, step: word.max(36), value: payload.value, long: payload.long }),
   /** With `answer`, it waits up to `waitMs` for the step that holds the answer to this approval. */
   steps: z.strictObject({ ...fenced, after: word.optional(), answer: word.optional(), waitMs }),
@@ -273,7 +277,14 @@ export const queueRequests = {
     value: z.string().max(queueLimits.answerLengthMax).optional(),
   }),
   /** A call and its steps. Without `id`, the calls that wait and those that have ended lately. */
-  history: z.strictObject({ id: word.optional(), after: word.optional() }),
+  history: z.strictObject({
+    id: word.optional(),
+    after: word.optional(),
+    /** For a batch: at most so many records, only those in these states, and without their outputs. */
+    count: f.count.min(1).optional(),
+    states: z.array(word).max(8).optional(),
+    isBrief: z.boolean().optional(),
+  }),
   keys: z.strictObject({
     key: stateKey.optional(),
     after: f.line.optional(),

@@ -42,7 +42,7 @@ type JobTask = QueuedTask<JobOrder, JobCheckpoint>;
 
 export interface CarryJobsInit {
   /** Connects to the mesh as the requester of one job. */
-  readonly connect: (key: AgentKey) => Promise<Agent>;
+  readonly connect: (key: AgentKey, name?: string) => Promise<Agent>;
   /** Reports events of a job's space to its timeline. Returns a function that stops reporting. */
   readonly narrate?: (job: { readonly space: Space; readonly say: Say }) => () => void;
   /** The maximum number of jobs run at once. @default 16 */

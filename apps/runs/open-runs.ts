@@ -1,0 +1,156 @@
+/** The client API for stored work of every kind. */
+import type { Agent } from '../../client/connection/index.ts';
+import {
+  checkOptions,
+  isPassing,
+  QueueLink,
+  type SkillContract,
+  sleep,
+  within,
+} from '../../client/internal.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
+import { type BatchComparison, compareBatches } from '../workflows/batches/compare-batches.ts';
+import { type BatchInput, type ListInputsInit, listInputs } from '../workflows/batches/read-batch.ts';
+import { batchShape, type StartBatchInit, startBatch } from '../workflows/batches/start-batch.ts';
+import { openFlows } from '../workflows/index.ts';
+import { openRunFinder, type RunFinderInit } from './find-run.ts';
+import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
+
+export type RunsInit = QueueInit & RunFinderInit;
+
+export interface RetryRunInit {
+  /** For a batch: its new total budget. */
+  readonly budget?: Spending | undefined;
+}
+
+export interface FollowRunInit {
+  readonly signal?: AbortSignal | undefined;
+  /** Gets the run about once a second. */
+  readonly onProgress?: ((run: RunShown) => void) | undefined;
+}
+
+/** Each method takes a run's id, its name, or the start of its id. @throws AmpError AMP-2002 if there is no such run */
+export interface Runs {
+  /** Stores a batch that calls the skill for each input, and resolves with its id. A bad input starts nothing. */
+  startBatch(
+    skill: string | { readonly name: string },
+    inputs: readonly unknown[],
+    init?: StartBatchInit,
+  ): Promise<string>;
+  /** The latest first. Of the durable calls, it has those that wait and the latest 50 of each state. */
+  list(kinds?: readonly RunKind[]): Promise<readonly RunSummary[]>;
+  show(run: string, kinds?: readonly RunKind[]): Promise<RunShown>;
+  /** Resolves when the run has ended, or has paused for a reason that more workers would not remove. */
+  follow(run: string, init?: FollowRunInit): Promise<RunShown>;
+  /** The inputs of a batch with their results so far, in their order. */
+  results(batch: string, init?: ListInputsInit): AsyncIterable<BatchInput>;
+  /** @internal The stored reply of a durable call, once it has ended. */
+  readReply(call: string): Promise<string>;
+  compare(first: string, second: string): Promise<BatchComparison>;
+  /** A batch keeps its results, a workflow and a durable call undo their steps, and a schedule is removed. */
+  cancel(run: string): Promise<void>;
+  /** Repeats what has failed, and continues after a pause. Resolves with the id under which the run continues. */
+  retry(run: string, init?: RetryRunInit): Promise<string>;
+}
+
+/** A queue notifies its clients only of a task's end, so the progress is polled. */
+const followMs = 1_000;
+
+export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
+  const finder = openRunFinder(agent, init);
+  const link = new QueueLink(agent, flowsQueue, init);
+  const flows = openFlows(agent, init);
+
+  function queueOf(run: RunShown) {
+    const name = run.kind === 'call' ? run.call.task.queue : run.kind === 'job' ? jobsQueue : flowsQueue;
+    return agent.queue(name, { ...init, owner: finder.ownerOf(run) });
+  }
+
+  async function* results(batch: string, terms?: ListInputsInit): AsyncGenerator<BatchInput> {
+    const { id } = await finder.show(batch, ['batch']);
+    yield* listInputs(agent, link, await agent.queue(flowsQueue, init).show(id), terms);
+  }
+
+  /** The run goes on while the keepers elect a leader, or the node restarts. */
+  async function reread(run: RunShown): Promise<RunShown> {
+    try {
+      return await finder.show(run.id, [run.kind]);
+    } catch (error) {
+      if (isPassing(error)) return run;
+      throw error;
+    }
+  }
+
+  async function follow(said: string, { signal, onProgress }: FollowRunInit = {}): Promise<RunShown> {
+    let run = await finder.show(said, ['batch', 'call', 'workflow', 'job']);
+    const left = new AbortController();
+    // Any error of this wait also shows in the next look.
+    const ended = Promise.allSettled([queueOf(run).result(run.id, { signal: left.signal })]);
+
+    try {
+      for (let hasEnded = false; !hasSettled(run); run = await reread(run)) {
+        onProgress?.(run);
+        signal?.throwIfAborted();
+        if (hasEnded) await sleep(followMs, signal);
+        else hasEnded = (await within(ended, followMs)) !== undefined;
+      }
+      return run;
+    } finally {
+      left.abort();
+    }
+  }
+
+  async function retryBatch(run: RunShown & { kind: 'batch' }, budget = run.batch.budget): Promise<void> {
+    if (run.state === 'done') throw new AmpError('AMP-2004', `All inputs of ${run.id} are done.`);
+    await link.call('tell', { id: run.id, about: 'retry', text: JSON.stringify(budget) });
+  }
+
+  return {
+    startBatch: (skill, inputs, terms = {}) =>
+      startBatch(
+        agent,
+        init,
+        typeof skill === 'string' || isContract(skill) ? skill : skill.name,
+        inputs,
+        terms,
+      ),
+    list: finder.list,
+    show: finder.show,
+    follow,
+    results,
+    async readReply(said) {
+      const run = await finder.show(said, ['call']);
+      return (await queueOf(run).result(run.id)) as string;
+    },
+    compare: (first, second) => compareBatches(results(first), results(second)),
+
+    async cancel(said) {
+      const run = await finder.show(said);
+      if (run.kind === 'schedule') await queueOf(run).unschedule(run.id);
+      else if (run.kind === 'batch' || run.kind === 'workflow') await flows.cancel(run.id);
+      else await queueOf(run).cancel(run.id);
+    },
+
+    async retry(said, terms = {}) {
+      checkOptions('retry', terms, { budget: batchShape.budget });
+      const run = await finder.show(said, ['batch', 'call', 'workflow', 'job']);
+      if (run.kind !== 'batch' && terms.budget !== undefined)
+        throw new AmpError('AMP-1502', `${run.id} is no batch, so a retry cannot change its budget.`);
+
+      if (run.kind === 'workflow') return flows.retry(run.id);
+      if (run.kind === 'batch') await retryBatch(run, terms.budget);
+      else await queueOf(run).retry(run.id);
+      return run.id;
+    },
+  };
+}
+
+const isContract = (skill: object): skill is SkillContract => 'schemas' in skill;
+
+function hasSettled(run: RunShown): boolean {
+  const waitsForWorker = run.kind === 'batch' && run.batch.pause?.cause === 'worker';
+  return run.endedAt !== undefined || (run.state === 'paused' && !waitsForWorker);
+}

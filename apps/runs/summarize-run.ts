@@ -1,0 +1,155 @@
+/** What all kinds of run have in common, read from the task that stores each. */
+import { describeTaskState, showMoment } from '../../client/internal.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
+import type { CallShown, TaskRecord, TaskSchedule, TaskShown } from '../../protocol/queue/task-record.ts';
+import type { DetachedProgress } from '../jobs/detached/index.ts';
+import { streakMax } from '../workflows/batches/batch-run.ts';
+import { type BatchShown, readPause } from '../workflows/batches/read-batch.ts';
+import { type BatchProgress, inputStates, readWish } from '../workflows/batches/stored-batch.ts';
+import {
+  type CallHistory,
+  describeCall,
+  describeFlowRun,
+  describeFlowState,
+  type FlowShown,
+} from '../workflows/index.ts';
+
+export const runKinds = ['batch', 'call', 'workflow', 'job', 'schedule'] as const;
+export type RunKind = (typeof runKinds)[number];
+
+/** `approval`: it waits for a person. `failed`: it has ended, and a part or all of it has not succeeded. */
+export type RunState = 'waiting' | 'running' | 'approval' | 'paused' | 'done' | 'failed' | 'cancelled';
+
+export interface RunSummary {
+  readonly id: string;
+  readonly kind: RunKind;
+  /** That of a batch, a schedule or a workflow. */
+  readonly name?: string | undefined;
+  /** What it does, in words. */
+  readonly what: string;
+  readonly state: RunState;
+  /** Its state with the reason, in words. */
+  readonly note: string;
+  /** The DID of the key that has started it. */
+  readonly owner: string;
+  /** For a schedule: its next start. */
+  readonly startedAt: number;
+  readonly endedAt?: number | undefined;
+  readonly spent?: Spending | undefined;
+  /** For a batch that has begun. */
+  readonly counts?: BatchProgress['counts'] | undefined;
+}
+
+export type RunShown = RunSummary &
+  (
+    | { readonly kind: 'batch'; readonly batch: BatchShown }
+    | { readonly kind: 'call'; readonly call: CallHistory }
+    | { readonly kind: 'workflow'; readonly workflow: FlowShown }
+    | { readonly kind: 'job'; readonly job: TaskShown }
+    | { readonly kind: 'schedule'; readonly schedule: TaskSchedule }
+  );
+
+const nameOfBatch = (id: string) => id.split(':')[0];
+
+function summarizeTask(task: TaskRecord) {
+  const { id, owner, addedAt, endedAt, label = '' } = task;
+  return {
+    id,
+    what: label,
+    state: readState(task),
+    note: describeTaskState(task),
+    owner,
+    startedAt: addedAt,
+    endedAt,
+  };
+}
+
+function readState({ state, failure, isDegraded, wait }: TaskRecord): RunState {
+  if (state === 'cancelled') return state;
+  if (state === 'dead' || failure !== undefined || isDegraded === true) return 'failed';
+  if (wait?.problem !== undefined) return 'paused';
+  if (wait?.approvals[0] !== undefined) return 'approval';
+  return state === 'working' ? 'running' : state;
+}
+
+/** @param progress @default that of the task */
+export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 'counts' | 'bill'>) {
+  const { counts, bill } = progress ?? (task.progress as BatchProgress | undefined) ?? {};
+  const pause = readPause(task);
+  const isCancelled = readWish(task.notes ?? [], {}).isCancelled && task.isDegraded === true;
+  const state = isCancelled ? 'cancelled' : pause ? 'paused' : readState(task);
+
+  const amounts = inputStates.flatMap((one) =>
+    counts?.[one] ? `${counts[one].toLocaleString('en')} ${one}` : [],
+  );
+  const why = pause ? `paused, because ${describePause(pause)}` : state === 'cancelled' ? state : task.reason;
+  return {
+    ...summarizeTask(task),
+    kind: 'batch',
+    name: nameOfBatch(task.id),
+    state,
+    note: [amounts.join(', ') || describeTaskState(task), why].filter(Boolean).join('; '),
+    spent: bill && { calls: bill.calls, tokens: bill.tokens, cost: bill.cost },
+    counts,
+  } satisfies RunSummary;
+}
+
+function describePause({ cause, reason, untilAt }: NonNullable<BatchShown['pause']>): string {
+  const next = untilAt === undefined ? '' : `. It tries again at ${showMoment(untilAt)}`;
+  const last = printableLine(reason, 200).replace(/\.$/, '');
+  if (cause === 'failures') return `at least ${streakMax} inputs in a row have failed (${last})${next}`;
+  if (cause === 'model') return `the budget of a shared model is used up${next}`;
+  return cause === 'worker' ? `no agent takes its calls (${last})` : reason;
+}
+
+export function summarizeCall(call: CallShown) {
+  return { ...summarizeTask(call.task), kind: 'call', what: describeCall(call) } satisfies RunSummary;
+}
+
+export function summarizeJob(task: TaskRecord) {
+  const { by = [], ...spent } = (task.progress as DetachedProgress | undefined)?.spent ?? {};
+  return {
+    ...summarizeTask(task),
+    kind: 'job',
+    spent: by.length > 0 ? spent : undefined,
+  } satisfies RunSummary;
+}
+
+/** @param shown is absent if the run cannot be read */
+export function summarizeWorkflow(task: TaskRecord, shown: FlowShown | undefined) {
+  const common = { ...summarizeTask(task), kind: 'workflow', name: task.label } satisfies RunSummary;
+  if (shown === undefined) return common;
+
+  const { end, questions, spent } = shown;
+  const open = questions.length > 0 ? 'approval' : common.state;
+  return {
+    ...common,
+    what: describeFlowRun(shown),
+    state: end === 'complete' ? 'done' : (end ?? open),
+    note: end === 'failed' && shown.reason ? `failed: ${shown.reason}` : describeFlowState(shown),
+    spent: spent.tokens + spent.cost > 0 ? { tokens: spent.tokens, cost: spent.cost } : undefined,
+  } satisfies RunSummary;
+}
+
+export function summarizeSchedule({
+  name,
+  owner,
+  terms,
+  cron,
+  timezone,
+  nextAt,
+  skippedCount,
+}: TaskSchedule) {
+  const skipped = skippedCount ? `; skipped ${skippedCount} times, because a batch had not ended` : '';
+  return {
+    id: name,
+    kind: 'schedule',
+    name: nameOfBatch(name),
+    what: terms.label ?? '',
+    state: 'waiting',
+    note: `starts at "${cron}" (${timezone}), next at ${showMoment(nextAt)}${skipped}`,
+    owner,
+    startedAt: nextAt,
+  } satisfies RunSummary;
+}

@@ -1,0 +1,115 @@
+/** `ampmesh call`, which is also `ampmesh tools call`. */
+import type { Command } from 'commander';
+import type { CallToolInit } from '../../client/tools/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { SkillFlags } from '../call-skill.ts';
+import { exitCodes } from '../exit.ts';
+import { addNodeFlags } from '../node-flags.ts';
+import type { BatchFlags } from '../runs/call-each.ts';
+import { block, json, note, print } from '../screen.ts';
+import { withAgent } from '../with-agent.ts';
+
+const examples = `Examples:
+  ampmesh call classify '{"text": "The printer is down"}'
+  ampmesh call chat Hello --key ada
+  ampmesh call tickets/create '{"title": "Printer"}'         a shared tool
+  ampmesh call classify --each tickets.csv --name night --budget cost=20 --out results.csv
+`;
+
+const batchOnly = ['name', 'budget', 'concurrency', 'out', 'cron', 'timezone', 'column', 'encoding'] as const;
+const singleOnly = ['delay', 'idempotencyKey', 'user', 'showTexts', 'answer'] as const;
+
+export function addCallCommand(parent: Command): void {
+  addNodeFlags(parent.command('call'))
+    .argument('<skill>', 'the name of a skill, or SERVER/NAME for a shared tool')
+    .argument('[input]', 'a JSON object, or the text for a skill without an input schema')
+    .option(
+      '--key <key>',
+      'for a skill with state: the key whose state it gets. With --each: the column that has it',
+    )
+    .option('--delay <time>', 'with --key: begin after this time, such as 30s or 2d')
+    .option('--idempotency-key <text>', 'with --key: a repetition gets the outcome of the first call')
+    .option('--detach', 'with --key or --each: print the id as soon as the work is stored')
+    .option(
+      '--timeout <time>',
+      'deadline for a skill, not counting long waits (default: 60s, or 10m with --each)',
+    )
+    .option('--environment <name>', 'environment of the skill, such as staging')
+    .option('--user <id>', 'the end user, for a skill with usersFrom')
+    .option('--show-texts', 'let OpenTelemetry spans hold the inputs, prompts and outputs of this call')
+    .option('--answer <text...>', 'answer the skill’s questions in turn (default: ask in the terminal)')
+    .optionsGroup('Batches:')
+    .option('--each <file>', 'call the skill for each row of a table, or each line of a file (- for stdin)')
+    .option('--name <name>', 'name of the batch. The same command again follows it, and starts nothing')
+    .option('--budget <limits>', 'for all its LLM calls, such as cost=20 or calls=500,tokens=900000')
+    .option('--concurrency <count>', 'inputs that run at once (default: 16)')
+    .option(
+      '--out <file>',
+      'write the results in the order of the inputs, as .csv or .jsonl (default: stdout)',
+    )
+    .option(
+      '--cron <pattern>',
+      'start it at these times instead of now, such as "0 2 * * *". It needs --name',
+    )
+    .option('--timezone <zone>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
+    .option('--column <name>', 'for a skill that takes text: the column that has it')
+    .option('--encoding <name>', 'encoding of a file that is not Unicode, such as windows-1252')
+    .summary('call a skill or a shared tool, once or for each input of a file')
+    .addHelpText('before', examples)
+    .action(async (id: string, text: string | undefined, flags: SkillFlags & Partial<BatchFlags>) => {
+      const { each } = flags;
+      const stray = (each === undefined ? batchOnly : singleOnly).find((name) => flags[name] !== undefined);
+      const flag = stray?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+      if (flag !== undefined)
+        throw new AmpError(
+          'AMP-1502',
+          `--${flag} ${each === undefined ? 'needs' : 'cannot be combined with'} --each.`,
+        );
+      if (each === undefined) return callOnce(id, text, flags);
+
+      if (text !== undefined)
+        throw new AmpError('AMP-1502', 'With --each, the inputs come from the file, so give no other.');
+      return (await import('../runs/call-each.ts')).callEach(id, { ...flags, each });
+    });
+}
+
+async function callOnce(id: string, text: string | undefined, flags: SkillFlags): Promise<void> {
+  const cancelled = new AbortController();
+  const reason = flags.key === undefined ? 'The call was cancelled.' : 'The command was interrupted.';
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => cancelled.abort(new Error(reason)));
+
+  const { key, delay, idempotencyKey, detach, timeout, environment, user, showTexts } = flags;
+  if (
+    !id.includes('/') ||
+    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined
+  )
+    return (await import('../call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
+
+  const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
+  if (typeof input !== 'object' || input === null || Array.isArray(input))
+    throw new AmpError(
+      'AMP-1502',
+      `The arguments must be a JSON object, such as '{"NAME": "value"}'. To send plain text to a skill, name it without its agent.`,
+    );
+  await withAgent(flags, async (agent) => {
+    const { callTool, toText } = await import('../../client/tools/index.ts');
+    const send = (trace?: CallToolInit) =>
+      callTool(agent, id, input, {
+        ...trace,
+        signal: cancelled.signal,
+        onProgress: ({ message, progress, total }) =>
+          note(message ?? `${progress}${total === undefined ? '' : ` of ${total}`}`),
+      });
+
+    const onQuestion = (await import('../ask-in-terminal.ts')).openTerminalQuestions(flags.answer);
+    const result = onQuestion
+      ? await (await import('../../client/define/index.ts')).whileListening(
+          agent,
+          { onQuestion, hint: note },
+          send,
+        )
+      : await send();
+    print(flags.json === true ? json(result) : block(toText(result)));
+    if (result.isError === true) process.exitCode = exitCodes.failure;
+  });
+}

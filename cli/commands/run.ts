@@ -1,0 +1,52 @@
+/** `ampmesh run`: stored work of every kind. */
+import type { Command } from 'commander';
+import { addNodeFlags } from '../node-flags.ts';
+
+const load = () => import('../runs/run-commands.ts');
+
+const examples = `Examples:
+  ampmesh run list
+  ampmesh run show night                    its progress, failures and bill
+  ampmesh run show night --input 137        one input's result, steps and bill
+  ampmesh run show night night-staging      the changed outputs, and both bills
+  ampmesh run retry night --budget cost=40
+  ampmesh run result night --out results.csv
+
+Name a run by its id, the start of its id, or its name. On a trusted machine, you see the runs of all users.
+`;
+const out = [
+  '--out <path>',
+  'for a batch, a .csv or .jsonl file. For a workflow or a job, a folder',
+] as const;
+
+export function addRunCommand(program: Command): void {
+  const parent = program
+    .command('run')
+    .summary('show, follow, cancel and retry batches, durable calls, workflows and jobs')
+    .addHelpText('before', examples);
+  const add = (usage: string, summary: string) =>
+    addNodeFlags(parent.command(usage, { isDefault: usage === 'list' }).summary(summary));
+
+  add('list', 'list the runs of the last seven days, and the schedules of batches').action(async (flags) =>
+    (await load()).listRuns(flags),
+  );
+  add('show <run> [other]', 'show the steps, failures and bill of a run, or compare two batches')
+    .option('--input <number>', 'show this input of a batch. The first is 1')
+    .option('--full', 'do not shorten results, and list every changed output')
+    .action(async (run, other, flags) => (await load()).showRun(run, other, flags));
+  add('follow <run>', 'show the progress of a run until it ends')
+    .option(...out)
+    .action(async (run, flags) => (await load()).followRun(run, flags));
+  add('result <run>', 'print the results that a batch has so far, or wait for the result of another run')
+    .option(...out)
+    .option('--failed', 'for a batch: only the inputs that have failed, or whose outcome is unknown')
+    .action(async (run, flags) => (await load()).printResult(run, flags));
+  add('cancel <run>', 'stop a run, or remove a schedule. A batch keeps its results').action(
+    async (run, flags) => (await load()).cancelRun(run, flags),
+  );
+  add('retry <run>', 'repeat what has failed, and continue after a pause')
+    .option('--budget <limits>', 'for a batch: its new total budget, such as cost=40')
+    .option('--detach', 'print the id, and do not wait')
+    .option(...out)
+    .action(async (run, flags) => (await load()).retryRun(run, flags));
+}

@@ -1,0 +1,195 @@
+/** The subcommands of `ampmesh run`. For a workflow or a job, they do what `ampmesh flow` and `ampmesh jobs` do. */
+import { openJobs } from '../../apps/jobs/detached/index.ts';
+import type { RunKind, RunShown, Runs } from '../../apps/runs/index.ts';
+import { openFlows, outputText } from '../../apps/workflows/index.ts';
+import { encodeValue } from '../../client/calls/index.ts';
+import { fromText } from '../../client/define/index.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
+import type { Agent } from '../../client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
+import { describeAmounts, parseBudget } from '../ask/budget.ts';
+import { fetchResult, followJob } from '../commands/jobs.ts';
+import { exitCodes } from '../exit.ts';
+import { findNodes } from '../find-nodes.ts';
+import { type PersonFlags, readWhole } from '../jobs/as-person.ts';
+import { hasKeepers } from '../jobs/has-keepers.ts';
+import { showMoment } from '../jobs/show-task.ts';
+import { block, command, json, note, print, progress, table } from '../screen.ts';
+import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
+import { printRun, printSteps, withRuns } from './explain-run.ts';
+import { checkOutFile, concludeBatch, followBatch, type ShownBatch, writeResults } from './follow-batch.ts';
+import { printComparison, printInput } from './show-batch.ts';
+
+interface RunFlags extends PersonFlags, Readonly<Partial<Record<'out' | 'input' | 'budget', string>>> {
+  readonly full?: boolean;
+  readonly failed?: boolean;
+  readonly detach?: boolean;
+}
+
+interface Opened {
+  readonly runs: Runs;
+  readonly agent: Agent;
+  readonly init: QueueInit;
+  readonly flags: RunFlags;
+}
+
+const startedKinds: readonly RunKind[] = ['batch', 'call', 'workflow', 'job'];
+
+function withRun(
+  said: string,
+  flags: RunFlags,
+  kinds: readonly RunKind[] | undefined,
+  act: (run: RunShown, opened: Opened) => Promise<void>,
+) {
+  return withRuns(flags, async (runs, agent, init) => {
+    const run = await runs.show(said, kinds);
+    if (run.kind === 'batch' && flags.out !== undefined) checkOutFile(flags.out);
+    await act(run, { runs, agent, init, flags });
+  });
+}
+
+export async function listRuns(flags: RunFlags): Promise<void> {
+  const none = () =>
+    void (
+      flags.json !== true && print('There are no runs. To start a batch: ampmesh call SKILL --each FILE')
+    );
+  if (!(await hasKeepers(findNodes(flags, 'operator')))) return none();
+
+  await withRuns(flags, async (runs) => {
+    const all = (await runs.list()).toReversed();
+    if (all.length === 0) return none();
+    if (flags.json === true) return print(...all.map((run) => json(run)));
+
+    const rows = all.map(({ id, kind, what, startedAt, note: state, spent }) => [
+      id,
+      kind,
+      printableLine(what, 60),
+      kind === 'schedule' ? '' : showMoment(startedAt),
+      printableLine(state, 120),
+      spent === undefined ? '' : describeAmounts(spent.cost ? { cost: spent.cost } : spent),
+    ]);
+    print(table(['id', 'kind', 'what', 'began', 'state', 'spent'], rows));
+  });
+}
+
+export function showRun(said: string, other: string | undefined, flags: RunFlags): Promise<void> {
+  const number = readWhole('--input', flags.input);
+  if (number !== undefined && other !== undefined) throw new AmpError('AMP-1502', '--input takes one batch.');
+
+  return withRun(
+    said,
+    flags,
+    (number ?? other) === undefined ? undefined : ['batch'],
+    async (run, opened) => {
+      if (other !== undefined) return compare(run as ShownBatch, other, opened);
+      if (number !== undefined) return showInput(run as ShownBatch, number, opened);
+      if (flags.json === true) print(json(run));
+      else printRun(run, flags);
+    },
+  );
+}
+
+async function compare(first: ShownBatch, other: string, { runs, flags }: Opened): Promise<void> {
+  const second = (await runs.show(other, ['batch'])) as ShownBatch;
+  const comparison = await runs.compare(first.id, second.id);
+  if (flags.json === true) print(json({ first, second, ...comparison }));
+  else printComparison([first, second], comparison, flags.full === true);
+}
+
+async function showInput({ id, batch }: ShownBatch, number: number, { runs, flags }: Opened): Promise<void> {
+  if (number < 1 || number > batch.count)
+    throw new AmpError('AMP-1502', `The inputs of ${id} have the numbers 1 to ${batch.count}.`);
+
+  for await (const input of runs.results(id, { after: number - 1 })) {
+    const stored = input.call === undefined ? undefined : await readCall(runs, input.call);
+    if (flags.json === true) return print(json({ ...input, steps: stored?.steps }));
+
+    printInput(input);
+    return stored && printSteps(stored, flags);
+  }
+}
+
+/** A call that has taken no step is kept only briefly. */
+async function readCall(runs: Runs, id: string) {
+  try {
+    const run = await runs.show(id, ['call']);
+    return run.kind === 'call' && run.call.steps.length > 0 ? run.call : undefined;
+  } catch (error) {
+    if (error instanceof AmpError && error.code === 'AMP-2002') return undefined;
+    throw error;
+  }
+}
+
+export const followRun = (said: string, flags: RunFlags) => withRun(said, flags, startedKinds, follow);
+
+async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opened): Promise<void> {
+  const { runs, agent, init, flags } = opened;
+  if (kind === 'job') return followJob(openJobs(agent, init), id, flags);
+  if (kind === 'workflow')
+    return deliverFlow(agent, await followFlow(openFlows(agent, init), id, init.owner?.did), flags);
+  if (kind === 'call') return followCall(id, opened);
+
+  await followBatch(runs, id, async () => {
+    if (flags.out !== undefined) await writeResults(runs.results(id), flags.out);
+    if (flags.json === true) print(json(await runs.show(id, ['batch'])));
+  });
+}
+
+async function followCall(id: string, { runs, agent, flags }: Opened): Promise<void> {
+  const run = await runs.follow(id, { onProgress: (one) => progress(one.note) });
+  progress('');
+  if (run.state !== 'done') {
+    process.exitCode = exitCodes.failure;
+    return note(run.note, command('ampmesh', 'run', 'show', id));
+  }
+
+  const { value } = await encodeValue('The output', (await fromText(agent, await runs.readReply(id))).value);
+  print(flags.json === true ? json({ output: value }) : block(outputText(value)));
+}
+
+export function printResult(said: string, flags: RunFlags): Promise<void> {
+  return withRun(said, flags, flags.failed === true ? ['batch'] : startedKinds, async (run, opened) => {
+    const { runs, agent, init } = opened;
+    if (run.kind === 'job')
+      return fetchResult(openJobs(agent, init), run.id, { out: 'ampmesh-out', ...flags }, agent);
+    if (run.kind !== 'batch') return follow(run, opened);
+
+    await writeResults(
+      runs.results(run.id, { states: flags.failed ? ['failed', 'unknown'] : undefined }),
+      flags.out,
+    );
+    concludeBatch(run);
+  });
+}
+
+export function cancelRun(said: string, flags: RunFlags): Promise<void> {
+  return withRun(said, flags, undefined, async (found, { runs }) => {
+    // Once its latest batch has ended, the name of a schedule means the schedule.
+    const scheduled = found.kind === 'batch' && found.endedAt !== undefined && found.name === said;
+    const [schedule] = scheduled
+      ? (await runs.list(['schedule'])).filter(({ id }) => found.id.startsWith(`${id}:`))
+      : [];
+    const { id, kind } = schedule ?? found;
+    await runs.cancel(id);
+
+    if (flags.json === true) return print(json({ id }));
+    if (kind === 'schedule') return print(`The schedule ${id} is removed. Its batches stay.`);
+    if (kind !== 'batch') return print(`${id} is stopping. Finished steps that have an undo will be undone.`);
+
+    note('No further input starts. Waiting for those that cannot be interrupted.');
+    const { note: state } = await runs.follow(id);
+    print(`${id}: ${state}. Its results are kept.`);
+  });
+}
+
+export function retryRun(said: string, flags: RunFlags): Promise<void> {
+  const budget = flags.budget === undefined ? undefined : parseBudget(flags.budget);
+  return withRun(said, flags, startedKinds, async (run, opened) => {
+    const id = await opened.runs.retry(run.id, { budget });
+    if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
+
+    if (id !== run.id) note(`It continues as run ${id}.`);
+    await follow({ id, kind: run.kind }, opened);
+  });
+}

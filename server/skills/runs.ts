@@ -1,0 +1,130 @@
+/** `/runs` and `POST /skills/NAME/batches`. The runs of a token belong to a key that is derived from it. */
+import { pipeline } from 'node:stream/promises';
+import type { Request, Response } from 'express';
+import * as z from 'zod';
+import {
+  batchLimits,
+  batchShape,
+  inputStates,
+  type RunShown,
+  type Runs,
+  toResultLine,
+  toResultsCsv,
+} from '../../apps/runs/index.ts';
+import { checkOptions } from '../../client/define/index.ts';
+import { parseEnvironment } from '../../protocol/identity/environment.ts';
+import { readInput } from './read-request.ts';
+
+interface Exchange {
+  readonly request: Request;
+  readonly response: Response;
+  /** Aborts when the client has left. */
+  readonly signal: AbortSignal;
+}
+
+/** Proxies close a silent connection after about a minute. */
+const waitMsMax = 50_000;
+
+const whole = z
+  .string()
+  .regex(/^\d{1,12}$/, 'expected a whole number')
+  .transform(Number)
+  .optional();
+const queryShape = {
+  environment: z.string().optional(),
+  waitMs: whole,
+  after: whole,
+  count: whole,
+  states: z
+    .string()
+    .transform((text) => text.split(','))
+    .pipe(z.array(z.enum(inputStates)))
+    .optional(),
+};
+const startShape = { inputs: z.array(z.unknown()), ...batchShape };
+const batchLimit = { bytesMax: batchLimits.bytesMax / 4, todo: 'Split the inputs.' };
+
+/** @throws AmpError AMP-1502 */
+export function readRunQuery({ query }: Request) {
+  checkOptions('The query', query, queryShape);
+  const read = z.object(queryShape).parse(query);
+  return { ...read, environment: parseEnvironment(read.environment) };
+}
+type RunQuery = ReturnType<typeof readRunQuery>;
+
+export async function serveRuns(runs: Runs, query: RunQuery, exchange: Exchange): Promise<unknown> {
+  const { request, response } = exchange;
+  const { name = '', run = '' } = request.params as Partial<Record<'name' | 'run', string>>;
+
+  switch (request.route.path) {
+    case '/skills/:name/batches': {
+      const body = await readInput(request, response, true, batchLimit);
+      checkOptions('The body', body, startShape);
+      const { inputs, ...init } = z.object(startShape).parse(body);
+      const id = await runs.startBatch(name, inputs, init as never);
+      return response.status(202).location(`/runs/${id}`).json({ id });
+    }
+    case '/runs':
+      return response.json({ runs: await runs.list() });
+    case '/runs/:run/results':
+      return sendResults(runs, run, query, exchange);
+    case '/runs/:run/cancel':
+      await runs.cancel(run);
+      return response.status(202).end();
+    case '/runs/:run/retry':
+      return response
+        .status(202)
+        .json({ id: await runs.retry(run, (await readInput(request, response, true)) as never) });
+    default:
+      return response.json(await showAfterWait(runs, run, query.waitMs, exchange.signal));
+  }
+}
+
+/** With `waitMs`, it answers once the run has ended or paused, or else after that time. */
+async function showAfterWait(
+  runs: Runs,
+  run: string,
+  waitMs: number | undefined,
+  closed: AbortSignal,
+): Promise<RunShown> {
+  if (!waitMs) return runs.show(run);
+
+  const late = AbortSignal.timeout(Math.min(waitMs, waitMsMax));
+  try {
+    return await runs.follow(run, { signal: AbortSignal.any([closed, late]) });
+  } catch (error) {
+    if (error !== late.reason) throw error;
+    return runs.show(run);
+  }
+}
+
+async function sendResults(
+  runs: Runs,
+  run: string,
+  { after, states, count = Infinity }: RunQuery,
+  { request, response }: Exchange,
+) {
+  // An unknown run must get its status before the first line.
+  const { id } = await runs.show(run, ['batch']);
+
+  async function* listInputs() {
+    let leftCount = count;
+    if (leftCount === 0) return;
+    for await (const input of runs.results(id, { after, states })) {
+      yield input;
+      if (--leftCount === 0) return;
+    }
+  }
+  if (request.accepts('application/jsonl', 'text/csv') === 'text/csv')
+    return response.type('text/csv').send(toResultsCsv(await Array.fromAsync(listInputs())));
+
+  // After an error the connection is destroyed, so that no client takes a cut list for the whole.
+  response.type('application/jsonl');
+  return pipeline(
+    listInputs,
+    async function* (inputs) {
+      for await (const input of inputs) yield toResultLine(input);
+    },
+    response,
+  );
+}
