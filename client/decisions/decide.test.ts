@@ -9,6 +9,7 @@ function decideAfterError(code: AmpError['code']) {
   const events = new EventEmitter();
   const agent = {
     did: 'did:key:asker',
+    calls: { readPayer: () => undefined },
     on(name: string, listener: (...args: unknown[]) => void) {
       events.on(name, listener);
       return () => events.off(name, listener);

@@ -1,11 +1,13 @@
 /** Answers calls for bids and handoffs by mail. The work itself then arrives as a task. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { fitsCeiling } from '../../protocol/budget/amount.ts';
-import { callMark } from '../../protocol/calls/index.ts';
+import { callMark, payerOfMessage } from '../../protocol/calls/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import { findPathFault } from '../../protocol/handoff/index.ts';
 import { readWork, toBudget, toSpending, writeBid } from '../../protocol/work/index.ts';
 import { type Agent, type Delivered, type DeliveredOf, reasonOf, sendOrReport } from '../connection/index.ts';
+import { runForPayer } from '../scope/index.ts';
 import { bidsMax, keyOfAwardedCall, keyOfCall, overBudget, readCallFacts } from '../work/index.ts';
 
 export type Refusal = { readonly refuse: string };
@@ -24,7 +26,7 @@ export function serveOffers(agent: Agent, init: OffersInit) {
   /** The calls that have arrived, the oldest first. Only one with a bid has a value. */
   const calls = new Map<string, Cfp | undefined>();
 
-  async function answerCall({ context, id: parent }: Delivered, call: Cfp, to: Did): Promise<void> {
+  async function answerCall({ context, ext, id: parent }: Delivered, call: Cfp, to: Did): Promise<void> {
     const { task, ceiling } = call;
     const key = keyOfCall(to, task);
     if (calls.has(key) || call.deadlineAt <= Date.now()) return;
@@ -32,7 +34,9 @@ export function serveOffers(agent: Agent, init: OffersInit) {
     if (calls.size > bidsMax) calls.delete(calls.keys().next().value!);
 
     const answer = await refuseIfThrown(() =>
-      init.considerCall({ ...call, ...(context && { context }) }, to),
+      runForPayer(payerOfMessage({ ext }), () =>
+        init.considerCall({ ...call, ...(context && { context }) }, to),
+      ),
     );
     if (answer === undefined) return;
 

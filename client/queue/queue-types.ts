@@ -1,5 +1,6 @@
 /** The public types of the queue API. */
 
+import type { Payer } from '../../protocol/calls/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Outsider, QueueWith } from '../../protocol/queue/requests.ts';
 import type {
@@ -41,6 +42,8 @@ export interface AddTaskInit {
   readonly deadlineMs?: number | undefined;
   /** Files from `agent.blobs.put`. The keepers store them with the task. */
   readonly files?: readonly FileReference[] | undefined;
+  /** @internal @default the running handler's */
+  readonly payer?: Payer | undefined;
 }
 
 /** One attempt at a task, as its worker sees it. */
@@ -57,6 +60,8 @@ export interface QueuedTask<Value = unknown, State = unknown>
   readonly lastProgress: unknown;
   /** @internal Who has added a workflow run or a call, if the keepers do not trust that caller with every state. */
   readonly outsider?: Outsider | undefined;
+  /** @internal Who pays for its LLM calls. The pass is renewed with the lease. */
+  readonly payer?: Payer | undefined;
   /** Reports progress, in up to 8,000 characters of JSON. `show` returns the latest value. */
   progress(told: unknown): void;
   /** The notes sent to a workflow, as of the last lease renewal. */

@@ -14,6 +14,7 @@ export {
   openWorkScope,
   peekWorkScope,
   readWorkScope,
+  runForPayer,
   runInWorkScope,
   signalIn,
   type WorkLife,

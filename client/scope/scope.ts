@@ -5,6 +5,7 @@
  * A handler's own end cancels nothing. Its requester cancels, and its account limits. So what outlives a success is the
  * agent's own work, and what outlives a failure stays on the account.
  */
+import type { Payer } from '../../protocol/calls/index.ts';
 import { readAccount } from '../../protocol/models/thinking.ts';
 import { toPlainSignal } from './plain-signal.ts';
 
@@ -16,6 +17,8 @@ export interface WorkTerms {
   readonly traceparent: string | undefined;
   /** It names the account and the chain, if there are any, and never a user or a listener. */
   readonly tracestate?: string | undefined;
+  /** Who pays for its LLM calls. */
+  readonly payer?: Payer | undefined;
   /** The requester. */
   readonly from?: string | undefined;
   /** Set in a call with a key, whose deadline moves with each suspension. */
@@ -60,12 +63,26 @@ export function readWorkScope(bound?: WorkScope): WorkScope | undefined {
 
 /** Returns whether the handler leaves a branch that may go on spending after the bill is made. */
 export function endScope(scope: WorkScope, hasFailed: boolean): boolean {
-  const { life, signal, traceparent, tracestate, from } = scope;
+  const { life, signal, traceparent, tracestate, payer, from } = scope;
   life.isOver = true;
   if (!hasFailed || readAccount(tracestate) === undefined) return false;
 
-  life.rest = openWorkScope({ signal: neverAborted(), traceparent, tracestate, from });
+  life.rest = openWorkScope({ signal: neverAborted(), traceparent, tracestate, payer, from });
   return life.waitCount > 0 && !signal.aborted;
+}
+
+/** Runs the work on a queue's task, which has a payer of its own, also inside a handler. */
+export async function runForPayer<Value>(payer: Payer | undefined, work: () => Value): Promise<Value> {
+  const outer = readWorkScope();
+  if (outer !== undefined) return runInWorkScope(payer === outer.payer ? outer : { ...outer, payer }, work);
+  if (payer === undefined) return work();
+
+  const scope = openWorkScope({ signal: neverAborted(), traceparent: undefined, payer });
+  try {
+    return await runInWorkScope(scope, work);
+  } finally {
+    endScope(scope, false);
+  }
 }
 
 /** For a scope that only the agent's stop ends. Each gets its own, because Node.js warns about many listeners. */

@@ -48,8 +48,9 @@ export function addTasks(
       'with.after',
     );
 
-  const items = named.map((task) => {
-    const isNew = book.add({ ...task, outsider: findOutsider(book, call, task.outsider) }, call.owner, atMs);
+  const items = named.map((task, at) => {
+    const outsider = findOutsider(book, call, task.outsider);
+    const isNew = book.add({ ...task, outsider, payer: call.findPayer(at) }, call.owner, atMs);
     const known = isNew || task.fingerprint === undefined ? undefined : book.find(task.id)!;
     const isConflict = known !== undefined && known.fingerprint !== task.fingerprint;
     if (known && !isConflict && isOwnTask(call, known)) noteRepetition(book, known, task.value);

@@ -1,7 +1,9 @@
 /** Tasks that a queue adds by itself, at the times of a cron pattern. */
+
 import { Cron } from 'croner';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { LeaderRows } from '../raft/index.ts';
+import type { QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
 import type { TaskSchedule } from './task-record.ts';
@@ -17,7 +19,7 @@ export class Schedules {
   }
 
   /** Takes the place of a schedule of the same name. */
-  set(said: QueueWith<'schedule'>, owner: string, atMs: number): Checked<TaskSchedule> {
+  set(said: QueueWith<'schedule'>, { owner, findPayer }: QueueCall, atMs: number): Checked<TaskSchedule> {
     const { name, cron, timezone = 'UTC', overlap } = said;
     const { value, long, files, ...terms } = said.task;
     const known = this.byName.get(name);
@@ -31,6 +33,8 @@ export class Schedules {
       cron,
       timezone,
       owner,
+      // Each of its tasks is a run of its own.
+      payer: findPayer(0)?.name,
       terms,
       nextAt: next.value,
       overlap,
@@ -63,13 +67,18 @@ export class Schedules {
       const { name, nextAt, terms, owner, overlap, lastTask = '', skippedCount = 0 } = schedule;
       if (nextAt > atMs) continue;
       const id = `${name}:${new Date(nextAt).toISOString()}`;
+      const payer = schedule.payer === undefined ? undefined : { name: schedule.payer };
       const last = overlap === undefined ? undefined : this.#book.find(lastTask);
       const previous = last?.endedAt === undefined ? last : undefined;
       const isSkipped = overlap === 'skip' && previous !== undefined;
       if (overlap === 'replace' && previous?.state === 'waiting')
         this.#book.stop(this.#book.load(previous), 'cancelled', atMs);
       if (!isSkipped)
-        this.#book.add({ id, ...terms, ...this.#book.rows.readPayload(name, 'schedule') }, owner, atMs);
+        this.#book.add(
+          { id, payer, ...terms, ...this.#book.rows.readPayload(name, 'schedule') },
+          owner,
+          atMs,
+        );
       const next = findNext(schedule, atMs);
       if (next.ok)
         this.save({

@@ -105,6 +105,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
   const onProblem = (problem: unknown) => report({ type: 'problem' }, 'asker', errorTextOf(problem));
   const deadlineAtMs = Date.now() + (task.leftMs ?? 86_400_000) - deliveryMs;
   const { asker, key, space } = await becomeAsker(task, init, report);
+  asker.calls.payer = task.payer;
   declarations.set(asker, { orderedBy: task.value.orderedBy });
   const dissolve = new AbortController();
   const endings: (() => void)[] = [];

@@ -43,11 +43,16 @@ export function createConsider({ agent, signal }: Self, { match, makeBids }: Con
     if (content && runner.skill.audience !== undefined) await runner.authorize({ from, credential });
 
     const deadlineAt = Date.now() + Math.max(workMs, thinkingLimits.totalMs);
+    const payer = agent.calls.readPayer();
     const [terms = null] = await whileWanted(
       agent,
       { account: readAccount(tracestate), signal, deadlineAt },
       (wanted) =>
-        makeBids(runner, { from, signal: wanted, deadlineAt, trace, tracestate }, { goal, inputs, alike }),
+        makeBids(
+          runner,
+          { from, signal: wanted, deadlineAt, trace, tracestate, payer },
+          { goal, inputs, alike },
+        ),
     );
     return terms;
   }

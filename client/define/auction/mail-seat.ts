@@ -2,10 +2,11 @@
  * Gives parts to a winner of release 0.12.0 that bids by mail, because only its team protocol gives it `work.space`. The winner gets a roster in which it is the only member. It awards each listed item to itself, so the
  * auction still decides who works. All winners share the coalition's space.
  */
+
 import { replyMs } from '../../../protocol/auction/index.ts';
 import type { MessageId } from '../../../protocol/brand.ts';
 import type { Amount } from '../../../protocol/budget/amount.ts';
-import { type CallErrorKind, callMark } from '../../../protocol/calls/index.ts';
+import { addPayer, type CallErrorKind, callMark } from '../../../protocol/calls/index.ts';
 import { type Invite, teamSkillsMax, type WorkItem } from '../../../protocol/coalition/index.ts';
 import type { Result } from '../../../protocol/contract-net/index.ts';
 import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
@@ -193,13 +194,12 @@ export class MailSeat {
 
   #send(draft: Draft): string {
     const { agent, id: space } = this.#auction;
-    const { credential, traceparent: trace, tracestate } = headOf(this.#auction, { fencing: 1 });
+    const { credential, traceparent: trace, tracestate, payer } = headOf(this.#auction, { fencing: 1 });
     const facts = JSON.parse(JSON.stringify({ checked: true, credential, trace, tracestate }));
     const id = makeId();
+    const message = { ...draft, id, to: this.#worker.did, space, ext: { ...draft.ext, [callMark]: facts } };
 
-    agent
-      .send({ ...draft, id, to: this.#worker.did, space, ext: { ...draft.ext, [callMark]: facts } })
-      .catch((error: unknown) => this.#failAll('denied', String(error)));
+    agent.send(addPayer(message, payer)).catch((error: unknown) => this.#failAll('denied', String(error)));
     return id;
   }
 }

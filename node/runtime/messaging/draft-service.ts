@@ -1,8 +1,10 @@
 /**
  * Turns agents' drafts into envelopes. Unsigned drafts are completed and signed; signed ones are verified unchanged.
  */
+
 import type { MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
+import { openEndedMs, paidTypes, payerMark, payerOfMessage } from '../../../protocol/calls/index.ts';
 import { digestContext, digestedTypes, referencesOf } from '../../../protocol/context/index.ts';
 import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -128,8 +130,27 @@ export class DraftService {
     return { ...draft, context: { ...draft.context, digest } } as Draft;
   }
 
+  /** The pass depends only on the message, so that a repetition has the same text. */
+  #addPayer({ link }: LocalAgent, draft: Draft): Draft {
+    if (!paidTypes.has(draft.type)) return draft;
+
+    const shown = payerOfMessage(draft)?.pass;
+    const deadlineAt = 'deadlineAt' in draft ? draft.deadlineAt : undefined;
+    const endsAt = deadlineAt ?? (draft.at ?? this.#core.clock.nowMs()) + openEndedMs;
+    const pass = this.#parts.tokens.payers.stamp(link?.access, shown, endsAt);
+    return pass === shown ? draft : { ...draft, ext: { ...draft.ext, [payerMark]: pass! } };
+  }
+
   /** Returns a function that yields the signed message, or an error. Never throws. @see EnvelopeService.beginSeal */
   seal(agent: LocalAgent, draft: Draft, isAhead: boolean): Checked<() => SealedEnvelope> {
-    return draft.sig === undefined ? this.#sealHosted(agent, draft, isAhead) : this.#openSigned(agent, draft);
+    if (draft.sig === undefined) return this.#sealHosted(agent, this.#addPayer(agent, draft), isAhead);
+
+    const opened = this.#openSigned(agent, draft);
+    const paid = opened.ok ? this.#addPayer(agent, draft) : draft;
+    if (paid === draft) return opened;
+
+    // The agent's own signature does not cover the pass, so its session key signs instead.
+    const { envelopes, local } = this.#parts.presence;
+    return accept(envelopes.beginSeal(paid, local.signerOf(agent), isAhead));
   }
 }

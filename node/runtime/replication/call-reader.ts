@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
+import type { PayerTerms } from '../../../protocol/calls/index.ts';
 import { compileIfHot } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { readJsonObject } from '../../../protocol/json.ts';
@@ -32,6 +33,8 @@ const callerSchema = z.object({
   machine: z.object({ name: z.string(), labels: z.array(z.string()).readonly() }).optional(),
   actsForOthers: z.boolean().optional(),
   partAudience: z.array(z.string()).readonly().optional(),
+  /** Who pays for the tasks that it adds without a pass. */
+  payer: z.string().optional(),
 });
 export type Caller = z.infer<typeof callerSchema>;
 /** Cache size for verified callers and permits. Heuristic: more than the number of workers in a large mesh. */
@@ -56,7 +59,7 @@ interface CallReaderParts {
 
 /** `mayForward` names the nodes that may send the requests of other nodes' agents. */
 export function createCallReader(
-  { core, tokens: { identities }, leaderClock }: CallReaderParts,
+  { core, tokens: { identities, payers }, leaderClock }: CallReaderParts,
   isTrusted: (node: NodeId) => boolean,
   mayForward: (node: NodeId) => boolean = () => false,
 ): ReadQueueCall {
@@ -120,6 +123,21 @@ export function createCallReader(
     const home = caller.attachment.node as NodeId;
     const isPersonal = !identities.mayMachine(home, 'administer');
     const role = caller.role === 'operator' && (isPersonal || !isTrusted(home)) ? 'agent' : caller.role;
+    const identify = () => ({
+      ...identities.resolve(agent, caller.signer, home),
+      machine: core.nameOfNode(home),
+      actsForOthers: caller.actsForOthers,
+    });
+
+    function findPayer(index: number): PayerTerms | undefined {
+      const shown = payers.read(message!.payers?.[index] ?? undefined);
+      if (shown !== undefined) return { name: shown.name, run: shown.run };
+
+      const own = isPersonal ? identify() : undefined;
+      const name = own === undefined ? caller!.payer : (own.person ?? own.machineOwner);
+      return name === undefined ? undefined : { name };
+    }
+
     return accept({
       node,
       id,
@@ -133,11 +151,8 @@ export function createCallReader(
       isPersonal,
       isNodeOperator: caller.role === 'operator',
       partAudience: caller.partAudience,
-      identify: () => ({
-        ...identities.resolve(agent, caller.signer, home),
-        machine: core.nameOfNode(home),
-        actsForOthers: caller.actsForOthers,
-      }),
+      identify,
+      findPayer,
       ticket,
       request: request.value,
       line,

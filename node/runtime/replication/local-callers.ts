@@ -9,7 +9,11 @@ import type { Caller } from './call-reader.ts';
 /** The leader verifies each description once, so a connection keeps its credential. */
 const credentials = new WeakMap<AgentLink, Credential>();
 
-export function describeCaller(agent: LocalAgent, { identities }: TokenService, nowMs: number): Caller {
+export function describeCaller(
+  agent: LocalAgent,
+  { identities, payers }: TokenService,
+  nowMs: number,
+): Caller {
   const { link, actsForOthers } = agent;
   const isDue =
     link?.access?.openKey && (credentials.get(link)?.expiresAt ?? 0) < nowMs + credentialLifetimeMs / 2;
@@ -22,6 +26,7 @@ export function describeCaller(agent: LocalAgent, { identities }: TokenService, 
     },
     credential: link && (credentials.get(link) ?? true),
     actsForOthers,
+    payer: payers.nameOf(link?.access),
     partAudience: link?.access?.part?.audience,
   };
 }

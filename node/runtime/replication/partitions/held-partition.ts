@@ -192,6 +192,7 @@ export class HeldPartition {
     return new QueueService({ rows, effects: this.log.effects, isTrusted, ...self }, readCall, {
       ...this.#parts.leaderClock,
       isServer: (node) => core.servers.has(node),
+      signPayer: (payer, endsAt) => this.#parts.tokens.payers.sign(payer, endsAt),
       onCall: (call, isRefused) => this.#parts.tokens.observer?.noteQueueCall(call, isRefused),
       partition: { ...this.spec, countWorkers },
       countLoaded: this.#init.countLoaded,
