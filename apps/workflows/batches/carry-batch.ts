@@ -181,6 +181,7 @@ class BatchAttempt {
     const name = qualify('agent', 'asker', task.value.environment);
     const agent = await connect(await readAgentKey(key), name);
     const lost = new AbortController();
+    agent.calls.payer = task.payer;
     holdUnknownAccounts(agent);
     if (task.outsider !== undefined) outsiders.set(agent, task.outsider);
     // The agent closes first, so that it cancels no stored call. The next runner follows those.
