@@ -27,7 +27,7 @@ export function inBatchWorld<Value>(
   init: Parameters<typeof inFlowWorld>[1] = {},
 ): Promise<Value> {
   return inFlowWorld(async (world) => play(await openBatchWorld(world, kind)), {
-    msMax: 3 * 86_400_000,
+    msMax: 900_000,
     ...init,
   });
 }

@@ -54,7 +54,8 @@ export function carryBatches(runner: Agent, connect: Connect): QueueWorker {
 
 /** How long a pause lasts, unless the owner ends it. */
 export function findPauseMs({ cause, count }: BatchPause, nowMs: number): number {
-  if (cause === 'budget') return 366 * dayMs;
+  // Only the owner can raise the budget, so it then pauses again at once.
+  if (cause === 'budget') return 7 * dayMs;
   // The budgets of models begin again at midnight UTC. The margin is for clocks that differ.
   if (cause === 'model') return dayMs - (nowMs % dayMs) + 30_000;
   return cause === 'failures' ? Math.min(60_000 * 2 ** (count - 1), 3_600_000) : 15_000;
