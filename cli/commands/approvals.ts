@@ -1,7 +1,6 @@
 /** `ampmesh approvals`: lists agents' requests for approval, and approves or denies them. */
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
-import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { request } from '../../node/local/node-client.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { summariseAnswer } from '../../protocol/decisions/index.ts';
@@ -10,14 +9,18 @@ import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
+import { hasKeepers } from '../jobs/has-keepers.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { block, json, note, print } from '../screen.ts';
+import type { ListedApproval } from '../workflows/flow-approvals.ts';
 
 interface ApprovalFlags extends NodeChoice {
   readonly all?: boolean;
   readonly option?: string;
   readonly reason?: string;
 }
+
+const loadFlows = () => import('../workflows/flow-approvals.ts');
 
 /** The maximum length of a field in the list. `show` prints all of it. */
 const fieldCharsMax = 300;
@@ -55,7 +58,7 @@ export function addApprovalsCommand(program: Command): void {
 }
 
 async function list(flags: ApprovalFlags): Promise<void> {
-  const all = await readApprovals(findNodes(flags, 'operator')[0]!);
+  const all = await readApprovals(flags);
   const shown = all.filter((one) => flags.all === true || one.answer === undefined);
   if (flags.json === true) return print(json(shown));
   if (shown.length === 0) return print('No approvals are waiting.');
@@ -80,7 +83,7 @@ async function list(flags: ApprovalFlags): Promise<void> {
 
 /** Prints the full question and action, because the reader decides based on them. */
 async function show(id: string, flags: ApprovalFlags): Promise<void> {
-  const one = await findOne(findNodes(flags, 'operator')[0]!, id);
+  const one = await findOne(flags, id);
   if (flags.json === true) return print(json(one));
   const field = (label: string, value: string) => print(`${label.padEnd(9)} ${printableLine(value)}`);
   print('question', block(one.question, quoted));
@@ -127,23 +130,27 @@ function readHeld({ held }: PendingApproval): Envelope | undefined {
 
 async function answer(id: string, verdict: 'approve' | 'deny', flags: ApprovalFlags): Promise<void> {
   const node = findNodes(flags, 'operator')[0]!;
-  const one = await findOne(node, id);
+  const one = await findOne(flags, id);
   const { option, reason } = flags;
   if (option !== undefined && !one.options.includes(option))
     throw new AmpError('AMP-1502', `--option must be one of ${one.options.join(', ')}.`, { option });
-  const answered = await request(node, `/approvals/${one.id}`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ verdict, option, reason }),
-  });
-  const body = (await answered.json()) as PendingApproval;
+  const post = () =>
+    request(node, `/approvals/${one.id}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ verdict, option, reason }),
+    });
+  const body =
+    one.run === undefined
+      ? await (await post()).json()
+      : await (await loadFlows()).answerInRun(one, { verdict, option, reason }, flags);
   const done = verdict === 'approve' ? 'approved' : 'denied';
   print(flags.json === true ? json(body) : `${done}: ${printableLine(one.question)}`);
 }
 
 /** Finds an approval by its id or an id prefix. */
-async function findOne(node: NodeAccess, id: string): Promise<PendingApproval> {
-  const found = (await readApprovals(node)).filter((one) => one.id.startsWith(id));
+async function findOne(flags: ApprovalFlags, id: string): Promise<ListedApproval> {
+  const found = (await readApprovals(flags)).filter((one) => one.id.startsWith(id));
   if (found.length === 1) return found[0]!;
   throw new AmpError(
     'AMP-1859',
@@ -156,11 +163,14 @@ async function findOne(node: NodeAccess, id: string): Promise<PendingApproval> {
   );
 }
 
-async function readApprovals(node: NodeAccess): Promise<readonly PendingApproval[]> {
+async function readApprovals(flags: ApprovalFlags): Promise<readonly ListedApproval[]> {
+  const node = findNodes(flags, 'operator')[0]!;
   const response = await request(node, '/approvals', {});
   if (response.headers.has('x-amp-incomplete'))
     note(
       'Warning: The approvals of calls with a key are missing, because the keepers do not answer. See "ampmesh queue keepers".',
     );
-  return (await response.json()) as PendingApproval[];
+  const ofNode = (await response.json()) as PendingApproval[];
+  if (response.headers.has('x-amp-incomplete') || !(await hasKeepers([node]))) return ofNode;
+  return [...ofNode, ...(await (await loadFlows()).listFlowApprovals(ofNode, flags))];
 }

@@ -6,6 +6,7 @@ import { skillShape } from './define-skill.ts';
 import { shape as coalitionShape } from './form-coalition.ts';
 import { shape as voteShape } from './hold-vote.ts';
 import { llmShape, spendShape } from './llm/open-llm.ts';
+import { mapShape } from './map-skill.ts';
 import { offerShape } from './serve-handlers.ts';
 import { claimOptions, depositOptions, queryShape, topicShape } from './shared-state.ts';
 
@@ -14,6 +15,7 @@ export const optionShapes = {
   skill: skillShape,
   find: findShape,
   call: callShape,
+  map: mapShape,
   broadcast: broadcastShape,
   offer: offerShape,
   coalition: coalitionShape,

@@ -1,4 +1,4 @@
-/** The loop of batches, of `self.map` and of a workflow's `each`. `python/ampmesh/define/run_each.py` does the same. */
+/** The loop of batches, of `self.map` and of a workflow's `each`. */
 
 export interface RunEachInit {
   readonly concurrency: number;

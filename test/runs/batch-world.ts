@@ -10,6 +10,7 @@ import {
   type Self,
   startAgents,
 } from '../../client.ts';
+import { keeperBuckets } from '../../protocol/raft/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
 
@@ -84,6 +85,8 @@ async function openBatchWorld(world: FlowWorld, kind: SkillKind) {
     ...world,
     runs,
     startWorker,
+    listRows: () =>
+      world.world.places[0]!.store!.scan(keeperBuckets.rows, '', '~', 100_000).map(({ key }) => key),
     start: (count: number, init: Parameters<typeof runs.startBatch>[2] = {}) =>
       runs.startBatch(
         'double',

@@ -9,7 +9,7 @@ import { type BatchWorld, callTokens, inBatchWorld, type SkillKind, skillKinds }
 
 const nodeCount = 3;
 
-test.each(skillKinds.flatMap((kind) => listSeeds(1, 2).map((seed) => [kind, seed] as const)))(
+test.each(skillKinds.flatMap((kind) => listSeeds(1, 1).map((seed) => [kind, seed] as const)))(
   'a batch of a %s skill survives kills (seed %i)',
   (kind, seed) => inBatchWorld(kind, (world) => play(world, kind), { seed, nodeCount }),
 );

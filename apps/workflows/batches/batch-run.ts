@@ -1,5 +1,5 @@
 /** One attempt at a batch: calls the waiting inputs until none is left, or until a fault pauses it. */
-import { Account, runEach } from '../../../client/internal.ts';
+import { Account, runEach, sleep } from '../../../client/internal.ts';
 import { addBills, type Bill, shortenBill } from '../../../protocol/models/bill.ts';
 import { nothingSpent, type Spent } from '../../../protocol/models/thinking.ts';
 import type { BatchBudget } from './batch-budget.ts';
@@ -30,11 +30,15 @@ export interface BatchRunInit extends BatchCaller {
 export const streakMax = 20;
 /** The stored calls that may wait for a person, or sleep, beside the running ones. Each holds a long poll at the leader. */
 const parkedMax = 1_000;
+/** Longer than an upgrade takes to replace a worker. */
+const stillMs = 15_000;
 
 export class BatchRun {
   /** The inputs that have ended in this attempt. */
   endedCount = 0;
   hasSucceeded = false;
+  /** Set while no agent announces the skill. The running calls wait for one until their deadline. */
+  absence: Halt | undefined;
   readonly #init: BatchRunInit;
   readonly #mayRepeat: boolean;
   #halt: Halt | undefined;
@@ -53,9 +57,14 @@ export class BatchRun {
     const { order, tally, budget, signal, isOutdated } = this.#init;
     const { concurrency } = order;
     const canStart = () => this.#canStart();
-    await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) =>
-      this.#call(one, freeSlot),
-    );
+    const ended = new AbortController();
+    const watching = Promise.allSettled([this.#watchWorkers(ended.signal)]);
+    try {
+      await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) => this.#call(one, freeSlot));
+    } finally {
+      ended.abort();
+      await watching;
+    }
 
     if (tally.counts.waiting === 0 || signal.aborted || isOutdated()) return undefined;
     if (this.#halt?.cause === 'failures') await this.#forgiveStreak();
@@ -65,6 +74,18 @@ export class BatchRun {
       ? `a model does not state its ${budget.unstated}`
       : 'its budget is used up';
     return { cause: 'budget', reason };
+  }
+
+  /** No event announces the last worker's departure, so a batch that stands still looks for one. */
+  async #watchWorkers(signal: AbortSignal): Promise<void> {
+    const { caller, skill } = this.#init;
+    const absence = { cause: 'worker', reason: `No agent has the skill ${skill.name}.` } as const;
+
+    for (;;) {
+      const endedBefore = this.endedCount;
+      await sleep(stillMs, signal);
+      this.absence = this.endedCount > endedBefore || (await caller.isServed(skill)) ? undefined : absence;
+    }
   }
 
   async *#listInputs() {
@@ -135,6 +156,7 @@ export class BatchRun {
       mayRepeat: this.#mayRepeat,
       wasRefused: account.hasRefused,
       isCancelled: signal.aborted,
+      isServed: this.absence === undefined,
     });
     if (cause !== undefined) this.#halt ??= { cause, reason: error };
     if (isSuspect && tries === 0) this.#countFailure(number, error);

@@ -127,12 +127,14 @@ class BatchAttempt {
     if (this.#budget === undefined) return;
 
     const seconds = Math.max(1, Date.now() - this.#startedAt) / 1_000;
+    const isSeeking = this.#run === undefined && this.#lastPause?.cause === 'worker';
+    const absence = isSeeking ? this.#lastPause : this.#run?.absence && { ...this.#run.absence, count: 1 };
     this.#task.progress({
       ...this.#tally.summarize(),
       round: this.#wish.round,
       forfeited: this.#forfeited,
       perSecond: this.#run && Number((this.#run.endedCount / seconds).toPrecision(3)),
-      pause,
+      pause: pause ?? absence,
       isCancelled: this.#cancelled.signal.aborted,
     } satisfies BatchProgress);
   }

@@ -10,6 +10,8 @@ export interface FailureFacts {
   /** The batch's budget has refused an LLM call of this input. */
   readonly wasRefused: boolean;
   readonly isCancelled: boolean;
+  /** An agent announces the skill. */
+  readonly isServed: boolean;
 }
 
 export interface FailureVerdict {
@@ -37,7 +39,7 @@ const modelRefusal = /\bAMP-2703\b/;
 
 /** An input waits again only if that cannot make a skill act twice. */
 export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdict {
-  const { mayRepeat, wasRefused, isCancelled } = facts;
+  const { mayRepeat, wasRefused, isCancelled, isServed } = facts;
   const known = thrown instanceof AmpError ? thrown : undefined;
   const { outcome, kind } = known?.facts ?? {};
   const hasStarted = outcome !== 'not-started';
@@ -50,6 +52,8 @@ export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdi
 
   const isRefused = kind === 'invalid' || kind === 'denied' || (known && refusals.includes(known.code));
   if (!hasStarted && !isRefused) return { ...verdict, state: 'waiting', cause: 'worker' };
+
+  if (mayRepeat && outcome === 'unknown' && !isServed) return { ...verdict, state: 'waiting', cause: 'worker' };
 
   const ended = outcome === 'unknown' ? 'unknown' : 'failed';
   const cause = wasRefused ? 'budget' : modelRefusal.test(reasonOf(thrown)) ? 'model' : undefined;

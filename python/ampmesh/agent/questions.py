@@ -8,6 +8,7 @@ from typing import Literal
 
 from ..apps.asking import Answer, Budget, ask
 from ..apps.querying import Sources
+from ..apps.runs import Runs
 from ..apps.searching import Documents, SearchResult, search
 from ..apps.streaming import Listeners
 from ..define.journal.recording import recorded
@@ -105,6 +106,11 @@ class AgentQuestions(AgentRequests):
     def sources(self) -> Sources:
         """Query, grep and follow the logs, databases and history of all machines."""
         return Sources(self._post_to_sources)
+
+    @cached_property
+    def runs(self) -> Runs:
+        """Start stored batches, and follow, cancel and retry stored work of every kind."""
+        return Runs(lambda: self._joined.node if self._joined else self._find()[0])
 
     @property
     def documents(self) -> Documents:

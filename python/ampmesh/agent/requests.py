@@ -3,7 +3,7 @@
 import asyncio
 import os
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal, overload
 
@@ -28,6 +28,7 @@ from ..define.llm.model_client import ModelClient, open_model_client
 from ..define.llm.reply_form import to_reply_form
 from ..define.llm.shared_llm import LlmRequest
 from ..define.llm.usage_log import UsageLog
+from ..define.map_skill import CONCURRENCY, map_skill
 from ..define.rate_work import Receipt, Verdict, rate_work
 from ..define.skills import discover
 from ..define.tracing.own_consent import read_consent, read_llm_consent, withdraw_consent
@@ -104,6 +105,22 @@ class AgentRequests(AgentBase):
         """
         with self._connection.clock_problem.naming():
             return await self._find_caller().call(skill, input, CallOptions(**options))
+
+    @binding_request
+    async def map(
+        self,
+        skill: Skill[In, Out],
+        inputs: Iterable[In],
+        *,
+        concurrency: int = CONCURRENCY,
+        key: Callable[[In], str] | None = None,
+        timeout: float | None = None,
+    ) -> list[Out | Exception]:
+        """Call a skill for each input, several at once. Returns each call's output or exception, in their order.
+
+        For a skill with `state`, `key` gives the key of each input's call. `timeout` applies to each call.
+        """
+        return await map_skill(self.call, skill, inputs, concurrency=concurrency, key=key, timeout=timeout)
 
     def stream(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> AsyncIterator[Out]:
         """Call a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call."""

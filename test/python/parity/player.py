@@ -78,6 +78,11 @@ async def join(items: Awaitable[Any], describe: Callable[[Any], str]) -> str:
     return ",".join(sorted(map(describe, await items)))
 
 
+async def map_parcels() -> str:
+    ends = await lead.map(weigh, ["a", "bb", "ccc"], concurrency=1)
+    return ",".join(end.code if isinstance(end, AmpError) else str(end) for end in ends)
+
+
 async def stream() -> str:
     return ",".join([item async for item in lead.stream(count, "", to="best")])
 
@@ -142,6 +147,7 @@ USES: dict[str, Callable[[], Awaitable[object]]] = {
     "sleep": lambda: lead.sleep(5),
     "call": lambda: lead.call(weigh, parcel, to=row.get("to")),
     "callTwice": lambda: join(asyncio.gather(lead.call(weigh, parcel), lead.call(weigh, parcel)), str),
+    "map": map_parcels,
     "stream": stream,
     "askUser": ask_user,
     "find": lambda: join(lead.find("weighs a parcel"), lambda one: one.name),

@@ -83,6 +83,10 @@ function listUses(row: Row, self: Self): Record<string, () => Promise<unknown>> 
     call: () => self.call(weigh, parcel, row.to ? { to: row.to } : {}),
     callTwice: () =>
       Promise.all([self.call(weigh, parcel), self.call(weigh, parcel)]).then((both) => both.sort()),
+    async map() {
+      const ends = await self.map(weigh, ['a', 'bb', 'ccc'], { concurrency: 1 });
+      return ends.map((end) => (end.status === 'fulfilled' ? end.value : end.reason.code));
+    },
     async stream() {
       const items: string[] = [];
       for await (const item of self.stream(count, '', { to: 'best' })) items.push(item);

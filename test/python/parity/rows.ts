@@ -80,6 +80,14 @@ const calls: readonly Row[] = [
     faultSeconds: 8,
     expected: /^best,next$/,
   },
+  { name: 'a map', uses: ['map'], isNear: true, expected: /^best,best,best$/ },
+  {
+    name: 'a map beside a failing replica',
+    uses: ['map'],
+    isNear: true,
+    sickness: 'fails',
+    expected: /^AMP-\d+,.*,.*$/,
+  },
   { name: 'a stream', uses: ['stream'], expected: /^1,2,3$/ },
   { name: 'a stream whose worker crashes', uses: ['stream'], fault: 'crash', expected: /^AMP-/ },
 ];
@@ -273,6 +281,7 @@ export const withoutRow = {
   'registers a handler': ['skill', 'source', 'can', 'contributes', 'serves', 'votes', 'on'],
   'needs real nodes': [
     'sources',
+    'runs',
     'documents',
     'search',
     'ask',

@@ -92,6 +92,10 @@ function listUses(
     call: () => call('call', { ...weighing, to: row.to }),
     callTwice: () =>
       Promise.all([call('call', weighing), call('call', weighing)]).then((both) => both.sort()),
+    async map() {
+      const ends = await call('map', { skill: 'weigh', inputs: ['a', 'bb', 'ccc'], concurrency: 1 });
+      return ends.map(({ output, error }: Frame) => output ?? error.code);
+    },
     stream: () => call('stream', { skill: 'count', input: '', to: 'best' }).then(() => items),
     async askUser() {
       const options = { to: 'best', user: 'ada', onEvent: true, onQuestion: true };

@@ -22,7 +22,7 @@ Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 # These call the journal, or another method that does.
 RECORDED_BY_ITSELF = {
     *("call", "stream", "submit", "tool", "mesh_tool", "step", "stream_step", "approval", "sleep", "llm"),
-    *("form_coalition", "rate", "ask_user", "model_client"),
+    *("form_coalition", "rate", "ask_user", "model_client", "map"),
 }
 # These set the agent up, or open an interface of its connection.
 NEVER_RECORDED = {
