@@ -7,6 +7,7 @@ import { isDid } from '../protocol/identity/did.ts';
 import type { NodeChoice } from './find-nodes.ts';
 import { asPerson } from './jobs/as-person.ts';
 import { callAsOperator } from './operator-calls.ts';
+import { openPersonKey } from './person-key.ts';
 import { note } from './screen.ts';
 
 /**
@@ -39,6 +40,19 @@ export async function resolveMachines(
     return dids[0];
   };
   return given.map(resolve).join(',');
+}
+
+/**
+ * Replaces `me` in `--with` by the ids of this user and this machine, whose token its programs use. A person or group of
+ * that name goes first.
+ */
+export async function resolveSelf(audience: string, flags: NodeChoice = {}): Promise<string> {
+  const given = audience.split(',').map((one) => one.trim());
+  if (!given.includes('me') || (await describeUnknownNames(['me'], flags)) === undefined) return audience;
+
+  const machine = await callAsOperator<{ did: string }>(flags, 'GET /status');
+  const own = [(await openPersonKey()).did, machine.did];
+  return given.flatMap((name) => (name === 'me' ? own : name)).join();
 }
 
 /** Returns a sentence about the unknown names, if there are any. It rejects if no node can be asked. */

@@ -3,7 +3,7 @@ import type { HostReport, ReplicaReport } from '../../apps/deploy/host/reports.t
 import { readOwnSecrets } from '../../apps/deploy/plan/change-plan.ts';
 import { type Deployment, hasSeveralReplicas, type Plan, type Release } from '../../apps/deploy/plan/plan.ts';
 import { listHosts } from '../../apps/deploy/survey.ts';
-import { readAgentKey } from '../../client/connection/index.ts';
+import { type Agent, type AgentKey, readAgentKey } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
@@ -54,7 +54,7 @@ export function noteStateVersions(
  */
 export async function checkRollback(
   { agent, key }: Deployer,
-  { environment = '' }: Deployment,
+  deployment: Deployment,
   dropped: readonly Release[],
   earlier: Release,
 ): Promise<void> {
@@ -67,8 +67,9 @@ export async function checkRollback(
   const owner = await readAgentKey((await readOwnSecrets(key, dropped[0])).AMPMESH_STATE_KEY!);
   const faults: string[] = [];
   for (const state of new Set(migrated)) {
-    const queue = `${stateQueuePrefix}${qualify('state', state, environment)}`;
-    const count = await countNewerKeys(new QueueLink(agent, queue, { owner }), readable(state));
+    let count = 0;
+    for await (const version of readKeyVersions(agent, owner, deployment, state))
+      if (version > readable(state)) count += 1;
     if (count > 0) faults.push(`${countOf(count, 'key')} of the state ${state}`);
   }
   if (faults.length === 0) return;
@@ -82,10 +83,21 @@ export async function checkRollback(
   );
 }
 
-async function countNewerKeys(link: QueueLink, readable: number): Promise<number> {
+/** The highest version of each state that the deployment's code has had, if that is above 1. */
+export function listKnownStates({ releases, leftStates = {} }: Deployment): Record<string, number> {
+  const all = [leftStates, ...releases.map(({ states = {} }) => states)].flatMap(Object.entries<number>);
+  return Object.fromEntries(all.sort(([, a], [, b]) => a - b));
+}
+
+/** Yields the stored version of each key of a state. */
+export async function* readKeyVersions(
+  agent: Agent,
+  owner: AgentKey,
+  { environment = '' }: Deployment,
+  state: string,
+): AsyncIterable<number> {
   const { parseState } = await import('../../client/define/index.ts');
-  let count = 0;
+  const link = new QueueLink(agent, `${stateQueuePrefix}${qualify('state', state, environment)}`, { owner });
   for await (const stored of link.page<KeyShown>('keys', { withStates: true }))
-    if (parseState(await link.unpack(stored)).version > readable) count += 1;
-  return count;
+    yield parseState(await link.unpack(stored)).version;
 }

@@ -22,6 +22,8 @@ export async function startPaidProvider() {
     if (request.url !== '/v1/chat/completions') return response.writeHead(404).end();
 
     const { model } = (await json(request)) as { model: string };
+    if (model !== 'gpt-5') return response.writeHead(404).end('{"error":{"code":"model_not_found"}}');
+
     const choice = { index: 0, finish_reason: 'stop', message: { role: 'assistant', content: 'Fine.' } };
     callCount++;
     return send({ id: 'chatcmpl-1', object: 'chat.completion', model, choices: [choice], usage });

@@ -48,11 +48,19 @@ test('a deployment in a new environment writes only to its environment’s graph
   );
 });
 
-test('`deploy` and `status` name the other deployment that has a skill of the same name', async () => {
+test('a second deployment with a skill of the same name is refused, and warned of with --share-names', async () => {
   const warning = 'The deployment shop also has the skill review,';
-  expect(await deploy('press')).toMatchObject({
+  const refused = await deploy('press');
+  expect(refused).toMatchObject({ code: 1, out: expect.stringContaining(warning) });
+  expect(refused.out).toContain('--share-names');
+  expect(await machine.run('agents')).not.toContain('editor');
+
+  expect(await deploy('press', '--share-names')).toMatchObject({
     code: 0,
     said: expect.stringContaining(`Warning: ${warning}`),
   });
   expect((await machine.try('status')).out).toContain(warning);
+
+  machine.write('shop/agents.ts', `${writeReviewer('clerk')}// A later version`);
+  expect(await deploy('shop')).toMatchObject({ code: 0 });
 });

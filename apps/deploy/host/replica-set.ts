@@ -151,6 +151,7 @@ export class ReplicaSet {
       new Replica({
         ...{ id, release, isSurge, isOnTrial, environment, hasOwnGraph, launch, log },
         needsRunOnce: () => this.#needsRunOnce,
+        readGuards: () => (this.verdicts.passed.includes(version) ? undefined : release.guards),
         home: this.#chooseHome(version),
         secrets: pass.did in secrets ? pass.open(secrets[pass.did]!) : {},
         issueProof: async (name, did) => this.#grant && signInstance(pass, this.#grant, name, did),

@@ -6,7 +6,7 @@ import { maskSecrets } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { IssueProof } from '../../launch/host/supervised-host.ts';
 import type { Secrets } from '../plan/pass.ts';
-import type { Release } from '../plan/plan.ts';
+import type { Guards, Release } from '../plan/plan.ts';
 import { type ReplicaReport, reasonLengthMax } from './reports.ts';
 
 export interface ReplicaLaunch {
@@ -24,6 +24,8 @@ export interface ReplicaLaunch {
   readonly hasOwnGraph?: boolean | undefined;
   /** Asked at each start of a process, because the number of replicas can change. */
   readonly needsRunOnce?: (() => boolean) | undefined;
+  /** Asked at each start of a process. A version that has passed its trial has none. */
+  readonly readGuards?: (() => Guards | undefined) | undefined;
   readonly log: (line: string) => void;
 }
 
@@ -140,6 +142,7 @@ export class Replica {
             environment,
             hasOwnGraph,
             needsRunOnce: this.#init.needsRunOnce,
+            readGuards: this.#init.readGuards,
             log,
             isOnTrial: this.#isOnTrial,
             version: this.release.version,

@@ -54,6 +54,7 @@ export function openDeployment(plan: Plan, name: string): Deployment {
     lastVersion: known?.lastVersion ?? 0,
     releases: [],
     ...(known?.grant && { grant: known.grant }),
+    ...(known?.leftStates && { leftStates: known.leftStates }),
   };
   plan.deployments = [...plan.deployments.filter((one) => one !== known), created];
   return created;

@@ -26,6 +26,16 @@ export const namePattern = /^[a-z0-9][a-z0-9_-]{0,39}$/;
 export const nameSchema = z.string().regex(namePattern);
 const didSchema = z.string().regex(didPattern);
 
+/** What the hosts check before they start a version that has not passed its trial. */
+const guardsSchema = z.object({
+  /** The agents and skills of other deployments, such as `skill review~staging`. */
+  takenNames: z.array(z.object({ name: z.string(), by: z.string() })),
+  /** The highest version that a key of each state has, if that is above 1. */
+  storedStates: z.array(z.object({ name: z.string(), version: z.int() })),
+  /** The models of its YAML agents must exist. */
+  checksModels: z.boolean(),
+});
+
 const releaseSchema = z.object({
   /** Counts from 1 and never repeats. A rollback is a new version with an earlier bundle. */
   version: z.int().min(1),
@@ -45,6 +55,7 @@ const releaseSchema = z.object({
   states: z.record(z.string(), z.int()).optional(),
   /** The people and groups that may use its agents. @default every member, except for states */
   audience: z.array(z.string().max(64)).min(1).optional(),
+  guards: guardsSchema.optional(),
   trialMs: z.int().min(0),
   /** It has passed a trial, so it needs no other. */
   isProven: z.boolean(),
@@ -68,6 +79,8 @@ const deploymentSchema = z.object({
   /** Lets the admitted passes certify replicas as instances. A stored plan of 0.6.0 has none. */
   grant: grantSchema.optional(),
   lastVersion: z.int().min(0),
+  /** The `states` of its releases when it was removed. The states outlive it. */
+  leftStates: z.record(z.string(), z.int()).optional(),
   /** The newest first. A removed deployment has none. */
   releases: z.array(releaseSchema).max(planLimits.releasesMax),
 });
@@ -90,6 +103,7 @@ const planSchema = z.object({
   deployments: z.array(deploymentSchema),
 });
 
+export type Guards = z.infer<typeof guardsSchema>;
 export type Release = z.infer<typeof releaseSchema>;
 export type Deployment = z.infer<typeof deploymentSchema>;
 export type PlanPass = z.infer<typeof passSchema>;

@@ -25,6 +25,8 @@ export interface HostLoad {
 export interface ReplicaStart {
   /** Until `endTrial`, a failed call of an idempotent skill goes to another replica. */
   readonly isOnTrial: boolean;
+  /** A YAML agent does not start unless its models exist. */
+  readonly checksModels?: boolean | undefined;
 }
 
 export interface HostStart {
@@ -51,6 +53,7 @@ export interface CallCounts extends WorkCounts {
 
 export interface LoadedSkill {
   readonly name: string;
+  readonly state?: { readonly name: string; readonly version: number } | undefined;
 }
 
 export interface LateOffer {

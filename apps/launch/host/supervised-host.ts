@@ -11,6 +11,7 @@ import type {
   HostEvent,
   HostLoad,
   HostStart,
+  Loaded,
   LoadedSkill,
 } from './host-protocol.ts';
 
@@ -26,8 +27,8 @@ export interface SupervisedHostInit {
   readonly startMs?: number;
   readonly runsOnce?: boolean;
   readonly issueProof?: IssueProof | undefined;
-  /** Whether agents with event handlers must have a `runOnce`. */
-  needsRunOnce?(): boolean;
+  /** Returns why agents that have loaded may not start. */
+  findRefusal?(loaded: Loaded): string | undefined;
   log(line: string): void;
   onStarted(names: readonly string[]): void;
   onCounts?(counts: CallCounts, before: CallCounts, isActive: boolean): void;
@@ -48,6 +49,7 @@ export class SupervisedHost {
   skills: readonly LoadedSkill[] = [];
   agentNames: readonly string[] = [];
   undecided: string | undefined;
+  refusal: string | undefined;
   /** Since the latest start. */
   counts = noWork;
 
@@ -106,7 +108,8 @@ export class SupervisedHost {
         this.agentNames = event.names;
         this.skills = event.skills ?? [];
         this.undecided = event.undecided;
-        if (this.undecided !== undefined && this.#init.needsRunOnce?.()) return this.#fail(this.undecided);
+        this.refusal = this.#init.findRefusal?.(event);
+        if (this.refusal !== undefined) return this.#fail(this.refusal);
         if (event.problem === undefined)
           return this.send({
             start: true,

@@ -77,7 +77,12 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
 
       const problem =
         definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
-      const skills = definitions.flatMap((one) => one.skills ?? []).map(({ skill: { name } }) => ({ name }));
+      const skills = definitions
+        .flatMap((one) => one.skills ?? [])
+        .map(({ skill: { name, state } }) => ({
+          name,
+          state: state && { name: state.name, version: state.version ?? 1 },
+        }));
       return {
         files: [...files],
         names: definitions.map(({ name }) => name),

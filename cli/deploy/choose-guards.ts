@@ -1,0 +1,62 @@
+/** Collects what a new version must not clash with. Its hosts check that, because only they load its code. */
+import type { HostReport } from '../../apps/deploy/host/reports.ts';
+import { type Deployment, type Guards, listDeployments, type Plan } from '../../apps/deploy/plan/plan.ts';
+import { listRunningNames } from '../../apps/deploy/survey.ts';
+import { type Agent, readAgentKey } from '../../client/connection/index.ts';
+import { listKnownStates, readKeyVersions } from './check-change.ts';
+
+export interface GuardFlags {
+  readonly shareNames?: boolean;
+  readonly force?: boolean;
+}
+
+interface GuardFacts {
+  readonly agent: Agent;
+  readonly plan: Plan;
+  readonly deployment: Deployment;
+  readonly reports: readonly HostReport[];
+  /** The text of the key that owns the deployment's states. */
+  readonly stateKey: string;
+}
+
+export async function chooseGuards(facts: GuardFacts, { shareNames, force }: GuardFlags): Promise<Guards> {
+  return {
+    takenNames: shareNames ? [] : listTakenNames(facts),
+    storedStates: force ? [] : await listStoredStates(facts),
+    checksModels: force !== true,
+  };
+}
+
+/** A name that the deployment shares already stays allowed. */
+export function listTakenNames({
+  plan,
+  deployment,
+  reports,
+}: Pick<GuardFacts, 'plan' | 'deployment' | 'reports'>): Guards['takenNames'] {
+  const byTitle = listRunningNames(plan, reports);
+  const own = byTitle.get(deployment.name) ?? new Set();
+  // The hosts may not have noticed a removal yet.
+  const removed = plan.deployments.filter((one) => !listDeployments(plan).includes(one));
+
+  return [...byTitle]
+    .filter(([title]) => !removed.some(({ name }) => name === title))
+    .flatMap(([by, names]) => Array.from(names.difference(own), (name) => ({ name, by })));
+}
+
+/** A version that has migrated no key yet stands in nobody's way. */
+async function listStoredStates({
+  agent,
+  deployment,
+  stateKey,
+}: GuardFacts): Promise<Guards['storedStates']> {
+  const stored: Guards['storedStates'] = [];
+  for (const [name, highest] of Object.entries(listKnownStates(deployment))) {
+    let version = 1;
+    for await (const one of readKeyVersions(agent, await readAgentKey(stateKey), deployment, name)) {
+      version = Math.max(version, one);
+      if (version >= highest) break;
+    }
+    if (version > 1) stored.push({ name, version });
+  }
+  return stored;
+}
