@@ -4,12 +4,13 @@
  */
 import * as z from 'zod';
 import { callMark } from '../../protocol/calls/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { environmentOf } from '../../protocol/identity/environment.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { agentSkillTag } from '../../protocol/own-marks.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
 import type { ServeWorkInit, Work, WorkHandler } from '../patterns/index.ts';
-import { plainConfidence } from '../work/index.ts';
+import { plainConfidence, truncationNote } from '../work/index.ts';
 import { createSelf } from './create-self.ts';
 import { defineAgent } from './define-agent.ts';
 import { defineSkill } from './define-skill.ts';
@@ -88,5 +89,12 @@ async function doWork(handler: WorkHandler, text: string, work: Work): Promise<T
   // Reading `space` would make the coalition open one.
   const own = { content: { value: isCall || isPacked ? text : content }, space: { value: undefined } };
   const result = await handler.work(Object.create(work, own));
+  if (isCall && typeof result === 'string' && result.endsWith(truncationNote)) throw describeCutOff(result);
   return isCall && typeof result !== 'string' ? JSON.stringify(result) : result;
+}
+
+/** The caller gets the beginning of the answer as `facts.data`. */
+function describeCutOff(text: string): AmpError {
+  const error = new AmpError('AMP-2704', 'The answer was cut off at a length limit or by its budget.');
+  return Object.assign(error, { data: text.slice(0, -truncationNote.length).trimEnd() });
 }

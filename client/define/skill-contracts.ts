@@ -43,8 +43,7 @@ export function preferDefined<
 }
 
 /** Returns one contract for each replica of the skill, or of all skills, in the agent's environment. */
-export async function findContracts(agent: Agent, name?: string) {
-  const environment = environmentOf(agent.name);
+export async function findContracts(agent: Agent, name?: string, environment = environmentOf(agent.name)) {
   const tag = name === undefined ? callsTag : tagOf(name, environment);
   const terms = { limit: name === undefined ? contractsMax : 10, similarityMin: 0, filter: { tags: [tag] } };
   const found: readonly FoundSkill[] = await agent.discover(`${tag} ${callsTag}`, terms);

@@ -47,6 +47,18 @@ export function isOutage(error: unknown): boolean {
   return origin === 'llm' || (origin === 'nested' && listCauses(error).some(hasNotStarted));
 }
 
+/** Whether the handler of a called agent has thrown by itself. A wrong input may be the cause. */
+export function isThrownByCallee(error: unknown): boolean {
+  return listCauses(error).some(
+    (one) => one instanceof AmpError && one.facts.kind === 'failed' && one.facts.origin === undefined,
+  );
+}
+
+/** Whether it is the stored failure of an earlier call with the same idempotency key. Nothing has run again. */
+export function isRepetition(error: unknown): boolean {
+  return listCauses(error).some((one) => one instanceof AmpError && one.facts.repeats !== undefined);
+}
+
 export const isProviderFault = (status: number) => status >= 400 && !requestStatuses.includes(status);
 
 /**
@@ -64,7 +76,7 @@ export function markProviderFailure(error: unknown, isOwnCode: boolean): unknown
   return isProviders && originOf(error) === undefined ? markOrigin(error, 'llm') : error;
 }
 
-function listCauses(error: unknown): readonly Error[] {
+export function listCauses(error: unknown): readonly Error[] {
   const causes: Error[] = [];
   for (let one = error; one instanceof Error && causes.length < causesMax; one = one.cause) causes.push(one);
   return causes;

@@ -184,7 +184,14 @@ export const queueRequests = {
     claim: z.int().min(1).max(queueLimits.batchMax).optional(),
   }),
   /** With `stage`, the next attempt is in that stage, and the task's `keys` are released. */
-  fail: batch({ ...fenced, error: f.text, isFinal: z.boolean().optional(), stage }),
+  /** With `isRepetition`, it has only met a stored failure again, which does not count against its worker. */
+  fail: batch({
+    ...fenced,
+    error: f.text,
+    isFinal: z.boolean().optional(),
+    isRepetition: z.boolean().optional(),
+    stage,
+  }),
   /** With `stage`, the task moves on and keeps its `keys`. With `question`, it waits for a `tell`. */
   release: batch({ ...fenced, delayMs: f.durationMs.optional(), stage, question: note.optional() }),
   results: z.strictObject({ ids: z.array(word).min(1).max(queueLimits.batchMax), waitMs }),

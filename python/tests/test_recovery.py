@@ -52,7 +52,7 @@ async def start_counter(mesh: Mesh, skill: Skill[str, str]) -> list[str | None]:
         ("cached:1 hang:20", 1),
         ("cached:1 wait:35", 1),
         ("cached:1 fail:1", 0),
-        ("cached:1 fail:1 ask:1", 1),
+        ("cached:1 fail:1 ask:1", 0),
     ],
 )
 async def test_a_failure_is_external_unless_the_code_is_its_likely_cause(
@@ -187,7 +187,7 @@ async def test_an_error_has_its_origin_on_every_hop(mesh: Mesh) -> None:
 
     await mesh.start(relay, worker)
     await mesh.user.call(pay, "fine")
-    assert await play("bug") == ["nested", 0, 1, 1, 0]
+    assert await play("bug") == ["nested", 1, 0, 1, 0]
     assert await play("down") == ["llm", 0, 1, 0, 1]
     assert await play("fine", budget={"calls": 1}) == ["budget", 0, 0, 0, 0]
     assert await play("fine", budget={"calls": 1}, durable=True) == ["budget", 0, 0, 0, 0]

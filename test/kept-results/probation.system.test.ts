@@ -60,7 +60,6 @@ export const shop = defineAgent({ name: '${name}', skills: [sell.handle(async (a
   test('if it hangs by itself while its callers wait for 20 s', () =>
     expectRollback('dreamer', hanging, '20s'));
 
-  // A host cannot tell an agent that throws on a wrong input from an agent that is down.
-  test.fails('if it garbles the input of a called agent', () =>
+  test('if it garbles the input of a called agent', () =>
     expectRollback('garbler', 'return self.call(stock, encodeURIComponent(article));'));
 });

@@ -43,7 +43,7 @@ test('an error has its origin on every hop, and counts only against those whose 
     }
     const budget = { calls: 1 };
 
-    expect(await play('bug')).toEqual(['nested', 0, 1, 1, 0]);
+    expect(await play('bug')).toEqual(['nested', 1, 0, 1, 0]);
     expect(await play('down')).toEqual(['llm', 0, 1, 0, 1]);
     expect(await play('wrapped')).toEqual(['llm', 0, 1, 0, 1]);
     expect(await play('fine', { budget })).toEqual(['budget', 0, 0, 0, 0]);

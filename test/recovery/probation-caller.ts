@@ -2,10 +2,12 @@
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { defineAgent, defineSkill, startAgents } from '../../client.ts';
+import { AmpError } from '../../protocol/errors.ts';
 
 const [outageFile = ''] = process.argv.slice(2);
 const bank = defineSkill({ name: 'bank', description: 'Reads a balance' });
-const readBalance = () => (existsSync(outageFile) ? Promise.reject(new Error('maintenance')) : '1');
+const outage = () => new AmpError('AMP-2704', 'Its LLM is down.', { origin: 'llm' });
+const readBalance = () => (existsSync(outageFile) ? Promise.reject(outage()) : '1');
 const [caller] = await startAgents(
   [defineAgent({ name: 'caller' }), defineAgent({ name: 'teller', skills: [bank.handle(readBalance)] })],
   { onWarning: () => undefined, onError: () => undefined },

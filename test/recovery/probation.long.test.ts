@@ -158,7 +158,7 @@ describe.each(['ts', 'py'] as const)('in %s', (language) => {
     await expectToStay(name);
   });
 
-  test('a version stays if, after its first success, an agent that it calls fails or its callers hurry', async () => {
+  test('a version stays if, after its first success, an agent that it calls has an outage or its callers hurry', async () => {
     const name = `nested-${language}`;
     const calling = {
       ts: "await self.sleep(isOutage ? 1000 : 0); await self.call(bank, '')",

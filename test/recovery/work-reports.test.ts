@@ -40,7 +40,7 @@ test.for([
   ['cached:1 hang:20', 1],
   ['cached:1 wait:35', 1],
   ['cached:1 fail:1', 0],
-  ['cached:1 fail:1 ask:1', 1],
+  ['cached:1 fail:1 ask:1', 0],
 ] as const)('after the inputs and timeouts %s, %i failures are external', ([calls, externalCount]) =>
   testMesh({ nodes: 1 }, async (mesh) => {
     const pay = defineSkill({ name: 'pay', description: 'Pays a bill' });

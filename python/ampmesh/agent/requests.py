@@ -99,6 +99,7 @@ class AgentRequests(AgentBase):
     @binding_request
     async def call(self, skill: Any, input: Any, **options: Any) -> Any:
         """Call a skill of another agent. With a description instead of a `Skill`, the call has no types.
+        With `key`, give the skill's name instead of a description.
 
         Unless the skill is idempotent, it runs at most once. Cancelling the task cancels the call.
         """

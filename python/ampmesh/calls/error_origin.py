@@ -35,7 +35,7 @@ def origin_of(error: BaseException) -> Origin | None:
 
     It is None for the handler's own error, and "budget" only for the budget of the handler's caller.
     """
-    return next(filter(None, map(_read_one, _list_causes(error))), None)
+    return next(filter(None, map(_read_one, list_causes(error))), None)
 
 
 def _read_one(error: BaseException) -> Origin | None:
@@ -52,10 +52,21 @@ def _read_one(error: BaseException) -> Origin | None:
 
 def is_outage(error: BaseException) -> bool:
     """Whether an error says that an LLM provider is down, or that a called agent could not start."""
-    own = [one for one in _list_causes(error) if isinstance(one, AmpError)]
+    own = [one for one in list_causes(error) if isinstance(one, AmpError)]
     has_not_started = any(one.facts.get("outcome") == "not-started" or one.code == "AMP-1406" for one in own)
     origin = origin_of(error)
     return origin == "llm" or (origin == "nested" and has_not_started)
+
+
+def is_thrown_by_callee(error: BaseException) -> bool:
+    """Whether the handler of a called agent has raised by itself. A wrong input may be the cause."""
+    all_facts = [one.facts for one in list_causes(error) if isinstance(one, AmpError)]
+    return any(facts.get("kind") == "failed" and "origin" not in facts for facts in all_facts)
+
+
+def is_repetition(error: BaseException) -> bool:
+    """Whether it is the stored failure of an earlier call with the same idempotency key. Nothing has run again."""
+    return any(isinstance(one, AmpError) and "repeats" in one.facts for one in list_causes(error))
 
 
 def is_provider_fault(status: int) -> bool:
@@ -67,7 +78,7 @@ def mark_provider_failure(error: BaseException, is_own_code: bool) -> None:
 
     With `is_own_code` it comes from the function of `think`, where only an HTTP status or a network error counts.
     """
-    causes = _list_causes(error)
+    causes = list_causes(error)
     status = next((one for one in map(_read_status, causes) if isinstance(one, int)), None)
     if status is None:
         # httpx, which the providers' libraries use, has its own class for all errors of the network.
@@ -89,7 +100,7 @@ def _read_status(error: BaseException) -> object:
     )
 
 
-def _list_causes(error: BaseException) -> list[BaseException]:
+def list_causes(error: BaseException) -> list[BaseException]:
     causes = [error]
     while len(causes) < CAUSES_MAX and (cause := causes[-1].__cause__) is not None:
         causes.append(cause)

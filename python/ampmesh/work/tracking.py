@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
-from ..calls.error_origin import origin_of
+from ..calls.error_origin import is_repetition, is_thrown_by_callee, origin_of
 from ..protocol.wire import AmpError, Message, now_ms
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class Tally:
     late_count: int = 0
     """The deadlines that may have been too short, or were missed because of others."""
     others_count: int = 0
-    """The failures of called agents and LLM providers."""
+    """The outages of called agents and LLM providers."""
     alone_count: int = 0
     """The successes that asked nobody, as for an answer from a cache."""
     stalls_ms: deque[int] = field(default_factory=lambda: deque(maxlen=WINDOW_OUTCOMES))
@@ -115,9 +115,10 @@ class WorkTracker:
 
         def count_error(error: Exception) -> None:
             nonlocal is_counted
-            if not is_counted and (origin := origin_of(error)) != "budget":
+            if not is_counted and (origin := origin_of(error)) != "budget" and not is_repetition(error):
+                is_own = origin is None or is_thrown_by_callee(error)
                 # A nested call has the same deadline, and may notice it first.
-                cause: Cause = None if origin is None else "late" if is_late() else "others"
+                cause: Cause = None if is_own else "late" if is_late() else "others"
                 self._record(name, *judge(error), str(error), cause, handler.is_alone)
             is_counted = True
 

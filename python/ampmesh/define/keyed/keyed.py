@@ -81,6 +81,7 @@ class KeyedCall:
         self._journal = read_journal()
         self._step = read_step() if self._journal and self._journal.writer.is_durable else None
         self._is_stored = False
+        self._is_repeated = False
 
         self._is_lasting = bool(options.idempotency_key or self._step)
         self._may_cancel = not self._is_lasting
@@ -113,14 +114,16 @@ class KeyedCall:
                 and (self._may_cancel or isinstance(error, asyncio.CancelledError))
             ):
                 self._connection.spawn(self._cancel(adding))
-            raise self._explain(error) from None
+            has_ended = isinstance(error, AmpError) and error.code == "AMP-2003"
+            explained = self._explain(error)
+            raise (self._note_repetition(explained) if has_ended else explained) from None
         finally:
             _abandon(replying)
 
         if self._step is not None:
             self._step.wait = None
         if "error" in reply:
-            raise failure_of(reply["name"], self._skill.name, reply["error"], reply["value"])
+            raise self._note_repetition(failure_of(reply["name"], self._skill.name, reply["error"], reply["value"]))
         if self._reader is None or not isinstance(reply["value"], list):
             return {"name": reply["name"], "value": reply["value"]}
 
@@ -173,7 +176,8 @@ class KeyedCall:
 
         if added.get("isConflict"):
             raise AmpError("AMP-2004", "The idempotency key was used with another input. Use a new one.")
-        if not added["isNew"]:
+        self._is_repeated = not added["isNew"]
+        if self._is_repeated:
             self._queue._owner = permit
 
     async def _await_reply(self, adding: asyncio.Future[None]) -> Message:
@@ -243,6 +247,15 @@ class KeyedCall:
         with suppress(AmpError):
             await adding
             await self._queue.cancel(self._id)
+
+    def _note_repetition(self, error: BaseException) -> BaseException:
+        if not (self._options.idempotency_key and self._is_repeated and isinstance(error, AmpError)):
+            return error
+
+        what = str(error).removeprefix(f"{error.code} ")
+        why = "This repeats the stored failure of a call with the same idempotency key."
+        todo = f"To run it again: ampmesh run retry {self._id}"
+        return AmpError(error.code, f"{what} {why} {todo}", {**error.facts, "repeats": self._id})
 
     def _explain(self, error: BaseException) -> BaseException:
         skill = self._skill.name
