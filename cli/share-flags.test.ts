@@ -18,3 +18,7 @@ test.each(['3', '3,15,cached=1', '3,15,cacheRead=', '3,15,cacheRead=-1'])(
     await expect(readModelShare('vllm', { price })).rejects.toMatchObject({ code: 'AMP-1502' });
   },
 );
+
+test('--price with one number asks for two', async () => {
+  await expect(readModelShare('vllm', { price: '3' })).rejects.toThrow(/two numbers.*3,15/);
+});

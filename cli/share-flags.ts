@@ -120,7 +120,13 @@ function readPrice(text: string | undefined): object | undefined {
     const [name, value] = part.includes('=') ? part.split('=') : [order[at] ?? part, part];
     return [name, value === '' ? Number.NaN : Number(value)];
   });
-  return entries && Object.fromEntries(entries);
+  const price = entries && Object.fromEntries(entries);
+  if (price !== undefined && !(price.in >= 0 && price.out >= 0))
+    throw new AmpError(
+      'AMP-1502',
+      `--price takes two numbers, for a million input and a million output tokens, such as 3,15. It got "${text}".`,
+    );
+  return price;
 }
 
 /** Ollama's variable may omit the scheme and the port, and often names all interfaces. */

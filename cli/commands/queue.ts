@@ -24,7 +24,14 @@ import { readQueueName } from '../jobs/queue-name.ts';
 import { noteFullStore } from '../jobs/queue-notices.ts';
 import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
-import { listFailedAttempts, printErrors, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import {
+  labelByValues,
+  listFailedAttempts,
+  printErrors,
+  printTask,
+  printTasks,
+  showMoment,
+} from '../jobs/show-task.ts';
 import { addKeyCommands, listStateKeys } from '../jobs/state-keys.ts';
 import { json, note, print, table } from '../screen.ts';
 import { noteAvoided, printProblems } from './status.ts';
@@ -223,7 +230,10 @@ export function addQueueCommand(program: Command): void {
     }),
   );
   add('retry <queue> [id]', 'retry a task, or a call that has failed or stopped', retry)
-    .option('--dead', 'apply the command to all tasks that have failed permanently (dead letters)')
+    .option(
+      '--dead',
+      'retry all that "tasks --state failed" lists: dead letters, and calls whose handler has failed',
+    )
     .option('--force', 'let a call that has stopped on another path continue, although it may act twice');
   add('rollback <queue> <id>', 'resume a task from an earlier checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
@@ -324,7 +334,7 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   }
   if (tasks.length === 0) await checkQueueExists({ agent, queue });
   if (flags.errors === true && flags.json !== true) printErrors(tasks);
-  else printTasks(tasks, flags);
+  else printTasks(await labelByValues(queue, tasks), flags);
   if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true)
     note('Add --operator to list the calls of all callers, including those of "tools call".');
 }
@@ -365,21 +375,29 @@ async function retryTask({ agent, queue, flags }: Asked, id: string): ReturnType
 
 async function retry(asked: Asked): Promise<void> {
   let hasFiles = false;
-  await changeTasks(asked, async (id) => {
-    const task = await retryTask(asked, id);
-    hasFiles ||= task.input.files !== undefined;
-    return task;
-  });
+  await changeTasks(
+    asked,
+    async (id) => {
+      const task = await retryTask(asked, id);
+      hasFiles ||= task.input.files !== undefined;
+      return task;
+    },
+    'failed',
+  );
   if (hasFiles)
     note(
       'A retry uses the original version of the file. To use a corrected file, add it as a new task, and dismiss the old task with "queue cancel".',
     );
 }
 
-async function changeTasks({ agent, queue, id, flags }: Asked, change: Queue['retry']): Promise<void> {
+async function changeTasks(
+  { agent, queue, id, flags }: Asked,
+  change: Queue['retry'],
+  state: 'dead' | 'failed' = 'dead',
+): Promise<void> {
   if ((id === '') !== (flags.dead === true))
     throw new AmpError('AMP-1502', 'Name one task, or use --dead for all dead letters.');
-  const ids = id === '' ? await Array.fromAsync(queue.list('dead'), (task) => task.id) : [id];
+  const ids = id === '' ? await Array.fromAsync(listInState(queue, state), (task) => task.id) : [id];
   if (ids.length === 0) await checkQueueExists({ agent, queue });
   do printTasks(await Promise.all(ids.splice(0, shownMax).map((one) => change(one))), flags);
   while (ids.length > 0);

@@ -4,8 +4,11 @@ import { checkAnswer, type EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { upload } from '../../apps/documents/files/attachments.ts';
+import { findContracts } from '../../client/define/index.ts';
 import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../client.ts';
+import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { environmentOf } from '../../protocol/identity/environment.ts';
 import { readAttachFlag } from '../attach.ts';
 
 /** The share of the case's checks that the answer passes; 0 without a whole answer. The mesh learns it too. */
@@ -27,8 +30,26 @@ export async function scoreCase(
     return score;
   } catch (error) {
     if (!(error instanceof AmpError) || error.code !== 'AMP-1406') throw error;
+    await refuseStateSkills(agent, members.only ?? []);
     onProblem(error.what);
     return 0;
+  }
+}
+
+/** A question never reaches a skill with a state. Calling it would change the state of production. @throws AmpError AMP-1502 */
+async function refuseStateSkills(agent: Agent, dids: readonly Did[]): Promise<void> {
+  for (const { did, name } of dids.length === 0 ? [] : await agent.listAgents(dids)) {
+    const { contracts } = await findContracts(agent, undefined, environmentOf(name));
+    const own = contracts.filter((one) => one.agent === did);
+    if (own.length === 0 || own.some(({ state }) => state === undefined)) continue;
+
+    throw new AmpError(
+      'AMP-1502',
+      `A trial cannot call the skill ${own[0]!.name} of ${name}, because it has a state, which each case would change.`,
+      {},
+      undefined,
+      `Call it with a key of your own: ampmesh tools call ${name}/${own[0]!.name} INPUT --key KEY`,
+    );
   }
 }
 

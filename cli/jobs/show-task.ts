@@ -1,15 +1,39 @@
 /** Formats tasks and jobs for the terminal. */
-import { describeTaskState, showMoment } from '../../client/queue/index.ts';
+import { describeTaskState, type Queue, showMoment } from '../../client/queue/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/models/fence.ts';
 import { isStateQueue, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
-import { json, note, print, table } from '../screen.ts';
+import { json, print, table } from '../screen.ts';
 import { type PersonFlags, showSpan } from './as-person.ts';
 
 export { describeTaskState, showMoment };
 
-/** A terminal wraps a long reason. In a pipe a task stays one line, with the reason's beginning and end. */
-function shortenState(state: string): string {
-  return process.stdout.isTTY ? state : state.replace(/^(.{35}).{2,}(.{30})$/su, '$1…$2');
+const labelCharsMax = 80;
+const shownAtOnce = 20;
+
+/** Only the command gives a task a label, and a list has no values. */
+export async function labelByValues(queue: Queue, tasks: readonly TaskRecord[]): Promise<TaskRecord[]> {
+  async function label(task: TaskRecord): Promise<TaskRecord> {
+    if (task.label !== undefined || isStateQueue(queue.name)) return task;
+    try {
+      return { ...task, label: describeInput((await queue.show(task.id)).input) };
+    } catch (error) {
+      // It was deleted meanwhile.
+      if (error instanceof AmpError && error.code === 'AMP-2002') return task;
+      throw error;
+    }
+  }
+
+  const labelled: TaskRecord[] = [];
+  for (let at = 0; at < tasks.length; at += shownAtOnce)
+    labelled.push(...(await Promise.all(tasks.slice(at, at + shownAtOnce).map(label))));
+  return labelled;
+}
+
+function describeInput(input: TaskPayload): string {
+  const value = showValue(input) ?? '';
+  return oneLine(typeof value === 'string' ? value : JSON.stringify(value), labelCharsMax);
 }
 
 export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): void {
@@ -19,12 +43,10 @@ export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): vo
     const rows = tasks.map((task) => [
       task.id,
       showMoment(task.addedAt),
-      shortenState(describeTaskState(task)),
+      describeTaskState(task),
       task.label ?? (isStateQueue(task.queue) ? task.key! : ''),
     ]);
     print(table(['id', 'added', 'state', 'what'], rows));
-    if (tasks.map(describeTaskState).some((state) => shortenState(state) !== state))
-      note('Long reasons are shortened. "show" and --json print them in full.');
   }
 }
 

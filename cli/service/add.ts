@@ -22,7 +22,7 @@ import { planFolder } from '../access/planned-changes.ts';
 import { describePartRule, readDailyFlag, readRuleFlags } from '../access/rule-flags.ts';
 import { refuseBreakingChange } from '../access/show.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
-import { describeUnknownNames, resolveMachines } from '../check-names.ts';
+import { describeUnknownNames, resolveMachines, resolveSelf } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
@@ -68,7 +68,11 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
 }
 
 async function addTarget(target: string | undefined, given: AddFlags): Promise<void> {
-  const flags = { ...given, readers: await resolveMachines(given.readers) };
+  const flags = {
+    ...given,
+    ...(given.with && { with: await resolveSelf(given.with) }),
+    readers: await resolveMachines(given.readers),
+  };
   await refuseUnknownNames(flags);
   if (target !== undefined && /^postgres(?:ql)?:\/\//.test(target)) {
     const { addPostgres } = await import('./add-postgres.ts');
@@ -251,7 +255,8 @@ async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
 }
 
 /** Adds the `ampmesh` command that follows `add` on the command line. */
-export async function addCommand(first: string, flags: AddFlags): Promise<void> {
+export async function addCommand(first: string, typed: AddFlags): Promise<void> {
+  const flags = { ...typed, ...(typed.with && { with: await resolveSelf(typed.with) }) };
   const given = process.argv.slice(process.argv.indexOf('add') + 1);
   const isValue = (at: number) => ['--name', '--env', '--with', '--daily'].includes(given[at - 1] ?? '');
   const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
@@ -377,5 +382,8 @@ async function refuseUnknownNames({ with: audience, readers, force }: AddFlags):
     ),
   );
   if (problem !== undefined)
-    throw new AmpError('AMP-1502', `Nothing was added. ${problem} --force skips this check.`);
+    throw new AmpError(
+      'AMP-1502',
+      `Nothing was added. ${problem} To name yourself, give --with me. --force skips this check.`,
+    );
 }

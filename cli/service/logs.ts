@@ -2,8 +2,9 @@
 import { existsSync, readFileSync, statSync, watchFile } from 'node:fs';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { askService, logFile } from '../../server/service/service-client.ts';
-import { reservedNames } from '../../server/service/service-file.ts';
+import { readServiceState, reservedNames } from '../../server/service/service-file.ts';
 import { previousLogFile } from '../../server/service/service-log.ts';
 import { hasDeployHosts } from '../deploy/has-hosts.ts';
 import { note, print } from '../screen.ts';
@@ -36,6 +37,7 @@ export async function showLogs(
       .filter((line) => line !== '' && (name === undefined || line.split('\t')[1] === name));
   let [inode, current] = [statSync(logFile()).ino, read(logFile())];
   const earlier = select(read(previousLogFile()), current);
+  if (name !== undefined && earlier.length === 0) refuseUnknownName(name);
   if (earlier.length === 0) note(`The log has no lines${name === undefined ? '' : ` of "${name}"`}.`);
   const shown =
     flags.lines === undefined
@@ -53,6 +55,20 @@ export async function showLogs(
     [inode, current] = [ino, now];
     select(...fresh).forEach(printLogLine);
   });
+}
+
+/** @throws AmpError AMP-1502 */
+function refuseUnknownName(name: string): void {
+  const known = [...reservedNames, ...Object.keys(readServiceState().parts)];
+  if (known.includes(name)) return;
+
+  throw new AmpError(
+    'AMP-1502',
+    `This machine has no part "${name}", and you see no deployment of that name.${suggest(name, known)}`,
+    {},
+    undefined,
+    '"ampmesh status" lists both. Only its deployer and its hosts can read the log of a deployment.',
+  );
 }
 
 /** Returns false unless `name` is a deployment. A part of this machine with that name comes first. */

@@ -88,7 +88,9 @@ function describeRest({ history, gaps }: RecordsPreview): string[] {
 
 /** Returns the flag that the answer stands for. @throws AmpError AMP-1502 without an answer */
 export async function askForAudience(): Promise<{ readonly with: string } | { readonly open: true }> {
-  const answer = await askLine('Who may read it? Name people or groups, or type "all" for the whole mesh:');
+  const answer = await askLine(
+    'Who may read it? Name people or groups, or type "me", or "all" for the whole mesh:',
+  );
   if (answer === '')
     throw new AmpError(
       'AMP-1502',

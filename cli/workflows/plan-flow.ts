@@ -19,9 +19,12 @@ import {
   type WrittenFlow,
 } from '../../apps/workflows/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
+import { openUntypedCaller } from '../../client/define/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
+import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
+import { suggest } from '../../protocol/formatting/suggest.ts';
 import { isDid } from '../../protocol/identity/did.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { note } from '../screen.ts';
@@ -99,7 +102,29 @@ export async function listStaff(agent: Agent, flow: Flow) {
     const lack = `${step} needs ${countOf(count, 'agent')} for "${oneLine(who, 100)}"${isStrict ? ', with these words in the capability,' : ''} and finds ${hits.length}.`;
     staff.push({ step, found, lack: hits.length < count ? lack : undefined });
   }
-  return staff;
+  return [...staff, ...(await listCalledSkills(agent, flow))];
+}
+
+async function listCalledSkills(agent: Agent, { steps }: Flow) {
+  const caller = openUntypedCaller(agent, { hint: () => undefined });
+  const calls = steps.filter((step) => step.kind === 'call');
+
+  async function describe({ name: step, call }: (typeof calls)[number]) {
+    try {
+      const { agent: did } = await caller.find(call);
+      const [listed] = await agent.listAgents([did as Did]);
+      return { step, found: [listed?.name ?? did], lack: undefined };
+    } catch (error) {
+      if (!(error instanceof AmpError && error.code === 'AMP-1406')) throw error;
+      const known = (await caller.list()).contracts.map(({ name }) => name);
+      return {
+        step,
+        found: [],
+        lack: `${step} calls the skill ${call}, which no agent has.${suggest(call, known)}`,
+      };
+    }
+  }
+  return Promise.all(calls.map(describe));
 }
 
 interface Plan {

@@ -8,6 +8,7 @@ import { runKind } from '../../apps/host/run-kind.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { type NodeAccess, relocateNode } from '../../node/local/local-nodes.ts';
 import type { HostReport } from './host-messages.ts';
+import { refuseUndecidedShare } from './open-shares.ts';
 import type { PartContext } from './part-kind.ts';
 import { openPart } from './part-kinds.ts';
 import { withPartRule } from './part-rule.ts';
@@ -81,6 +82,7 @@ export class HostedPart {
       const { kind, settings } = await openPart(order.entry);
       this.#watch(kind.files?.(settings) ?? []);
       await kind.check?.(settings);
+      await refuseUndecidedShare(this.#name, order.entry);
       await this.#stop();
       this.#settingsProblem = undefined;
       this.#start({ kind, settings, ...order });

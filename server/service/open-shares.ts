@@ -1,12 +1,18 @@
 /** In a mesh with people, a new share needs its owner's word on who may read it. */
+
+import { hasAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { readAudienceFile } from '../../apps/host/release/stored-rule.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes, type NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { ShownInvitation, ShownName } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { isShare } from './part-kinds.ts';
+import { isFromProfile } from './profile/applied-profiles.ts';
 import { awaitService, hasFailed } from './service-client.ts';
+import { type PartEntry, resolveStatePath } from './service-file.ts';
 
 const nodeStartMs = 30_000;
 
@@ -33,11 +39,9 @@ export function wouldBeOpen(name: string, folder?: string): boolean {
  * @throws AmpError AMP-1502 with the fact `needsAudience`, unless the node confirms that the mesh has no people
  */
 export async function refuseOpenShare(name: string, node?: NodeAccess): Promise<void> {
-  const asked = node ?? (await findServiceNode());
-  const isKnown = asked && (await hasPeople(asked).catch(() => undefined));
-  if (isKnown === false) return;
+  const why = await explainNeedForAudience(node);
+  if (why === undefined) return;
 
-  const why = isKnown ? 'This mesh has people' : 'No node can tell whether this mesh has people';
   throw new AmpError(
     'AMP-1502',
     `Nothing was shared. ${why}, so say who may read ${name}.`,
@@ -45,6 +49,31 @@ export async function refuseOpenShare(name: string, node?: NodeAccess): Promise<
     undefined,
     'Give --with NAMES, or --open for everybody in the mesh and its hosted models.',
   );
+}
+
+/**
+ * The same rule for an entry of the state file. A share that has run keeps its rule, and a profile states its own audiences.
+ * @throws AmpError AMP-1501
+ */
+export async function refuseUndecidedShare(name: string, entry: PartEntry): Promise<void> {
+  if (!isShare(entry) || entry.with !== undefined || entry.open === true) return;
+  if (hasAudienceFile(folderOfAgent(`${name}-0`)) || isFromProfile(name)) return;
+  const folder = typeof entry.folder === 'string' ? resolveStatePath(entry.folder) : undefined;
+  // The owner of an assistant has chosen the audience of its notes, which are in the home folder.
+  if (folder?.startsWith(homeFolder()) || !wouldBeOpen(name, folder)) return;
+
+  const why = await explainNeedForAudience();
+  if (why === undefined) return;
+
+  const todo = 'Give it "with: [NAMES]", or "open: true" for everybody in the mesh and its hosted models.';
+  throw new AmpError('AMP-1501', `${why}, so say who may read ${name}. ${todo}`);
+}
+
+async function explainNeedForAudience(node?: NodeAccess): Promise<string | undefined> {
+  const asked = node ?? (await findServiceNode());
+  const isKnown = asked && (await hasPeople(asked).catch(() => undefined));
+  if (isKnown === false) return undefined;
+  return isKnown ? 'This mesh has people' : 'No node can tell whether this mesh has people';
 }
 
 async function findServiceNode(): Promise<NodeAccess | undefined> {
