@@ -12,6 +12,7 @@ import { watchQueueRequests } from './queue-notices.ts';
 export { readSpanMs, readWhole } from '../number-flags.ts';
 
 export interface PersonFlags extends NodeChoice {
+  readonly json?: boolean;
   /** Use the operator's key. */
   readonly operator?: boolean;
 }

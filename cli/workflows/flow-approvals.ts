@@ -6,7 +6,8 @@ import { openFlows } from '../../apps/workflows/index.ts';
 import { runEach } from '../../client/define/index.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { asPerson } from '../jobs/as-person.ts';
 
 export type ListedApproval = PendingApproval & { readonly run?: string };
 
@@ -21,12 +22,12 @@ const readAtOnce = 16;
 /** @param ofNode the approvals that are listed already */
 export async function listFlowApprovals(
   ofNode: readonly PendingApproval[],
-  flags: PersonFlags,
+  flags: NodeChoice,
 ): Promise<readonly ListedApproval[]> {
   const known = new Set<string>(ofNode.map(({ id }) => id));
   const listed: ListedApproval[] = [];
 
-  await asPerson({ ...flags, operator: true }, async (agent, init) => {
+  await asPerson({ ...flags, json: flags.json === true, operator: true }, async (agent, init) => {
     const flows = openFlows(agent, init);
     const open = (await flows.list()).filter(({ endedAt }) => endedAt === undefined);
 
@@ -60,11 +61,11 @@ export async function listFlowApprovals(
 export async function answerInRun(
   approval: ListedApproval,
   given: Verdict,
-  flags: PersonFlags,
+  flags: NodeChoice,
 ): Promise<unknown> {
   const { id, run = '' } = approval;
 
-  await asPerson({ ...flags, operator: true }, async (agent, init) => {
+  await asPerson({ ...flags, json: flags.json === true, operator: true }, async (agent, init) => {
     const flows = openFlows(agent, init);
     await flows.answer(
       run,

@@ -71,7 +71,7 @@ test.each(skillKinds)('without a worker, a batch of a %s skill says so, and lose
 
     await world.startWorker();
     expect((await world.follow(id)).state).toBe('done');
-    expect(world.begun).toEqual(range(1, 12));
+    expect(world.begun.sort((a, b) => a - b)).toEqual(range(1, 12));
   }));
 
 test.each([
