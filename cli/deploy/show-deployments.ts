@@ -5,6 +5,7 @@ import { fetchLogs } from '../../apps/deploy/host/replica-logs.ts';
 import { listDeployments } from '../../apps/deploy/plan/plan.ts';
 import { listHosts, type ShownReplica, type Survey } from '../../apps/deploy/survey.ts';
 import { reasonOf } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { nameSkill, sumWork } from '../../protocol/work/work-report.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
@@ -124,6 +125,15 @@ export function showReplicaLogs(name: string, count: number, isFollowing: boolea
     const [cursors, failures] = [new Map<string, number>(), new Set<string>()];
     for (let wanted = count; ; wanted = Number.MAX_SAFE_INTEGER) {
       const hosts = found.flatMap(({ plan, one }) => listHosts(plan, one, survey.watch.list()));
+      if (hosts.length === 0 && !isFollowing)
+        throw new AmpError(
+          'AMP-1408',
+          `No host of ${name} answers, and only they have its log.`,
+          {},
+          undefined,
+          'See "ampmesh deploy status".',
+        );
+
       const reading = hosts.map(async ({ host, machine }) => {
         const request = { name, proofs, after: cursors.get(host) ?? 0, count: Math.max(1, wanted) };
         const lines = await fetchLogs(agent, host, request).catch((error: unknown) => {

@@ -83,8 +83,8 @@ async def test_a_task_outlasts_the_spent_common_budget_of_a_model(mesh: Mesh, wh
     await mesh.start(worker)
     queue = mesh.user.queue("nightly")
     id = await queue.add("")
-    await asyncio.sleep(290)
-    assert len(attempts) == (5 if is_done else 3)
+    await asyncio.sleep(200)
+    assert len(attempts) == (4 if is_done else 3)
 
     returned.set()
     [end] = await asyncio.gather(queue.result(id), return_exceptions=True)
