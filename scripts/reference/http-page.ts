@@ -67,6 +67,12 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /skills/:name': 'Call a skill.',
   'GET /skills/:name/calls/:id': 'Follow a call with a key to its end.',
   'DELETE /skills/:name/calls/:id': 'Cancel a call with a key.',
+  'POST /skills/:name/batches': 'Start a [batch](runs.md#http).',
+  'GET /runs': "List the token's batches, durable calls, workflow runs and jobs.",
+  'GET /runs/:run': 'Show a run, or wait for its end.',
+  'GET /runs/:run/results': "Read a batch's inputs with their results, as JSON Lines or CSV.",
+  'POST /runs/:run/cancel': 'Cancel a run.',
+  'POST /runs/:run/retry': 'Repeat what has failed in a run, or continue it after a pause.',
   'POST /heartbeats/:id':
     'Keep the [calls with a key](durable.md#handlers-that-block) of a worker on another host.',
   'GET /approvals': "List the requests for a person's approval.",

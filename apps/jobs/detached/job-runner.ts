@@ -42,7 +42,7 @@ type JobTask = QueuedTask<JobOrder, JobCheckpoint>;
 
 export interface CarryJobsInit {
   /** Connects to the mesh as the requester of one job. */
-  readonly connect: (key: AgentKey) => Promise<Agent>;
+  readonly connect: (key: AgentKey, name?: string) => Promise<Agent>;
   /** Reports events of a job's space to its timeline. Returns a function that stops reporting. */
   readonly narrate?: (job: { readonly space: Space; readonly say: Say }) => () => void;
   /** The maximum number of jobs run at once. @default 16 */
@@ -105,6 +105,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
   const onProblem = (problem: unknown) => report({ type: 'problem' }, 'asker', errorTextOf(problem));
   const deadlineAtMs = Date.now() + (task.leftMs ?? 86_400_000) - deliveryMs;
   const { asker, key, space } = await becomeAsker(task, init, report);
+  asker.calls.payer = task.payer;
   declarations.set(asker, { orderedBy: task.value.orderedBy });
   const dissolve = new AbortController();
   const endings: (() => void)[] = [];
