@@ -20,6 +20,7 @@ const directories = [
     'roster-overflow-1',
     'copy-notices-1',
     'unreachable-machines-1',
+    'serving-nodes-1',
   ],
 ];
 /** If these deletions are lost, the node repeats them. */
@@ -32,6 +33,7 @@ const expiring = [
   'mail',
   'blob-senders',
   'model-usage-1',
+  'model-details-1',
 ];
 /** Other operators' records may wait in memory, so that a revocation applies on a full disk. It is not acknowledged. */
 const operatorRecords = ['tokens', 'admissions', 'people-1', 'operators-1'];

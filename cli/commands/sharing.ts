@@ -8,14 +8,14 @@ import type { CallToolInit } from '../../client/tools/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { describeLeft, describeLimit, describeReset } from '../../protocol/models/model-budgets.ts';
-import { rankChatModels, type SharedModel, type UsageReport } from '../../protocol/models/shared-models.ts';
+import { describeLeft } from '../../protocol/models/model-budgets.ts';
+import { rankChatModels, type SharedModel } from '../../protocol/models/shared-models.ts';
 import type { SkillFlags } from '../call-skill.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { suggestProvider } from '../hosted-providers.ts';
 import { addNodeFlags } from '../node-flags.ts';
-import { callAsOperator, withOperatorFlags } from '../operator-calls.ts';
+import { withOperatorFlags } from '../operator-calls.ts';
 import { block, json, note, print, table } from '../screen.ts';
 import {
   addModelFlags,
@@ -37,7 +37,7 @@ export function addSharingCommands(program: Command): void {
       `Examples:
   ampmesh add ollama         share this machine's models; see docs/sharing.md
   ampmesh models             on any machine
-  ampmesh models usage       on the machine that shares them
+  ampmesh models usage       who has spent what
 `,
     );
   addNodeFlags(models.command('list', { isDefault: true }))
@@ -45,10 +45,20 @@ export function addSharingCommands(program: Command): void {
     .addHelpText('before', 'Examples:\n  ampmesh models\n')
     .action(listModels);
   withOperatorFlags(models.command('usage'))
-    .summary('show how much each person has used this machine’s models')
-    .addHelpText('before', 'Examples:\n  ampmesh models usage --since 2026-03-01\n')
+    .summary('show who has spent what on the shared models of all machines')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh models usage --since 2026-03-01\n  ampmesh models usage --by day,agent\n',
+    )
     .option('--since <date>', 'first day (UTC): YYYY, YYYY-MM or YYYY-MM-DD (default: this month)')
-    .action(showUsage);
+    .option(
+      '--by <groups>',
+      'one row for each person, agent, run, model, day or server. Several are separated by commas (default: server,person)',
+    )
+    .option('--person <name>', 'only what this person has paid for')
+    .option('--agent <name>', 'only the calls of this agent')
+    .option('--run <id>', 'only the calls of this run')
+    .action(async (flags) => (await import('../model-usage.ts')).showModelUsage(flags));
   addModelFlags(addForegroundFlags(models.command('share')))
     .argument('<server>', 'ollama, lmstudio, llama.cpp, vllm, or the URL of an OpenAI-compatible server')
     .summary('share a model server until Ctrl-C; "ampmesh add" keeps it shared')
@@ -148,37 +158,6 @@ async function listModels(flags: NodeChoice): Promise<void> {
       `Without an LLM agent, "ampmesh ask" uses ${best.name}, until a trial or ratings show which model is best.`,
     );
   note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);
-}
-
-async function showUsage(flags: NodeChoice & { readonly since?: string }): Promise<void> {
-  const { since = new Date().toISOString().slice(0, 7) } = flags;
-  if (!/^\d{4}(-\d\d){0,2}$/.test(since))
-    throw new AmpError('AMP-1502', '--since must be YYYY, YYYY-MM or YYYY-MM-DD.');
-  const { usage, servers } = await callAsOperator<UsageReport>(
-    flags,
-    `GET /shared-models/usage?since=${since}`,
-  );
-  if (flags.json === true) return print(json(usage));
-  const rows = usage.map(({ server, caller, calls, inputTokens, outputTokens, cost, budgets }) => [
-    ...[server, caller, ...[calls, inputTokens, outputTokens].map(String)],
-    cost === 0 ? '' : cost.toFixed(4),
-    budgets
-      .filter(({ isPersonal }) => isPersonal)
-      .map(describeLeft)
-      .join(', '),
-  ]);
-  const period = flags.since === undefined ? 'this month' : `since ${`${since}-01-01`.slice(0, 10)}`;
-  const heads = ['server', 'person or machine', 'calls', 'input tokens', 'output tokens', 'cost', 'budget'];
-  print(rows.length === 0 ? `This machine’s models have had no calls ${period}.` : table(heads, rows));
-  if (servers.length === 0)
-    note('Calls are booked where the model is shared. Run this there; "ampmesh models" names the machines.');
-  for (const { server, budgets } of servers) {
-    if (budgets.length === 0) note(`${server} has no budget.`);
-    for (const one of budgets)
-      note(
-        `The budget of ${server} is ${describeLimit(one)}${one.isPersonal ? '' : `, with ${describeLeft(one)}`}. ${describeReset(one)}`,
-      );
-  }
 }
 
 async function shareModels(target: string, flags: ForegroundFlags): Promise<void> {

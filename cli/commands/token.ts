@@ -1,7 +1,7 @@
 /** `ampmesh token`: manages tokens for people, programs and groups, each with permissions and an expiry. */
 
 import { randomBytes } from 'node:crypto';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -26,6 +26,9 @@ interface TokenFlags extends OperatorFlags {
   readonly folders?: string;
   readonly agents?: string;
   readonly tools?: string;
+  readonly skills?: string;
+  readonly budget?: string;
+  readonly per?: 'day' | 'month';
 }
 
 export function addTokenCommand(program: Command): void {
@@ -38,6 +41,7 @@ export function addTokenCommand(program: Command): void {
   ampmesh token create --name ci --may ask --until 30d        prints the token, once
   ampmesh token create --name grafana --may watch --until 2027-12-31
   ampmesh token create --name acme --folders handbook --until 30d      for a guest
+  ampmesh token create --name acme --skills quote,order --budget cost=5 --until 30d
   ampmesh token create --person dana                          a further token for Dana
   ampmesh token list
   ampmesh token revoke ci                                     its connections end within seconds
@@ -62,6 +66,20 @@ Permissions: ask, join, watch, approve, operate; docs/reference/permissions.md d
     .option('--folders <names>', 'make it a guest’s token, which can search only these shared folders')
     .option('--agents <names>', 'the only LLM agents, and so the only models, that the guest can ask')
     .option('--tools <names>', 'the tools that those agents may use for the guest (default: none)')
+    .option(
+      '--skills <names>',
+      'the only skills that the token can call, over HTTP: NAME or NAME~ENVIRONMENT',
+    )
+    .option(
+      '--budget <limits>',
+      'what its requests may spend on shared models, such as cost=5 or tokens=2000000',
+    )
+    .addOption(
+      new Option('--per <period>', 'when the budget starts again, in UTC (default: day)').choices([
+        'day',
+        'month',
+      ]),
+    )
     .action((flags: Partial<TokenFlags>) => createToken(addDefaults(flags)));
   withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(list);
   withOperatorFlags(token.command('revoke <name>').summary('revoke a token')).action(revoke);
@@ -74,23 +92,23 @@ function addDefaults(flags: Partial<TokenFlags>): TokenFlags {
     return {
       ...flags,
       name: name ?? `${person}-${randomBytes(3).toString('hex')}`,
-      may: flags.may ?? 'join',
+      may: flags.may ?? (flags.skills === undefined ? 'join' : 'ask'),
       until: until ?? '365d',
     };
   if (name !== undefined && until !== undefined) return { ...flags, name, until };
   throw new AmpError(
     'AMP-1502',
-    'A token needs --name, --until, and --may or --folders. A person’s token needs only --person.',
+    'A token needs --name, --until, and --may, --skills or --folders. A person’s token needs only --person.',
   );
 }
 
 export async function createToken(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
   const limits = await readLimits(flags);
-  if ((flags.may ?? limits) === undefined)
+  if ((flags.may ?? flags.skills ?? limits) === undefined)
     throw new AmpError(
       'AMP-1502',
-      'Give the token’s permissions with --may, or a guest’s folders with --folders.',
+      'Give the token’s permissions with --may, its skills with --skills, or a guest’s folders with --folders.',
     );
   const may = splitList(flags.may ?? 'ask');
   const made = await callAsOperator<
@@ -101,6 +119,8 @@ export async function createToken(flags: TokenFlags): Promise<void> {
     expiresAt,
     person: flags.person,
     limits,
+    skills: flags.skills && splitList(flags.skills),
+    budget: await readBudget(flags),
   });
   if (flags.json === true) return print(json(made));
   print(made.token);
@@ -114,12 +134,28 @@ export async function createToken(flags: TokenFlags): Promise<void> {
 
 const splitList = (text = '') => text.split(',').flatMap((word) => word.trim() || []);
 
+async function readBudget({ budget, per }: TokenFlags) {
+  if (budget === undefined && per !== undefined) throw new AmpError('AMP-1502', '--per needs a --budget.');
+  if (budget === undefined) return undefined;
+
+  const { parseBudget } = await import('../ask/budget.ts');
+  const { calls, ...limits } = parseBudget(budget);
+  if (calls !== undefined)
+    throw new AmpError('AMP-1502', 'A token’s --budget limits cost or tokens, and not calls.');
+  return { ...limits, per: per ?? 'day' };
+}
+
 /** Names are resolved now, so that an agent that takes such a name later is not included. */
 async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
   if ((flags.folders ?? flags.agents ?? flags.tools) === undefined) return undefined;
   const online = (await callAsOperator<AttachedAgent[]>(flags, 'GET /agents')).filter((one) => one.isOnline);
   const find = (wanted: string): readonly string[] => {
-    const found = online.filter(({ did, name }) => did === wanted || isAgentNamed(name, wanted));
+    const named = online.filter(({ did, name }) => did === wanted || isAgentNamed(name, wanted));
+    // The replicas of an agent are one agent, also those that start later.
+    const lasting = named.map((one) =>
+      one.identity && one.did !== wanted ? { did: one.identity, name: one.identityName ?? one.name } : one,
+    );
+    const found = [...new Map(lasting.map((one) => [one.did, one])).values()];
     const names = found.map(({ name }) => name);
     if (
       found.length > 0 &&

@@ -1,6 +1,6 @@
 /** Access checks shared by HTTP and WebSocket requests: Host header, Origin header, token and failed-attempt limit. */
 
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { splitPartToken } from '../../protocol/privacy/index.ts';
 import type { Access } from '../permissions/index.ts';
@@ -26,6 +26,8 @@ export interface Guard {
   admit(request: IncomingMessage): GuardVerdict;
   /** Returns a token's permissions, or `undefined` if it is missing, wrong, expired or revoked. */
   accessOf(token: string | undefined, address: string): Access | undefined;
+  /** Returns the token with which the node's own agent acts for a token that has only skills. It must not leave the node. */
+  delegate(token: string): string;
   /** Calls `end` within half a second after the token expires or is revoked. Returns a function that stops watching. */
   whileGood(access: Access, end: () => void): () => void;
   /** Whether this address has sent so many wrong tokens that only long, unguessable tokens are still checked. */
@@ -50,10 +52,15 @@ export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }
 
+/** A listener for AG-UI needs `join`. */
+const toDelegate = ({ skills, ...access }: Access): Access =>
+  skills === undefined ? access : { ...access, may: ['join'], isDelegate: true };
+
 export function createGuard(init: GuardInit): Guard {
   const failures = new Map<string, { count: number; sinceMs: number }>();
   /** Maps each callback that ends a connection to the hash of that connection's token. */
   const uses = new Map<() => void, string>();
+  const delegateEnd = `.${randomBytes(24).toString('base64url')}`;
   let checking: NodeJS.Timeout | undefined;
 
   function checkUses(): void {
@@ -90,19 +97,23 @@ export function createGuard(init: GuardInit): Guard {
   return {
     accessOf(said, address) {
       // A token read from a file may include the trailing newline.
-      const given = said?.trim() ?? '';
+      const whole = said?.trim() ?? '';
+      const isDelegate = whole.endsWith(delegateEnd);
+      const given = isDelegate ? whole.slice(0, -delegateEnd.length) : whole;
       // A token that an operator wrote into the file may happen to look like one with a rule.
       const part = splitPartToken(given);
       const { token = given, rule } = part && init.accessOf(hashToken(given)) === undefined ? part : {};
       if (token === '') return undefined;
       const wasBlocked = isBlocked(address);
       const held = wasBlocked && token.length < strongLength ? undefined : init.accessOf(hashToken(token));
-      const access = held && rule ? { ...held, part: rule } : held;
+      const own = held && isDelegate ? toDelegate(held) : held;
+      const access = own && rule ? { ...own, part: rule } : own;
       if (access === undefined && wasBlocked) init.onBlocked?.(address);
       // Valid long tokens still pass, so one misconfigured program does not lock out others on its machine.
       if (access === undefined) countFailure(address);
       return access?.hash === undefined ? access : { ...access, openKey: () => deriveTokenKey(token) };
     },
+    delegate: (token) => token + delegateEnd,
     whileGood({ hash }, end) {
       // The node's two built-in tokens never expire.
       if (hash === undefined) return () => undefined;

@@ -28,6 +28,8 @@ export interface IntegrationHost {
   readonly observability: Observability;
   readonly models: ModelSharing;
   readonly agentToken: string;
+  /** @see Guard.delegate */
+  readonly delegate: (token: string) => string;
   /** The node's own socket, as this machine reaches it. */
   readonly agentUrl: string;
   onProblem(problem: unknown): void;

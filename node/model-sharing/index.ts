@@ -1,7 +1,7 @@
 /**
  * Shared models. `router.ts` takes a call on the caller's node to a server, through `tunnel.ts`. There `provider.ts`
- * admits it, `ledger.ts` applies the budgets, and `upstream.ts` calls the LLM server. For `ampmesh:auto`, `auto/` first
- * chooses the model. Only `protocol/models/apis/` knows the fields of requests and replies. `docs/sharing.md` describes the feature.
+ * admits it, `ledger.ts` applies the budgets, `pacer.ts` the provider's rate limit, and `run-call.ts` calls the LLM server.
+ * For `ampmesh:auto`, `auto/` first chooses the model. Only `protocol/models/apis/` knows the fields of requests and replies. `docs/sharing.md` describes the feature.
  */
 
 export {

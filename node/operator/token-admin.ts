@@ -1,12 +1,18 @@
 /** Token administration for the operator. It generates each token's secret and shows it only once. */
 
-import { type Checked, refuse } from '../../protocol/errors.ts';
+import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { TokenRecord } from '../../protocol/identity/token-record.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import { hashToken } from '../gateway/guards.ts';
 import { deriveTokenKey } from '../gateway/token-key.ts';
 import { createToken } from '../own-tokens.ts';
-import { guestRight, readRights, rightNames } from '../permissions/index.ts';
+import {
+  guestRight,
+  readRights,
+  rightNames,
+  type TokenTerms,
+  writeTokenTerms,
+} from '../permissions/index.ts';
 import type { TokenService } from '../runtime/tokens/index.ts';
 import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
 import type { PeopleAdmin } from './people-admin.ts';
@@ -15,12 +21,13 @@ export interface TokenAdmin {
   list(): readonly ShownToken[];
   /** Creates a token. Its secret, `token`, is returned only here. */
   create(
-    wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'> & {
-      /** The person for whom the token's clients act. */
-      readonly person?: string | undefined;
-      /** Makes it a guest's token. The guest has the token's name. */
-      readonly limits?: GuestLimits | undefined;
-    },
+    wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'> &
+      TokenTerms & {
+        /** The person for whom the token's clients act. */
+        readonly person?: string | undefined;
+        /** Makes it a guest's token. The guest has the token's name. */
+        readonly limits?: GuestLimits | undefined;
+      },
   ): Checked<ShownToken & { readonly token: string; readonly isSignedByOperator: boolean }>;
   revoke(name: string): Promise<Checked<readonly RevokedToken[]>>;
 }
@@ -36,7 +43,8 @@ export function createTokenAdmin(
 ): TokenAdmin {
   return {
     list: () => service.list().map(show),
-    create({ name, may, expiresAt, person, limits }) {
+    create(wanted) {
+      const { name, may, expiresAt, person, limits, skills, budget } = wanted;
       if (limits !== undefined && (person !== undefined || may.join() !== 'ask'))
         return refuse('AMP-1213', 'A guest has the token’s name, and only the permission "ask".', 'may');
       const unknown = may.find((word) => !readRights([word]).length);
@@ -46,11 +54,15 @@ export function createTokenAdmin(
           `"${unknown}" is not a permission; there are ${rightNames.join(', ')}.`,
           'may',
         );
+      const terms = planTerms(wanted, service);
+      if (!terms.ok) return terms;
+
       const token = createToken();
+      const rights = limits ? [guestRight] : skills ? [] : may;
       const hash = hashToken(token);
-      const made = service.create({ name, may: limits ? [guestRight] : may, expiresAt, hash });
+      const made = service.create({ name, may: [...rights, ...terms.value], expiresAt, hash });
       if (!made.ok) return made;
-      if ((person ?? limits) !== undefined) {
+      if ((person ?? limits ?? skills ?? budget) !== undefined) {
         const named = people.addToken(
           person ?? name,
           { did: deriveTokenKey(token).did, token: hash },
@@ -69,6 +81,38 @@ export function createTokenAdmin(
       return { ok: true, value: ended.value.map((one) => ({ ...show(one), unheard })) };
     },
   };
+}
+
+/** A token with skills or a budget is a person of its own name, so that audiences can list it and ledgers can limit it. */
+function planTerms(
+  wanted: Parameters<TokenAdmin['create']>[0],
+  { people }: TokenService,
+): Checked<readonly string[]> {
+  const { name, may, person, limits, skills, budget } = wanted;
+  if ((skills ?? budget) === undefined) return accept([]);
+  if (skills !== undefined && (limits !== undefined || may.join() !== 'ask'))
+    return refuse('AMP-1213', 'A token for skills has no other permission, folder or agent.', 'skills');
+  if (budget !== undefined && may.includes('operate'))
+    return refuse(
+      'AMP-1213',
+      'An operator’s token could make further tokens, so it takes no budget.',
+      'budget',
+    );
+  if (budget !== undefined && person !== undefined)
+    return refuse(
+      'AMP-1213',
+      'A token with a budget pays under its own name, so it acts for no person.',
+      'person',
+    );
+
+  const namesake = person === undefined ? people.find(name) : undefined;
+  if (namesake !== undefined && people.validKeys(namesake).length > 0)
+    return refuse('AMP-1213', `"${name}" is the name of a person. Choose another.`, 'name');
+
+  const words = writeTokenTerms(wanted);
+  return words === undefined
+    ? refuse('AMP-1213', 'One token cannot hold so many skills.', 'skills')
+    : accept(words);
 }
 
 function show({ name, may, at, expiresAt, revoked, signer }: TokenRecord): ShownToken {

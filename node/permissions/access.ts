@@ -28,6 +28,12 @@ export interface Access {
   readonly hash?: string;
   /** Set for a guest, who may use nothing else. */
   readonly limits?: GuestLimits;
+  /** Set for a token that may call only these skills, and only over HTTP. */
+  readonly skills?: readonly string[];
+  /** Set instead for the node's own agent that calls those skills. They may have a state that is closed to others. */
+  readonly isDelegate?: boolean;
+  /** The token has a budget of its own, so it pays for all that it does, whichever pass it shows. */
+  readonly hasBudget?: boolean;
   /** Who may use the agents that connect with this token. */
   readonly part?: PartRule;
   /** The key that signs the credentials of this token's agents. @default the node's key */

@@ -1,8 +1,10 @@
 /** The single authorization check: whether a token's holder may perform an operation. */
+
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import { type Access, agentAccess, hasRight, noAccess, operatorAccess } from './access.ts';
 import { guestOperations } from './guests.ts';
 import { type Operation, operations, type Rule } from './operations.ts';
+import { skillOperations } from './token-terms.ts';
 
 /** An agent's role in the space that an operation concerns. */
 export type SpaceRole = 'stranger' | 'member' | 'owner';
@@ -25,6 +27,8 @@ export function authorize(
     return refuse('AMP-1005', `The operation "${operation}" is only for nodes, not for agents.`, 'type');
   if (access.limits !== undefined && !guestOperations.has(operation))
     return refuse('AMP-1212', 'A guest’s token allows only searches and questions.');
+  if (access.skills !== undefined && !skillOperations.has(operation))
+    return refuse('AMP-1212', 'This token may only call its skills, with POST /skills/NAME.');
   if (rule.right === 'any token')
     return access.may.length > 0 ? accept(undefined) : refuse('AMP-1212', 'This operation requires a token.');
   if (rule.right !== 'everybody' && !hasRight(access, rule.right))

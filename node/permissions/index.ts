@@ -42,6 +42,13 @@ export {
   topics,
 } from './operations.ts';
 export {
+  readTokenBudget,
+  readTokenSkills,
+  type TokenTerms,
+  tokenTermsShape,
+  writeTokenTerms,
+} from './token-terms.ts';
+export {
   type EventKind,
   eventKinds,
   maySeeEvent,

@@ -40,7 +40,7 @@ export const routes = {
   'GET /resources': join,
   'POST /heartbeats/:id': join,
   'GET /shared-models': ask,
-  'GET /shared-models/usage': operate,
+  'GET /shared-models/usage': ask,
   ...integrationRoutes,
   ...sessionRoutes,
   'GET /status': watch,

@@ -36,6 +36,8 @@ export function findOutsider(book: Book, call: QueueCall, stated?: Outsider): Ou
   const mayBeClosed = isStateQueue(book.name) && (isClosed(book) || book.rows.readStateOwner() === undefined);
   if (!mayBeClosed && book.name !== flowsQueue) return undefined;
 
+  if (call.isDelegate) return undefined;
+
   const who = call.identify();
   if (call.role === 'operator' || isTrustedMachine(who) || isStateOwner(book, call)) return stated;
   return { signer: who.signer, person: who.person };

@@ -49,7 +49,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /shared-models':
     'List each shared model with its server. `?load` adds the running and waiting calls, and the remaining budgets.',
   'GET /shared-models/usage':
-    "Show each person's use of this node's shared models, from the UTC day `?since`, and the budgets.",
+    "Sum the [usage of the shared models](model-apis.md#usage) over all machines, with the budgets. Only an operator gets everybody's.",
   'POST /shared-models/lead':
     'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':
@@ -87,7 +87,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /people': 'List the people, guests and groups.',
   'POST /people': 'Change a person or a group.',
   'GET /tokens': 'List the tokens.',
-  'POST /tokens': 'Create a token.',
+  'POST /tokens': 'Create a token. It may have `skills`, and a `budget` with `cost`, `tokens` and `per`.',
   'DELETE /tokens/:name': 'Revoke a token.',
   'GET /invitations': 'List the invitations of all operator nodes, and who used them.',
   'POST /invitations': 'Create or revoke an invitation.',

@@ -114,7 +114,8 @@ export function openCallers(host: IntegrationHost) {
         const owner = `${integration}/${hashToken(token)}`;
         const name = chosen ?? `${integration}-${accessOfCall(response).name}`.slice(0, 64);
         const id = `${owner}/${name}`;
-        const visit = visits.get(id) ?? begin(id, owner, () => identify(owner, name, token).then(open));
+        const own = accessOfCall(response).skills === undefined ? token : host.delegate(token);
+        const visit = visits.get(id) ?? begin(id, owner, () => identify(owner, name, own).then(open));
         visits.delete(id);
         visits.set(id, visit);
         visit.callCount += 1;

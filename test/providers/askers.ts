@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { UsageLine } from '../../client/models/index.ts';
 import { defineAgent, defineSkill } from '../../client.ts';
-import type { ModelUsage } from '../../protocol/models/shared-models.ts';
+import type { ModelUsage } from '../../protocol/models/usage-report.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';

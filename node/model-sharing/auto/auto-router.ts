@@ -37,7 +37,7 @@ export interface AutoRouterComponents {
   readonly settings: () => RouterSettings;
   readonly learning: () => LearningService;
   /** The servers that are online and shared with the caller. */
-  readonly listServers: (access: Access) => readonly CatalogEntry[];
+  readonly listServers: (access: Access, payer?: string) => readonly CatalogEntry[];
   readonly forward: Forward;
   readonly calls: CallHealth;
   readonly savings: Pick<Savings, 'add'>;
@@ -71,9 +71,9 @@ export function createAutoRouter(parts: AutoRouterComponents) {
   const choose = createModelChooser(parts.learning);
   const feedback = createFeedback(parts.learning, parts.onProblem);
   const conversations = createConversations<Place>();
-  const listAllowed = (access: Access) =>
+  const listAllowed = (access: Access, payer?: string) =>
     parts
-      .listServers(access)
+      .listServers(access, payer)
       .filter((one) => isAllowed(parts.settings().routerModels ?? [], parts.self, one));
 
   async function route(
@@ -95,7 +95,8 @@ export function createAutoRouter(parts: AutoRouterComponents) {
     const bound = conversations.findHolder(request);
     const place = bound ?? conversations.find(scope, request);
     const mayRead = (server: CatalogEntry) => caller.readers?.includes(toReaderKey(server)) ?? true;
-    const listModels = () => listCandidates(listAllowed(caller.access).filter(mayRead), request, bound?.last);
+    const listModels = () =>
+      listCandidates(listAllowed(caller.access, caller.payer).filter(mayRead), request, bound?.last);
     const models = listModels();
     if (models.length === 0) return explainLack(api, caller.access);
 

@@ -33,6 +33,7 @@ const callerSchema = z.object({
   machine: z.object({ name: z.string(), labels: z.array(z.string()).readonly() }).optional(),
   actsForOthers: z.boolean().optional(),
   partAudience: z.array(z.string()).readonly().optional(),
+  isDelegate: z.boolean().optional(),
   /** Who pays for the tasks that it adds without a pass. */
   payer: z.string().optional(),
 });
@@ -149,6 +150,7 @@ export function createCallReader(
       isSameAgent: (other) => core.instances.mayActFor(agent, other),
       role,
       isPersonal,
+      isDelegate: caller.isDelegate === true && !isPersonal,
       isNodeOperator: caller.role === 'operator',
       partAudience: caller.partAudience,
       identify,

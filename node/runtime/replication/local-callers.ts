@@ -26,6 +26,7 @@ export function describeCaller(
     },
     credential: link && (credentials.get(link) ?? true),
     actsForOthers,
+    isDelegate: link?.access?.isDelegate,
     payer: payers.nameOf(link?.access),
     partAudience: link?.access?.part?.audience,
   };

@@ -58,7 +58,7 @@ export class Payers {
     const mayExtend = shown !== undefined && hasRight(access, 'operate') && this.#isTrusted(this.#core.self);
     if (name === undefined && !mayExtend) return shown;
 
-    const payer = this.read(shown);
+    const payer = access.hasBudget ? undefined : this.read(shown);
     if (payer === undefined) return name === undefined ? shown : this.sign({ name }, endsAt, key);
     return mayExtend && payer.expiresAt < endsAt ? this.sign(payer, endsAt) : shown;
   }

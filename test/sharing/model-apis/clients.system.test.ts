@@ -1,7 +1,7 @@
 /** Each official client, directly and through two nodes, with each kind of content and each fault. */
 import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { ModelShareSettings } from '../../../apps/llm/sharing/share-settings.ts';
-import type { UsageReport } from '../../../protocol/models/shared-models.ts';
+import type { UsageReport } from '../../../protocol/models/usage-report.ts';
 import { until } from '../../harness/nodes.ts';
 import { useScene } from '../scene.ts';
 import { anthropicOf, type Client, clients, observe, openAiOf, type Target, user } from './clients.ts';

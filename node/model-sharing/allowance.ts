@@ -1,0 +1,60 @@
+/** Decides what one call may use, from the room that its budgets leave. */
+import { answerTokensOf, type BudgetLimit } from '../../protocol/models/model-budgets.ts';
+import { type TokenCounts, toHighestPrice } from '../../protocol/models/model-prices.ts';
+import type { ModelFacts } from '../../protocol/models/shared-models.ts';
+import type { Demand } from './wire.ts';
+
+/** `outputMax` is the limit for each answer, if a budget requires one. */
+export interface Allowance extends TokenCounts {
+  readonly outputMax?: number;
+}
+
+export interface Headroom {
+  readonly kind: BudgetLimit['kind'];
+  readonly free: number;
+  /** What running calls have reserved, and may give back. */
+  readonly held: number;
+  readonly isHeld: boolean;
+  /** It is the grant of the request's own account. */
+  readonly isGrant?: boolean;
+  /** Says that it does not cover the call. */
+  explain(): string;
+}
+
+const outputMin = 16;
+const windowDefault = 131_072;
+
+/** Returns what the call may use, `wait` while other calls hold what it needs, or the budget that does not cover it. */
+export function allow(
+  budgets: readonly Headroom[],
+  { price, window }: ModelFacts,
+  demand: Demand,
+): Allowance | 'wait' | { readonly usedUp: Headroom } {
+  if (budgets.length === 0) return { input: 0, output: 0 };
+
+  const highest = toHighestPrice(price);
+  const stored = demand.isContinued ? (window ?? windowDefault) : 0;
+  const wanted = demand.output ?? answerTokensOf(window);
+  const least = Math.min(wanted, outputMin);
+  let input = demand.inputMax + stored;
+  let outputMax = wanted;
+  let mustWait = false;
+
+  for (const budget of budgets) {
+    const { kind, free, held, isHeld } = budget;
+    const [perInput, perOutput] = kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, highest.out / 1e6];
+    const priceOf = (read: number, written: number) => read * perInput + written * demand.answers * perOutput;
+    if (priceOf(demand.input + stored, least) > free + held) return { usedUp: budget };
+
+    const cacheSurcharge = kind === 'tokens' ? 0 : (demand.inputMax + stored) * (highest.in / 1e6 - perInput);
+    if (priceOf(demand.inputMax + stored, wanted) + cacheSurcharge <= free) continue;
+
+    // The budget may not cover this call's worst case, so it waits for the running calls and its answer is capped.
+    mustWait ||= isHeld;
+    if (priceOf(input, least) > free) input = demand.input + stored;
+    if (priceOf(0, 1) > 0)
+      outputMax = Math.min(outputMax, Math.floor((free - priceOf(input, 0)) / priceOf(0, 1)));
+  }
+  if (mustWait) return 'wait';
+  return { input, output: outputMax * demand.answers, ...(demand.answers > 0 && { outputMax }) };
+}
