@@ -8,6 +8,7 @@ export const browserFolders = [
   'apps/sources/client',
   'apps/sources/follow',
   'apps/jobs',
+  'apps/runs',
   'apps/workflows',
   'apps/llm/agent',
   'apps/swarm/client',

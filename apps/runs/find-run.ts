@@ -139,8 +139,8 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
         if (found?.hasDetails) break;
         const call = await readCallHistory(new QueueLink(agent, queue, { ...init, owner }), id);
         if (call === undefined || (found !== undefined && !call.hasDetails)) continue;
+        if (found === undefined) owners.set(id, owner);
         found = call;
-        owners.set(id, owner);
       }
     return found && { ...summarizeCall(found), call: found };
   }
@@ -201,7 +201,10 @@ export function chooseRun(runs: readonly RunSummary[], said: string, viewer: str
   const started = prefer(named, ({ kind }) => kind !== 'schedule');
   const open = started.filter(({ endedAt }) => endedAt === undefined);
   const latest = [...Map.groupBy(started, ({ owner }) => owner).values()].map(([run]) => run!);
-  const byId = runs.filter(({ id }) => said !== '' && id.startsWith(said));
+  // The id of a batch begins with its name, and "night" must not mean "nightly".
+  const byId = runs.filter(
+    ({ id, kind }) => kind !== 'batch' && kind !== 'schedule' && said !== '' && id.startsWith(said),
+  );
 
   const [found, ...others] = [open, latest, byId].find((some) => some.length > 0) ?? [];
   if (others.length === 0) return found;

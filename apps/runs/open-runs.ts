@@ -2,6 +2,7 @@
 import type { Agent } from '../../client/connection/index.ts';
 import {
   checkOptions,
+  fetchRunUsage,
   isPassing,
   QueueLink,
   type SkillContract,
@@ -11,10 +12,12 @@ import {
 import type { QueueInit } from '../../client/queue/index.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { addBills, type Bill } from '../../protocol/models/bill.ts';
+import { nothingSpent } from '../../protocol/models/thinking.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import { type BatchComparison, compareBatches } from '../workflows/batches/compare-batches.ts';
 import { type BatchInput, type ListInputsInit, listInputs } from '../workflows/batches/read-batch.ts';
-import { batchShape, type StartBatchInit, startBatch } from '../workflows/batches/start-batch.ts';
+import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../workflows/batches/start-batch.ts';
 import { openFlows } from '../workflows/index.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
 import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
@@ -45,13 +48,15 @@ export interface Runs {
   show(run: string, kinds?: readonly RunKind[]): Promise<RunShown>;
   /** Resolves when the run has ended, or has paused for a reason that more workers would not remove. */
   follow(run: string, init?: FollowRunInit): Promise<RunShown>;
+  /** By agent. Except for a batch, it has only the calls of shared models. It is `undefined` if there are none. */
+  bill(run: string): Promise<Bill | undefined>;
   /** The inputs of a batch with their results so far, in their order. */
   results(batch: string, init?: ListInputsInit): AsyncIterable<BatchInput>;
   /** @internal The stored reply of a durable call, once it has ended. */
   readReply(call: string): Promise<string>;
   compare(first: string, second: string): Promise<BatchComparison>;
-  /** A batch keeps its results, a workflow and a durable call undo their steps, and a schedule is removed. */
-  cancel(run: string): Promise<void>;
+  /** A batch keeps its results, a workflow and a durable call undo their steps, and a schedule is removed. Resolves with the run as it was. */
+  cancel(run: string): Promise<RunSummary>;
   /** Repeats what has failed, and continues after a pause. Resolves with the id under which the run continues. */
   retry(run: string, init?: RetryRunInit): Promise<string>;
 }
@@ -103,8 +108,24 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     }
   }
 
+  /** A batch counts every LLM call itself. For other runs, the nodes that serve the models do. */
+  async function bill(said: string): Promise<Bill | undefined> {
+    const run = await finder.show(said);
+    if (run.kind === 'batch') return run.batch.bill;
+
+    // The clock of a serving node may be behind.
+    const since = new Date(run.startedAt - 3_600_000).toISOString().slice(0, 10);
+    const { usage, missing } = await fetchRunUsage(agent, run.id, since);
+    const bills = usage.map(({ agent: name, calls, inputTokens, outputTokens, cost }): Bill => {
+      const spent = { calls, tokens: inputTokens + outputTokens, cost };
+      return { ...spent, byAgent: { [name || 'no agent']: spent } };
+    });
+    const gaps = missing.length > 0 ? { ...nothingSpent, byAgent: {}, unknown: missing } : undefined;
+    return bills.reduce(addBills, gaps);
+  }
+
   async function retryBatch(run: RunShown & { kind: 'batch' }, budget = run.batch.budget): Promise<void> {
-    if (run.state === 'done') throw new AmpError('AMP-2004', `All inputs of ${run.id} are done.`);
+    if (run.state === 'done') return;
     await link.call('tell', { id: run.id, about: 'retry', text: JSON.stringify(budget) });
   }
 
@@ -120,6 +141,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     list: finder.list,
     show: finder.show,
     follow,
+    bill,
     results,
     async readReply(said) {
       const run = await finder.show(said, ['call']);
@@ -128,10 +150,15 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     compare: (first, second) => compareBatches(results(first), results(second)),
 
     async cancel(said) {
-      const run = await finder.show(said);
+      // The name of a schedule is also that of its batches.
+      const ownId = idOfBatch(said, (init.owner ?? agent).did);
+      const isSchedule = (await finder.list(['schedule'])).some(({ id }) => id === ownId);
+      const run = await finder.show(isSchedule ? ownId : said, isSchedule ? ['schedule'] : undefined);
+
       if (run.kind === 'schedule') await queueOf(run).unschedule(run.id);
-      else if (run.kind === 'batch' || run.kind === 'workflow') await flows.cancel(run.id);
-      else await queueOf(run).cancel(run.id);
+      else if (run.kind === 'call' || run.kind === 'job') await queueOf(run).cancel(run.id);
+      else if (run.kind === 'workflow' || run.endedAt === undefined) await flows.cancel(run.id);
+      return run;
     },
 
     async retry(said, terms = {}) {

@@ -5,6 +5,7 @@ import { type QueueInit, QueueLink } from '../../client/queue/index.ts';
 import type { Agent } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
+import { describeSpent } from '../../protocol/models/thinking.ts';
 import { isStateQueue } from '../../protocol/queue/requests.ts';
 import type { QueueStats } from '../../protocol/queue/task-record.ts';
 import { printJob } from '../commands/jobs.ts';
@@ -14,7 +15,7 @@ import { listStateKeys } from '../jobs/state-keys.ts';
 import { block, command, json, print, table } from '../screen.ts';
 import { describeFlowEntry, flowMargin, printFlow } from '../workflows/show-flow.ts';
 import { adviseOnBatch } from './follow-batch.ts';
-import { printBatch, printFacts } from './show-batch.ts';
+import { describeBill, printBatch, printFacts } from './show-batch.ts';
 
 type Flags = PersonFlags & { readonly full?: boolean };
 
@@ -34,7 +35,8 @@ export function withRuns(
 export function explainRun(id: string, flags: Flags, unknown: AmpError): Promise<void> {
   return withRuns(flags, async (runs, agent, init) => {
     const run = await runs.show(id).catch(unlessMissing);
-    if (run !== undefined) return flags.json === true ? print(json(detailsOf(run))) : printRun(run, flags);
+    if (run !== undefined)
+      return flags.json === true ? print(json(detailsOf(run))) : printRun(runs, run, flags);
 
     const queues = /^[\w.:-]{1,128}$/.test(id)
       ? new QueueLink(agent, undefined, init).page<QueueStats>('stats', {})
@@ -58,7 +60,17 @@ function unlessMissing(error: unknown): undefined {
 const detailsOf = (run: RunShown) =>
   run.kind === 'call' ? run.call : run.kind === 'workflow' ? run.workflow : run;
 
-export function printRun(run: RunShown, flags: Flags): void {
+export async function printRun(runs: Runs, run: RunShown, flags: Flags): Promise<void> {
+  printDetails(run, flags);
+  if (run.kind === 'batch' || run.kind === 'schedule') return;
+
+  const bill = await runs.bill(run.id);
+  if (bill !== undefined) print('', `Shared models: ${describeSpent(bill)}`, ...describeBill(bill).slice(1));
+  if (run.kind === 'call' && run.call.mayRetry)
+    print('', 'To continue it:', command('ampmesh', 'run', 'retry', run.id));
+}
+
+function printDetails(run: RunShown, flags: Flags): void {
   switch (run.kind) {
     case 'call':
       return printCall(run.call, flags);
@@ -89,7 +101,7 @@ export function printRun(run: RunShown, flags: Flags): void {
 }
 
 function printCall(history: CallHistory, flags: Flags): void {
-  const { task, label, state, caller, versions, traceId, mayRetry } = history;
+  const { task, label, state, caller, versions, traceId } = history;
   printFacts({
     id: task.id,
     call: label,
@@ -101,7 +113,6 @@ function printCall(history: CallHistory, flags: Flags): void {
     trace: traceId,
   });
   printSteps(history, flags);
-  if (mayRetry) print('', 'To continue it:', command('ampmesh', 'run', 'retry', task.id));
 }
 
 export function printSteps({ steps, warnings }: CallHistory, flags: Flags): void {

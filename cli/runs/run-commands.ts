@@ -84,8 +84,8 @@ export function showRun(said: string, other: string | undefined, flags: RunFlags
     async (run, opened) => {
       if (other !== undefined) return compare(run as ShownBatch, other, opened);
       if (number !== undefined) return showInput(run as ShownBatch, number, opened);
-      if (flags.json === true) print(json(run));
-      else printRun(run, flags);
+      if (flags.json === true) print(json({ ...run, bill: await opened.runs.bill(run.id) }));
+      else await printRun(opened.runs, run, flags);
     },
   );
 }
@@ -164,20 +164,17 @@ export function printResult(said: string, flags: RunFlags): Promise<void> {
 }
 
 export function cancelRun(said: string, flags: RunFlags): Promise<void> {
-  return withRun(said, flags, undefined, async (found, { runs }) => {
-    // Once its latest batch has ended, the name of a schedule means the schedule.
-    const scheduled = found.kind === 'batch' && found.endedAt !== undefined && found.name === said;
-    const [schedule] = scheduled
-      ? (await runs.list(['schedule'])).filter(({ id }) => found.id.startsWith(`${id}:`))
-      : [];
-    const { id, kind } = schedule ?? found;
-    await runs.cancel(id);
+  return withRuns(flags, async (runs) => {
+    const { id, kind, endedAt } = await runs.cancel(said);
 
     if (flags.json === true) return print(json({ id }));
-    if (kind === 'schedule') return print(`The schedule ${id} is removed. Its batches stay.`);
+    if (kind === 'schedule')
+      return print(
+        `The schedule ${id} is removed. To stop a batch that it has started, repeat this command.`,
+      );
     if (kind !== 'batch') return print(`${id} is stopping. Finished steps that have an undo will be undone.`);
 
-    note('No further input starts. Waiting for those that cannot be interrupted.');
+    if (endedAt === undefined) note('No further input starts. Waiting for those that cannot be interrupted.');
     const { note: state } = await runs.follow(id);
     print(`${id}: ${state}. Its results are kept.`);
   });

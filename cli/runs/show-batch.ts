@@ -26,7 +26,7 @@ export function describeBill(bill: Bill | undefined): readonly Line[] {
     name,
     ...[calls, tokens, Number(cost.toFixed(6))].map(String),
   ]);
-  const unknown = bill.unknown ? [`These agents may have spent more: ${bill.unknown.join(', ')}.`] : [];
+  const unknown = bill.unknown ? [`The bill may lack the share of ${bill.unknown.join(', ')}.`] : [];
   return [
     '',
     ...(rows.length > 0 ? [table(['agent', 'LLM calls', 'tokens', 'cost'], rows)] : []),

@@ -5,8 +5,8 @@ import { signalIn } from '../scope/index.ts';
 import { type Caller, callSkill } from './call-skills.ts';
 import { readScope } from './handler-scope.ts';
 import { aFunction, aSignal, checkOptions, fail, milliseconds } from './options.ts';
-import { runEach } from './run-each.ts';
-import type { MapInit, SkillInit } from './types.ts';
+import { type MapInit, runEach } from './run-each.ts';
+import type { SkillInit } from './types.ts';
 
 export const mapShape = {
   concurrency: z.int().min(1).optional(),

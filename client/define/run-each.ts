@@ -1,5 +1,16 @@
 /** The loop of batches, of `self.map` and of a workflow's `each`. */
 
+export interface MapInit<Input = unknown> {
+  /** The calls that run at once. @default 16 */
+  readonly concurrency?: number;
+  /** For a skill with `state`: the key of each input's call. */
+  readonly key?: (input: Input, index: number) => string;
+  /** For each call. @default 60,000 */
+  readonly timeoutMs?: number;
+  /** Aborting it cancels the running calls, and `map` throws. */
+  readonly signal?: AbortSignal;
+}
+
 export interface RunEachInit {
   readonly concurrency: number;
   /** Asked before each item, and again whenever one ends. The loop stops if it is false while nothing runs. */

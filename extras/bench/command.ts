@@ -38,7 +38,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", with unrelated sources for "precision", with Restate installed for "calls", or with TSPLIB files for "swarm-search"',
+      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", with unrelated sources for "precision", with Restate installed for "calls", with Temporal\'s SDK installed for "batches", or with TSPLIB files for "swarm-search"',
     )
     .addOption(
       new Option(

@@ -67,6 +67,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
       }),
   },
+  batches: {
+    about: 'CPU time, stored bytes and memory for each input of a batch, against a plain queue and Temporal',
+    run: async (flags) =>
+      (await import('./calls/batches.ts')).runBatchesBench({
+        ...flags,
+        ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
+      }),
+  },
   logs: {
     about: 'CPU time and memory of a lookup of twenty identifiers in a large log, against ripgrep',
     run: async (flags) =>

@@ -1,8 +1,17 @@
 /** Stands between the node and an agent whose part has a rule. A refused request never reaches the agent's process. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Did } from '../../protocol/brand.ts';
+import { environmentOf } from '../../protocol/identity/environment.ts';
 import type { Store } from '../../protocol/ports.ts';
-import { type Decision, decide, Gate, type PartRule, type Resource } from '../../protocol/privacy/index.ts';
+import {
+  credentialSchema,
+  type Decision,
+  decide,
+  Gate,
+  type Identity,
+  type PartRule,
+  type Resource,
+} from '../../protocol/privacy/index.ts';
 import { isSourceSkill } from '../../protocol/sources/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
@@ -57,6 +66,17 @@ export function gateAgent(
     return { requester: (machine.members(space)?.owners[0] ?? from) as Did, team: space };
   }
 
+  function findBatchOwner({ type, from, skill, credential }: Incoming): Identity | undefined {
+    if (type !== 'call' || credential === undefined) return undefined;
+
+    const { identities } = peer.tokens;
+    const node = peer.nodeOf(from);
+    const environment = environmentOf(agent.name);
+    const tag = `skill:${skill}${environment && `~${environment}`}`;
+    const signer = identities.verifyMandate(credentialSchema.safeParse(credential).data, [tag], node);
+    return signer === undefined ? undefined : identities.resolve(from, signer, node);
+  }
+
   /** Returns `undefined` for a request from the same part, whose agents have the same token and rule. */
   async function judge(message: Incoming): Promise<Decision | undefined> {
     const { link } = agent;
@@ -72,7 +92,8 @@ export function gateAgent(
       : undefined;
     const resource = source ?? part;
     const who =
-      (source && findJobRequester(peer, agent, source, message)) ?? (await senders.identify(requester));
+      (source ? findJobRequester(peer, agent, source, message) : findBatchOwner(message)) ??
+      (await senders.identify(requester));
     const work = `${requester} ${team ?? message.id}`;
     const vote = findSeparateVote(message);
     const isPaid = charged.has(work) && (vote === undefined || (charged.get(work) ?? vote) === vote);

@@ -8,7 +8,7 @@ const unknownMax = 8;
 
 export interface Bill extends Spent {
   readonly byAgent: Readonly<Record<string, Spent>>;
-  /** The agents that may have spent more. */
+  /** The agents, or the machines that serve models, whose share may be missing. */
   readonly unknown?: readonly string[] | undefined;
 }
 

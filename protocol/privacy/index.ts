@@ -63,6 +63,7 @@ export {
   type SourceRule,
   sourceRuleSchema,
 } from './label.ts';
+export { didOfMandate, type Mandates, mandateLifetimeMs } from './mandate.ts';
 export {
   attachPartRule,
   dailySchema,

@@ -29,6 +29,8 @@ const reportVerbs: readonly QueueVerb[] = [
   'suspend',
   'emit',
 ];
+/** What a batch does with its calls. */
+const callersVerbs: readonly QueueVerb[] = ['add', 'results', 'follow', 'cancel', 'retry'];
 const foundingVerbs: readonly QueueVerb[] = ['add', 'claim', 'configure', 'schedule'];
 
 export function toQueueResource({
@@ -59,7 +61,8 @@ export function judgeAccess(queue: OpenQueue, call: QueueCall, atMs: number): Ch
   const isPlain = (audience ?? daily ?? book.rows.head.owner) === undefined;
   if (isMeshQueue(book.name) || (isPlain && !call.isPersonal && !changesRule(call.request))) return undefined;
 
-  const who = call.identify();
+  const isCallers = isStateQueue(book.name) && callersVerbs.includes(call.request.do);
+  const who = (isCallers ? call.findBatchOwner?.() : undefined) ?? call.identify();
   if (call.isPersonal && foundingVerbs.includes(call.request.do) && isUnused(queue)) setOwner(book, who);
 
   const decision = call.role === 'operator' ? undefined : decideRequest(queue, call, who, atMs);

@@ -75,8 +75,10 @@ export async function serveRuns(runs: Runs, query: RunQuery, exchange: Exchange)
       return response
         .status(202)
         .json({ id: await runs.retry(run, (await readInput(request, response, true)) as never) });
-    default:
-      return response.json(await showAfterWait(runs, run, query.waitMs, exchange.signal));
+    default: {
+      const shown = await showAfterWait(runs, run, query.waitMs, exchange.signal);
+      return response.json({ ...shown, bill: await runs.bill(shown.id) });
+    }
   }
 }
 

@@ -38,6 +38,7 @@ function reply({ text }: ToolPrompt) {
   if (text.includes('{"plan"')) return { text: '{"plan": {"action": "answer"}}' };
   if (text.includes('</instructions>')) return { text: '<instructions>Answer briefly.</instructions>' };
   if (text.includes('Which colour')) return { text: 'The contract does not say.\nMISSING: the colour' };
+  if (text.includes('Which team handles')) return { text: 'billing' };
   if (text.includes('What kind of ticket')) return { text: '{"choice": "bug"}' };
   if (text.includes('Vote yes or no')) return { text: 'yes' };
   if (text.includes('probability')) return { text: '{"probability": 0.9, "why": "It is plausible."}' };

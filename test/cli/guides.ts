@@ -81,6 +81,27 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
 
 /** By page, or as `page#heading` for a part that has a setup of its own. */
 export const guides: Readonly<Record<string, Guide>> = {
+  batches: {
+    files: {
+      'tickets.csv': 'id,text,priority\n1,The printer is down,2\n2,"I paid twice, and want it back",1\n',
+      'package.json': '{"name":"support","type":"module"}',
+    },
+    before: [
+      `mkdir node_modules && ln -s ${fromRoot('.')} node_modules/ampmesh && ln -s ${fromRoot('node_modules/zod')} node_modules/`,
+      'ampmesh up && ampmesh add ollama --only qwen3 && ampmesh deploy allow --yes',
+    ],
+    typed: { 'deploy --environment': 'deploy classify.ts --environment' },
+    waits: { "ampmesh call classify '": 'ampmesh models | grep qwen3' },
+    shows: [
+      '"team":',
+      '2 done',
+      'classifier',
+      'I paid twice',
+      '0 inputs have another result',
+      'next at',
+      'is removed',
+    ],
+  },
   'set-up-a-team': {
     files: { 'Documents/acme.md': contract, ...pay },
     typed: {

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Office, openOffice, readLines } from './office.ts';
 
 let office: Office;
+let people: Record<'ada' | 'bob', Awaited<ReturnType<Office['addPerson']>>>;
 const ampmesh = (line: string, variables?: NodeJS.ProcessEnv) => office.ampmesh(line.split(' '), variables);
 
 /** As a German Excel saves it, with a column that the skill does not take. */
@@ -12,6 +13,7 @@ const tickets =
 
 beforeAll(async () => {
   office = await openOffice(1);
+  people = { ada: await office.addPerson('ada'), bob: await office.addPerson('bob') };
   await office.startWorker();
   office.write('tickets.csv', tickets);
 }, 120_000);
@@ -33,7 +35,9 @@ test('a table runs, its failure is explained and retried, and the results are te
     { number: '3', state: 'done', 'output.twice': '6', calls: '1', tokens: '100' },
   ]);
 
-  expect((await ampmesh('run show night')).stdout).toMatch(/clerk +2 +200[\s\S]*1 +2 +the ticket is broken/);
+  expect((await ampmesh('run show night')).stdout).toMatch(
+    /clerk\W+2\W+200[\s\S]*1\W+2\W+the ticket is broken/,
+  );
   expect((await ampmesh('run show night --input 2')).stdout).toMatch(/trace +[\da-f]{32}[\s\S]*2000\.25/);
   expect(readLines((await ampmesh('run result night --failed')).stdout)).toMatchObject([{ number: 2 }]);
   expect(await ampmesh('call label --each tickets.csv --name night')).toMatchObject({
@@ -80,22 +84,22 @@ test('a bad line starts nothing, and a spent budget exits with 6', async () => {
 
 test('a durable call shows its parts, its trace and its bill, and an input of a batch its steps', async () => {
   const id = (await ampmesh('call review fine --key ada --detach')).stdout.trim();
-  expect(await ampmesh(`run result ${id}`)).toMatchObject({ code: 0, stdout: 'fine 1\n' });
+  expect(await ampmesh(`run result ${id}`)).toEqual({ code: 0, stdout: 'fine 1\n', stderr: '' });
 
   const { stdout } = await ampmesh(`run show ${id}`);
   expect(stdout).toMatch(/trace +[\da-f]{32}/);
   expect(stdout).toMatch(/first: clerk: .*"label": ?"fine"/);
-  expect(stdout).toMatch(/clerk +1 +100/);
-  expect((await ampmesh('run list')).stdout).toMatch(/call +review for ada/);
+  expect(stdout).toMatch(/clerk\W+1\W+100/);
+  expect((await ampmesh('run list')).stdout).toMatch(/call\W+review for ada/);
 
   office.write('reviews.csv', 'customer,text\nada,again\nbob,new\n');
   const batch = await ampmesh('call review --each reviews.csv --key customer --name reviews');
   expect(readLines(batch.stdout).map(({ output }) => output)).toEqual(['again 2', 'new 1']);
-  expect((await ampmesh('run show reviews --input 2')).stdout).toMatch(/formCoalition +Label it/);
+  expect((await ampmesh('run show reviews --input 2')).stdout).toMatch(/formCoalition\W+Label it/);
 });
 
 test('over HTTP, a token starts and reads its own batch, and no other', async () => {
-  const [ada, bob] = [await office.addPerson('ada'), await office.addPerson('bob')];
+  const { ada, bob } = people;
   const as = (person: typeof ada, route: string, body?: unknown, headers = {}) =>
     office.request(route, person.AMPMESH_TOKEN, body, headers);
   const inputs = [1, 2, 3].map((amount) => ({ text: 'web', amount }));
@@ -134,8 +138,41 @@ test('a schedule is listed, and removed by its name', async () => {
     code: 0,
     stdout: expect.stringContaining('next at'),
   });
-  expect((await ampmesh('run list', operator)).stdout).toMatch(/yearly:\w+ +schedule/);
+  expect((await ampmesh('run list', operator)).stdout).toMatch(/yearly:\w+\W+schedule/);
 
   expect(await ampmesh('run cancel yearly', operator)).toMatchObject({ code: 0 });
   expect((await ampmesh('run list', operator)).stdout).not.toContain('yearly');
+});
+
+test.each(['payroll', 'ledger'])(
+  'the audience of %s sees the owner of a batch, and never its runner',
+  async (skill) => {
+    const call = async (variables?: NodeJS.ProcessEnv) =>
+      readLines((await ampmesh(`call ${skill} --each invoices.txt`, variables)).stdout)[0];
+
+    expect(await call(people.ada)).toMatchObject({ state: 'done', output: 'ada' });
+    for (const other of [people.bob, undefined])
+      expect(await call(other)).toMatchObject({
+        state: 'failed',
+        error: expect.stringContaining('not in its audience'),
+      });
+  },
+);
+
+test('Python starts a batch, follows it and reads its results', async () => {
+  const program = `import asyncio, json
+from ampmesh import Agent
+async def main():
+    runs = Agent("starter").runs
+    await runs.start_batch("label", [{"text": "py", "amount": n} for n in range(3)], name="py", budget={"calls": 2})
+    states = [(await runs.follow("py"))["state"]]
+    await runs.retry("py", budget={"calls": 3})
+    states += [(await runs.follow("py"))["state"]]
+    print(json.dumps([states, [one["output"]["twice"] async for one in runs.results("py")]]))
+asyncio.run(main())`;
+
+  expect(JSON.parse(await office.runPython(program))).toEqual([
+    ['paused', 'done'],
+    [0, 2, 4],
+  ]);
 });

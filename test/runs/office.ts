@@ -10,6 +10,7 @@ import { createAgentKey } from '../../client.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { openSharedVenv } from '../python/venv.ts';
 import { createProvider } from '../requests/scripted-provider.ts';
 import { openStore, untilRedundant } from '../work/stores.ts';
 
@@ -29,7 +30,7 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
   const [first] = mesh.nodes;
   writeFileSync(log, '');
 
-  function launch(args: readonly string[], variables: NodeJS.ProcessEnv = {}) {
+  function launch(args: readonly string[], variables: NodeJS.ProcessEnv = {}, program = process.execPath) {
     const env = {
       PATH: process.env.PATH,
       AMPMESH_HOME: join(folder, 'home'),
@@ -38,7 +39,7 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
       AMPMESH_STATE_KEY: stateKey,
       ...variables,
     };
-    const child = spawn(process.execPath, args, { cwd: folder, env });
+    const child = spawn(program, args, { cwd: folder, env });
     children.push(child);
     return child;
   }
@@ -60,7 +61,8 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
   const sharing = begin(['models', 'share', url, '--name', 'provider', '--price', '1,2']);
-  const isListed = async () => (await (await request('GET /v1/models', first!.agentToken)).text()).includes('scripted');
+  const isListed = async () =>
+    (await (await request('GET /v1/models', first!.agentToken)).text()).includes('scripted');
   await until(async () => {
     if (sharing.child.exitCode !== null) throw new Error((await sharing.ended).stderr);
     return isListed();
@@ -82,6 +84,18 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
       await once(child.stdout, 'data');
       child.stderr.resume();
       return child;
+    },
+
+    async runPython(program: string): Promise<string> {
+      const python = join((await openSharedVenv()).folder, 'bin/python');
+      const child = launch(
+        ['-c', program],
+        { PYTHONPATH: join(import.meta.dirname, '../../python') },
+        python,
+      );
+      const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
+      if (stderr !== '') throw new Error(stderr);
+      return stdout;
     },
 
     /** Returns the variables of this person's commands. */

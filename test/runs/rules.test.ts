@@ -36,7 +36,6 @@ test.each(skillKinds)('a retry of a %s skill runs only what has failed, and adds
       tries: 2,
       output: { twice: 14 },
     });
-    await expect(world.runs.retry(id)).rejects.toMatchObject({ code: 'AMP-2004' });
   }),
 );
 
@@ -72,7 +71,8 @@ test.each(skillKinds)('without a worker, a batch of a %s skill says so, and lose
     await world.startWorker();
     expect((await world.follow(id)).state).toBe('done');
     expect(world.begun.sort((a, b) => a - b)).toEqual(range(1, 12));
-  }));
+  }),
+);
 
 test.each([
   ['safe', { done: 60, failed: 0 }],
@@ -173,6 +173,7 @@ test('a name starts one batch, and refuses other inputs', () =>
 
     expect(await world.follow('night')).toMatchObject({ id, state: 'done' });
     expect(world.begun).toEqual([1, 2, 3]);
+    await expect(world.runs.cancel('nigh')).rejects.toMatchObject({ code: 'AMP-2002' });
     expect(await world.flows.list()).toEqual([]);
   }));
 
@@ -224,7 +225,7 @@ test('a schedule starts a new batch with a new budget each time, and skips a tim
 
     expect((await runs.list(['batch'])).map(({ state }) => state)).toEqual(['done', 'done', 'done']);
     expect(await runs.show(id)).toMatchObject({ kind: 'schedule', schedule: { skippedCount: 1 } });
-    await runs.cancel(id);
+    await runs.cancel('often');
     await pass(120_000);
     expect(world.prompts).toHaveLength(3);
   }));

@@ -38,7 +38,18 @@ const review = defineSkill({
   return `${results.first.label} ${++state.count}`;
 });
 
+const payroll = defineSkill({ name: 'payroll', description: 'Names its caller', audience: ['ada'] }).handle(
+  (_text, _self, { caller }) => caller.person ?? '',
+);
+const ledger = defineSkill({
+  name: 'ledger',
+  description: 'Names its caller',
+  audience: ['ada'],
+  state: { name: 'ledgers' },
+}).handle((_text, _self, { caller }) => caller.person ?? '');
+
 await startAgents([
+  defineAgent({ name: 'accountant', skills: [payroll, ledger] }),
   defineAgent({ name: 'clerk', skills: [pay, labelling] }),
   defineAgent({ name: 'reviewer', skills: [review] }),
 ]);

@@ -185,6 +185,7 @@ class BatchAttempt {
     const agent = await connect(await readAgentKey(key), name);
     const lost = new AbortController();
     agent.calls.payer = task.payer;
+    agent.calls.mandates = task.value.mandates;
     holdUnknownAccounts(agent);
     if (task.outsider !== undefined) outsiders.set(agent, task.outsider);
     // The agent closes first, so that it cancels no stored call. The next runner follows those.

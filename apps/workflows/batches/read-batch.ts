@@ -19,7 +19,7 @@ import {
 } from './stored-batch.ts';
 
 export interface BatchShown
-  extends Omit<BatchOrder, 'format' | 'budget'>,
+  extends Omit<BatchOrder, 'format' | 'budget' | 'mandates'>,
     Omit<BatchProgress, 'round' | 'pause'> {
   /** The limits in force, after any retry. */
   readonly budget: Spending;
@@ -56,7 +56,7 @@ export function readPause({ state, dueAt, notes = [], progress }: TaskRecord): B
 }
 
 export async function showBatch(link: QueueLink, task: TaskShown): Promise<BatchShown> {
-  const { format: _format, ...order } = await link.unpack<BatchOrder>(task.input);
+  const { format: _format, mandates: _mandates, ...order } = await link.unpack<BatchOrder>(task.input);
   const wish = readWish(task.notes ?? [], order);
   const told = task.progress as BatchProgress | undefined;
   // A runner that was stopped from outside has left no last report, and a retry changes the counts.

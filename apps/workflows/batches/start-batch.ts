@@ -8,6 +8,9 @@ import {
   openUntypedCaller,
   QueueLink,
   type SkillContract,
+  signMandate,
+  tagOf,
+  type UntypedCaller,
 } from '../../../client/internal.ts';
 import type { QueueInit } from '../../../client/queue/index.ts';
 import type { Spending } from '../../../protocol/budget/spending.ts';
@@ -92,6 +95,7 @@ export async function startBatch(
     concurrency: init.concurrency ?? concurrencyDefault,
     budget: init.budget,
     timeoutMs: init.timeoutMs,
+    mandates: await signMandates(caller, contract),
   };
   const task = { stage: batchStage, label: describeOrder(order), ...(await link.pack(order, files)) };
 
@@ -111,6 +115,13 @@ export function checkCount(count: number): void {
   if (count === 0) refuse('There are no inputs.');
   if (count > batchLimits.inputsMax)
     refuse(`A batch has at most ${batchLimits.inputsMax.toLocaleString('en')} inputs.`, 'Split them.');
+}
+
+async function signMandates(caller: UntypedCaller, contract: SkillContract): Promise<BatchOrder['mandates']> {
+  const { agent } = caller;
+  const skill = await signMandate(agent, tagOf(contract.name, environmentOf(agent.name)));
+  const state = contract.state && (await signMandate(agent, caller.queueOf(contract)));
+  return skill && { skill, state };
 }
 
 function describeOrder({ skill, environment, count }: BatchOrder): string {

@@ -11,6 +11,7 @@ import { parseJsonExactly, parseJsonObject } from '../../../protocol/json.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import type { Bill } from '../../../protocol/models/bill.ts';
 import type { Spent } from '../../../protocol/models/thinking.ts';
+import { credentialSchema } from '../../../protocol/privacy/index.ts';
 import type { QueueWith, TaskPayload } from '../../../protocol/queue/requests.ts';
 import type { TaskNote } from '../../../protocol/queue/task-record.ts';
 
@@ -35,6 +36,8 @@ export const batchOrderForm = z.object({
   concurrency: z.int().min(1).max(batchLimits.concurrencyMax),
   budget: z.strictObject({ calls: limit, tokens: limit, cost: limit }).optional(),
   timeoutMs: z.int().positive().optional(),
+  /** With these, an audience sees the batch's owner. */
+  mandates: z.object({ skill: credentialSchema, state: credentialSchema.optional() }).optional(),
 });
 export type BatchOrder = Omit<z.infer<typeof batchOrderForm>, 'budget'> & {
   readonly budget?: Spending | undefined;

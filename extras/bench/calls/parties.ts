@@ -1,5 +1,6 @@
 /** Starts and measures the callers and workers of `bench calls`. */
 import { spawn } from 'node:child_process';
+import { networkInterfaces } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { medianOf } from '../../../analysis/statistics.ts';
@@ -55,4 +56,19 @@ export async function startParty(endings: Endings, program: string, ...args: str
       return (await readLine()).timesMs;
     },
   };
+}
+
+/** Another project's server may contact the internet when it starts, even without telemetry. @throws AmpError AMP-1502 */
+function requireLoopbackOnly(server: string): void {
+  const addresses = Object.values(networkInterfaces()).flatMap((some) => some ?? []);
+  if (addresses.every(({ internal }) => internal)) return;
+
+  const todo = `Run it as: unshare -rn sh -c 'ip link set lo up && ampmesh bench …'`;
+  throw new AmpError(
+    'AMP-1502',
+    `${server} runs only on a network with nothing but loopback.`,
+    {},
+    undefined,
+    todo,
+  );
 }

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { loadavg, networkInterfaces, tmpdir } from 'node:os';
+import { loadavg, tmpdir } from 'node:os';
 import { extname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -15,7 +15,14 @@ import { spawnNode } from '../../../node/local/spawn-node.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { listReleases } from '../lookup-mesh.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
-import { type Endings, measureRound, type Round, startParty, type Way } from './parties.ts';
+import {
+  type Endings,
+  measureRound,
+  type Round,
+  requireLoopbackOnly,
+  startParty,
+  type Way,
+} from './parties.ts';
 import type { StepsPartyInit } from './steps-party.ts';
 
 export interface StepsBenchInit {
@@ -38,7 +45,7 @@ const start = (endings: Endings, init: StepsPartyInit) =>
 
 export async function runStepsBench(init: StepsBenchInit): Promise<BenchReport> {
   const { release, data, roundCount = 5, roundSize = 150, progress } = init;
-  if (data !== undefined) requireLoopbackOnly();
+  if (data !== undefined) requireLoopbackOnly('Restate');
 
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
   const endings: Endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
@@ -101,21 +108,6 @@ export async function runStepsBench(init: StepsBenchInit): Promise<BenchReport> 
     figures: { ...figures, loadAverage: round(loadavg()[0]!) },
     goals,
   };
-}
-
-/** Restate contacts GitHub when it starts, even without telemetry. @throws AmpError AMP-1502 */
-function requireLoopbackOnly(): void {
-  const addresses = Object.values(networkInterfaces()).flatMap((some) => some ?? []);
-  if (addresses.every(({ internal }) => internal)) return;
-
-  const todo = `Run it as: unshare -rn sh -c 'ip link set lo up && ampmesh bench calls …'`;
-  throw new AmpError(
-    'AMP-1502',
-    'Restate runs only on a network with nothing but loopback.',
-    {},
-    undefined,
-    todo,
-  );
 }
 
 async function startMesh(endings: Endings, data: string, count: number, release?: string): Promise<Way> {

@@ -9,7 +9,7 @@ import { readJsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { type EdgeMessageOf, edgeSchemas } from '../../../protocol/messages.ts';
-import { credentialSchema } from '../../../protocol/privacy/index.ts';
+import { credentialSchema, type Identity } from '../../../protocol/privacy/index.ts';
 import {
   permitBytes,
   type QueueCall,
@@ -130,6 +130,15 @@ export function createCallReader(
       actsForOthers: caller.actsForOthers,
     });
 
+    function findBatchOwner(queue: string): Identity | undefined {
+      const signer = identities.verifyMandate(
+        credentialSchema.safeParse(message!.mandate).data,
+        [queue],
+        home,
+      );
+      return signer === undefined ? undefined : identities.resolve(agent, signer, home);
+    }
+
     function findPayer(index: number): PayerTerms | undefined {
       const shown = payers.read(message!.payers?.[index] ?? undefined);
       if (shown !== undefined) return { name: shown.name, run: shown.run };
@@ -154,6 +163,7 @@ export function createCallReader(
       isNodeOperator: caller.role === 'operator',
       partAudience: caller.partAudience,
       identify,
+      findBatchOwner: message.mandate && (() => findBatchOwner(request.value.queue)),
       findPayer,
       ticket,
       request: request.value,
