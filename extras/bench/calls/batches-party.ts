@@ -71,7 +71,7 @@ async function startInTemporal({
   address,
   installed,
   way,
-}: BatchesPartyInit & { address: string }): Promise<Run | undefined> {
+}: Extract<BatchesPartyInit, { address: string }>): Promise<Run | undefined> {
   const load = createRequire(join(installed, 'package.json'));
   const taskQueue = 'batches';
   if (role === 'temporal-caller') {

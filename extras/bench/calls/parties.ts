@@ -59,7 +59,7 @@ export async function startParty(endings: Endings, program: string, ...args: str
 }
 
 /** Another project's server may contact the internet when it starts, even without telemetry. @throws AmpError AMP-1502 */
-function requireLoopbackOnly(server: string): void {
+export function requireLoopbackOnly(server: string): void {
   const addresses = Object.values(networkInterfaces()).flatMap((some) => some ?? []);
   if (addresses.every(({ internal }) => internal)) return;
 
