@@ -46,7 +46,7 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
     try {
       const worker = serve(runner, {
         connect: (key, own = 'asker') =>
-          connectAgent({ nodes: by(node.agentToken), name: own, key }).then(actOnlyForOthers),
+          connectAgent({ nodes: by(node.runnerToken), name: own, key }).then(actOnlyForOthers),
         narrate: followJob,
       });
       await Promise.race([worker.ended, stopped.promise]);

@@ -45,17 +45,14 @@ interface Reservation {
   settle(used?: Spending): void;
 }
 
-export function openBudgetAccount(
-  budget: Omit<AgentBudget, 'per'> & { readonly per?: BudgetPeriod },
-  kept: { usage: Rows; journal: Rows },
-): BudgetAccount {
+export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): BudgetAccount {
   const { per = 'day' } = budget;
-  const rows = per === 'job' || per === 'chain' ? kept.journal : kept.usage;
+  const rows = per === 'job' ? kept.journal : kept.usage;
   const reserved = new Set<{ readonly key: string; readonly needed: Spending }>();
 
   return {
     reserve(callContext, needed) {
-      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, chain: callContext.id, ever: 'ever' }[per]}`;
+      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, ever: 'ever' }[per]}`;
       const spent = (): Spending => rows.load(key) ?? {};
       const gone = [...reserved]
         .filter((one) => one.key === key)

@@ -10,10 +10,10 @@ import {
   thinkingSkill,
 } from '../../protocol/models/thinking.ts';
 import { type Agent, sleep } from '../connection/index.ts';
-import { answerOwnReports, type Delivery, sendReport } from './send-report.ts';
+import { answerOwnReports, type ReportReply, sendReport, stateOf } from './send-report.ts';
 import { noteClosed } from './while-wanted.ts';
 
-type Answer = (report: ThinkingReport) => Promise<Delivery>;
+type Answer = (report: ThinkingReport) => Promise<ReportReply>;
 /** Learns that a nested thought is open or has ended. Returns whether its reply is cancelled. */
 type ThoughtListener = (thought: string, isOpen: boolean) => boolean;
 
@@ -83,7 +83,7 @@ export class ReportRouter {
     return () => void relay.listeners.delete(listener);
   }
 
-  async #answer(report: ThinkingReport): Promise<Delivery> {
+  async #answer(report: ThinkingReport): Promise<ReportReply> {
     const { account: id, thought, step } = report;
     const relay = this.#relays.get(id);
     const listeners = thought ? [...(relay?.listeners ?? [])] : [];
@@ -94,12 +94,12 @@ export class ReportRouter {
     if (step !== 'ask') return state;
 
     // The answer may show that the reply is no longer wanted, which cancels the work that asks.
-    noteClosed(this.#agent, id, state);
+    noteClosed(this.#agent, id, stateOf(state));
     if (notify().includes(true)) await sleep(overtakeMs);
     return state;
   }
 
-  async #deliver(report: ThinkingReport, relay: Relay | undefined): Promise<Delivery> {
+  async #deliver(report: ThinkingReport, relay: Relay | undefined): Promise<ReportReply> {
     if (relay !== undefined && relay.to.requester !== this.#agent.did)
       return sendReport(this.#agent, relay.to, report);
 

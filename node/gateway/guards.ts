@@ -26,7 +26,10 @@ export interface Guard {
   admit(request: IncomingMessage): GuardVerdict;
   /** Returns a token's permissions, or `undefined` if it is missing, wrong, expired or revoked. */
   accessOf(token: string | undefined, address: string): Access | undefined;
-  /** Returns the token with which the node's own agent acts for a token that has only skills. It must not leave the node. */
+  /**
+   * Returns the token for an agent of the node's own, which must not leave the node. With a token for skills, that agent
+   * makes the calls. With a built-in token, it runs stored work.
+   */
   delegate(token: string): string;
   /** Calls `end` within half a second after the token expires or is revoked. Returns a function that stops watching. */
   whileGood(access: Access, end: () => void): () => void;
@@ -52,9 +55,11 @@ export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }
 
-/** A listener for AG-UI needs `join`. */
-const toDelegate = ({ skills, ...access }: Access): Access =>
-  skills === undefined ? access : { ...access, may: ['join'], isDelegate: true };
+function toDelegate({ skills, ...access }: Access): Access {
+  if (access.hash === undefined) return { ...access, isRunner: true };
+  // A listener for AG-UI needs `join`.
+  return skills === undefined ? access : { ...access, may: ['join'], isDelegate: true };
+}
 
 export function createGuard(init: GuardInit): Guard {
   const failures = new Map<string, { count: number; sinceMs: number }>();

@@ -1,6 +1,7 @@
 /** Decides what one call may use, from the room that its budgets leave. */
+import type { CallDemand } from '../../protocol/budget/grants.ts';
 import { answerTokensOf, type BudgetLimit } from '../../protocol/models/model-budgets.ts';
-import { type TokenCounts, toHighestPrice } from '../../protocol/models/model-prices.ts';
+import { costOfTokens, type TokenCounts, toHighestPrice } from '../../protocol/models/model-prices.ts';
 import type { ModelFacts } from '../../protocol/models/shared-models.ts';
 import type { Demand } from './wire.ts';
 
@@ -23,6 +24,21 @@ export interface Headroom {
 
 const outputMin = 16;
 const windowDefault = 131_072;
+/** Costs are sums of floats. */
+const rounding = 1e-12;
+
+const storedOf = ({ isContinued }: Demand, window = windowDefault) => (isContinued ? window : 0);
+
+/** The most that a request can use at any of these models. With that grant, its answer is capped no further than usual. */
+export function findDemand(models: readonly ModelFacts[], demand: Demand): CallDemand {
+  const each = models.map(({ price, window }) => {
+    const input = demand.inputMax + storedOf(demand, window);
+    const output = (demand.output ?? answerTokensOf(window)) * demand.answers;
+    return { tokens: input + output, cost: costOfTokens(toHighestPrice(price), { input, output }) };
+  });
+  const findMost = (kind: 'tokens' | 'cost') => each.reduce((most, one) => Math.max(most, one[kind]), 0);
+  return { tokens: findMost('tokens'), cost: findMost('cost'), promptTokens: demand.input };
+}
 
 /** Returns what the call may use, `wait` while other calls hold what it needs, or the budget that does not cover it. */
 export function allow(
@@ -33,7 +49,7 @@ export function allow(
   if (budgets.length === 0) return { input: 0, output: 0 };
 
   const highest = toHighestPrice(price);
-  const stored = demand.isContinued ? (window ?? windowDefault) : 0;
+  const stored = storedOf(demand, window);
   const wanted = demand.output ?? answerTokensOf(window);
   const least = Math.min(wanted, outputMin);
   let input = demand.inputMax + stored;
@@ -47,7 +63,7 @@ export function allow(
     if (priceOf(demand.input + stored, least) > free + held) return { usedUp: budget };
 
     const cacheSurcharge = kind === 'tokens' ? 0 : (demand.inputMax + stored) * (highest.in / 1e6 - perInput);
-    if (priceOf(demand.inputMax + stored, wanted) + cacheSurcharge <= free) continue;
+    if (priceOf(demand.inputMax + stored, wanted) + cacheSurcharge <= free + rounding) continue;
 
     // The budget may not cover this call's worst case, so it waits for the running calls and its answer is capped.
     mustWait ||= isHeld;

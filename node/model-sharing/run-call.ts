@@ -1,7 +1,9 @@
 /** Runs a call that has its slot: reads the prompt, calls the LLM server, and relays the answer. */
+
 import { once } from 'node:events';
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { isDeepStrictEqual } from 'node:util';
+import { unseenTokensPerSecond } from '../../protocol/budget/grants.ts';
 import { apiOf, parseJson, pickReplyHeaders, type RequestFields } from '../../protocol/models/apis/index.ts';
 import type { TokenCounts } from '../../protocol/models/model-prices.ts';
 import type { InferenceRoute, ModelFacts, ModelServer } from '../../protocol/models/shared-models.ts';
@@ -45,8 +47,6 @@ interface Outcome {
 
 /** A caller that neither sends its prompt nor reads its answer for this long loses its slot. */
 const stallMs = 120_000;
-/** A cancelled answer that was not streamed is charged at this rate. */
-const unseenTokensPerSecond = 100;
 
 export async function runCall(call: Call): Promise<void> {
   const { stream, route, head, model, signal } = call;

@@ -32,6 +32,8 @@ export interface Access {
   readonly skills?: readonly string[];
   /** Set instead for the node's own agent that calls those skills. They may have a state that is closed to others. */
   readonly isDelegate?: boolean;
+  /** Set for the node's own agents that run stored work. A pass that would end before their work is extended. */
+  readonly isRunner?: boolean;
   /** The token has a budget of its own, so it pays for all that it does, whichever pass it shows. */
   readonly hasBudget?: boolean;
   /** Who may use the agents that connect with this token. */

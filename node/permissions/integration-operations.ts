@@ -37,6 +37,7 @@ export const integrationRoutes = {
   'POST /runs/:run/cancel': { ...ask, integration: 'skills' },
   'POST /runs/:run/retry': { ...ask, integration: 'skills' },
   'POST /sources/:operation': { ...ask, integration: 'sources' },
+  'POST /shared-models/demand': { ...ask, integration: 'openai' },
   'POST /shared-models/lead': { ...ask, integration: 'lead' },
   ...pageFileRoutes,
   ...pageRoutes,

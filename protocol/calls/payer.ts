@@ -17,7 +17,7 @@ export const paidTypes: ReadonlySet<string> = new Set([
   'invite',
 ]);
 
-/** How long the pass lasts for a message without a deadline, and at most for one lease of a stored task. */
+/** How long the pass lasts at least for a message without a deadline, and at most for one lease of a stored task. */
 export const openEndedMs = 3_600_000;
 
 /** Long enough for a token's name in any script. It is also valid in an HTTP header. */

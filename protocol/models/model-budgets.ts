@@ -18,13 +18,6 @@ export type BudgetLimit = Omit<BudgetState, 'left' | 'resetsAt'>;
 type Limits = { readonly tokens?: number | undefined; readonly cost?: number | undefined } | undefined;
 type Budget = { readonly per: BudgetState['per']; readonly total?: Limits; readonly person?: Limits };
 
-/** The most that one LLM call may use of its request's budget. */
-export const grantSchema = z.object({
-  tokens: z.number().min(0).optional(),
-  cost: z.number().min(0).optional(),
-});
-export type Grant = z.infer<typeof grantSchema>;
-
 /** The limit for an answer under a budget, if the caller sets none. Some hosted models refuse more. */
 export const answerTokensOf = (window: number | undefined) =>
   Math.min(16_384, Math.floor((window ?? Infinity) / 2));

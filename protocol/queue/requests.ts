@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import { grantForm } from '../budget/grants.ts';
 import { utf8 } from '../bytes.ts';
 import { chainForm } from '../calls/index.ts';
 import { matchSchema } from '../decode.ts';
@@ -154,6 +155,8 @@ const approval = z.strictObject({
 const fenced = { id: word, fencing: f.count };
 const waitMs = z.int().min(0).max(queueLimits.waitMsMax).optional();
 
+const spending = grantForm.extend({ calls: f.count.exactOptional() });
+
 function batch<Shape extends z.ZodRawShape>(shape: Shape) {
   return z.strictObject({ tasks: z.array(z.strictObject(shape)).min(1).max(queueLimits.batchMax) });
 }
@@ -297,6 +300,16 @@ export const queueRequests = {
     entity: z.string().max(384),
     after: z.string().max(2_048).optional(),
   }),
+  /** Holds a share of the budget that the caller's replicas share, for one LLM call. With `used`, that call has ended. */
+  spend: z.strictObject({
+    id: f.messageId,
+    period: z.string().regex(/^(ever|\d{4}-\d\d-\d\d)$/),
+    limit: spending.optional(),
+    wants: grantForm.optional(),
+    /** What the caller's machine has recorded, with which a new period begins. */
+    known: spending.optional(),
+    used: spending.optional(),
+  }),
   approvals: z.strictObject({ after: word.optional() }),
   approve: z.strictObject({
     id: word,
@@ -319,7 +332,15 @@ export type TaskPayload = z.infer<z.ZodObject<typeof payload>>;
 export type TaskConstraints = z.infer<z.ZodObject<typeof constraints>>;
 export type TaskTerms = z.infer<z.ZodObject<typeof terms>>;
 
-const aboutAll: readonly string[] = ['stats', 'keepers', 'recover', 'approvals', 'approve', 'redact'];
+const aboutAll: readonly string[] = [
+  'stats',
+  'keepers',
+  'recover',
+  'approvals',
+  'approve',
+  'redact',
+  'spend',
+];
 
 export function readQueueRequest(said: {
   readonly do: string;

@@ -48,6 +48,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /v1/responses': "Forward a request of OpenAI's Responses API to a shared model.",
   'GET /shared-models':
     'List each shared model with its server. `?load` adds the running and waiting calls, and the remaining budgets.',
+  'POST /shared-models/demand':
+    'Take the request for the model API at `?route`, such as `/chat/completions`, and return the most `tokens` and `cost` that it can use. It calls no model.',
   'GET /shared-models/usage':
     "Sum the [usage of the shared models](model-apis.md#usage) over all machines, with the budgets. Only an operator gets everybody's.",
   'POST /shared-models/lead':

@@ -291,7 +291,7 @@ test('callers see what is left of their own budget, and a refusal says when it s
     undefined,
   ]);
   const { usage, servers }: UsageReport = await scene.operate(1, 'GET /shared-models/usage');
-  const isCapped = ({ server }: { server: string }) => server === 'capped-0';
+  const isCapped = ({ server }: { server?: string | undefined }) => server === 'capped-0';
   expect([usage.find(isCapped), servers.find(isCapped)]).toMatchObject([
     { caller: 'dana', budgets: [{ left: 700 }, { left: 4_700 }] },
     { budgets: [{ left: 1_000 }, { left: 4_700 }] },

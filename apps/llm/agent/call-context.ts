@@ -1,7 +1,7 @@
 /** The context of LLM and tool calls: the work that they serve, and how they are charged. */
 
 import type { Thought } from '../../../client/internal.ts';
-import type { ListenerAddress } from '../../../protocol/calls/index.ts';
+import type { ListenerAddress, Payer } from '../../../protocol/calls/index.ts';
 import type { TeamToolCall } from '../../../protocol/job/messages.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { toReaderKey } from '../../../protocol/models/shared-models.ts';
@@ -20,6 +20,8 @@ export interface CallContext {
   readonly request: string;
   readonly space?: string | undefined;
   readonly trace?: string | undefined;
+  /** @default that of the running handler */
+  readonly payer?: Payer | undefined;
   readonly signal: AbortSignal;
   /** Returns the requester's remaining budget. */
   left?(): Spending;

@@ -201,11 +201,11 @@ export function voteByModel(
   stopped: AbortSignal,
   onProblem: ModelAgentInit['onProblem'],
 ): Promise<Answer> {
-  const { decision: id, from: asker, question: request, space, trace } = asked;
+  const { decision: id, from: asker, question: request, space, trace, payer } = asked;
   const bounds = readVoteBounds(asked);
 
   return whileWanted(agent, { ...bounds, signal: stopped }, async (signal) => {
-    const callContext = { id, asker, request, space, trace, signal };
+    const callContext = { id, asker, request, space, trace, payer, signal };
     try {
       return await thinkFor(agent, bounds.account, callContext, (own) => fillBallot(agentLoop, asked, own));
     } catch (error) {

@@ -1,5 +1,7 @@
 /** The `Model` interface: any LLM behind one function. */
-import type { TokenCounts } from '../../../protocol/models/model-prices.ts';
+
+import type { CallTerms } from '../../../client/internal.ts';
+import type { ModelPrice, TokenCounts } from '../../../protocol/models/model-prices.ts';
 
 export interface ModelRequest {
   /** The system prompt. */
@@ -25,8 +27,8 @@ export interface ModelRequest {
   readonly seed?: number;
   /** Set in a private job: the only servers of shared models that may read the request. */
   readonly readers?: readonly string[] | undefined;
-  /** Nobody waits for the answer, so a shared model lets other calls go first. */
-  readonly isBackground?: boolean | undefined;
+  /** For a shared model: who pays, what the call may use, and whether it lets others go first. */
+  readonly terms?: CallTerms | undefined;
   /** Receives the answer as it is streamed. */
   readonly onText?: (piece: string) => void;
   readonly signal: AbortSignal;
@@ -83,6 +85,8 @@ export interface ModelAnswer {
   /** For a shared model: the machine that ran it, and both together in words. */
   readonly machine?: string | undefined;
   readonly writtenBy?: string | undefined;
+  /** That of the shared model and the server that answered, which may not be the first choice. */
+  readonly price?: ModelPrice | undefined;
 }
 
 /**

@@ -36,7 +36,7 @@ async function openCuttingServer({
   const choice = { url, name: 'q', ...given, silence: 50 };
   const calls = createModelCalls({
     models: [{ ...choice, call: await openModel(choice, undefined) }],
-    budget: { reserve: () => ({ spare: { tokens: Infinity, cost: Infinity }, settle: () => undefined }) },
+    admit: async () => ({ spare: { tokens: Infinity, cost: Infinity }, settle: () => undefined }),
     usage: { load: () => undefined },
     audit: async () => undefined,
     callsAtOnce: 1,

@@ -91,7 +91,9 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
           servers.find(([first]) => first!.name === one),
         )
       )({ ...sampling, ...request, onText });
-      return { ...answer, writtenBy: `${one.replace(/:latest$/, '')} on ${machine}` };
+      const same = servers.flat().filter(({ name }) => name === one);
+      const price = choice.price ?? (same.find((server) => server.machine === machine) ?? same[0])?.price;
+      return { ...answer, price, writtenBy: `${one.replace(/:latest$/, '')} on ${machine}` };
     };
     return others.reduce(
       (earlier, other) =>
@@ -134,7 +136,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
 
 /** A provider also lists models that an account may not use. After its refusal, only its own other models are tried. */
 function mayTryOther(error: unknown, first: string, other: string): boolean {
-  if (!(error instanceof AmpError)) return false;
+  if (!(error instanceof AmpError) || error.facts.isOverGrant) return false;
   if (/AMP-270\d/.test(error.what)) return true;
 
   const api = recogniseChatModel(first)?.api;

@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod';
-import { readRetryAfter } from '../../../client/internal.ts';
+import { readRetryAfter, toCallHeaders } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
@@ -16,6 +16,7 @@ import {
   maxTokensRefusal,
   meshModelPrefix,
   modelHeaders,
+  overGrantStatus,
   withoutPatterns,
 } from '../../../protocol/models/shared-models.ts';
 import { countTokens, type Model } from '../agent/index.ts';
@@ -148,7 +149,7 @@ export async function openModel(
         headers: {
           ...(request.readers && { [modelHeaders.readers]: request.readers.join() || 'none' }),
           ...(shared && { [modelHeaders.checked]: 'stream' }),
-          ...(request.isBackground && { [modelHeaders.priority]: 'background' }),
+          ...(request.terms && toCallHeaders(request.terms)),
         },
         // Without `execute`: the library hands the calls back instead of making them.
         tools: Object.fromEntries(
@@ -231,6 +232,7 @@ export async function openModel(
       const facts = {
         ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+        ...(statusCode === overGrantStatus && { isOverGrant: true }),
         // The server works, but not for this prompt.
         ...([400, 413, 422].includes(statusCode ?? 0) ? { isRefused: true } : { origin: 'llm' }),
       };

@@ -1,19 +1,19 @@
 /**
- * The budget that the accounts of a batch's inputs share. Each LLM call in flight counts as the largest one so far, and
- * each running input as the dearest one. So a batch usually pauses between inputs, and wastes none.
+ * The budget that the accounts of a batch's inputs share. Each LLM call in flight counts as its grant, or without one as
+ * the largest call so far, and each running input as the dearest one. So a batch usually pauses between inputs, and wastes none.
  */
-import type { Account, AccountPool } from '../../../client/internal.ts';
-import { addSpending, type Spending } from '../../../protocol/budget/spending.ts';
+import { type Account, type AccountPool, GrantWaiters } from '../../../client/internal.ts';
+import { type Room, smallestCall } from '../../../protocol/budget/grants.ts';
+import { addSpending, findRemainder, type Spending } from '../../../protocol/budget/spending.ts';
 import type { SizeKind, Spent } from '../../../protocol/models/thinking.ts';
 
-type OpenAccount = Pick<Account, 'spent' | 'callingCount'>;
+type OpenAccount = Pick<Account, 'spent' | 'callingCount' | 'granted'>;
 
 const kinds = ['calls', 'tokens', 'cost'] as const;
 /** A crash forfeits at most one such share, beside the calls in flight. */
 const shareCount = 50;
 /** Costs are sums of floats. */
 const rounding = 1e-9;
-const smallestCall: Spent = { calls: 1, tokens: 1, cost: 1e-6 };
 
 const mapKinds = (to: (kind: keyof Spent) => number) =>
   Object.fromEntries(kinds.map((kind) => [kind, to(kind)])) as Spent;
@@ -22,6 +22,7 @@ export const maxSpent = (a: Spent, b: Spending): Spent => mapKinds((kind) => Mat
 
 export class BatchBudget implements AccountPool {
   readonly open = new Set<OpenAccount>();
+  readonly waiters = new GrantWaiters();
   readonly isLimited: boolean;
   spent: Spent;
   /** A limited kind that a model has not stated. No further call starts. */
@@ -59,8 +60,13 @@ export class BatchBudget implements AccountPool {
     return this.#fits(mapKinds((kind) => known[kind] + findRest(kind) + dearest[kind]));
   }
 
-  judge(): 'open' | 'wait' | 'used-up' {
+  get room(): Room {
+    return { free: findRemainder(this.#limit, this.#findHeld(0)), isHeld: this.#callingCount > 0 };
+  }
+
+  judge(takesGrant: boolean): 'open' | 'wait' | 'used-up' {
     if (this.unstated !== undefined) return 'used-up';
+    if (takesGrant && this.#findHeld(1).calls <= (this.#limit.calls ?? Infinity)) return 'open';
 
     const isSized = this.#largestCall !== undefined || (this.#limit.tokens ?? this.#limit.cost) === undefined;
     const isAlone = this.#callingCount === 0;
@@ -105,9 +111,13 @@ export class BatchBudget implements AccountPool {
 
   /** What is spent once the calls in flight, and so many more, have ended. */
   #findHeld(moreCount: number): Spent {
-    const count = this.#callingCount + moreCount;
+    const granted = [...this.open].map(({ granted }) => granted);
+    const grants = granted
+      .map(({ count, sum }): Spending => ({ ...sum, calls: count }))
+      .reduce(addSpending, {});
+    const otherCount = this.#callingCount + moreCount - (grants.calls ?? 0);
     const call = this.#largestCall ?? smallestCall;
-    return mapKinds((kind) => this.spent[kind] + count * call[kind]);
+    return mapKinds((kind) => this.spent[kind] + (grants[kind] ?? 0) + otherCount * call[kind]);
   }
 
   #fits(amount: Spent): boolean {

@@ -136,7 +136,8 @@ export class DraftService {
 
     const shown = payerOfMessage(draft)?.pass;
     const deadlineAt = 'deadlineAt' in draft ? draft.deadlineAt : undefined;
-    const endsAt = deadlineAt ?? (draft.at ?? this.#core.clock.nowMs()) + openEndedMs;
+    const endsAt =
+      deadlineAt ?? (draft.at ?? this.#core.clock.nowMs()) + Math.max(openEndedMs, draft.ttlMs ?? 0);
     const pass = this.#parts.tokens.payers.stamp(link?.access, shown, endsAt);
     return pass === shown ? draft : { ...draft, ext: { ...draft.ext, [payerMark]: pass! } };
   }

@@ -7,7 +7,7 @@ import { thinkingLimits } from '../../../protocol/models/thinking.ts';
 import { signatureField } from '../../../protocol/privacy/index.ts';
 import { signingBytes } from '../../../protocol/signing/canonical.ts';
 import { checkSignature } from '../../../protocol/signing/signing.ts';
-import { type Access, hasRight, type TokenKey } from '../../permissions/index.ts';
+import type { Access, TokenKey } from '../../permissions/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { Admissions } from './admissions.ts';
 import type { People } from './people.ts';
@@ -49,13 +49,13 @@ export class Payers {
 
   /**
    * Returns the pass for work that the holder of `access` gives until `endsAt`: a valid one that it shows, or else its own.
-   * The operator, whose agents run everybody's stored work, also gets a pass extended that would end before the work.
+   * A runner of everybody's stored work also gets a pass extended that would end before the work.
    */
   stamp(access: Access | undefined, shown: string | undefined, endsAt: number): string | undefined {
     if (access === undefined) return shown;
 
     const { name, key } = this.#holderOf(access);
-    const mayExtend = shown !== undefined && hasRight(access, 'operate') && this.#isTrusted(this.#core.self);
+    const mayExtend = shown !== undefined && access.isRunner === true && this.#isTrusted(this.#core.self);
     if (name === undefined && !mayExtend) return shown;
 
     const payer = access.hasBudget ? undefined : this.read(shown);

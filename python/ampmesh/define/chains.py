@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ..protocol.chain import Chain, begin_chain, parse_chain, read_chain, write_chain
+from ..protocol.payer import Payer
 from .scope import Scope, in_scope, read_scope
 
 # A call or a task with such a delay is scheduled work, such as a job that submits itself each minute.
@@ -40,9 +41,9 @@ def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: fl
 
 
 @contextmanager
-def in_chain_of_task(carried: object, queue: str, id: str) -> Iterator[None]:
-    """A task of a queue is an event. Its worker gets a scope that holds only the chain."""
-    scope = Scope(tracestate=write_chain(chain_of_event(carried, f"{queue} {id}"), None))
+def in_chain_of_task(carried: object, queue: str, id: str, payer: Payer | None) -> Iterator[None]:
+    """A task of a queue is an event. Its worker gets a scope that holds only the chain and the payer."""
+    scope = Scope(tracestate=write_chain(chain_of_event(carried, f"{queue} {id}"), None), payer=payer)
     try:
         with in_scope(scope):
             yield

@@ -13,7 +13,7 @@ from ..protocol.moves import read_call_scope
 from ..protocol.origin import LISTEN_SKILL
 from ..protocol.wire import CALL_MARK, Message, activity, new_id, now_ms, suggest
 from ..thinking.accounts import Accounts
-from ..thinking.reports import THINKING_SKILL
+from ..thinking.reports import THINKING_SKILL, write_reply
 from ..work.tasks import Task
 from .auction.bidding import Bidding
 from .lending import freeing_place
@@ -35,7 +35,7 @@ async def take_call(
 ) -> Any:
     name, names = frame["skill"], [one.skill.name for one in handlers]
     if name == THINKING_SKILL:
-        return await accounts.answer(value)
+        return write_reply(await accounts.answer(value))
     if name == LISTEN_SKILL:
         return await connection.request_listeners.take(value)
     if name == BID_SKILL:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from ..calls.error_origin import mark_origin, origin_of
 from ..calls.text_consent import TextConsent
+from ..protocol.payer import Payer
 from ..protocol.trace_context import read_account
 from ..protocol.wire import now_ms
 
@@ -66,6 +67,8 @@ class Scope:
     tracestate: str | None = None
     """It names the account and the chain, if there are any."""
     sender: str | None = None
+    payer: Payer | None = None
+    """Who pays for its LLM calls."""
     is_reaction: bool = False
     """The handler reacts to an event, so nobody waits for it."""
     is_leftover: bool = False
@@ -128,6 +131,13 @@ def read_scope() -> Scope | None:
     return scope.life.rest if scope is not None and scope.life.is_over else scope
 
 
+def read_payer() -> Payer | None:
+    """Who pays for the work that the running code gives."""
+    scope = peek_scope()
+    scope = scope.life.rest if scope is not None and scope.life.is_over else scope
+    return scope.payer if scope else None
+
+
 @contextmanager
 def in_scope(scope: Scope | None) -> Iterator[None]:
     token = _running.set(scope)
@@ -155,7 +165,7 @@ def living(scope: Scope) -> Iterator[None]:
         _running.reset(token)
         life.is_over = True
         if life.has_failed and read_account(scope.tracestate):
-            life.rest = Scope(None, scope.traceparent, scope.tracestate, scope.sender, is_leftover=True)
+            life.rest = Scope(None, scope.traceparent, scope.tracestate, scope.sender, scope.payer, is_leftover=True)
 
 
 @contextmanager

@@ -14,6 +14,7 @@ from ..calls.limiter import Refusal
 from ..calls.outgoing import OutgoingCalls
 from ..connection.connection import Connection
 from ..protocol.auction.forms import AUCTION_MARK, BUSY, DECLINED, Terms
+from ..protocol.payer import payer_of_message
 from ..protocol.well_formed import cut_text
 from ..protocol.wire import EFFECTS_MARK, AmpError, Content, Message, as_text, log, new_id, remember
 from ..request.ownership import binding_request
@@ -267,7 +268,7 @@ class Bidder:
         if is_shared:
             return terms
 
-        scope = Scope(math.inf, facts.get("traceparent"), tracestate=facts.get("tracestate"), sender=cfp["from"])
+        scope = Scope(math.inf, facts.get("traceparent"), facts.get("tracestate"), cfp["from"], payer_of_message(cfp))
         scope = replace(scope, traced=self.describe_span({}, {}))
         started_at = time.monotonic()
         try:

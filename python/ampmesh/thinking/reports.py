@@ -10,6 +10,7 @@ from ..calls.outgoing import OutgoingCalls, Request
 from ..connection.connection import Connection
 from ..define.directory import Replica, list_agents
 from ..define.scope import Scope, read_scope
+from ..protocol.grants import Amounts
 from ..protocol.trace_context import AccountAddress, read_account
 from ..protocol.wire import THINKING_MARK, AmpError, Message, new_id, remember
 
@@ -26,6 +27,21 @@ ENDED_MAX = 1000
 
 # Learns that a nested thought is open or has ended. Returns whether its reply is cancelled.
 ThoughtListener = Callable[[object, bool], bool]
+
+
+class Granted(str):
+    """The state with which an account admits a call that has stated its demand."""
+
+    grant: Amounts
+
+    def __new__(cls, state: str, grant: Amounts) -> "Granted":
+        granted = super().__new__(cls, state)
+        granted.grant = grant
+        return granted
+
+
+def write_reply(state: str) -> object:
+    return {"state": str(state), "grant": state.grant} if isinstance(state, Granted) else state
 
 
 class Relays:
@@ -94,11 +110,11 @@ class Reporter:
             heirs = [one["did"] for one in listed if one["isOnline"] and heir_of(one) == account.heir]
 
         addresses = [AccountAddress(did, account.id) for did in heirs or [account.requester]]
-        deliveries = []
+        deliveries: list[str] = []
         for asking in asyncio.as_completed([self._connection.share(self._deliver(one, report)) for one in addresses]):
             deliveries.append(await asking)
             if deliveries[-1] not in ("closed", "unreachable", "refused"):
-                return str(deliveries[-1])
+                return deliveries[-1]
         # Between two attempts of the run, nobody holds the account.
         return "refused" if set(deliveries) == {"refused"} else "unreachable"
 
@@ -115,7 +131,7 @@ class Reporter:
             await self._mail(account, value)
             is_there = error.facts.get("kind") in ("unsupported", "denied", "stopping", "no-skill")
             return "refused" if is_there else "unreachable"
-        return str(state)
+        return Granted(state["state"], state["grant"]) if isinstance(state, dict) else str(state)
 
     async def _mail(self, account: AccountAddress, report: Message) -> None:
         """Mail passes where calls do not, and outlasts a partition, as the handler's result does."""

@@ -10,9 +10,10 @@ from ..calls.outgoing import OutgoingCalls
 from ..define.keyed.texts import warn_once
 from ..define.lending import freeing_place
 from ..define.scope import read_scope, waiting_in_scope
+from ..protocol.grants import Amounts
 from ..protocol.trace_context import AccountAddress
 from ..protocol.wire import AmpError, Message, new_id, remember
-from .reports import REPORT_SECONDS, TOTAL_MS
+from .reports import REPORT_SECONDS, TOTAL_MS, Granted
 
 KINDS = ("calls", "tokens", "cost")
 USED_UP_REASON = "The coalition's budget is used up"
@@ -32,6 +33,8 @@ class Thought:
     def __post_init__(self) -> None:
         self.is_unknown = False
         self._is_calling = False
+        self._is_short = False
+        self._demand: Amounts | None = None
         self._unstated: set[str] = set()
         self._id = self.account and new_id()
         self._spent: dict[str, float] = dict.fromkeys(KINDS, 0)
@@ -43,9 +46,19 @@ class Thought:
         state: Message = {"thought": self._id, "name": self.outgoing.connection.name, "spent": dict(self._spent)}
         if self._unstated:
             state["unstated"] = sorted(self._unstated)
+        if step == "ask" and self._demand and self.account.is_limited:
+            state["demand"] = self._demand
+        if self._is_short:
+            state["isShort"] = True
         flags = {"isUnknown": self.is_unknown, "isLimited": self.account.is_limited, "isCalling": self._is_calling}
         account = replace(self.account, is_awaited=self._is_awaited)
         return await self.outgoing.connection.reporter.send(account, {**state, **flags, "step": step})
+
+    async def _ask(self) -> str:
+        """Asks again for as long as running calls hold the budget."""
+        while (state := await self.report("ask")) == "held":
+            pass
+        return state
 
     @property
     def _is_awaited(self) -> bool:
@@ -57,20 +70,25 @@ class Thought:
         ends_at = time.monotonic() + MOVE_SECONDS
         while self._is_awaited and time.monotonic() < ends_at:
             await asyncio.sleep(RETRY_SECONDS)
-            if (state := await self.report("ask")) != "unreachable":
+            if (state := await self._ask()) != "unreachable":
                 return state
 
         remember(self.outgoing.connection.reporter.lost, account.id, None)
         return "unreachable"
 
-    async def admit(self) -> None:
-        """Call it before each LLM call. Raises AMP-2102 if the requester's budget is used up, or cannot be asked."""
-        if self.account is None:
-            return
+    async def admit(self, demand: Amounts | None = None) -> Amounts | None:
+        """Call it before each LLM call. With a `demand`, it returns the grant of a requester that has a budget.
 
+        Raises AMP-2102 if that budget is used up, or cannot be asked.
+        """
+        if self.account is None:
+            return None
+
+        self._demand = demand
         unanswered = ("wait", "unreachable") if self.account.is_limited else ("wait",)
+        state = await self._ask()
         ends_at = time.monotonic() + TOTAL_MS / 1000
-        if (state := await self.report("ask")) == "unreachable" and self._is_awaited:
+        if state == "unreachable" and self._is_awaited:
             async with freeing_place():
                 state = await self._await_move(self.account)
         if state in unanswered:
@@ -78,7 +96,7 @@ class Thought:
             async with freeing_place():
                 while state in unanswered and time.monotonic() < ends_at:
                     await asyncio.sleep(RETRY_SECONDS)
-                    state = await self.report("ask")
+                    state = await self._ask()
 
         self.outgoing.connection.reporter.note_closed(self.account.id, state)
         # This raises if that has cancelled the reply.
@@ -90,12 +108,18 @@ class Thought:
                 {"isOfCoalition": True, "origin": "nested"},
             )
         if state == "used-up":
-            raise AmpError("AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True, "origin": "budget"})
+            raise _used_up()
 
         self._is_calling = True
         if state == "refused":
             name = self.outgoing.connection.name
             warn_once(f"A requester takes no calls from {name}, so it neither awaits nor limits its LLM calls.")
+        return state.grant if isinstance(state, Granted) else None
+
+    def fall_short(self) -> AmpError:
+        """Notes that the admitted call did not fit into a grant that was less than its demand."""
+        self._is_short = True
+        return _used_up()
 
     def withdraw(self) -> None:
         """Takes back an admitted call that the provider has refused."""
@@ -108,6 +132,10 @@ class Thought:
         self.is_unknown |= "tokens" not in used or is_partial or bool(unstated)
         self._unstated.update(unstated)
         self._is_calling = False
+
+
+def _used_up() -> AmpError:
+    return AmpError("AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True, "origin": "budget"})
 
 
 @asynccontextmanager

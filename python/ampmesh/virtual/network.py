@@ -70,6 +70,8 @@ class VirtualNode(Node):
             reply = self._transfer(route, body)
         elif route == "/shared-models":
             reply = json.dumps([{"name": "default"}]).encode()
+        elif route == "/shared-models/demand":
+            reply = b"{}"
         elif route == COMPLETIONS_ROUTE:
             reply = self._complete(json.loads(body or b"")).body
         else:

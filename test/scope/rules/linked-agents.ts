@@ -45,7 +45,7 @@ export function linkAgents() {
       const calls = Number(answer === 'open' || answer === 'late');
       const spent = { calls, tokens: 10 * calls, cost: 2 * calls };
       await sendReport(worker, address, { ...head, step: 'end', spent });
-      answers.push(answer);
+      answers.push(String(answer));
     }
     return answers;
   }

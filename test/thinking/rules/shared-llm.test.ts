@@ -28,7 +28,8 @@ function call(request: Partial<LlmRequest>, ...responses: Response[]) {
       return responses.shift();
     },
   });
-  const reply = callSharedLlm(agent, { prompt: 'Ship?', signal: new AbortController().signal, ...request });
+  const asked = { prompt: 'Ship?', signal: new AbortController().signal, ...request };
+  const reply = callSharedLlm(agent, asked, { agent: 'desk', isBackground: request.isBackground });
   return { reply, sent };
 }
 

@@ -4,6 +4,7 @@ import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { Spending } from '../../../../protocol/budget/spending.ts';
+import type { Payer } from '../../../../protocol/calls/index.ts';
 import type { Contribution, JobConcern, JobView } from '../../../../protocol/job/job-view.ts';
 import type { JobMessage, OwnBid } from '../../../../protocol/job/messages.ts';
 import type { FileReference, Requirement } from '../../../../protocol/messages.ts';
@@ -93,6 +94,7 @@ export interface GrantedCall {
 export interface DirectLink {
   /** The W3C `traceparent` of the requester's call. */
   readonly trace: string | undefined;
+  readonly payer: Payer | undefined;
   send(message: JobMessage): void;
   /** Ends this membership, so that the job starts again in a space. The agent's journal keeps the finished steps. */
   requireSpace(): never;

@@ -1,7 +1,9 @@
 /** One agent's part in one job: the coordinator lease, heartbeats, claims, the budget and posting. */
 
 import type { Agent } from '../../../../client/connection/index.ts';
+import { runForPayer } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
+import { type Payer, payerOfMessage } from '../../../../protocol/calls/index.ts';
 import type { ContextDigest } from '../../../../protocol/context/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import type { Contribution } from '../../../../protocol/job/job-view.ts';
@@ -81,6 +83,15 @@ export function openMembership(components: MembershipComponents): { membership: 
     if (goalId !== undefined) await space.post(jobMessage(goalId, message));
   }
 
+  /** The requester's goal carries the pass, and so does each restatement of it. */
+  function findPayer(): Payer | undefined {
+    if (direct !== undefined) return direct.payer;
+
+    const { asker } = space.view();
+    const goal = space.entries().findLast(({ type, from }) => type === 'broadcast' && from === asker);
+    return goal && payerOfMessage(goal);
+  }
+
   function changed(): void {
     if (signal.aborted) return;
     if (space.isClosed || space.view().isDissolved) return job.abort();
@@ -138,7 +149,9 @@ export function openMembership(components: MembershipComponents): { membership: 
         beginCall: budget.beginCall,
       };
       return calls
-        .run(during, (work) => call({ ...granted, view: space.view(), signal: work }))
+        .run(during, (work) =>
+          runForPayer(findPayer(), () => call({ ...granted, view: space.view(), signal: work })),
+        )
         .finally(grant.close);
     },
     hold: (about) => heartbeat.begin(() => about, quickWorkMs),

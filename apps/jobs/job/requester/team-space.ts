@@ -10,6 +10,7 @@ import { teamAnswer } from '../../../../protocol/job/team.ts';
 import type { Requirement } from '../../../../protocol/messages.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import type { AskInit } from './ask-types.ts';
+import { askDeadlineMs } from './ask-types.ts';
 import { isOutbid, type Team } from './choose-team.ts';
 import { isPlain } from './hire.ts';
 
@@ -124,6 +125,8 @@ function restateGoal(
     query: init.query,
     job: true,
     requirements: plain,
+    // The payer's pass lasts as long as this message.
+    ttlMs: Math.max(askDeadlineMs, Math.ceil(init.deadlineMs ?? 0)),
     ...teamContext({ ...(init.context === undefined ? {} : { context: init.context }), providers }),
   } as Parameters<Space['post']>[0];
 }

@@ -3,7 +3,7 @@
  * usage.
  */
 
-import type { BudgetAccount } from '../../../../client/internal.ts';
+import { readWorkScope } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import { costOfTokens } from '../../../../protocol/models/model-prices.ts';
@@ -14,6 +14,7 @@ import { type Audit, type CallContext, listReaders } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import type { ModelAnswer, ModelRequest } from '../model.ts';
 import { countTokens, listImages } from '../prompt.ts';
+import type { AdmitCall } from './admit-call.ts';
 import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
 import {
   chooseWindow,
@@ -27,7 +28,7 @@ import type { WaitForSlot } from './slots.ts';
 
 interface ModelCallsComponents {
   readonly models: readonly ModelOption[];
-  readonly budget: BudgetAccount;
+  readonly admit: AdmitCall;
   /** Where the models' records are kept. */
   readonly usage: Rows;
   readonly waitForSlot: WaitForSlot;
@@ -148,11 +149,14 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       wanted.priority === 'idle' ||
       (wanted.priority === 'normal' && (callContext.job ?? callContext.thought) === undefined);
     const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
-    if (callContext.thought) await callContext.thought.admit();
-    const { spare, settle } = parts.budget.reserve(callContext, {
-      tokens: readCount + answerTokensMin,
-      cost: priceOfCall(model, readCount, answerTokensMin),
-      calls: 1,
+    const { spare, settle, terms, fallShort } = await parts.admit(model, callContext, {
+      readCount,
+      imageCount: images.length,
+      least: {
+        tokens: readCount + answerTokensMin,
+        cost: priceOfCall(model, readCount, answerTokensMin),
+        calls: 1,
+      },
     });
     const limit = limitAnswer(model, readCount, spare, wanted.answerTokensMax);
     const slot = endpoint === undefined ? undefined : parts.waitForSlot(endpoint, wanted.priority, signal);
@@ -180,7 +184,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         ...limit,
         // Another model's URL may be a node's `/v1`, so it gets a list without any server.
         ...(readers && { readers: model.shared === undefined ? [] : readers }),
-        ...(model.shared !== undefined && { isBackground }),
+        ...(model.shared !== undefined && { terms: { ...terms, isBackground } }),
         ...wanted.sampling,
         onText(piece) {
           streamed += piece;
@@ -192,6 +196,9 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       if (answer.writtenBy !== undefined) callContext.onSharedModel?.(answer.writtenBy);
       return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
+      const shortfall = error instanceof AmpError && error.facts.isOverGrant === true && fallShort();
+      if (shortfall) throw shortfall;
+
       // A refused or filtered reply is billed too.
       if (error instanceof AmpError) answer ??= error.facts.billed as ModelAnswer | undefined;
       if (!signal.aborted) restsUntilMs.set(keyOf(model), Date.now() + restMs);
@@ -199,7 +206,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     } finally {
       // A call that this side ended has been read, and is billed.
       const tokenCount = signal.aborted ? readCount + countTokens(streamed) : 0;
-      const { written, ...used } = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
+      const price = answer?.writtenBy === undefined ? model.price : answer.price;
+      const { written, ...used } = measureUse(price, readCount, answer ?? { text: streamed, tokenCount });
       endSlot?.({ model: name, ...used, written, isFailed, work, trace });
       const outcome = isFailed ? 'failed' : 'done';
       void parts.audit(
@@ -213,7 +221,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       settle(
         used.tokens === 0
           ? undefined
-          : { calls: 1, ...(model.price === undefined ? { tokens: used.tokens } : used) },
+          : { calls: 1, ...(price === undefined ? { tokens: used.tokens } : used) },
       );
     }
   }
@@ -226,8 +234,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   }
 
   return {
-    call: (wanted, callContext) =>
-      atOnce.run(callContext.signal, (signal) => callBest(wanted, { ...callContext, signal })),
+    call(wanted, callContext) {
+      const payer = callContext.payer ?? readWorkScope()?.payer;
+      return atOnce.run(callContext.signal, (signal) => callBest(wanted, { ...callContext, payer, signal }));
+    },
     judge(record, score) {
       const { good, bad } = readRecord(record);
       parts.usage.save(record, { good: good + score, bad: bad + 1 - score, atMs: Date.now() });
@@ -266,7 +276,11 @@ function checkAnswer({ text, calls = [] }: ModelAnswer, { form, tools = [] }: Wa
  * Returns a call's usage as the server counted it, or an estimate if the server reports none or the answer was
  * interrupted.
  */
-function measureUse(model: ModelOption, readCount: number, { text, calls = [], ...counted }: ModelAnswer) {
+function measureUse(
+  price: ModelOption['price'],
+  readCount: number,
+  { text, calls = [], ...counted }: ModelAnswer,
+) {
   const written =
     counted.writtenCount || countTokens(calls.length === 0 ? text : text + JSON.stringify(calls));
   const tokens = Math.min(
@@ -276,7 +290,7 @@ function measureUse(model: ModelOption, readCount: number, { text, calls = [], .
   return {
     tokens,
     written: Math.max(0, Math.min(tokens, Math.ceil(written))),
-    cost: costOfTokens(model.price, {
+    cost: costOfTokens(price, {
       ...counted.details,
       input: Math.max(0, tokens - written),
       output: written,

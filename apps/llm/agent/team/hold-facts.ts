@@ -142,11 +142,11 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
     return facts;
   }
 
-  async function giveFacts({ value, from, signal, trace }: IncomingCall): Promise<FactsReply> {
+  async function giveFacts({ value, from, signal, trace, payer }: IncomingCall): Promise<FactsReply> {
     const asked = factsCallSchema.parse(value);
     let spent: Spending = {};
     const context: CallContext = {
-      ...{ id: asked.job, asker: from, request: asked.question, signal, trace },
+      ...{ id: asked.job, asker: from, request: asked.question, signal, trace, payer },
       left: () => findRemainder(asked.budget, spent),
       spend(used) {
         spent = addSpending(spent, used);

@@ -14,6 +14,7 @@ from ...calls.text_consent import TextConsent, read_call_consent, withdraw
 from ...calls.values import encode
 from ...connection.connection import Connection
 from ...protocol.auction.forms import HOLD_MS_MAX, PARTS_MAX, Terms, read_number, read_terms
+from ...protocol.payer import to_payer
 from ...protocol.request_id import read_request_id
 from ...protocol.show_mark import remove_show_entry
 from ...protocol.trace_context import read_trace_id
@@ -169,7 +170,8 @@ class Bidding:
         """One bid for each input, or one for all parts."""
         inputs = request.get("inputs", [None])[:PARTS_MAX]
         ends_at = time.monotonic() + frame["timeoutMs"] / 1000
-        scope = Scope(ends_at, frame.get("trace"), remove_show_entry(frame.get("tracestate")), frame["from"])
+        tracestate = remove_show_entry(frame.get("tracestate"))
+        scope = Scope(ends_at, frame.get("trace"), tracestate, frame["from"], to_payer(frame.get("payer")))
         asked = {"skill": skill.id, "goal": request["goal"], "inputs": request.get("inputs")}
         scope = replace(scope, consent=self._read_consent(frame), traced=self._bidder.describe_span(asked, frame))
 

@@ -130,7 +130,7 @@ class Journal:
 
     def start(self, work: Awaitable[Any]) -> asyncio.Future[Any]:
         """Runs `work` as a task whose steps belong to this journal."""
-        with in_scope(Scope(journal=self)):
+        with in_scope(Scope(payer=self.attempt.payer, journal=self)):
             return asyncio.ensure_future(work)
 
     def is_outside(self, context: contextvars.Context, parents: set[Step | None]) -> bool:

@@ -56,7 +56,7 @@ def _waits(journal: Journal, step: Step) -> bool:
 async def _undo_in_scope(journal: Journal, forward: Journal, root: str) -> None:
     user_pass = forward.init.user_pass
     request = HandlerRequest(Origin(user_pass), root) if user_pass else None
-    with owning(Scope(journal=journal, request=request, family=forward)):
+    with owning(Scope(payer=journal.attempt.payer, journal=journal, request=request, family=forward)):
         await _undo_all(journal, forward.undoables)
 
 

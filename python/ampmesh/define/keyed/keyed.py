@@ -14,6 +14,7 @@ from ...protocol.wire import AmpError, Message, new_id
 from ...queue.queues import TRANSIENT, WAIT_MS, Queue
 from ..journal.idle import DELAY_MS_MAX
 from ..journal.journal import read_journal, read_step
+from ..scope import Scope, in_scope
 from ..typed import Skill, misuse
 from .live import LiveReader, notify
 from .texts import derive_id, from_text, queue_of_state, to_text, warn_once, without_none
@@ -169,7 +170,8 @@ class KeyedCall:
         }
 
         # The request is repeated for a minute, and keepers know its id for longer.
-        [added] = await self._queue._call("add", {"tasks": [{"id": self._id, **plain, **without_none(terms)}]})
+        with in_scope(Scope(payer=self._request.payer)):
+            [added] = await self._queue._call("add", {"tasks": [{"id": self._id, **plain, **without_none(terms)}]})
 
         if added.get("isConflict"):
             raise AmpError("AMP-2004", "The idempotency key was used with another input. Use a new one.")

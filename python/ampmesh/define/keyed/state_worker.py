@@ -207,6 +207,7 @@ class StateWorker:
             )
 
         task = _open_task(connection, attempt.claimed, call)
+        task._payer = attempt.payer
         # Its state holds the texts of other requests, and its recorded steps may be private.
         if stored or attempt.claimed.get("progress") is not None:
             withdraw(task._consent)

@@ -37,7 +37,8 @@ _clients: WeakKeyDictionary[Connection, dict[bool, Any]] = WeakKeyDictionary()
 class ModelExchange:
     request: Any
     """A request of httpx, whose body has been read."""
-    queue_headers: dict[str, str]
+    call_headers: dict[str, str]
+    """Only the agent's own node gets them."""
 
     @functools.cached_property
     def fields(self) -> Message:
@@ -118,7 +119,7 @@ async def _send(connection: Connection, exchange: ModelExchange, body: bytes) ->
         # Anthropic's clients add `/v1` themselves.
         url = f"{connection.node.origin}/v1{url.removeprefix(SHARED_URL).removeprefix('/v1')}"
         headers["authorization"] = f"Bearer {connection.node.token}"
-        headers.update(exchange.queue_headers)
+        headers.update(exchange.call_headers)
 
     request = import_httpx().Request(given.method, url, headers=headers, content=body, extensions=given.extensions)
     return await _open_client(connection, exchange.is_shared).send(request, stream=True, follow_redirects=True)

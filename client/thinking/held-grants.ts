@@ -1,0 +1,80 @@
+/** The grants that the running LLM calls of one account hold. `python/ampmesh/thinking/held_grants.py` does the same. */
+import { type CallDemand, estimateUnseen, type Grant, isCut } from '../../protocol/budget/grants.ts';
+import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
+import { thinkingLimits } from '../../protocol/models/thinking.ts';
+import { within } from '../connection/index.ts';
+
+interface Holder {
+  readonly heardAt: number;
+}
+
+interface Held {
+  readonly demand: CallDemand;
+  readonly grant: Grant;
+  readonly sinceMs: number;
+}
+
+/** The accounts of a pool share one, so that a call which ends in one wakes those that wait in another. */
+export class GrantWaiters {
+  #released: PromiseWithResolvers<true> | undefined;
+
+  async wait(ms: number): Promise<void> {
+    this.#released ??= Promise.withResolvers();
+    await within(this.#released.promise, ms);
+  }
+
+  wake(): void {
+    this.#released?.resolve(true);
+    this.#released = undefined;
+  }
+}
+
+export class HeldGrants {
+  readonly waiters: GrantWaiters;
+  /** The estimates for the calls that have stated no size. */
+  unseen: Spending = {};
+  readonly #held = new Map<Holder, Held>();
+  readonly #cut = new WeakSet<Holder>();
+
+  constructor(waiters = new GrantWaiters()) {
+    this.waiters = waiters;
+  }
+
+  /** The holders that are still heard, and what they hold. */
+  read(): { readonly count: number; readonly sum: Spending } {
+    for (const holder of this.#held.keys())
+      if (Date.now() > holder.heardAt + thinkingLimits.leaseMs) this.release(holder, false);
+
+    const grants = this.#held.values().map(({ grant }): Spending => grant);
+    return { count: this.#held.size, sum: grants.reduce(addSpending, {}) };
+  }
+
+  hold(holder: Holder, demand: CallDemand, grant: Grant): void {
+    this.#held.set(holder, { demand, grant, sinceMs: Date.now() });
+  }
+
+  /** Notes whether this account's own budget has given a call less than it wanted. */
+  noteCut(holder: Holder, wanted: Grant, granted: Grant): void {
+    if (isCut(wanted, granted)) this.#cut.add(holder);
+    else this.#cut.delete(holder);
+  }
+
+  wasCut(holder: Holder): boolean {
+    return this.#cut.has(holder);
+  }
+
+  /** @param isCounted the call has stated its size, or was not made */
+  release(holder: Holder, isCounted: boolean): void {
+    const held = this.#held.get(holder);
+    if (held === undefined) return;
+
+    const unseen = isCounted ? {} : estimateUnseen(held.demand, held.grant, Date.now() - held.sinceMs);
+    this.unseen = addSpending(this.unseen, unseen);
+    this.#held.delete(holder);
+    this.waiters.wake();
+  }
+
+  releaseAll(): void {
+    for (const holder of this.#held.keys()) this.release(holder, false);
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Makes a limit of tokens or cost strict. A call to a shared model asks for the most that it can use, holds that grant
+ * while it runs, and its serving node caps the answer to it. `python/ampmesh/protocol/grants.py` does the same.
+ */
+import * as z from 'zod';
+import type { Spending } from './spending.ts';
+
+const amount = z.number().min(0).max(1e15);
+
+/** The most that one LLM call may use. */
+export const grantForm = z.object({ tokens: amount.exactOptional(), cost: amount.exactOptional() });
+export type Grant = z.infer<typeof grantForm>;
+
+/** What a call asks for. `promptTokens` is an estimate of its prompt alone. */
+export const demandForm = z.object({ tokens: amount, cost: amount, promptTokens: amount });
+export type CallDemand = z.infer<typeof demandForm>;
+
+/** What a budget has left in the kinds that it limits, beside the grants that running calls hold. */
+export interface Room {
+  readonly free: Spending;
+  /** A running call may give some of its grant back. */
+  readonly isHeld: boolean;
+}
+
+/** The size of any other call is known only afterwards, so it may start while this much is left. */
+export const smallestCall = { calls: 1, tokens: 1, cost: 1e-6 } as const;
+/** A call that states no size, because it was cancelled or lost, is taken to have written at this rate. */
+export const unseenTokensPerSecond = 100;
+
+const kinds = ['tokens', 'cost'] as const;
+/** Costs are sums of floats. */
+const rounding = 1e-9;
+
+/** A call that does not fit waits for the running ones. Then it gets what is left, and runs alone. */
+export function decideGrant(wanted: Grant, { free, isHeld }: Room): Grant | 'held' | 'used-up' {
+  const leftOf = (kind: keyof Grant) => (free[kind] ?? Infinity) + rounding;
+  if (kinds.every((kind) => (wanted[kind] ?? 0) <= leftOf(kind))) return narrowGrant(wanted, {});
+  if (isHeld) return 'held';
+  return kinds.some((kind) => leftOf(kind) < smallestCall[kind]) ? 'used-up' : narrowGrant(wanted, free);
+}
+
+/** The smaller amount of each kind. */
+export function narrowGrant(a: Grant, b: Grant): Grant {
+  const named = kinds.filter((kind) => (a[kind] ?? b[kind]) !== undefined);
+  return Object.fromEntries(named.map((kind) => [kind, Math.min(a[kind] ?? Infinity, b[kind] ?? Infinity)]));
+}
+
+export const isCut = (wanted: Grant, granted: Grant) =>
+  kinds.some((kind) => (granted[kind] ?? Infinity) < (wanted[kind] ?? 0));
+
+/** What a budget counts for a call that has run for `ms`, and states no size. */
+export function estimateUnseen(demand: CallDemand, granted: Grant, ms: number): Grant {
+  const tokens = demand.promptTokens + Math.ceil((ms / 1_000) * unseenTokensPerSecond);
+  const cost = demand.cost * Math.min(1, tokens / Math.max(1, demand.tokens));
+  return narrowGrant({ tokens, cost }, granted);
+}
