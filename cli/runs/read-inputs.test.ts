@@ -48,6 +48,7 @@ test.each([
     [{ zip: 'N1', unitPrice: 3, tags: ['a'], isGift: false }],
   ],
   ['a.csv', "zip,unitPrice,due\n'=1+1,-2,2027-03-04\n", [{ zip: '=1+1', unitPrice: -2, due: '2027-03-04' }]],
+  ['a.csv', 'unitPrice, zip, due\n2, N1, 2027-03-04\n', [{ zip: 'N1', unitPrice: 2, due: '2027-03-04' }]],
   ['a.txt', '\uFEFF{"zip":"1","unitPrice":2,"id":7}\r\n\r\n', [{ zip: '1', unitPrice: 2 }]],
 ])('%s with %j gives a typed skill its fields', async (name, content, inputs) => {
   expect((await read(name, content, true)).inputs).toEqual(inputs);
@@ -75,7 +76,7 @@ test.each([
   ['a.csv', 'zip,price\n1,2\n', true, /no column "unitPrice"/],
   ['a.csv', 'zip,unitPrice\nA,1\nB,soon\n', true, /Row 3 .*unitPrice/],
   ['a.csv', 'zip,unitPrice\nA,1\nB,\n', true, /Row 3 .*unitPrice/],
-  ['a.csv', 'zip,unitPrice,due\nA,1,3/4/2027\n', true, /Row 2 .*due/],
+  ['a.csv', 'zip,unitPrice,due\nA,1,3/4/2027\n', true, /Row 2 .*due is "3\/4\/2027".*2027-03-04/],
   ['a.csv', 'zip;unitPrice\nA;1.250\nB;3.100\n', true, /cannot be read reliably/],
   ['a.csv', 'zip,ZIP ,unit price,Unit_price\nA,B,1,2\n', true, /several columns "unitPrice"/],
   ['a.csv', 'id,question\n1,Who?\n', false, /--column/],

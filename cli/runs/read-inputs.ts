@@ -146,7 +146,10 @@ function readTable(
   }
   const requireColumn = (name: string) =>
     findColumn(name) ?? refuse(`${path} has no column "${name}".`, `Its columns are: ${columns.join(', ')}.`);
-  const readColumn = (at: number) => rows.map(({ cells }) => readCsvField(cells[at] ?? ''));
+  // The header shows whether a space follows each separator.
+  const readCell = (cell: string, at: number) =>
+    readCsvField(columns[at]!.startsWith(' ') ? cell.replace(/^ /, '') : cell);
+  const readColumn = (at: number) => rows.map(({ cells }) => readCell(cells[at] ?? '', at));
 
   function readTexts(): readonly string[] {
     if (init.column !== undefined) return readColumn(requireColumn(init.column));

@@ -86,7 +86,7 @@ test('a durable call shows its parts, its trace and its bill, and an input of a 
   const id = (await ampmesh('call review fine --key ada --detach')).stdout.trim();
   expect(await ampmesh(`run result ${id}`)).toEqual({ code: 0, stdout: 'fine 1\n', stderr: '' });
 
-  const { stdout } = await ampmesh(`run show ${id}`);
+  const { stdout } = await ampmesh(`run show ${id}`, { AMPMESH_TOKEN: office.mesh.nodes[0]!.token });
   expect(stdout).toMatch(/trace +[\da-f]{32}/);
   expect(stdout).toMatch(/first: clerk: .*"label": ?"fine"/);
   expect(stdout).toMatch(/clerk\W+1\W+100/);

@@ -182,7 +182,7 @@ test('a bad input, or one too many, starts nothing', () =>
     await world.startWorker();
     const start = (inputs: unknown[]) => world.runs.startBatch('double', inputs);
 
-    await expect(start([{ id: 1 }, { id: 'two' }])).rejects.toThrow(/Input 2 .*\(id: /);
+    await expect(start([{ id: 1 }, { id: 'two' }])).rejects.toThrow(/Input 2 .*\(id is "two"/);
     await expect(start([])).rejects.toMatchObject({ code: 'AMP-1502' });
     await expect(start(Array(100_001).fill({ id: 1 }))).rejects.toMatchObject({ code: 'AMP-1502' });
     expect(await world.runs.list()).toEqual([]);

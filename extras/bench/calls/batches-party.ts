@@ -49,7 +49,11 @@ async function startInMesh({
     defineSkill({ name, description: name, ...kind }).handle(() => ''),
   );
   const definition = defineAgent({ name: role, skills: role === 'worker' ? skills : [] });
-  const [self] = await startAgents([definition], { nodes: [node], stateKey: await createAgentKey() });
+  const [self] = await startAgents([definition], {
+    nodes: [node],
+    stateKey: await createAgentKey(),
+    onError: console.error,
+  });
   const queue = self!.agent.queue('plain');
   const runs = openRuns(self!.agent);
   if (role === 'worker') queue.serve(() => '', { concurrency: 16 });
