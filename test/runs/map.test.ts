@@ -7,9 +7,9 @@ import {
   defineSkill,
   openRuns,
   type RunningAgent,
-  type SkillHandler,
   startAgents,
 } from '../../client.ts';
+import type { SkillHandler } from '../../client/define/index.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { inFlowWorld, pass } from '../workflows/flow-world.ts';

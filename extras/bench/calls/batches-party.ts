@@ -48,7 +48,7 @@ async function startInMesh({
   const skills = Object.entries(kinds).map(([name, kind]) =>
     defineSkill({ name, description: name, ...kind }).handle(() => ''),
   );
-  const definition = defineAgent({ name: role, skills: role === 'worker' ? skills : [] });
+  const definition = defineAgent({ name: way ?? role, skills: role === 'worker' ? skills : [] });
   const [self] = await startAgents([definition], {
     nodes: [node],
     stateKey: await createAgentKey(),
