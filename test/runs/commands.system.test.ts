@@ -1,6 +1,8 @@
 /** `ampmesh call --each`, `ampmesh run` and their HTTP routes, as people use them on a real node. */
 import { parse } from 'csv-parse/sync';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openFlows } from '../../apps/workflows/index.ts';
+import { until } from '../harness/nodes.ts';
 import { type Office, openOffice, readLines } from './office.ts';
 
 let office: Office;
@@ -176,3 +178,22 @@ asyncio.run(main())`;
     [0, 2, 4],
   ]);
 });
+
+test('approvals lists more waiting workflows than ask at a node, and approve reaches each', async () => {
+  const operator = { AMPMESH_TOKEN: office.mesh.nodes[0]!.token };
+  const flows = openFlows(await office.mesh.attach(0, 'starter'));
+  const numbers = Array.from({ length: 135 }, (_, at) => at);
+  const list = async () => JSON.parse((await ampmesh('approvals --json', operator)).stdout);
+
+  for (const number of numbers)
+    await flows.start({ name: `buy-${number}`, steps: { approve: { person: `Buy ${number}?` } } });
+  await until(async () => (await list()).length >= numbers.length);
+  const listed: { id: string; question: string; run?: string }[] = await list();
+  expect(listed.map(({ question }) => Number(/Buy (\d+)\?/.exec(question)?.[1])).sort()).toEqual(
+    numbers.toSorted(),
+  );
+
+  const beyond = listed.find(({ run }) => run !== undefined)!;
+  expect(await ampmesh(`approvals approve ${beyond.id}`, operator)).toMatchObject({ code: 0 });
+  expect(await ampmesh(`run follow ${beyond.run}`, operator)).toMatchObject({ code: 0 });
+}, 120_000);
