@@ -4,7 +4,7 @@
  * Two rows share one row of float64: `low + high × 2²⁶`. One multiply-add then advances two dot products, and
  * they come apart exactly: a dot product of n ≤ 2,000 int8 pairs stays below 2²⁵, and both parts below 2⁵³. On
  * V8 this scans 10,000 × 256 in 0.57 times the time of an unrolled float32 scan, int8 with `Math.imul` in 1.5
- * times (`extras/bench/discovery/discovery-index.ts` measures both again). Each row takes 4 bytes a dimension.
+ * times. Each row takes 4 bytes a dimension.
  */
 
 export interface VectorHit<Payload> {

@@ -28,8 +28,8 @@ export function addCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
-  ampmesh bench ws                 a table
-  ampmesh bench tasks --json       one line of JSON, last; exit code 99 when a goal is missed
+  ampmesh bench calls              a table
+  ampmesh bench calls --json       one line of JSON, last; exit code 99 when a goal is missed
 `,
     )
     .addHelpText(
@@ -38,12 +38,12 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled test data for the benchmarks "discovery", "tools", "documents", "recorded" and "replay", with documents for "reading", with unrelated sources for "precision", with Restate installed for "calls", with Temporal\'s SDK installed for "batches", or with TSPLIB files for "swarm-search"',
+      'folder with labelled test data for the benchmarks "discovery", "documents", "memory" and "recorded", with Restate installed for "calls", or with Temporal\'s SDK installed for "batches"',
     )
     .addOption(
       new Option(
         '--size <size>',
-        'size of the workload. "tiny" only checks that the benchmark works. "large" adds the slow test cases of the simulator',
+        'size of the workload. "tiny" only checks that the benchmark works. "large" adds the slow test cases',
       )
         .choices(benchSizes)
         .default('normal'),
@@ -58,7 +58,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--release <folder>',
-      'clone or installed package of another release, which the benchmarks "ask", "calls", "footprint", "links" and "precision" measure in the same run',
+      'clone or installed package of another release, which the benchmarks "calls", "footprint" and "links" measure in the same run',
     )
     .option(
       '--part <names>',

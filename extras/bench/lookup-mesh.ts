@@ -1,7 +1,6 @@
 /** A mesh for benchmarks of lookups: a requester, an LLM agent and a shared folder, each on its own real node. */
 import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -9,7 +8,7 @@ import * as ownClient from '../../client.ts';
 import { commandFlags, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type ModelServer, startModelServer } from '../../test/models/model-server.ts';
+import { startModelServer } from '../../test/models/model-server.ts';
 import { readCpuMs } from './report.ts';
 
 export interface Release {
@@ -52,26 +51,8 @@ export const answerOf = (locker: number) => `The code of locker L${locker} is ${
 /** The mock repeats the sentence about the locker, and so fails if retrieval did not deliver that sentence. */
 export function startLookupLlm() {
   return startModelServer({
-    scripts: { lookup: (prompt) => ({ text: reply(JSON.stringify(prompt)) }) },
+    scripts: { lookup: (prompt) => ({ text: `${findSentence(JSON.stringify(prompt))} [1]` }) },
   });
-}
-
-/** Calls `use` with the mock and an empty folder. Afterwards it runs `endings`, the last one first. */
-export async function withLookupLlm<Result>(
-  use: (llm: ModelServer, folder: string, endings: (() => unknown)[]) => Promise<Result>,
-): Promise<Result> {
-  const llm = await startLookupLlm();
-  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
-  const endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }), llm.stop];
-  try {
-    return await use(llm, folder, endings);
-  } finally {
-    for (const end of endings.reverse()) await end();
-  }
-}
-
-function reply(prompt: string): string {
-  return prompt.includes('Is it spam?') ? '{"choice": "spam"}' : `${findSentence(prompt)} [1]`;
 }
 
 function findSentence(prompt: string): string {
@@ -94,7 +75,6 @@ export async function startMesh(
   const agentFile = { can: 'Answers questions about the office', model: { url: llmUrl, name: 'lookup' } };
   writeFileSync(join(folder, 'clerk.yaml'), JSON.stringify(agentFile));
   const nodes: NodeProcess[] = [];
-  const startCpuMs: number[] = [];
   for (const name of ['requester', 'llm', 'documents']) {
     const bootstrap = nodes.flatMap((node) => node.addresses);
     const node = await spawnNode({
@@ -106,7 +86,6 @@ export async function startMesh(
       execArgv,
     });
     nodes.push(node);
-    startCpuMs.push(readCpuMs([node.pid]));
     endings.push(node.kill);
   }
   const pids = [process.pid, ...nodes.map(({ pid }) => pid)];
@@ -156,34 +135,5 @@ export async function startMesh(
       throw new Error(`A lookup ended as "${result.end}" with a wrong answer: ${text}`);
     return { timeMs, cpuMs, result };
   }
-  /** Starts a second LLM agent, and returns a function that has both label `count` lines. */
-  async function prepareLabelling() {
-    await startAgent(nodes[2]!, 'agent', 'run', 'clerk.yaml');
-    const countClerks = async () =>
-      (await agent.listAgents()).filter(
-        (one) => one.name.startsWith('clerk') && one.isOnline && one.capabilities.length > 0,
-      ).length;
-    for (const endMs = Date.now() + readyMsMax; (await countClerks()) < 2 && Date.now() < endMs;)
-      await sleep(200);
-    return async (count: number, turn: number) => {
-      const lines = Array.from(
-        { length: count },
-        (_, at) => `Message ${turn}.${at}: you have won a prize, call us now`,
-      );
-      const files = [
-        await agent.blobs.put('mails.txt', 'text/plain', new TextEncoder().encode(lines.join('\n'))),
-      ];
-      const request = {
-        query: 'Is it spam?',
-        files,
-        each: 'line',
-        vote: 2,
-        options: ['spam', 'ham'],
-      } as const;
-      const { text } = client.composeAnswer(await client.ask(agent, request));
-      if (!text.startsWith(`${count} of ${count} items`))
-        throw new Error(`Not all items were labelled: ${text}`);
-    };
-  }
-  return { lookUp, prepareLabelling, agent, nodes, pids, startCpuMs };
+  return { lookUp, agent, nodes, pids };
 }

@@ -3,6 +3,7 @@ import { studentTails } from '../../analysis/distributions.ts';
 import { describe, differenceOf } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { BenchFlags } from './index.ts';
 import {
   atLeast,
   atMost,
@@ -12,7 +13,6 @@ import {
   round,
   skippedGoal,
 } from './report.ts';
-import type { SwarmBenchOptions } from './swarm.ts';
 import { type MesaRun, runMesa, runSwarm, type SwarmRun } from './swarm-process.ts';
 
 interface Model {
@@ -74,11 +74,7 @@ const models: Readonly<Record<string, Model>> = {
 /** 5 % over all models together (Bonferroni). */
 const significance = 0.05 / Object.keys(models).length;
 
-export async function runSteppedBench({
-  size,
-  part,
-  progress,
-}: SwarmBenchOptions & { readonly part?: string | undefined }): Promise<BenchReport> {
+export async function runSteppedBench({ size, part, progress }: BenchFlags): Promise<BenchReport> {
   const isTiny = size === 'tiny';
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];
@@ -103,7 +99,6 @@ export async function runSteppedBench({
       const runOurs = (changed = {}) =>
         runSwarm({
           study: model.file,
-          mode: 'stepped',
           peers,
           seeds,
           parameters: { ...parameters, ...changed },
@@ -111,7 +106,7 @@ export async function runSteppedBench({
       progress?.(`${name}, ${seeds} seeds`);
       // The speed of a shared machine changes within seconds, so our runs are timed before and after those of Mesa.
       const ours = await runOurs();
-      const mesa = await runMesa('steps', { study, peers, seeds, parameters });
+      const mesa = await runMesa({ study, peers, seeds, parameters });
       const seconds = mesa === undefined ? ours.seconds : meanOf([ours.seconds, (await runOurs()).seconds]);
       record('msPerRun', (1_000 * seconds) / seeds);
       record('result', meanOf(ours.results));

@@ -5,26 +5,20 @@ import { promisify } from 'node:util';
 
 export interface SwarmRunInit {
   readonly study: string;
-  readonly mode: 'light' | 'full' | 'stepped';
   readonly peers: number;
   readonly seeds: number;
-  /** Shortens the run. */
-  readonly runMs?: number;
   /** Further parameters of the scenario. */
   readonly parameters?: Readonly<Record<string, number>>;
 }
 
 export interface SwarmRun {
-  /** CPU time of all threads, without starting the process: whole runs with their setup and results, and their run phases alone. */
+  /** CPU time of all threads, without starting the process and loading modules. */
   readonly seconds: number;
-  readonly runSeconds: number;
-  readonly events: number;
-  readonly peakBytes: number;
   /** The study's first metric for each seed. */
   readonly results: readonly number[];
 }
 
-export type MesaRun = Pick<SwarmRun, 'seconds' | 'results'> & { readonly version: string };
+export type MesaRun = SwarmRun & { readonly version: string };
 
 const run = promisify(execFile);
 const locate = (path: string) => fileURLToPath(new URL(path, import.meta.url));
@@ -35,11 +29,13 @@ export async function runSwarm(init: SwarmRunInit): Promise<SwarmRun> {
 }
 
 /** Returns `undefined` unless Mesa is installed for the `python3` on the PATH. */
-export async function runMesa(
-  form: 'events' | 'steps',
-  { study, peers, seeds, parameters = {} }: Omit<SwarmRunInit, 'mode'>,
-): Promise<MesaRun | undefined> {
-  const words = [study, form, String(peers), String(seeds), JSON.stringify(parameters)];
+export async function runMesa({
+  study,
+  peers,
+  seeds,
+  parameters = {},
+}: SwarmRunInit): Promise<MesaRun | undefined> {
+  const words = [study, String(peers), String(seeds), JSON.stringify(parameters)];
   // Idle threads of NumPy's linear algebra would count as CPU time.
   const env = { ...process.env, OPENBLAS_NUM_THREADS: '1' };
   try {

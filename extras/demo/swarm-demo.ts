@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import {
   antWorker,
   type Cities,
+  distanceIn,
   joinSwarms,
   listSwarms,
   runSwarm,
@@ -16,7 +17,6 @@ import { json, type Line, print } from '../../cli/screen.ts';
 import { describeSearch, showProgress, summariseSearch } from '../../cli/swarm/describe-search.ts';
 import { type Agent, connectAgent, createAgentKey, sleep } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
-import { findGreedyTour } from '../bench/swarm-search/problems.ts';
 import { type DemoMesh, startDemoMesh } from './demo-mesh.ts';
 
 interface SwarmDemoInit {
@@ -136,4 +136,17 @@ async function search(
   if (isJson) print(json({ nodes: nodes.length, link, ...report }));
   say('', ...describeSearch({ ...report, helped: [] }, { canContinue: false }));
   if (!result.isImproved) process.exitCode = exitCodes.failure;
+}
+
+/** Always goes to the nearest unvisited city. */
+function findGreedyTour(cities: Cities): number[] {
+  const distance = distanceIn(cities);
+  const left = new Set(cities.keys());
+  const tour: number[] = [];
+  while (left.size > 0) {
+    const here = tour.at(-1) ?? 0;
+    tour.push(left.values().reduce((a, b) => (distance(here, b) < distance(here, a) ? b : a)));
+    left.delete(tour.at(-1)!);
+  }
+  return tour;
 }

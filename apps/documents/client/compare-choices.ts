@@ -4,7 +4,7 @@
  */
 import type { Passage } from './passage.ts';
 
-/** How a document's fit is weighed, within one owner and between owners. Chosen with `bench documents-reports`. */
+/** How a document's fit is weighed, within one owner and between owners. Chosen on Docugami's quarterly reports. */
 export const documentFit = {
   /** The fit falls by this factor for each name or number of the query that the document lacks. */
   lackingFactor: 0.45,

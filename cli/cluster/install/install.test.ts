@@ -1,4 +1,4 @@
-/** The host's side runs in a local shell, with a tiny release. `ampmesh bench fleet` installs the real one through sshd. */
+/** The host's side runs in a local shell, with a tiny release. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   mkdirSync,

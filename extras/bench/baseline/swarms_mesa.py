@@ -1,10 +1,9 @@
 """The swarm models of extras/sim/studies, written for Mesa 3.5.
 
-In the form `steps`, every agent acts once per step, in random order and without delays. Schelling's model and the boids
-use Mesa's spaces as its own examples do. No model collects data before its end, which saves Mesa time. The form
-`events` has the timers and delays of the light mode, on Mesa's discrete-event simulator.
+Every agent acts once per step, in random order and without delays. Schelling's model and the boids
+use Mesa's spaces as its own examples do. No model collects data before its end, which saves Mesa time.
 
-Usage: python swarms_mesa.py STUDY FORM AGENTS SEEDS PARAMETERS. The parameters and the output are JSON.
+Usage: python swarms_mesa.py STUDY AGENTS SEEDS PARAMETERS. The parameters and the output are JSON.
 """
 
 import json
@@ -15,7 +14,6 @@ import mesa
 import numpy as np
 from mesa.discrete_space import CellAgent, OrthogonalMooreGrid, OrthogonalVonNeumannGrid
 from mesa.experimental.continuous_space import ContinuousSpace, ContinuousSpaceAgent
-from mesa.experimental.devs.simulator import DEVSimulator
 
 
 class Speaker(mesa.Agent):
@@ -243,98 +241,22 @@ class Sugarscape(mesa.Model):
         return (2 * np.arange(len(wealth)) + 1 - len(wealth)) @ wealth / len(wealth) / wealth.sum()
 
 
-class TimedSpeaker(Speaker):
-    def speak(self) -> None:
-        random, model = self.random, self.model
-        if not self.words:
-            self.words = [self.index]
-        other = random.randrange(len(model.speakers) - 1)
-        hearer = model.speakers[other + (other >= self.index)]
-        model.later(hearer.hear, random.uniform(10, 50), function_args=[self, random.choice(self.words)])
-        model.later(self.speak, random.uniform(500, 1500))
-
-    def hear(self, speaker: "TimedSpeaker", word: int) -> None:
-        if word not in self.words:
-            self.words.append(word)
-            return
-        self.words = [word]
-        self.model.later(speaker.agree, self.random.uniform(10, 50), function_args=[word])
-
-    def agree(self, word: int) -> None:
-        self.words = [word]
-
-
-class TimedModel(mesa.Model):
-    def __init__(self, seed: int) -> None:
-        super().__init__(rng=seed)
-        self.simulator = DEVSimulator()
-        self.simulator.setup(self)
-        self.later = self.simulator.schedule_event_relative
-
-
-class TimedNamingGame(TimedModel):
-    def __init__(self, count: int, seed: int) -> None:
-        super().__init__(seed)
-        self.speakers = [TimedSpeaker(self, index) for index in range(count)]
-        for speaker in self.speakers:
-            self.later(speaker.speak, self.random.uniform(1000, 2500))
-
-    def run_model(self) -> None:
-        while len(first := self.speakers[0].words) != 1 or any(one.words != first for one in self.speakers):
-            self.simulator.run_for(100)
-
-    def result(self) -> float:
-        return self.time
-
-
-class TimedAnt(Ant):
-    def arrive(self) -> None:
-        model = self.model
-        if self.branch is not None:
-            model.later(model.deposit, self.random.uniform(10, 50), function_args=[self.branch])
-        trails = model.evaporate()
-        left, right = (20 + trails[0]) ** 2, (20 + trails[1]) ** 2
-        self.branch = 0 if self.random.random() * (left + right) < left else 1
-        model.later(self.arrive, self.random.uniform(500, 1500))
-
-
-class TimedDoubleBridge(TimedModel):
-    result = DoubleBridge.result
-
-    def __init__(self, count: int, seed: int) -> None:
-        super().__init__(seed)
-        self.trails, self.updated = [0.0, 0.0], 0.0
-        for ant in TimedAnt.create_agents(self, count):
-            self.later(ant.arrive, self.random.uniform(1000, 2500))
-
-    def evaporate(self) -> list[float]:
-        share = 0.5 ** ((self.time - self.updated) / 10_000)
-        self.trails, self.updated = [self.trails[0] * share, self.trails[1] * share], self.time
-        return self.trails
-
-    def deposit(self, branch: int) -> None:
-        self.evaporate()[branch] += 1
-
-    def run_model(self) -> None:
-        self.simulator.run_for(60_600)
-
-
 MODELS = {
-    "naming-game": {"steps": NamingGame, "events": TimedNamingGame},
-    "double-bridge": {"steps": DoubleBridge, "events": TimedDoubleBridge},
-    "schelling": {"steps": Schelling},
-    "boids": {"steps": Boids},
-    "wolf-sheep": {"steps": WolfSheep},
-    "sugarscape": {"steps": Sugarscape},
+    "naming-game": NamingGame,
+    "double-bridge": DoubleBridge,
+    "schelling": Schelling,
+    "boids": Boids,
+    "wolf-sheep": WolfSheep,
+    "sugarscape": Sugarscape,
 }
 
 
 def main() -> None:
-    make, count, seeds = MODELS[sys.argv[1]][sys.argv[2]], int(sys.argv[3]), int(sys.argv[4])
+    make, count, seeds = MODELS[sys.argv[1]], int(sys.argv[2]), int(sys.argv[3])
     start = time.process_time()
     results = []
     for seed in range(1, seeds + 1):
-        model = make(count, seed, **json.loads(sys.argv[5]))
+        model = make(count, seed, **json.loads(sys.argv[4]))
         model.run_model()
         results.append(model.result())
     print(json.dumps({"seconds": time.process_time() - start, "results": results, "version": mesa.__version__}))

@@ -26,14 +26,6 @@ export function readUsage(pids: readonly number[]): Usage {
   return { megabytes: (kibibytes * 1_024) / 1e6, cpuSeconds: readCpuMs(pids) / 1_000 };
 }
 
-/** Includes the descendants that have ended: fields 14 to 17 of proc(5). */
-export function readTreeCpuSeconds(root: number): number {
-  const ticks = listProcessTree(root).flatMap((pid) =>
-    readProc(pid, 'stat').split(') ').at(-1)!.split(' ').slice(11, 15),
-  );
-  return ticks.reduce((sum, one) => sum + Number(one), 0) / 100;
-}
-
 /** Empty if the process has ended. */
 export function readProc(pid: number, file: string): string {
   try {

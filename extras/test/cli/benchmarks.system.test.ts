@@ -7,22 +7,13 @@ import { benches } from '../../bench/index.ts';
 import type { BenchReport } from '../../bench/report.ts';
 
 const command = fileURLToPath(new URL('../../../cli/ampmesh.js', import.meta.url));
-const documents = fileURLToPath(new URL('../../../examples/company/operations', import.meta.url));
 // Two benchmarks measure the embedding model, which other tests turn off.
 const env = { ...process.env, AMPMESH_EMBEDDER: 'auto' };
 
 test.each(Object.keys(benches))('bench %s runs and reports metrics', { timeout: 300_000 }, async (name) => {
   const { stdout } = await promisify(execFile)(
     process.execPath,
-    [
-      command,
-      'bench',
-      name,
-      '--size',
-      'tiny',
-      '--json',
-      ...(name === 'reading' ? ['--data', documents] : []),
-    ],
+    [command, 'bench', name, '--size', 'tiny', '--json'],
     { env },
   );
   const { figures }: BenchReport = JSON.parse(stdout.trim().split('\n').at(-1)!);

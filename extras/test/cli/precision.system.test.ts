@@ -1,9 +1,9 @@
-/** Questions of `bench precision` that once drowned, beside a few look-alikes instead of real repositories. */
+/** Answers without an LLM keep their facts beside sources that only look alike. */
 import { expect, test } from 'vitest';
 import { startSourceMesh } from '../../../test/sources/source-mesh.ts';
-import { readQuestions } from '../../bench/precision/questions.ts';
-import { scoreAnswer } from '../../bench/precision/score-answer.ts';
-import { writeWorld } from '../../bench/precision/write-world.ts';
+import { readQuestions } from './precision/questions.ts';
+import { scoreAnswer } from './precision/score-answer.ts';
+import { writeWorld } from './precision/write-world.ts';
 
 const chosen = /checkout|time clock|store locator|Jinja|ord-99120|lease|projector|lobby screen/;
 

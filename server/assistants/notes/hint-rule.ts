@@ -1,4 +1,4 @@
-/** When a note matches clearly enough for a hint. `ampmesh bench assistants` measures the rule. */
+/** When a note matches clearly enough for a hint. The thresholds were chosen on `test/data/team-memory`. */
 import { countTerms } from '../../../apps/documents/host/search/count-terms.ts';
 
 /** Among many notes, some note always scores well. So the best must lead the second by this much. */

@@ -27,7 +27,7 @@ export interface Snapshot {
 
 /** The earlier snapshots that show which lines are stable. */
 export const pastCount = 3;
-// The numbers were chosen on the tuning cases of `bench incidents`. An edited setting is more often a cause than an error is.
+// The numbers were chosen on 149 Boutique cases of Cloud-OpsBench. An edited setting is more often a cause than an error is.
 const scores = {
   changed: 16,
   failure: 14,

@@ -16,7 +16,7 @@ const factorMin = 3;
 const expectedMin = 3;
 /** A smaller G statistic arises by chance in one of twenty comparisons. */
 const statisticMin = 3.84;
-// The numbers were chosen on the tuning cases of `bench incidents`.
+// The numbers were chosen on 149 Boutique cases of Cloud-OpsBench.
 const bonus = { error: 6, vanished: 1, order: 3 } as const;
 
 const rareLine = { countMax: 2, shareMax: 0.01, scoreMin: 0.5 } as const;

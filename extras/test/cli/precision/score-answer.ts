@@ -1,8 +1,6 @@
 /** Scores the text that a user sees. An item is a quotation with its "Source:" line. */
 import type { Question } from './questions.ts';
 
-export type Score = ReturnType<typeof scoreAnswer>;
-
 export function scoreAnswer({ kind, facts }: Question, text: string) {
   const items = text.match(/^(?:>|```).*?^Source: [^\n]*/gms) ?? [];
   const keys = facts.map(({ key }) => new RegExp(key));
