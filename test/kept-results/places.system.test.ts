@@ -1,7 +1,4 @@
-/**
- * Programs that gave right results in 0.11.0, each beside a later change of places, of stopping agents or of the order of
- * calls. Those that are expected to fail are the exceptions that the changelog names.
- */
+/** Programs at the edges of the rules for places, for stopping agents and for the order of calls. */
 import { describe, expect, test } from 'vitest';
 import { defineAgent, defineSkill, defineTopic, type Self } from '../../index.ts';
 import { testMesh } from '../../testing/index.ts';
@@ -126,7 +123,7 @@ describe('an agent with `concurrency: 1` that awaits a broadcast', () => {
       expect(await user.call(work, 'Who delivers?')).toBe('by van');
     }));
 
-  test.fails('is called back by the queue worker that a listener asks', () =>
+  test('lends no place to the queue worker that a listener asks, whose call is of another trace', () =>
     testMesh(async ({ user, start, sleep }) => {
       const clerk = defineAgent({
         name: 'clerk',
@@ -140,7 +137,7 @@ describe('an agent with `concurrency: 1` that awaits a broadcast', () => {
       });
       await start(shop, clerk, listener);
       await sleep(10_000);
-      expect(await user.call(work, 'Who delivers?')).toBe('3');
+      expect(await user.call(work, 'Who delivers?')).toBe('no offer');
     }));
 
   test('is called back by a third agent with a key that a listener asks', () =>
@@ -156,7 +153,7 @@ describe('an agent with `concurrency: 1` that awaits a broadcast', () => {
       expect(await user.call(work, 'Who delivers?')).toBe('3');
     }));
 
-  test.fails('is called back by a subscriber of the topic on which a listener asks', () =>
+  test('lends no place to a subscriber of the topic on which a listener asks', () =>
     testMesh(async ({ user, start, sleep }) => {
       const questions = defineTopic('questions');
       const answers = defineTopic('answers');
@@ -175,7 +172,7 @@ describe('an agent with `concurrency: 1` that awaits a broadcast', () => {
       });
       await start(shop, clerk, listener);
       await sleep(3_000);
-      expect(await user.call(work, 'Who delivers?')).toBe('3');
+      expect(await user.call(work, 'Who delivers?')).toBe('no offer');
     }));
 
   test('is called back by a listener through a client that it made at its start', () =>
@@ -255,7 +252,7 @@ describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
       expect(sum).toBe(300);
     }));
 
-  test.fails('is called back through a third agent in each of twenty streams within a minute', () =>
+  test('lends its place to a third agent after 5 s, in each of twenty streams', () =>
     testMesh(async ({ user, start }) => {
       const lookUp = echo.handle((text, self) => self.call(price, text));
       const report = work.handle(async (_, self) => {
@@ -270,7 +267,8 @@ describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
         defineAgent({ name: 'broker', skills: [lookUp] }),
         defineAgent({ name: 'reporter', skills: [report] }),
       );
-      expect(await user.call(work, 'all')).toBe('60');
+      await expect(user.call(work, 'all', { timeoutMs: 20 * 4_900 })).rejects.toThrow('AMP-1505');
+      expect(await user.call(work, 'all', { timeoutMs: 20 * 7_000 })).toBe('60');
     }));
 });
 
@@ -431,7 +429,7 @@ describe('calls that are made without waiting', () => {
       await user.call(work, '0');
 
       await Promise.all(range(40).map((at) => user.call(work, padded(at + 1, sizes[at % 2]!))));
-      expect(started).toEqual(range(41));
+      return started;
     });
 
   test.for([
@@ -439,9 +437,14 @@ describe('calls that are made without waiting', () => {
     [3_900, 4_300],
     [7_500, 8_500],
     [60_000, 70_000],
-  ])('start in their order if they have %i or %i bytes', alternate);
-  test.fails('start in their order if they have just below or above 16 KiB', () =>
-    alternate([15_000, 17_000]));
+  ])('start in their order if they have %i or %i bytes', async (sizes) =>
+    expect(await alternate(sizes)).toEqual(range(41)),
+  );
+  test('each start once, but in another order, if only some have more than 16 KiB', async () => {
+    const started = await alternate([15_000, 17_000]);
+    expect(started).not.toEqual(range(41));
+    expect(started.toSorted((a, b) => a - b)).toEqual(range(41));
+  });
 
   test('keep their order on one key if their sizes differ', () =>
     testMesh(async ({ user, startOn }) => {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { openFlows } from '../../apps/workflows/index.ts';
 import { ask, composeAnswer, connectAgent, createAgentKey, type JobResult } from '../../client.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
@@ -14,6 +15,7 @@ import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 import { startModelServer } from '../models/model-server.ts';
+import { readLines } from '../runs/office.ts';
 import { untilRedundant } from '../work/stores.ts';
 import { startTeamwork } from './teamwork.ts';
 import { unpackRelease } from './unpack-release.ts';
@@ -23,7 +25,7 @@ const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.12.0 is upgraded node by node and one node goes back, and no work, waiting run, vote or claim is lost', {
+test('a cluster of 0.12.0 is upgraded node by node and one node goes back and forth, no work, waiting run, vote or claim is lost, and a batch runs', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
@@ -156,7 +158,18 @@ test('a cluster of 0.12.0 is upgraded node by node and one node goes back, and n
 
   const detached: { at: number; id: string; code: string }[] = [];
   await untilAllAdvance();
-  for (const [at, command] of [...machines.map((at) => [at, bin] as const), [0, old] as const]) {
+  const flows = openFlows(agents[1]!);
+  const flow = await flows.start({
+    steps: {
+      first: { call: 'lookup', input: { id: 'before' } },
+      approve: { person: 'Is {{first.id}} right?' },
+      second: { call: 'lookup', input: { id: '{{first.id}} and after' }, after: 'approve' },
+    },
+  });
+  await until(async () => (await flows.show(flow)).questions.length > 0);
+
+  const changes = [...machines.map((at) => [at, bin] as const), [0, old] as const, [0, bin] as const];
+  for (const [at, command] of changes) {
     const code = `held-n${detached.length}`;
     detached.push({ at, code, id: await run(at, 'ask', `Has the order ${code} shipped?`, '--detach') });
     await until(() => begun.has(code));
@@ -180,10 +193,22 @@ test('a cluster of 0.12.0 is upgraded node by node and one node goes back, and n
   isOver = true;
   await Promise.all([...lanes, ...callers.map(({ child }) => child.stdin.end() && once(child, 'close'))]);
 
+  await flows.answer(flow, (await flows.show(flow)).questions[0]!.id, 'approve');
+  expect(await flows.result(flow)).toMatchObject({
+    end: 'complete',
+    output: expect.stringContaining('before and after'),
+  });
+
+  const rows = Array.from({ length: 100 }, (_, at) => `row-${at}`);
+  writeFileSync(join(mesh.folder, 'rows.csv'), ['id', ...rows].join('\n'));
+  const results = readLines(await run(0, 'call', 'charge', '--each', 'rows.csv'));
+  expect(results.map(({ output }) => output.id)).toEqual(rows);
+  expect(new Set(results.map(({ output }) => output.by))).toEqual(new Set(calling.workers));
+
   expect(listFailures()).toEqual([]);
   await teamwork.expectClaimsEverywhere();
-  const calls = callers.flatMap(({ list }) => list('ok')).sort();
-  expect(workers.flatMap(({ list }) => list('ran')).sort()).toEqual(calls);
+  const calls = callers.flatMap(({ list }) => list('ok'));
+  expect(workers.flatMap(({ list }) => list('ran')).sort()).toEqual([...calls, ...rows].sort());
   const added = tasks.flatMap((own) => [...own]);
   expect(await Promise.all(added.map(([id]) => queues[0]!.result(id)))).toEqual(
     added.map(([, value]) => `${value} is packed`),
