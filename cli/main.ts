@@ -102,6 +102,7 @@ function createRoot(): Command {
     `Examples:
   ampmesh up                                  create a mesh, and keep this machine in it
   ampmesh agent new my-agents --typescript    write an agent
+  ampmesh call label --each tickets.csv       run a skill for each row
   ampmesh events --follow                     watch agents bid, claim and vote
   ampmesh sim new my-swarm                    start an experiment
   ampmesh add /var/log                        share logs, documents, a repository or a database

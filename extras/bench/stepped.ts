@@ -3,7 +3,6 @@ import { studentTails } from '../../analysis/distributions.ts';
 import { describe, differenceOf } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { BenchFlags } from './index.ts';
 import {
   atLeast,
   atMost,
@@ -14,6 +13,12 @@ import {
   skippedGoal,
 } from './report.ts';
 import { type MesaRun, runMesa, runSwarm, type SwarmRun } from './swarm-process.ts';
+
+interface SteppedBenchInit {
+  readonly size?: string | undefined;
+  readonly part?: string | undefined;
+  readonly progress?: ((line: string) => void) | undefined;
+}
 
 interface Model {
   /** The name of our scenario file. */

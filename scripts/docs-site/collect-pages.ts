@@ -46,11 +46,11 @@ function toSitePath(source: string): string {
   return `${path.replaceAll('.', '-')}.md`;
 }
 
-/** The site begins with the README's picture, commands and program, which end with its second block of commands. */
+/** The site begins with the README's commands, program and first picture. */
 function readStartPage(root: string): string {
   return readFileSync(join(root, contentsPage), 'utf8').replace(firstScreenMark, () => {
     const readme = readFileSync(join(root, 'README.md'), 'utf8');
-    const [firstScreen] = /^<img [\s\S]+?^```ts\n[\s\S]+?^```sh\n[\s\S]+?^```$/m.exec(readme)!;
+    const [firstScreen] = /^In a clone[\s\S]+?^<img .+/m.exec(readme)!;
     // A heading would become a group of the sidebar.
     return firstScreen.replace('src="docs/', 'src="').replace(/^## (.+)$/m, '**$1**');
   });

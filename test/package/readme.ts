@@ -101,6 +101,10 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await startOllama(first);
   await type(first, take('ampmesh add ollama'), /echo/);
   await type(other, review, /echo read: .*a - b/s, inShop);
+  other.write('changes.csv', 'diff\na - b\nb - a\n');
+  await type(other, `${take('ampmesh call')} && cat reviews.csv`, /echo read: a - b.*echo read: b - a/s);
+  await type(other, take('ampmesh run show'), /2 done.*reviewer/s);
+  await type(other, take('ampmesh run retry'), /2 done/);
   first.write(
     'chat.mjs',
     `import OpenAI from '${import.meta.resolve('openai')}';
