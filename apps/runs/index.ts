@@ -1,7 +1,4 @@
-/**
- * One view of all stored work: batches, durable calls, workflow runs and detached jobs. The command line, the HTTP
- * routes and the web UI all read it. `../workflows/batches/README.md` explains how a batch runs.
- *
+/** One view of all stored work. */
  * @example
  *   const runs = openRuns(agent);
  *   const id = await runs.startBatch('classify', tickets, { budget: { cost: 20 } });

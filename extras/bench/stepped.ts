@@ -79,7 +79,7 @@ const models: Readonly<Record<string, Model>> = {
 /** 5 % over all models together (Bonferroni). */
 const significance = 0.05 / Object.keys(models).length;
 
-export async function runSteppedBench({ size, part, progress }: BenchFlags): Promise<BenchReport> {
+export async function runSteppedBench({ size, part, progress }: SteppedBenchInit): Promise<BenchReport> {
   const isTiny = size === 'tiny';
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];

@@ -129,11 +129,12 @@ test('a retry repeats what was undone or ended the call, and nothing else', () =
     await expect(shop.queue.retry(id)).rejects.toMatchObject({ code: 'AMP-2004' });
   }));
 
-test('a failed call outlasts the others, until it is retried or erased', () =>
+test('a failed call outlasts one without steps, until it is retried or erased', () =>
   testMesh(alone, async (mesh) => {
     const shop = await openShop(mesh, async (_self, act, { key, fencing }) => {
+      if (key === 'fine') return;
       await act(key);
-      if (key !== 'fine' && fencing === 1) throw new Error('broken');
+      if (fencing === 1) throw new Error('broken');
     });
     const ids = await Promise.all(['fine', 'retried', 'erased', 'kept'].map((key) => shop.submit({ key })));
     const listStates = () => Promise.all(ids.map(async (id) => (await shop.readHistory(id))?.state));
@@ -146,7 +147,7 @@ test('a failed call outlasts the others, until it is retried or erased', () =>
     await shop.untilEnded(ids[1]!);
     await shop.asOwner.call('erase', { key: 'erased' });
     expect(await listStates()).toEqual([undefined, 'done', undefined, 'failed: broken']);
-    expect(shop.acts).toHaveLength(4);
+    expect(shop.acts).toHaveLength(3);
   }));
 
 test('a queue’s own retention ends a history, and its steps leave the disk', () => {
