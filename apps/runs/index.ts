@@ -1,4 +1,7 @@
-/** One view of all stored work. */
+/**
+ * One view of all stored work: batches, durable calls, workflow runs and detached jobs. The command line, the HTTP
+ * routes and the web UI all read it. `../workflows/batches/README.md` explains how a batch runs.
+ *
  * @example
  *   const runs = openRuns(agent);
  *   const id = await runs.startBatch('classify', tickets, { budget: { cost: 20 } });
