@@ -24,7 +24,7 @@ export type ShareFlags = Readonly<
       string
     >
   >
-> & { readonly env?: readonly string[] | undefined };
+> & { readonly env?: readonly string[] | undefined; readonly local?: boolean | undefined };
 
 /** The usual addresses of servers that a user may name in a word. */
 const knownServers = new Map([
@@ -60,6 +60,10 @@ export function addModelFlags(command: Command): Command {
     .option(
       '--price <in,out>',
       'price of a million input and output tokens, such as 3,15. Add cacheRead=, cacheWrite=, cacheWriteLong= or reasoning= for those tokens, as in 3,15,cacheRead=0.3',
+    )
+    .option(
+      '--local',
+      'the models run on your own machines, although their server has a key, a price or a public address',
     )
     .option('--window <tokens>', 'context window, for a server that does not state it');
 }
@@ -104,6 +108,7 @@ export async function readModelShare(target: string, flags: ShareFlags) {
     per: flags.per,
     price: readPrice(flags.price),
     window: numberOf(flags.window),
+    hosted: flags.local ? false : undefined,
   });
   const { hostname, port } = new URL(url);
   const host = /^(localhost|[\d.]+|\[.*\])$/.test(hostname) ? `models-${port || 80}` : hostname.slice(0, 56);

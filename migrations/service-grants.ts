@@ -1,6 +1,6 @@
 /**
- * Up to release 0.12.0, a part without a setting had every secret, no budget and no audience. This migration writes that into the
- * state file, so that the part keeps it.
+ * Up to release 0.12.0, a part without a setting had every secret, no budget and no audience, and a key made no server
+ * hosted. This migration writes that into the state file, so that the part keeps it.
  */
 import { existsSync } from 'node:fs';
 import { folderOfAgent } from '../apps/host/agent-home.ts';
@@ -36,6 +36,7 @@ export async function writeOutGrants(): Promise<void> {
 
   // The supervisor stays small without this module.
   const { isHostedModel } = await import('../apps/llm/agent/confine.ts');
+  const wasHosted = (entry: PartEntry) => isHostedEntry(entry, (endpoint) => isHostedModel({ endpoint }));
   const grants = new Map<string, InheritedGrants>();
   await editServiceFile((document, { parts }) => {
     // This field stays, so that a repetition after a crash comes to the same result.
@@ -43,13 +44,17 @@ export async function writeOutGrants(): Promise<void> {
 
     for (const [name, entry] of Object.entries(parts)) {
       const secrets = hadAllSecrets ? listUnnamedSecrets(entry) : [];
-      const budget = isUnlimited(entry, (endpoint) => isHostedModel({ endpoint })) || undefined;
+      const budget =
+        (typeof entry.models === 'string' && (entry.budget ?? 'none') === 'none' && wasHosted(entry)) ||
+        undefined;
+      const isLocal = typeof entry.models === 'string' && entry.key !== undefined && !wasHosted(entry);
       const open = isOpenShare(name, entry) || undefined;
 
       grants.set(name, { secrets, budget, open });
       setPartFields(document, name, {
         ...(secrets.length > 0 && { secrets: [...new Set([...listSecrets(entry), ...secrets])] }),
         ...(budget && { budget: 'none' }),
+        ...(isLocal && { hosted: false }),
         ...(open && { open }),
       });
     }
@@ -63,15 +68,14 @@ function listUnnamedSecrets(entry: PartEntry): readonly string[] {
   return Object.keys(readServiceVariables()).filter((name) => isSecret(name) && !named.includes(name));
 }
 
-function isUnlimited(
-  { models, budget = 'none', hosted, provider, only }: PartEntry,
+function isHostedEntry(
+  { models, hosted, provider, only }: PartEntry,
   isHosted: (url: string) => boolean,
 ): boolean {
-  if (typeof models !== 'string' || budget !== 'none') return false;
   if (typeof hosted === 'boolean') return hosted;
   // A local Ollama passes the models with this tag on to its makers' servers.
   const hasCloudModel = [only ?? []].flat().some((name) => /[:-]cloud$/.test(String(name)));
-  return provider !== undefined || hasCloudModel || isHosted(models);
+  return provider !== undefined || hasCloudModel || isHosted(String(models));
 }
 
 /** A profile states its own audiences, and the owner of an assistant has chosen that of its notes in the home folder. */

@@ -18,7 +18,7 @@ import { note } from '../screen.ts';
 import { readModelShare, readToolShare, type ShareFlags } from '../share-flags.ts';
 
 const commonFlags = ['name', 'with', 'key', 'only', 'env', 'json'];
-const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'window'];
+const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'window', 'local'];
 const toolFlags = ['mcp', 'approve', 'reads', 'timeout'];
 const toFlag = (name: string) => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 

@@ -35,7 +35,9 @@ export async function openChoice(choice: ModelChoice, secrets: Secrets): Promise
   const { window = listed.window, price = listed.price } = choice;
   const { url, name } = choice;
   const server = { url, headers: { ...(key && { authorization: `Bearer ${key}` }), ...headers } };
-  const hosted = choice.hosted ?? (isHostedModel({ endpoint: url }) || (await isRemoteModel(server, name)));
+  // A proxy of a provider has a local address too, but it takes a key.
+  const isHosted = key !== undefined || isHostedModel({ endpoint: url });
+  const hosted = choice.hosted ?? (isHosted || (await isRemoteModel(server, name)));
   return {
     ...choice,
     hosted,
