@@ -41,7 +41,7 @@ export function listUsageGaps({ missing, isCut, isEverybody }: UsageReport): str
       `The calls served by ${missing.join(', ')} are missing: no answer, or a release before 0.13.0.`,
     isCut && `Only the ${usageRowsMax.toLocaleString('en')} dearest rows are shown. Give a later --since.`,
     !isEverybody &&
-      'On other machines, only your own calls are counted. An operator on a trusted machine sees everybody’s.',
+      'Other people’s calls are not counted. An operator on a trusted machine sees everybody’s.',
   ].filter((line) => line !== false);
 }
 

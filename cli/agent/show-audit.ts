@@ -18,6 +18,12 @@ import { createCheckingKeys } from '../../server/verify-vote.ts';
 import { json, note, print, table } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
 
+interface UsageFlags {
+  readonly by: keyof typeof ledgerGroups;
+  readonly json?: boolean;
+}
+
+const ledgerGroups = { name: 'model', work: 'run', asker: 'person', day: 'day' } as const;
 /** Rows of a table; `--json` has all. */
 const shownMax = 50;
 
@@ -91,10 +97,27 @@ async function* readUsage(said: string) {
     note(`The tokens of ${countOf(unknownCount, 'call')} are unknown: cancelled, or not reported.`);
 }
 
-export async function showUsage(
-  said: string,
-  flags: { readonly by: 'name' | 'work' | 'asker' | 'day'; readonly json?: boolean },
-): Promise<void> {
+const hasRunHere = (said: string) =>
+  /\.ya?ml$/i.test(said) ||
+  openUsageLog(said)?.exists() ||
+  [said, `${said}-0`].some((name) => existsSync(folderOfAgent(name)));
+
+/** A deployed agent's own logs end with each replica. The ledgers of the shared models have the calls of all. */
+async function showSharedUsage(agent: string, flags: UsageFlags): Promise<void> {
+  const { readModelUsage, showModelUsage } = await import('../model-usage.ts');
+  const terms = { agent, since: '2000', by: ledgerGroups[flags.by] };
+  const isKnown =
+    listLocalNodes().length > 0 && (await readModelUsage({}, { ...terms, by: 'agent' })).usage.length > 0;
+  // It says that no such agent is known.
+  if (!isKnown) findKeptAgent(agent, { withTools: true });
+
+  await showModelUsage({ ...terms, json: flags.json === true });
+  note(`These are the calls of all replicas of ${agent} to shared models.`);
+}
+
+export async function showUsage(said: string, flags: UsageFlags): Promise<void> {
+  if (!hasRunHere(said)) return showSharedUsage(said, flags);
+
   const sums = new Map<string, Record<'calls' | 'errors' | 'tokens' | 'cost' | 'tookMs', number>>();
   const titles = new Map<string, string>();
   for await (const call of readUsage(said)) {

@@ -6,9 +6,11 @@ import { listDeployments } from '../../apps/deploy/plan/plan.ts';
 import { listHosts, type ShownReplica, type Survey } from '../../apps/deploy/survey.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { ModelUsage, UsageReport } from '../../protocol/models/usage-report.ts';
 import { nameSkill, sumWork } from '../../protocol/work/work-report.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
+import { listUsageGaps, readModelUsage } from '../model-usage.ts';
 import { json, note, print, table } from '../screen.ts';
 import { asDeployer } from './as-deployer.ts';
 import { describeStrandedTasks } from './stranded-tasks.ts';
@@ -35,8 +37,13 @@ export async function showDeployments(flags: NodeChoice): Promise<void> {
   const found = await surveyDeployments(flags);
   const ok = found.problems.length === 0 && found.deployments.every(({ state }) => state !== 'degraded');
   if (!ok) process.exitCode = exitCodes.failure;
-  if (flags.json === true) return print(json({ ok, ...found }));
-  printDeployments(found);
+  const report = found.deployments.length === 0 ? undefined : await readAgentsUsage(flags);
+  const deployed = new Set(found.deployments.flatMap(({ replicas }) => listAgentNames(replicas)));
+  const usage = report?.usage.filter(({ agent = '' }) => deployed.has(agent)) ?? [];
+  if (flags.json === true) return print(json({ ok, ...found, usage }));
+
+  printDeployments(found, usage);
+  if (report !== undefined) for (const line of listUsageGaps(report)) print(`note   ${line}`);
   if (found.deployments.length === 0 && ok) print('Nothing is deployed.');
   if (found.hosts.length === 0) return print('No host answers. "ampmesh deploy invite" admits some.');
   const rows = found.hosts.map(({ machine, pass, labels, deployer }) => [
@@ -48,7 +55,8 @@ export async function showDeployments(flags: NodeChoice): Promise<void> {
   print('', table(['host', 'pass', 'labels', 'deployer'], rows));
 }
 
-export function printDeployments({ deployments, problems }: Survey): void {
+/** @param usage by agent, from the ledgers of the shared models */
+export function printDeployments({ deployments, problems }: Survey, usage: readonly ModelUsage[] = []): void {
   for (const {
     name,
     state,
@@ -77,6 +85,7 @@ export function printDeployments({ deployments, problems }: Survey): void {
     );
     if (rows.length > 0) print(table(['machine', 'version', 'health', 'calls', 'failed', 'crashes'], rows));
     printWork(replicas);
+    printSharedUsage(replicas, usage);
     if (problem !== undefined)
       print(replicas.length === 0 ? problem : `${problem} "ampmesh deploy rollback ${name}" goes back.`);
     if (isOnProbation) print(`Version ${version} is on probation, because too few of its calls have ended.`);
@@ -84,6 +93,32 @@ export function printDeployments({ deployments, problems }: Survey): void {
     for (const one of rejected) print(`Version ${one.version} was rejected. ${one.reason}`);
   }
   for (const problem of problems) print(`note   ${problem}`);
+}
+
+/** A deployer needs no operator's token, and its node may be of an earlier release. */
+async function readAgentsUsage(flags: NodeChoice): Promise<UsageReport | undefined> {
+  try {
+    const report = await readModelUsage(flags, { by: 'agent' });
+    return report.isEverybody ? report : undefined;
+  } catch (error) {
+    if (!(error instanceof AmpError)) throw error;
+    note(`The costs of shared models are not shown: ${error.what}`);
+    return undefined;
+  }
+}
+
+const listAgentNames = (replicas: readonly ShownReplica[]) =>
+  replicas.flatMap(({ names = [] }) => names.flatMap((name) => /^agent (.+)/.exec(name)?.[1] ?? []));
+
+/** The ledgers outlast upgrades, rollbacks and restarts. */
+function printSharedUsage(replicas: readonly ShownReplica[], usage: readonly ModelUsage[]): void {
+  const names = listAgentNames(replicas);
+  const rows = usage
+    .filter(({ agent = '' }) => names.includes(agent))
+    .map(({ agent, calls, inputTokens, outputTokens, cost }) =>
+      [agent, calls, inputTokens + outputTokens, cost === 0 ? '' : cost.toFixed(4)].map(String),
+    );
+  if (rows.length > 0) print(table(['agent', 'calls to shared models this month', 'tokens', 'cost'], rows));
 }
 
 /** Each skill and each agent's LLM calls, summed over the replicas since their latest start. */
@@ -107,7 +142,7 @@ function printWork(replicas: readonly ShownReplica[]): void {
     const sum = (what: 'calls' | 'tokens' | 'cost') => all.reduce((total, one) => total + one[what], 0);
     return [name, sum('calls'), sum('tokens'), sum('cost') === 0 ? '' : sum('cost').toFixed(4)].map(String);
   });
-  if (usage.length > 0) print(table(['agent', 'LLM calls', 'tokens', 'cost'], usage));
+  if (usage.length > 0) print(table(['agent', 'LLM calls since its start', 'tokens', 'cost'], usage));
 
   for (const { machine, state, problem } of replicas)
     if (state === 'running' && problem !== undefined) print(`Latest problem on ${machine}: ${problem}`);

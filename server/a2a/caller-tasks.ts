@@ -5,6 +5,8 @@ import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/er
 import * as z from 'zod';
 import { contentOfParts, partOfFile } from '../../apps/launch/adapters/a2a-parts.ts';
 import { type Agent, type Delivered, makeId, reasonOf } from '../../client/connection/index.ts';
+import { runForPayer } from '../../client/internal.ts';
+import { payerMark, payerOfMessage } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askOptions } from '../../protocol/job/ask-options.ts';
 import { verdicts } from '../../protocol/job/verdict.ts';
@@ -170,7 +172,10 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       if (!isNew) book.setState(id, 'WORKING');
       const content = contentOfParts(message.parts);
       const context = { a2a: { messageId: message.messageId, contextId } };
-      const head = { to, thread: id, content, attachments, context, ttlMs: keptMs };
+      // A Python agent asks through this route, also for the payer of its own request.
+      const payer = payerOfMessage({ ext: message.metadata });
+      const ext = payer && { ext: { [payerMark]: payer.pass } };
+      const head = { to, thread: id, content, attachments, context, ttlMs: keptMs, ...ext };
       async function pass(): Promise<void> {
         const text = typeof content === 'string' ? content : JSON.stringify(content);
         if (to === undefined) {
@@ -183,7 +188,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
             query: text,
             files: [...(earlier?.files ?? []), ...attachments],
           };
-          return void runJob(book.find(id), asked).catch(caller.onProblem);
+          return void runForPayer(payer, () => runJob(book.find(id), asked)).catch(caller.onProblem);
         }
         const turn = needsAward
           ? { content: formatHistory([...task.history, said]), attachments: files }

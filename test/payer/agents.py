@@ -77,6 +77,12 @@ def make_spender() -> Agent:
         ends = await asyncio.gather(*map(agent.llm, lines.split("\n")), return_exceptions=True)
         return " ".join(one.code if isinstance(one, AmpError) else "ok" for one in ends)
 
+    return agent
+
+
+def make_limiter() -> Agent:
+    agent = Agent("python-limiter")
+
     @agent.skill(Skill("python-limit", "Calls a skill under a budget of tokens", read_only=True))
     async def limit(order: str) -> str:
         name, tokens, lines = order.split(": ")
@@ -85,4 +91,4 @@ def make_spender() -> Agent:
     return agent
 
 
-{"poet": make_poet, "desk": make_desk, "spender": make_spender}[sys.argv[1]]().run()
+{"poet": make_poet, "desk": make_desk, "spender": make_spender, "limiter": make_limiter}[sys.argv[1]]().run()

@@ -46,16 +46,15 @@ const kinds: Readonly<Record<string, (name: string) => Promise<() => unknown>>> 
   async typescript(name) {
     const poet = await scene.startAgent(1, {
       name,
-      skills: [
-        skillOf(name).handle((text, self) => self.llm(text)),
-        laterOf(name).handle((text, self) => self.sleep(100).then(() => self.llm(text))),
-      ],
+      skills: [skillOf(name).handle((text, self) => self.llm(text))],
       onStart: (self) => void self.agent.queue<string, string>(name).serve(({ value }) => self.llm(value)),
       onBid: ({ goal }, self) => self.llm(goal).then(() => 0.9),
       onBallot: ({ question }, self) => self.llm(question).then(() => 'yes'),
       onBroadcast: ({ text }, self) => self.llm(text).then(() => undefined),
     });
-    return poet.stop;
+    const later = laterOf(name).handle((text, self) => self.sleep(100).then(() => self.llm(text)));
+    const diarist = await scene.startAgent(1, { name: 'diarist', skills: [later] });
+    return () => Promise.all([poet.stop(), diarist.stop()]);
   },
   python: () => scene.startPython(1, 'poet'),
   async thin(name) {

@@ -12,6 +12,8 @@ from typing import Literal, TypedDict
 from urllib.parse import quote
 
 from ..connection.node import File, Node, media_type_of
+from ..define.scope import read_payer
+from ..protocol.payer import PAYER_MARK
 from ..protocol.wire import AmpError, Content, Message, as_text, new_id
 from .streaming import Listeners, read_events
 
@@ -59,7 +61,8 @@ async def ask(
     for path in map(Path, files):
         raw = base64.b64encode(path.read_bytes()).decode()
         parts.append({"raw": raw, "filename": path.name, "mediaType": media_type_of(path.name)})
-    message = {"messageId": new_id(), "role": "ROLE_USER", "parts": parts, "metadata": options}
+    metadata = {**options, PAYER_MARK: payer.text} if (payer := read_payer()) else options
+    message = {"messageId": new_id(), "role": "ROLE_USER", "parts": parts, "metadata": metadata}
     request = {"message": message, "configuration": {"returnImmediately": True}}
     events = read_events(node, f"{base}/message:stream", {"message": message})
 

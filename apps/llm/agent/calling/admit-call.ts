@@ -36,24 +36,23 @@ export function createAdmitCall(agent: Agent, budget: BudgetAccount, own: OwnBud
   return async (model, context, size) => {
     const { id, signal, thought, payer } = context;
     const demand = model.shared === undefined ? undefined : findDemand(model, size);
-    const { hold, grant, fallShort } = await own.admit({ job: id, demand, signal, thought });
+    const { spare, settle } = budget.reserve(context, size.least);
+    const { hold, grant, fallShort } = await own
+      .admit({ job: id, demand, signal, thought })
+      .catch((error: unknown) => {
+        settle();
+        throw error;
+      });
 
-    try {
-      const { spare, settle } = budget.reserve(context, size.least);
-      return {
-        spare,
-        fallShort,
-        terms: { agent: name, payer, grant },
-        settle(used) {
-          settle(used);
-          void hold.settle(used ?? {});
-        },
-      };
-    } catch (error) {
-      thought?.withdraw();
-      await hold.settle({});
-      throw error;
-    }
+    return {
+      spare,
+      fallShort,
+      terms: { agent: name, payer, grant },
+      settle(used) {
+        settle(used);
+        void hold.settle(used ?? {});
+      },
+    };
   };
 }
 
