@@ -45,7 +45,7 @@ const descriptions: Descriptions = {
   'model.window':
     'Context window, in tokens. The default comes from a built-in catalogue of hosted models or from the server, or else is 8192.',
   'model.hosted':
-    'Whether a third party runs the model. By default, it is hosted unless its URL has `localhost`, a loopback address or a private IP address. Cloud models of Ollama are hosted.',
+    'Whether a third party runs the model. By default, it is hosted if it has a `key`, or if its URL has neither `localhost` nor a loopback or private IP address. Cloud models of Ollama are hosted.',
   'model.tools':
     'Whether the model researches shared documents with tools. By default it does, unless its server says that it cannot.',
   'model.images': 'Whether the model accepts images.',
