@@ -117,7 +117,7 @@ const descriptions: Descriptions = {
   'memory.shared':
     'A list of named texts that the agent shares with the other agents in a space. An example entry is `{ name: style, space: commons, may: read }`.',
   budget:
-    "The agent's spending limits. If you start several instances of the agent, each instance has its own budget.",
+    "The agent's spending limits. If you start several instances of the agent, each instance has its own budget. Deployed replicas share one.",
   'budget.calls': 'Maximum number of LLM calls.',
   'budget.tokens': 'Maximum number of LLM tokens.',
   'budget.cost':

@@ -49,14 +49,14 @@ def make_desk() -> Agent:
 
     @agent.skill(Skill("python-desk", "Serves a customer at the front desk"))
     async def serve(order: str) -> str:
-        way, name, text = order.split(": ")
+        way, name, text, did = order.split(": ")
         poet = Skill(name, DESCRIPTION, read_only=True)
         later = Skill(f"{name}-later", "Keeps a diary", state=State(name))
         ways = {
             "a call": lambda: agent.call(poet, text),
             "a call by mail": lambda: agent.call(poet, text, durable=True),
             "a part": lambda: agent.form_coalition(text, {"poem": poet.with_input(text)}),
-            "a ballot": lambda: agent.decide(text, ["yes", "no"], voters=[name]),
+            "a ballot": lambda: agent.decide(text, ["yes", "no"], voters=[did]),
             "a broadcast": lambda: agent.broadcast(text),
             "a task of a queue": lambda: add_task(name, text),
             "a call with a key": lambda: agent.call(later, text, key="k"),

@@ -1,5 +1,7 @@
 /** Real nodes with two people, and a provider whose log is the oracle. Each prompt begins with the name of its payer. */
+
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import type { StartAgentsInit } from '../../client/define/index.ts';
 import { startThinAgent } from '../../client/thin/index.ts';
@@ -45,9 +47,9 @@ export function usePayerScene() {
       env,
       stdio: ['ignore', 'ignore', 'inherit'],
     });
-    const stop = () => child.kill('SIGKILL');
-    scene.atEnd(stop);
-    return stop;
+    scene.atEnd(() => child.kill('SIGKILL'));
+    // A killed agent would stay in the directory, and get calls by description.
+    return () => child.kill() && once(child, 'exit');
   }
 
   async function readUsage(

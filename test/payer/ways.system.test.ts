@@ -29,7 +29,7 @@ const handlerWays: Readonly<Record<string, Way>> = {
 const ways: Readonly<Record<string, Way>> = {
   ...awaitedWays,
   ...handlerWays,
-  'a ballot': (self, { name }, question) => self.decide({ question, options: ['yes', 'no'], voters: [name] }),
+  'a ballot': (self, { did }, question) => self.decide({ question, options: ['yes', 'no'], voters: [did] }),
   async 'a stored workflow'({ agent }, { skill }, input) {
     const flows = openFlows(agent);
     return flows.result(await flows.start({ steps: { poem: { call: skill.name, input } } }));
@@ -116,7 +116,8 @@ function readLogged(): Record<string, number> {
 
 async function expectOwnBills(desk: string, way: string): Promise<void> {
   const before = readLogged();
-  const order = (name: string) => `${way}: ${worker.name}: ${description} for ${name} ${++orderCount}`;
+  const order = (name: string) =>
+    `${way}: ${worker.name}: ${description} for ${name} ${++orderCount}: ${worker.did}`;
   await Promise.all(users.map((user, at) => user.call(deskOf(desk), order(people[at]!))));
 
   await expect.poll(async () => [await readBilled()]).toEqual([readLogged()]);
@@ -149,9 +150,7 @@ describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
 test('the bills by agent and by run have the same calls', async () => {
   const { usage: byAgent } = await scene.readUsage(1, 'by=agent');
   expect(byAgent.map(({ agent }) => agent).sort()).toEqual(
-    Object.keys(kinds)
-      .map((kind) => `${kind}-poet`)
-      .sort(),
+    ['diarist', ...Object.keys(kinds).map((kind) => `${kind}-poet`)].sort(),
   );
   expect(byAgent.reduce((sum, { calls }) => sum + calls, 0)).toBe(provider.calls.length);
 
