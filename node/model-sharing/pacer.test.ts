@@ -51,7 +51,8 @@ function run(pacer: Pacer, limit: Limit, total: number, statesPause: boolean, st
 
     while (running.length < slotCount && now >= pacer.nextAt) {
       const onRefused = pacer.start(now);
-      const waitMs = limit(now);
+      // A request reaches the provider after up to 10 ms.
+      const waitMs = limit(now + ((now * 7919) % 11));
       if (waitMs === 0 && ++acceptedCount === total) return { ms: now - startAt, refusedCount };
 
       const statedMs = statesPause ? Math.ceil(waitMs / 1_000) * 1_000 : undefined;

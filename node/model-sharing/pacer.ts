@@ -7,17 +7,19 @@
 /** Without `retry-after`, the pause doubles from the first to the second while the server accepts nothing. */
 const [pauseMsMin, pauseMsMax] = [250, 8_000];
 /** After so many calls, or so long without a refusal, the space has halved. */
-const [halvingCalls, halvingMs] = [300, 90_000];
+const [halvingCalls, halvingMs] = [450, 135_000];
 /** After so many halving periods, the limit is forgotten. */
 const forgottenAge = 5;
 /** With fewer accepted calls between two refusals, the space was far too short. */
-const steadyCalls = 20;
+const steadyCalls = 6;
 /** What each refusal adds to the space. */
-const margin = 1.04;
+const margin = 1.03;
 /** One measurement widens the space at most by this factor. */
 const growthMax = 1.5;
 /** A longer time without demand says nothing about the rate. */
 const idleMs = 2_000;
+/** A timer that fires this late does not lower the rate. To make up for more would bunch the calls. */
+const lateMs = 4;
 
 /** The calls from the end of one pause to the end of the next. */
 interface Round {
@@ -48,8 +50,7 @@ export class Pacer {
 
     const round = this.#round;
     const gapMs = this.#gapAt(round, now);
-    // A timer that fires late must not lower the rate.
-    this.nextAt = Math.max(this.nextAt, now - gapMs / 2) + gapMs;
+    this.nextAt = Math.max(this.nextAt, now - Math.min(gapMs / 2, lateMs)) + gapMs;
     round.acceptedCount += 1;
 
     return (at, statedMs) => {

@@ -147,6 +147,23 @@ test('a personal budget limits the payer, and work without a person has only the
   expect(usage[0]!.inputTokens + usage[0]!.outputTokens).toBeLessThanOrEqual(20_000);
 });
 
+test('a pass that is changed or has ended names nobody, so its sender pays', async () => {
+  await share('passes');
+  const { payers } = scene.mesh.nodes[1]!.peer.tokens;
+  const valid = payers.sign({ name: 'dana' }, Date.now());
+  const ended = payers.sign({ name: 'dana' }, Date.now() - 7 * 60_000);
+  const body = { model: 'passes', messages: [{ role: 'user', content: 'Hello' }] };
+
+  for (const pass of [valid, ended, valid.replace('dana', 'fred'), 'nonsense']) {
+    const init = { token: scene.tokens.erik!, headers: { 'x-ampmesh-payer': pass } };
+    await (await scene.call(1, 'POST /v1/chat/completions', body, init)).text();
+  }
+
+  const { usage } = await scene.readUsage(1, 'by=person,model');
+  const rows = usage.filter(({ model }) => model === 'passes').map(({ caller, calls }) => [caller, calls]);
+  expect(Object.fromEntries(rows)).toEqual({ dana: 1, erik: 3 });
+});
+
 test('a model with an audience answers only if the agent and the payer are both in it', async () => {
   const provider = await share('private', { with: ['dana', scene.mesh.nodes[1]!.did] });
   const foreign = defineSkill({ name: 'foreign', description: 'Asks a model', readOnly: true });

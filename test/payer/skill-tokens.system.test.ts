@@ -1,5 +1,9 @@
 /** A token for skills reaches those, and nothing else. */
+
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
+import { certifyReplicas } from '../../client/define/certify-replicas.ts';
 import { connectAgent, defineSkill } from '../../client.ts';
 import { operations } from '../../node/permissions/operations.ts';
 import { until } from '../harness/nodes.ts';
@@ -120,4 +124,41 @@ test.each([
   ],
 ])('the terms %#, which make no sense, are refused', async (terms, why) => {
   expect(JSON.stringify(await create(terms))).toContain(why);
+});
+
+test('`--agents` takes the replicas of an agent as one, also one that starts later', async () => {
+  const { agentUrl, token } = scene.mesh.nodes[0]!;
+  const certify = await certifyReplicas((await scene.connect(0)).mesh);
+  const greet = defineSkill({ name: 'greet', description: 'Greets a guest', readOnly: true });
+  const startDesk = (at: number) =>
+    scene.startAgent(at, { name: 'desk', skills: [greet.handle(() => 'Welcome.')] }, { certify });
+  await Promise.all([0, 0, 1].map(startDesk));
+  const countDesks = async (list: Promise<readonly { readonly name: string }[]>) =>
+    (await list).filter(({ name }) => name === 'desk').length;
+  await until(async () => (await countDesks(scene.operate(0, 'GET /agents'))) === 3);
+
+  const flags = [
+    '--name',
+    'guest',
+    '--agents',
+    'desk',
+    '--until',
+    '1h',
+    '--node',
+    agentUrl,
+    '--token',
+    token,
+  ];
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    'cli/ampmesh.js',
+    'token',
+    'create',
+    ...flags,
+  ]);
+  await startDesk(0);
+
+  const guest = await scene.connect(0, stdout.trim(), 'guest');
+  await expect
+    .poll(async () => (await guest.listAgents()).map(({ name }) => name))
+    .toEqual(Array(4).fill('desk'));
 });

@@ -50,6 +50,15 @@ test('at a URL with bare names, the newest chat model leads, and its window is k
   expect(named.models).toEqual([{ name: 'gpt-5-mini', window: 272_000 }]);
 });
 
+test('a proxy on loopback that takes a key is hosted, unless its owner says otherwise', async () => {
+  using provider = await startProvider('openai');
+  const flags = { key: 'env:OPENAI_API_KEY', only: 'gpt-5-mini' };
+  expect(await add(provider.env, provider.url, flags)).toMatchObject({ isHosted: true, budget: {} });
+
+  const local = await add(provider.env, provider.url, { ...flags, local: true });
+  expect([local.isHosted, local.budget]).toEqual([false, undefined]);
+});
+
 test('the mesh’s own token is not taken for a provider’s key', () => {
   for (const { keyVariables } of hostedProviders.values())
     for (const variable of keyVariables) vi.stubEnv(variable, undefined);
