@@ -17,10 +17,11 @@ export {
   answerTopic,
   decide,
   holdDecision,
+  holdDirectly,
   onBallot,
   type Question,
 } from './decide.ts';
-export type { DecideInit, DecideOutcome, DecideRule } from './decide-types.ts';
+export type { DecideInit, DecideOutcome, DecideRule, DecisionInit } from './decide-types.ts';
 export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
 export { listBallots } from './list-ballots.ts';
 export { reportUndecided } from './report-vote.ts';

@@ -3,10 +3,10 @@ import type { Did } from '../../protocol/brand.ts';
 import { type BallotTopic, generalTopic } from '../../protocol/decisions/index.ts';
 import { thinkingLimits, toAccountAddress } from '../../protocol/models/thinking.ts';
 
-/** In an invitation: the id of a vote that may be held again with another replica. */
+/** Marks the id of a vote, which may be held again with another replica. */
 export const voteMark = 'amp/vote';
 
-/** Carries that id in the ballot, because a kept space has one invitation for many votes. */
+/** Carries that id in the ballot. */
 export const topicOfVote = (id: string) => ({ ...generalTopic, item: `${voteMark} ${id}` });
 
 interface Asked {
@@ -21,8 +21,10 @@ export function readVoteBounds({ topic, from, requester = from, deadlineAt }: As
   const [mark, id] = topic.item?.split(' ') ?? [];
   if (mark !== voteMark || id === undefined) return { account: undefined, deadlineAt };
 
+  // A round with another replica can follow the deadline, and then needs this handler's result.
+  const twoRoundsMs = 2 * (deadlineAt - Date.now());
   return {
     account: toAccountAddress(requester, id),
-    deadlineAt: Math.max(deadlineAt, Date.now() + thinkingLimits.totalMs),
+    deadlineAt: Date.now() + Math.max(twoRoundsMs, thinkingLimits.totalMs),
   };
 }

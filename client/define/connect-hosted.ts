@@ -22,7 +22,7 @@ export interface Hosting extends Pick<ThinHost, 'node' | 'transport'>, Pick<Skil
 const needsDid = ({ capability }: CapabilityAnnouncement) => capability?.startsWith('amp:tool:') === true;
 
 export async function connectHosted(
-  terms: Pick<AgentInit, 'name' | 'graph' | 'threshold'>,
+  terms: Pick<AgentInit, 'name' | 'graph' | 'threshold' | 'takesDirectVotes'>,
   listCapabilities: (did: string) => readonly CapabilityAnnouncement[],
   { node, transport, resume, onJoined }: Hosting,
 ): Promise<Agent> {

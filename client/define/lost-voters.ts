@@ -3,14 +3,8 @@
  * instance in its place. The other voters repeat their ballots, and only the last round counts.
  */
 import type { Did } from '../../protocol/brand.ts';
-import {
-  type AttachedAgent,
-  type DeliveredOf,
-  listServing,
-  sleep,
-  watchIfSlow,
-} from '../connection/index.ts';
-import { type Question, readVoteBounds, topicOfVote, voteMark } from '../decisions/index.ts';
+import { type AttachedAgent, listServing, sleep, watchIfSlow } from '../connection/index.ts';
+import { type Question, voteMark } from '../decisions/index.ts';
 import type { Caller } from './call-skills.ts';
 import { readSurely } from './reconnect.ts';
 import { MachineLoads, type Voter } from './vote-machines.ts';
@@ -25,6 +19,8 @@ export interface Round {
   /** The instances that were replaced before. */
   readonly lost: ReadonlySet<Did>;
 }
+
+export const hasReplicas = ({ voters }: Round) => voters.some(({ identity }) => identity !== undefined);
 
 /** No event announces a new instance, so a voter that is lost has its substitute sought this often. */
 const pollMs = 1_000;
@@ -95,25 +91,12 @@ const isAnswering = ({ isOnline, verdict }: AttachedAgent) => isOnline && verdic
 
 /** Lets a voter's handler run once for all rounds of a vote. */
 export class CastBallots<Choice> {
-  readonly #votes = new Map<string | undefined, string>();
   readonly #choices = new Map<string, Choice>();
 
-  noteInvitation({ space, ext }: DeliveredOf<'invite'>): void {
-    if (typeof ext?.[voteMark] === 'string') remember(this.#votes, space, topicOfVote(ext[voteMark]).item);
-  }
+  castOnce({ from, question, options, rule, topic }: Question, choose: () => Choice): Choice {
+    if (!topic.item?.startsWith(voteMark)) return choose();
 
-  /** A round with another replica can follow the deadline, and then needs this handler's result. */
-  boundsOf(question: Question) {
-    const { account, deadlineAt } = readVoteBounds(question);
-    const nextRoundMs = this.#votes.has(question.space) ? question.deadlineAt - Date.now() : 0;
-    return { account, deadlineAt: Math.max(deadlineAt, question.deadlineAt + nextRoundMs) };
-  }
-
-  castOnce({ space, from, question, options, rule, topic }: Question, choose: () => Choice): Choice {
-    const vote = topic.item?.startsWith(voteMark) ? topic.item : this.#votes.get(space);
-    if (vote === undefined) return choose();
-
-    const key = JSON.stringify([vote, from, question, options, rule]);
+    const key = JSON.stringify([topic.item, from, question, options, rule]);
     if (!this.#choices.has(key)) remember(this.#choices, key, choose());
     return this.#choices.get(key)!;
   }

@@ -94,13 +94,19 @@ export function gateAgent(
 
     const refusal = writeRefusal(message, decision.reason);
     if (refusal !== undefined) peer.agents.receive(agent, JSON.stringify(refusal));
-    if (mailId === undefined) return;
-    peer.agents.acknowledge(agent, [mailId], 'processed');
+    if (mailId !== undefined) peer.agents.acknowledge(agent, [mailId], 'processed');
+    else if (message.type === 'ballot') peer.decisions.noteRefused(message.decision!, agent.did);
+    else return;
     log.noteMessage(agent, message.from, message, true);
   }
 
   return (text, mailId) => {
-    const message: Incoming = JSON.parse(text);
+    const frame = JSON.parse(text);
+    // The question of a vote without a space comes as an event.
+    const isQuestion =
+      frame.type === 'event' && frame.subscription?.startsWith('decision:') && frame.event.kind === 'asked';
+    const message: Incoming =
+      isQuestion && frame.event.ballot.from !== agent.did ? frame.event.ballot : frame;
     const line = message.space ?? message.from;
     if (!isRequest(message) && !lines.has(line)) return send(text, mailId);
 

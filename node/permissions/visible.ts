@@ -10,6 +10,8 @@ export interface Viewer {
   readonly agent?: Did | undefined;
   /** Whether the agent is a member of the given space. */
   readonly isMember: (space: string) => boolean;
+  /** Whether the agent is the requester or a voter of the given vote. */
+  readonly takesPart?: (vote: string) => boolean;
 }
 
 /**
@@ -117,7 +119,10 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
     case 'workers':
       return isNamed || maySeeRequests(viewer.access);
     case 'space':
-      return typeof event.space === 'string' && isInSpace(viewer, event.space);
+      if (typeof event.space !== 'string') return false;
+      // A vote without a space names its own id.
+      if (event.space === event.decision) return viewer.takesPart?.(event.space) === true;
+      return isInSpace(viewer, event.space);
     case 'named':
       return isNamed;
     case 'audience':

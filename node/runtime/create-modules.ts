@@ -108,7 +108,7 @@ export function createModules(components: MeshPeerComponents, init: MeshPeerInit
   });
   const mayWitness = (node: string) => tokens.identities.mayMachine(node, 'store');
   const deciding = new DecisionsModule(
-    { core, presence, spaces, mayWitness, speaker: above, heldListener: above },
+    { core, presence, spaces, tokens, mayWitness, speaker: above, heldListener: above },
     init,
   );
   const keeping = new ReplicationModule(core, tokens, { ...init, listLabels: () => roster.own.labels });

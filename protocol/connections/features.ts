@@ -1,4 +1,5 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
+import { directVotesFeature } from '../decisions/terms.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
 
@@ -56,6 +57,7 @@ const features = [
 
 export const listFeatures = (embedder = 'builtin') => [
   ...features,
+  directVotesFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];

@@ -8,8 +8,7 @@ from fakes import make_connection, raises_code, with_fake_clock
 
 from ampmesh import Decision
 from ampmesh.decisions.hold_vote import Vote, hold_vote
-from ampmesh.decisions.vote_spaces import NO_ANSWER, TERMS_FEATURE, Series, VoteSpace
-from ampmesh.decisions.votes import Rule
+from ampmesh.decisions.votes import DIRECT_VOTES_FEATURE, Rule
 from ampmesh.define.directory import Peer
 from ampmesh.protocol.environment import read_environment
 from ampmesh.protocol.wire import Message
@@ -18,19 +17,18 @@ VOTERS = [Peer("a", "ada", identity="team"), Peer("b", "bo"), Peer("c", "cy")]
 
 
 async def decide(rule: Rule, weights: list[int], choices: dict[str, list[str]]) -> tuple[Decision, Message]:
-    """Voters without a choice do not join, and the node finds "yes". Returns the result and the request."""
-    connection = make_connection("ratings", TERMS_FEATURE)
+    """Voters without a choice are not reached, and the node finds "yes". Returns the result and the request."""
+    connection = make_connection(DIRECT_VOTES_FEATURE)
     connection.listeners = set()
     connection.request.side_effect = lambda what, **_: {"items": weights if what == "experience" else []}
     ballots = [{"voter": did, "choice": choice} for did, choice in choices.items()]
     certificate = {"decision": {"voters": [{"did": did} for did in choices]}, "ballots": ballots}
-    connection.decision = AsyncMock(return_value={"outcome": "yes", "certificate": certificate})
+    absent = [one.did for one in VOTERS if one.did not in choices]
+    decided = {"kind": "decided", "outcome": "yes", "certificate": certificate, "absent": absent}
+    connection.decision = AsyncMock(return_value=decided)
 
-    absent = {one.did: NO_ANSWER for one in VOTERS if one.did not in choices}
-    space = VoteSpace(connection, Series(), None, absent)
-    spaces = Mock(connection=connection, enter=AsyncMock(return_value=space))
     vote = Vote("Ship it?", ["no", "yes"], rule, 0.5, 1, True, False, Mock(id="vote"), "triage")
-    return await hold_vote(spaces, vote, VOTERS), connection.decision.call_args.args[0]
+    return await hold_vote(connection, vote, VOTERS), connection.decision.call_args.args[0]
 
 
 @pytest.mark.parametrize(("rule", "counted_as"), [("majority", "weighted"), ("ranked", "ranked")])

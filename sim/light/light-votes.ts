@@ -38,6 +38,7 @@ export class LightVotes {
     const { dids, kernel } = this.#world;
     const { decision, space, question, options, rule, deadlineAt } = asked;
     if (rule === 'byzantine' || asked.escalate === true) throw needsFullMode('BFT consensus or escalation');
+    if (space === undefined) throw needsFullMode('a vote without a space');
     if (asked.invited !== undefined || asked.keepSpace) throw needsFullMode('`invited` or `keepSpace`');
     const voters = asked.voters?.map((did) => this.#world.indexOf(did as Did)) ?? [...members];
     if (!Object.hasOwn(recordRules, rule)) return invalid(`There is no rule "${rule}".`, 'rule');

@@ -13,7 +13,6 @@ import {
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { batchSeparator } from '../../protocol/connections/batch-frame.ts';
-import { listFeatures } from '../../protocol/connections/features.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';
 import type { Checked, Refusal } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -134,7 +133,7 @@ export class VirtualSession {
         hosted,
         resume,
         seq,
-        features: listFeatures(),
+        features: peer.features,
       }),
     );
     const { capabilities, threshold, features } = this.#join;

@@ -13,6 +13,12 @@ const invite = { type: 'invite' };
 const ofJob = { [ballotTopicMark]: { kind: 'job' } };
 const ofSeries = { ...ofJob, [voteTermsMark]: { isSpaceKept: true } };
 const ballot = (decision: string, ext = {}) => ({ type: 'ballot', decision, ext });
+const asked = (decision: string, at: number, from = owner) => ({
+  type: 'event',
+  subscription: `decision:${decision}`,
+  event: { kind: 'asked', ballot: { ...ballot(decision, ofJob), id: idOf(at), from, space: idOf(at) } },
+});
+const noteRefused = vi.fn();
 
 /** Sends the messages in one space, and counts those that reach the agent. */
 async function countPassed(daily: number, messages: readonly object[]): Promise<number> {
@@ -24,8 +30,15 @@ async function countPassed(daily: number, messages: readonly object[]): Promise<
   };
   const send = gateAgent(
     partial({
-      peer: { spaces: { machine }, agents: { receive: vi.fn() }, local: new Map(), nowMs: () => 0 },
+      peer: {
+        spaces: { machine },
+        agents: { receive: vi.fn() },
+        decisions: { noteRefused },
+        local: new Map(),
+        nowMs: () => 0,
+      },
       store: createSimDisk().open(),
+      log: { noteMessage: vi.fn() },
       senders: { identify: async () => ({ person: 'ben' }) },
     }),
     localAgent(2),
@@ -59,4 +72,10 @@ test.for([
 
 test('a refused vote is also refused when it is repeated', async () => {
   expect(await countPassed(1, [invite, ballot('a'), ballot('b'), ballot('b')])).toBe(2);
+});
+
+test('each vote without a space costs one, except the agent’s own, and the node learns of a refusal', async () => {
+  const own = asked('own', 52, localAgent(2).did);
+  expect(await countPassed(2, [asked('a', 50), asked('b', 51), own, asked('c', 53)])).toBe(3);
+  expect(noteRefused).toHaveBeenLastCalledWith('c', localAgent(2).did);
 });

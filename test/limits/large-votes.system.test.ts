@@ -15,14 +15,24 @@ function startVoters(mesh: LargeMesh, count: number, waitMsOf = (_at: number) =>
   );
 }
 
-test.for([33, 34])(
-  'on %i nodes, every ballot of a unanimous vote counts, also with a long question',
-  (nodes) =>
-    onLargeMesh({ nodes }, async (mesh) => {
-      const voters = await startVoters(mesh, nodes);
+/** One such voter makes the vote use a space. */
+const startReader = (mesh: LargeMesh) =>
+  mesh.start([{ name: 'reader', onBallot: () => 'yes', onMessage: () => undefined }]);
 
-      // After two votes, the voters share a kept space.
-      for (const question of ['Go?', 'Go?', 'Go?', 'x'.repeat(56_000), chinese(45_000)]) {
+test.for([
+  [33, 'with'],
+  [34, 'with'],
+  [34, 'without'],
+] as const)(
+  'on %i nodes %s a space, every ballot of a unanimous vote counts, also with a long question',
+  ([nodes, space]) =>
+    onLargeMesh({ nodes }, async (mesh) => {
+      const voters = [
+        ...(await startVoters(mesh, nodes)),
+        ...(space === 'with' ? await startReader(mesh) : []),
+      ];
+
+      for (const question of ['Go?', 'x'.repeat(56_000), chinese(45_000)]) {
         const result = await mesh.user.decide({ ...asked, question, voters, rule: 'unanimity' });
         expect(result).toMatchObject({ outcome: 'yes', missing: [] });
       }
@@ -31,7 +41,7 @@ test.for([33, 34])(
 
 test('lost lists of members delay the opening of a vote, and lose no ballot', () =>
   onLargeMesh({ nodes: 34 }, async (mesh) => {
-    const voters = await startVoters(mesh, 40);
+    const voters = [...(await startVoters(mesh, 40)), ...(await startReader(mesh))];
 
     mesh.traffic.lostKind = 'space/members';
     const voting = mesh.user.decide({ ...asked, voters, rule: 'unanimity' });

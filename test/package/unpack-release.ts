@@ -1,10 +1,13 @@
 /** The source of an earlier release, with the libraries that it needs. */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type * as Client from '../../client.ts';
 import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
+import { listFeatures } from '../../protocol/connections/features.ts';
 import { oldestRelease } from '../../protocol/connections/releases.ts';
+import { directVotesFeature } from '../../protocol/decisions/index.ts';
 
 const commits = {
   '0.1.0': '0c10ee5',
@@ -63,6 +66,7 @@ export async function importPeer(release: Release): Promise<typeof createMeshPee
     const peer = module.createMeshPeer({ ...components, graphHost }, init);
     // The simulator calls this, and releases before 0.11.0 lack it.
     peer.agents.admitJoin ??= () => ({ ok: true });
+    peer.features ??= listFeatures().filter((one) => one !== directVotesFeature);
     return peer;
   };
 }

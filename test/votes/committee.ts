@@ -83,7 +83,7 @@ async function startCommittee(
   }
 
   const chair = await start(0, { name: 'chair' }, false, chairClient);
-  const voters = await Promise.all(ballots.split(' ').map(startVoter));
+  const voters = await Promise.all(ballots.split(' ').filter(Boolean).map(startVoter));
   await pause(3_000);
 
   async function vote(init: Partial<VoteInit<string>> = {}) {

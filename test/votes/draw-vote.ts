@@ -76,7 +76,7 @@ export function drawScene(seed: number, defaultMs = 30_000) {
     return { rule, options, voters, machinesMin, tieBreak: random.chance(0.5) };
   }
 
-  // After two earlier votes, the voters share a kept space.
+  // After an earlier vote, the requester's node knows that the voters need no space.
   const earlierRules = pick([
     [],
     ['majority', 'majority'],

@@ -1,11 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import * as current from '../../client.ts';
-import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { attachPartRule, type RequestRow } from '../../protocol/privacy/index.ts';
 import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
-import { pause } from '../liveness/scene.ts';
 import { importClient } from '../package/unpack-release.ts';
-import { inCommittee } from './committee.ts';
 
 const clients = { current, '0.12.0': await importClient('0.12.0') };
 const options = ['yes', 'no'];
@@ -67,24 +64,10 @@ test.for([
   }
 
   for (let count = 0; count < 19; count++) expect(await vote('approve', 60_000)).toBe('yes');
-  expect(await vote('deny', 3_000)).toBe(gate === 'accept' ? 'undecided' : 'AMP-1860');
+  // A client of 0.12.0 sends no invitations for a repeated vote.
+  const withoutInvitation = gate === 'accept' ? 'undecided' : 'AMP-1860';
+  expect(await vote('deny', 3_000)).toBe(release === 'current' ? 'AMP-1857' : withoutInvitation);
   expect(approvals.list()).toHaveLength(20);
-});
-
-test.for(['invite', 'accept'])('the gate %s holds the next vote when it is set during a series', (gate) => {
-  const gates: string[] = [];
-  const createPeer: typeof createMeshPeer = (ports, init) => createMeshPeer(ports, { ...init, gates });
-  return inCommittee('yes', { nodes: 1, createPeer }, async ({ vote, peers }) => {
-    for (let count = 0; count < 3; count++) await vote();
-    gates.push(gate);
-
-    const voting = vote();
-    await pause(10_000);
-    const [held, ...others] = peers[0]!.approvals.list();
-    expect([held?.opinions, others]).toMatchObject([{ action: gate, question: 'Restart?' }, []]);
-    peers[0]!.approvals.answer(held!.id, { verdict: 'approve' });
-    expect(await voting).toMatchObject({ outcome: 'yes', seconds: 10 });
-  });
 });
 
 test.for([

@@ -1,4 +1,4 @@
-/** The gates `invite` and `accept` hold the votes of a series, which have no invitations. */
+/** The gates `invite` and `accept` hold the votes that have no invitations. */
 import { expect, test, vi } from 'vitest';
 import { createApprovalService } from '../../node/runtime/decisions/approval-service.ts';
 import { voteTermsMark } from '../../protocol/decisions/index.ts';
@@ -39,6 +39,12 @@ function openGate(gate: string, entries: object[] = [{ type: 'invite' }, first])
 
 test.for([
   ['accept', 'holds a further ballot', next, true],
+  [
+    'accept',
+    'holds a ballot without a space',
+    { ...first, ext: { [voteTermsMark]: { isDirect: true } } },
+    true,
+  ],
   ['accept', 'passes the first ballot', first, false],
   ['accept', 'passes the requester’s own ballot', { ...next, from: standInDid(2) }, false],
   ['accept', 'passes a ballot outside a series', { ...next, ext: {} }, false],

@@ -4,7 +4,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import type { DecideRule } from '../../client/decisions/index.ts';
 import { replaceVoters } from '../../client/define/lost-voters.ts';
 import { judgeMachines, spreadVoters, type Voter } from '../../client/define/vote-machines.ts';
-import { VoteSpaces } from '../../client/define/vote-spaces.ts';
+import { survivesLoss } from '../../node/runtime/decisions/voter-consents.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { partial } from '../harness/partial.ts';
 
@@ -115,26 +115,11 @@ test('a ballot from an unknown machine may be from any, and no ballots cause no 
   expect(await judge([])).toEqual({ machineCount: 0, toleratedFaults: 0 });
 });
 
-test.for<[string, boolean, boolean]>([
-  ['a1 b2', false, true],
-  ['a1 b2?', false, false],
-  ['a1 b2!', false, false],
-  ['a0 b0', true, true],
-  ['a0 b1 c2', true, false],
-  ['a0 b1 c2 d3', true, true],
-  ['a0 b1 c2 d3 e3', true, false],
-])('the voters %s (BFT: %s) may skip invitations: %s', async ([text, isBft, expected]) => {
-  const { agent, dids } = list(text);
-  expect((await VoteSpaces.of(agent).locate(dids, isBft)) !== undefined).toBe(expected);
-});
-
-test('up to 16 voters keep their space in any order, until one attaches again', async () => {
-  const { agent, dids, listed } = list([...'abcdefghijklmnopq'].join(' '));
-  const locate = (count = 16) => VoteSpaces.of(agent).locate(dids.slice(0, count), false);
-  const before = await locate();
-  listed.reverse();
-  expect([await locate(), await locate(17)]).toEqual([before, undefined]);
-
-  listed[1]!.expiresAt += 1;
-  expect(await locate()).not.toBe(before);
+test.for([
+  ['a0 b0', false],
+  ['a0 b1 c2', false],
+  ['a0 b1 c2 d3', true],
+  ['a0 b1 c2 d3 e3', false],
+] as const)('a BFT vote of %s survives the loss of any machine: %s', ([text, expected]) => {
+  expect(survivesLoss(partial(list(text).listed))).toBe(expected);
 });

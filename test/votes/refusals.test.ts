@@ -7,7 +7,7 @@ import {
   type OpenedDecision,
   type Opening,
 } from '../../node/runtime/decisions/decision-opening.ts';
-import type { SpaceId } from '../../protocol/brand.ts';
+import { decisionBucket } from '../../node/runtime/decisions/index.ts';
 import { findCount, findKeyProof, voteTermsMark } from '../../protocol/decisions/index.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
@@ -17,15 +17,15 @@ const otherId = '01890a5d-ac96-774b-bcce-b302099a8057';
 const otherSig = 'A'.repeat(86);
 
 function holdVotes() {
-  return inCommittee('yes yes no no', {}, async ({ vote, world, peers, chair, voters, start }) => {
+  return inCommittee('yes yes no no', {}, async ({ vote, world, chair, voters, start }) => {
     const { certificate: agreement } = await vote({ rule: 'byzantine' });
     const other = findCount((await vote({ rule: 'byzantine' })).certificate)!;
     const certificate = findCount((await vote({ tieBreak: true })).certificate)!;
     const stranger = (await start(0, { name: 'stranger' })).did;
 
     const count = findCount(agreement)!;
-    const entries = peers[0]!.spaces.envelopes(count.decision.space as SpaceId);
-    const opening = entries.find((entry) => entry.type === 'ballot')!.record as Opening;
+    const saved = world.places[0]!.store!.get(decisionBucket, count.decision.id);
+    const opening: Opening = JSON.parse(JSON.parse(String(saved)).text).record;
 
     const keys = world.agentKeys;
     const dids = voters.map(({ did }) => did);

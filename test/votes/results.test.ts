@@ -1,6 +1,5 @@
 /** What `decide` of a defined agent refuses and reports. */
 import { expect, test } from 'vitest';
-import { findCount } from '../../protocol/decisions/index.ts';
 import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { pause } from '../liveness/scene.ts';
 import { inCommittee } from './committee.ts';
@@ -79,22 +78,3 @@ test.for([0, 2])('after %i votes, the next fails if half of its voters are gone'
     expect(await vote().catch(({ code }) => code)).toBe('AMP-1857');
   }),
 );
-
-test('votes share a space for two minutes after the last, unless a ballot was missing', () =>
-  inCommittee('yes yes@2', { nodes: 1 }, async ({ vote, voters }) => {
-    const spaces: unknown[] = [];
-    const steps = [
-      [0, 9],
-      [0, 9],
-      [110, 9],
-      [110, 1],
-      [0, 9],
-      [120, 9],
-    ] as const;
-    for (const [idleSeconds, seconds] of steps) {
-      await pause(1_000 * idleSeconds);
-      const { certificate } = await vote({ voters: voters.reverse(), timeoutMs: 1_000 * seconds });
-      spaces.push(findCount(certificate)!.decision.space);
-    }
-    expect(spaces.map((space) => spaces.indexOf(space))).toEqual([0, 1, 1, 1, 4, 5]);
-  }));

@@ -5,12 +5,14 @@ import type { PeerCore } from '../core/index.ts';
 import { type LocalAgents, livenessTickMs, type NodeLiveness, sendDecisionEvent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import { ballotsCloseAtOf, type KnownDecision, listValidBallots } from './decision-store.ts';
+import type { DirectVotes } from './direct-votes.ts';
 
 export interface ClosingWatchComponents {
   readonly core: PeerCore;
   readonly local: LocalAgents;
   readonly liveness: NodeLiveness;
   readonly spaces: SpaceService;
+  readonly direct: DirectVotes;
   readonly nodeOf: (agent: Did) => NodeId | undefined;
   readonly onClosed: (known: KnownDecision, vote: OpenVote) => void;
 }
@@ -18,7 +20,7 @@ export interface ClosingWatchComponents {
 /** This watch and the liveness service count silence in ticks of their own. */
 const tickSlackMs = 2 * livenessTickMs;
 
-/** In a kept space, a machine has as long to answer as it would have for an invitation. */
+/** Without invitations, a machine has as long to answer as it would have for an invitation. */
 const answerMs = 3_000;
 
 export class ClosingWatch {
@@ -26,7 +28,7 @@ export class ClosingWatch {
   readonly #known: KnownDecision;
   /** By voter: the node that holds its key. */
   readonly #machines: ReadonlyMap<string, NodeId | undefined>;
-  /** In a kept space: the nodes that may have been silent since the vote opened. */
+  /** Without invitations: the nodes that may have been silent since the vote opened. */
   readonly #unheard: Set<NodeId | undefined>;
   /** It is counted in ticks, so that a pause of this process makes no voter late. */
   #openMs = 0;
@@ -35,15 +37,14 @@ export class ClosingWatch {
   #isOver = false;
 
   constructor(parts: ClosingWatchComponents, known: KnownDecision) {
-    const { decision, opening, terms } = known.opened;
-    const attached = new Map(opening.attachments.map(({ agent, node }) => [agent, node as NodeId]));
+    const { decision, keyHolders, terms } = known.opened;
 
     this.#parts = parts;
     this.#known = known;
     this.#machines = new Map(
-      decision.voters.map(({ did }) => [did, attached.get(did) ?? parts.nodeOf(did as Did)]),
+      decision.voters.map(({ did }) => [did, keyHolders.get(did) ?? parts.nodeOf(did as Did)]),
     );
-    this.#unheard = new Set(terms.isSpaceKept ? this.#machines.values() : []);
+    this.#unheard = new Set(terms.isDirect || terms.isSpaceKept ? this.#machines.values() : []);
   }
 
   start(): void {
@@ -130,17 +131,22 @@ export class ClosingWatch {
   }
 
   #listMissing(): readonly MissingVoter[] {
-    const { core, spaces } = this.#parts;
-    const { decision, invited } = this.#known.opened;
+    const { core, spaces, direct } = this.#parts;
+    const { decision, invited, terms } = this.#known.opened;
 
     return decision.voters
       .filter(({ did }) => !this.#known.ballots.has(did as Did))
-      .map(({ did }) => {
+      .map(({ did }): MissingVoter => {
         const node = this.#machines.get(did);
+        const travelMs = core.travelMs(node);
+        if (terms.isDirect && direct.hasMoved(this.#known, did))
+          return { did, state: 'down', isReached: false, travelMs };
+
         const state = this.#stateOf(node);
         const hasJoined = !invited.has(did) || spaces.machine.isMember(decision.space as SpaceId, did as Did);
-        const wasNeverHeard = state !== 'alive' && this.#unheard.has(node) && this.#openMs >= answerMs;
-        return { did, state, isReached: hasJoined && !wasNeverHeard, travelMs: core.travelMs(node) };
+        const wasNeverHeard = state !== 'alive' && this.#unheard.has(node);
+        const isSilent = this.#openMs >= answerMs && (wasNeverHeard || direct.isUnasked(this.#known, did));
+        return { did, state, isReached: hasJoined && !isSilent, travelMs };
       });
   }
 

@@ -32,12 +32,14 @@ export function findGate(
 }
 
 /**
- * Whether this message opens a further vote in a space that is kept for a series. Only the first vote there has
- * invitations, so the gates `invite` and `accept` must hold the others themselves.
+ * Whether this message opens a vote without invitations, which the gates `invite` and `accept` must then hold themselves.
+ * That is a vote without a space, or a further one in a space that a client of 0.12.0 keeps.
  */
 export function skipsInvitations(envelope: Envelope, listEntries: ListEntries): boolean {
   if (envelope.type !== 'ballot' || envelope.space === undefined) return false;
-  if (Object(envelope.ext?.[voteTermsMark]).isSpaceKept !== true) return false;
+  const { isDirect, isSpaceKept } = Object(envelope.ext?.[voteTermsMark]);
+  if (isDirect === true) return true;
+  if (isSpaceKept !== true) return false;
 
   const first = listEntries(envelope.space).find((entry) => entry.type === 'ballot');
   return first !== undefined && first.decision !== envelope.decision;

@@ -1,4 +1,4 @@
-/** Dissolves a space that was kept for further votes, once none has followed. Its requester may be gone by then. */
+/** Dissolves a space that a client of 0.12.0 has kept for further votes, once none has followed. */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { keptSpaceMs } from '../../../protocol/decisions/index.ts';
 import type { PeerCore } from '../core/index.ts';

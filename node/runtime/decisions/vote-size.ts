@@ -1,9 +1,10 @@
-/** Checks that the opening of a vote fits a message, and that the count of a BFT vote fits a proposal. */
+/** Checks that the opening and the outcome of a vote fit a message, and that the count of a BFT vote fits a proposal. */
 import { valueLengthMax } from '../../../protocol/consensus/index.ts';
 import type { BallotCertificate } from '../../../protocol/decisions/index.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
 import { checkJson, type JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { fitsMessage } from '../../../protocol/long-content/index.ts';
 import type { Opening } from './decision-opening.ts';
 
 /** A ballot without its choice, as JSON. */
@@ -41,3 +42,13 @@ export function fitsProposal(count: BallotCertificate): boolean {
 
 /** A packet may have ten times this many keys and items. The rest is left for the certificates around the count. */
 const countSizes = { stringLengthMax: limits.stringLengthMax, keyCountMax: limits.jsonKeyCountMax - 20 };
+
+/** Leaves room for the envelope around a certificate. */
+const postedBytesMax = limits.messageBytesMax - 8_192;
+
+export function fitsEntry(certificate: object): boolean {
+  const sizes = { stringLengthMax: limits.stringLengthMax, keyCountMax: limits.jsonKeyCountMax - 10 };
+  return (
+    fitsMessage(JSON.stringify(certificate), postedBytesMax) && checkJson(certificate as JsonObject, sizes).ok
+  );
+}

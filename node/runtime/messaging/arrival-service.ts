@@ -47,7 +47,7 @@ export class ArrivalService {
     const { envelope } = message;
     if (this.#parts.presence.local.get(envelope.from as Did) === undefined)
       this.#core.trail.saw(envelope, 'received');
-    // A repeated vote has no invitation, so its question is the request.
+    // A space may have many votes, and each is a request.
     const isRequest = envelope.to === receiver || envelope.type === 'ballot';
     const agent = isRequest ? this.#parts.presence.local.get(receiver) : undefined;
     if (agent !== undefined) this.#parts.tokens.observer?.noteMessage(agent, envelope.from, envelope);

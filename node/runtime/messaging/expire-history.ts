@@ -27,6 +27,7 @@ export function expireHistory(parts: MessagingComponents, beforeMs: number): num
   }
   core.turn.flush();
   if (expired.length > 0) return expired.length;
+  deciding.made?.expire(beforeMs);
   memory.made?.dropVouchers(beforeMs);
   core.events.dropBefore(beforeMs);
   core.trail.dropBefore(beforeMs);

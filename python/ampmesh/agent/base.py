@@ -14,7 +14,6 @@ from ..connection.connection import Connection
 from ..connection.keys import Key
 from ..connection.liveness import holding_deadline
 from ..connection.node import Node, find_all_nodes, find_nodes
-from ..decisions.vote_spaces import VoteSpaces
 from ..decisions.votes import CastBallots
 from ..define.calling import SkillCaller
 from ..define.handlers import Handlers
@@ -51,7 +50,6 @@ class AgentBase(Handlers, Steps):
     _tasks: Tasks
     _meter: Meter | None
     _bidder: Bidder
-    _vote_spaces: VoteSpaces
 
     def __init__(
         self,

@@ -46,7 +46,7 @@ class AgentInbox(AgentQuestions):
                 return
         if message["type"] == "event" and (voter := self._handlers.get("on_ballot")):
             event = message["event"]
-            # The requester's own ballot, and the request to break a tie, come as events.
+            # The requester's own question, that of a vote without a space, and a tie come as events.
             tie = {"deadlineAt": now_ms() + TIE_BREAK_MS, **event, "rule": "tie", "from": self.did}
             if event.get("kind") in ("asked", "tie"):
                 ballot = event.get("ballot", tie)
@@ -90,7 +90,6 @@ class AgentInbox(AgentQuestions):
                 if not (self._tasks.is_working() and message["query"] in self._asking):
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
-                self._cast_ballots.note_invitation(message)
                 refusal = None if voter else "it has no `on_ballot` handler"
                 spawn(answer_invitation(self._connection, message, refusal, not self._listeners))
             case "ballot" if voter and "record" in message:

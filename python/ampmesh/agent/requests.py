@@ -299,7 +299,7 @@ class AgentRequests(AgentBase):
             async with freeing_place(), self._caller.accounts.open(budget, open_inner_records()) as account:
                 vote = Vote(question, options, rule, timeout, machines_min, tie_break, who is None, account, record)
                 with holding_deadline(self._connection, "The vote", ends_at):
-                    decision = await hold_vote(self._vote_spaces, vote, distinct)
+                    decision = await hold_vote(self._connection, vote, distinct)
 
             # A choice is one of the caller's own options, but the reason for an abstention may quote anything.
             if decision.abstentions:
