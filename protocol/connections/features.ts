@@ -1,4 +1,6 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
+
+import { payerFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
@@ -58,6 +60,7 @@ const features = [
 export const listFeatures = (embedder = 'builtin') => [
   ...features,
   directVotesFeature,
+  payerFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];
