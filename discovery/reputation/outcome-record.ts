@@ -15,6 +15,9 @@ import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord 
 /** Older outcomes are ignored. With a half-life of 7 days, their weight has fallen to 1/20. */
 export const outcomeAgeMaxMs = 30 * 24 * 3_600_000;
 
+/** The successes that one record can stand for. */
+export const outcomeCountMax = 256;
+
 export const outcomeSchema = z.strictObject({
   record: z.literal('outcome'),
   mesh: f.name,
@@ -27,6 +30,8 @@ export const outcomeSchema = z.strictObject({
   task: f.messageId,
   /** From 0 (failed) to 1 (did everything that was requested). */
   score: f.share,
+  /** The record stands for so many tasks with this score, of which `task` is the last. Release 0.12.0 counts it as one. */
+  count: z.int().min(2).max(outcomeCountMax).optional(),
   /** True when the result broke the output schema that the capability record promised; the score is then 0. */
   isSchemaBreach: z.literal(true).optional(),
   /** The confidence that the agent reported in its bid, used for calibration. */

@@ -67,6 +67,15 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
       }),
   },
+  teams: {
+    about:
+      'CPU time and bytes of a vote and a coalition on four nodes, against plain calls and another release',
+    run: async (flags) =>
+      (await import('./teams.ts')).runTeamsBench({
+        ...flags,
+        ...ifTiny(flags, { roundCount: 1, roundSize: 2, settleMs: 0 }),
+      }),
+  },
   logs: {
     about: 'CPU time and memory of a lookup of twenty identifiers in a large log, against ripgrep',
     run: async (flags) =>

@@ -203,17 +203,17 @@ async def test_no_durable_call_is_lost_in_an_upgrade(mesh: Mesh) -> None:
     assert (await ending)[0] == {"ok": 80}
 
 
-async def test_a_voter_that_begins_to_drain_after_the_invitation_still_casts_its_ballot(mesh: Mesh) -> None:
+async def test_a_voter_that_begins_to_drain_after_the_question_still_casts_its_ballot(mesh: Mesh) -> None:
     judge = Agent("judge")
     judge.on_ballot(lambda _: "yes")
     await mesh.start(judge)
 
-    def drain_after_invitation(message: dict[str, Any]) -> None:
-        if message["type"] == "invite":
+    def drain_after_question(message: dict[str, Any]) -> None:
+        if message.get("event", {}).get("kind") == "asked":
             asyncio.get_running_loop().call_soon(connection.workload.draining.set)
 
     connection = judge._connection
-    connection.listeners.add(drain_after_invitation)
+    connection.listeners.add(drain_after_question)
     assert (await mesh.user.decide("Restart?", ["yes", "no"], voters=["judge"])).outcome == "yes"
 
 
@@ -237,12 +237,12 @@ async def test_a_drain_waits_for_a_ballot_that_begins_during_other_work(mesh: Me
         await judge.drain()
         events.append("drained")
 
-    def drain_after_invitation(message: dict[str, Any]) -> None:
-        if message["type"] == "invite":
+    def drain_after_question(message: dict[str, Any]) -> None:
+        if message.get("event", {}).get("kind") == "asked":
             asyncio.get_running_loop().call_soon(lambda: drains.append(asyncio.create_task(drain())))
 
     await mesh.start(judge)
-    judge._connection.listeners.add(drain_after_invitation)
+    judge._connection.listeners.add(drain_after_question)
     writing = asyncio.create_task(mesh.user.call(report, "0"))
     await asyncio.sleep(1)
     await mesh.user.decide("Restart?", ["yes", "no"], voters=["judge"])

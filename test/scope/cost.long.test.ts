@@ -28,7 +28,7 @@ interface Cost {
 async function startMesh(root: string, folder: string): Promise<ChildProcess> {
   const home = mkdtempSync(join(folder, 'home-'));
   const env = { ...process.env, HOME: home, AMPMESH_HOME: home };
-  const mesh = fork(fromRoot('test/votes/measure-votes.ts'), [root, home, 'work'], { env, execArgv: [] });
+  const mesh = fork(fromRoot('test/scope/measure-work.ts'), [root, home], { env, execArgv: [] });
   onTestFinished(() => stopMesh(mesh));
   await once(mesh, 'message');
   return mesh;

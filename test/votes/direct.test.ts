@@ -109,6 +109,20 @@ test.for([
   }),
 );
 
+test.for(['majority', 'byzantine'] as const)('a restart keeps the certificate of a %s vote whole', (rule) =>
+  inCommittee(allYes, {}, async ({ vote, crash, world, peers }) => {
+    const { certificate } = await vote({ rule });
+    await pause(1_000);
+
+    for (const node of [0, 1]) {
+      const before = peers[node]!.decisions.list();
+      crash(node);
+      expect(world.boot(node).decisions.list()).toEqual(before);
+    }
+    expect(world.places[0]!.peer!.decisions.list()).toMatchObject([{ certificate }]);
+  }),
+);
+
 test('a node that was down until long after the deadline still gets the outcome', () =>
   inCommittee('yes@2 yes yes@2', { nodes: 3, mayVotersMove: false }, async (committee) => {
     const voting = committee.vote();
@@ -133,6 +147,16 @@ test('a voter that has left is absent, and the next vote invites it', () =>
     expect(countSpaces(committee)).toBe(0);
     await vote();
     expect(countSpaces(committee)).toBe(1);
+  }));
+
+test('a voter that is stopping gets no further vote without an invitation', () =>
+  inCommittee('yes yes', { nodes: 2 }, async (committee) => {
+    const { vote, voters, peers } = committee;
+    await vote();
+    peers[1]!.calls.drain(peers[1]!.local.get(voters[1]!.did)!);
+
+    expect([(await vote()).outcome, countSpaces(committee)]).toEqual(['yes', 0]);
+    expect([(await vote()).outcome, countSpaces(committee)]).toEqual(['yes', 1]);
   }));
 
 test('a node asks no agent that has not consented, whatever the requester’s node believes', () =>

@@ -1,11 +1,10 @@
-/** The cost of a coalition of one part on four real nodes. `RAY_PYTHON` names a Python with ray and psutil. */
+/** The cost of a task of Ray, beside which `bench teams` can be read. `RAY_PYTHON` names a Python with ray and psutil. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
-import { unpackRelease } from '../../../test/package/unpack-release.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-cost-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -18,18 +17,6 @@ async function measure(name: string, program: string, ...words: string[]): Promi
   console.log(`${name}\n${stdout}`);
   return JSON.parse(/^\{.*/m.exec(stdout)![0]).cpuMs;
 }
-
-function measureRelease(name: string, root: string, ...ways: string[]): Promise<number> {
-  const script = join(import.meta.dirname, 'measure-coalitions.ts');
-  return measure(name, process.execPath, script, root, mkdtempSync(join(folder, 'nodes-')), ...ways);
-}
-
-test('a coalition takes at most 0.4 of its CPU time in 0.9.0', async () => {
-  unpackRelease('0.9.0', join(folder, 'release'));
-  const newMs = await measureRelease('now', join(import.meta.dirname, '../../..'), 'coalition', 'calls');
-  const oldMs = await measureRelease('0.9.0', join(folder, 'release'), 'coalition');
-  expect(newMs / oldMs).toBeLessThanOrEqual(0.4);
-});
 
 test.skipIf(!process.env.RAY_PYTHON)('Ray runs its tasks in a namespace with only loopback', async () => {
   const inNamespace = ['--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];

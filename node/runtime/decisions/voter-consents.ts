@@ -153,7 +153,9 @@ export class VoterConsents {
   /** Returns the epoch of a local agent that needs no invitation. */
   #findEpoch(did: string): string | undefined {
     const agent = this.#parts.local.get(did as Did);
-    return takesDirectVotes(agent) && !this.#parts.hasGate('accept') ? agent!.attachment.epoch : undefined;
+    if (!takesDirectVotes(agent) || agent?.link?.isDraining || this.#parts.hasGate('accept'))
+      return undefined;
+    return agent?.attachment.epoch;
   }
 }
 

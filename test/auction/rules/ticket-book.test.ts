@@ -146,7 +146,7 @@ test.each([
   [5, 60_000],
 ])('after %i missed places and a pause, the next is held for %i ms', (count, holdMs) => {
   const { book, offer, want } = open();
-  for (let at = 0; at < count; at++) book.noteMiss(offer, 200);
+  for (let at = 0; at < count; at++) book.noteMiss(offer, at, 200);
   expect(want(1_199)).toEqual([]);
   expect(want(1_200)).toMatchObject([{ holdMs }]);
 });

@@ -122,9 +122,9 @@ class AuctionRun:
             case LeaveTicket(id):
                 self._tickets.pop(id).cancel()
             case StartPart(id):
-                held = self._tickets.pop(id)
+                held = self._tickets.pop(id, None)
                 # A call with a key takes its place when it arrives from the keepers.
-                if effect.part.state_key is not None:
+                if held is not None and effect.part.state_key is not None:
                     held.cancel()
                 self._attempts[id] = (effect, self._spawn(self._run_attempt(effect, self.report.award(effect))))
             case StopPart(id, cause):
@@ -282,7 +282,10 @@ class AuctionRun:
         if outcome == "not-started":
             self.report.track(order, "skipped")
             self._auction.refusals[name] = describe_cause(error)
-            return "postponed" if error.facts.get("kind") in TRANSIENT else "failed"
+            if error.facts.get("kind") not in TRANSIENT:
+                return "failed"
+            self.report.postpone(order)
+            return "postponed"
         if error.code == "AMP-1505":
             self.report.note_lateness(order)
             return "late"

@@ -18,6 +18,8 @@ TicketEnd = Literal["expired", "interrupted", "refused"]
 REST_MS = 1000
 # Tickets at one pool beyond its places, for different lots.
 SPARE_TICKETS_MAX = 3
+# After this time, the bidder may be busy or gone, and a ticket's round trip adds little.
+FRESH_MS = 300
 
 
 # How long thinkers may go on once every part has a bid.
@@ -62,6 +64,8 @@ class Pool:
     free_count: int
     free_at: float
     rests_until: float = 0
+    needs_ticket: bool = False
+    """A part has left it or has had to queue, so its bids may be outdated."""
     tickets: list["Ticket"] = field(default_factory=list)
 
 
@@ -74,7 +78,15 @@ class Offer:
     terms: Terms
     may_repeat: bool
     made_at: int
+    takes_at_once: bool = False
+    """The bidder starts a part without a ticket if it has a free place, and otherwise refuses it at once."""
     miss_count: int = 0
+
+    def has_room_to_spare(self, at: int) -> bool:
+        """A ticket settles the race for a bidder's last places: two, or a quarter if that is more."""
+        if not self.takes_at_once or self.pool.needs_ticket or at - self.made_at > FRESH_MS:
+            return False
+        return self.pool.free_count > max(2, self.pool.stated.place_count / 4)
 
 
 @dataclass(eq=False)
@@ -169,6 +181,8 @@ class TicketBook:
         self._bids = bids
         self._answer_ms = REPLY_MS + travel_ms
         self._ids = itertools.count()
+        self._unheld: set[int] = set()
+        """The ids of the parts that have started without a ticket."""
 
     def describe_waiting(self) -> dict[str, str]:
         """By lot: its tickets and their states as one text, unless one of them holds a place."""
@@ -183,6 +197,7 @@ class TicketBook:
         if ticket.id in self.open:
             has_lost_race = ticket.offer.pool.free_count > 0
             ticket.state = "queued"
+            ticket.offer.pool.needs_ticket = True
             ticket.offer.pool.free_count = 0
             ticket.offer.pool.free_at = at + wait_ms
             if has_lost_race:
@@ -245,24 +260,32 @@ class TicketBook:
         )
 
     def occupy(self, offer: Offer, at: int) -> int | None:
-        """Takes a place that is held for the offer, and returns its ticket."""
+        """Takes a place that is held for the offer, or one of many free ones. Returns its ticket, or another id."""
         pool = offer.pool
         ticket = next((one for one in pool.tickets if one.offer is offer and one.state == "held"), None)
-        if ticket is None:
+        if ticket is not None:
+            id = ticket.id
+            self._remove(ticket)
+        elif offer.has_room_to_spare(at):
+            id = next(self._ids)
+            self._unheld.add(id)
+        else:
             return None
 
-        self._remove(ticket)
         pool.free_count = max(0, pool.free_count - 1)
         pool.free_at = at + (offer.terms.time_ms or pool.stated.usual_ms or UNKNOWN_TASK_MS) / pool.stated.place_count
-        return ticket.id
+        return id
 
     def vacate(self, pool: Pool) -> None:
         """Notes that a part has left its place. A ticket at that pool will report who gets it."""
+        pool.needs_ticket = True
         if not any(one.state == "queued" for one in pool.tickets):
             pool.free_count = min(pool.stated.place_count, pool.free_count + 1)
 
-    def note_miss(self, offer: Offer, at: int) -> None:
-        """Notes that a part found its place gone. The next one is held for twice as long."""
+    def note_miss(self, offer: Offer, ticket: int, at: int) -> None:
+        """Notes that a part found its place gone. If that was held, the next one is held for twice as long."""
+        if ticket in self._unheld:
+            return
         offer.miss_count += 1
         offer.pool.rests_until = at + REST_MS
 

@@ -207,7 +207,7 @@ class AuctionMachine:
             return
 
         if end == "postponed":
-            self.tickets.note_miss(offer, at)
+            self.tickets.note_miss(offer, ticket, at)
         # The handler may still run, so its side effects could happen twice.
         if end == "final" or end == "late" and not offer.may_repeat:
             self._fail(at)

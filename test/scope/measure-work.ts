@@ -1,6 +1,6 @@
 /**
- * `node measure-votes.ts ROOT FOLDER`: prints the CPU ms of a vote in that release, on four nodes. With a third word, it
- * instead makes the calls or coalitions of one part that its parent orders, and replies with their CPU ms. It needs Linux.
+ * `node measure-work.ts ROOT FOLDER` makes the calls or coalitions of one part that its parent orders, on four nodes of
+ * that release, and replies with their CPU ms. It needs Linux.
  */
 import { on } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -10,9 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunningAgent } from '../../client.ts';
 import { killSpawnedNodes, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 
-const [root, folder, measuresWork] = process.argv.slice(2) as [string, string, string?];
-const counts = { warmUp: 20, measured: 64 };
-/** Receipts, digests and repetitions follow a vote. */
+const [root, folder] = process.argv.slice(2) as [string, string];
+/** The nodes learn of each other's agents in this time. */
 const settleMs = 5_000;
 const client: typeof import('../../client.ts') = await import(
   createRequire(join(root, 'package.json')).resolve('ampmesh/client')
@@ -46,43 +45,6 @@ function readCpuMs(): number {
   return threads.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1e6, 0);
 }
 
-async function measure(vote: () => Promise<unknown>): Promise<number> {
-  async function repeat(count: number): Promise<void> {
-    for (let done = 0; done < count; done++)
-      if ((await vote()) !== 'yes') throw new Error('A vote has failed.');
-    await sleep(settleMs);
-  }
-
-  await repeat(counts.warmUp);
-  const beforeMs = readCpuMs();
-  await repeat(counts.measured);
-  return (readCpuMs() - beforeMs) / counts.measured;
-}
-
-async function decide(rule: 'majority' | 'byzantine') {
-  const names = voters.map(({ name }) => name);
-  return (await voters[0]!.decide({ question: 'Water?', options: ['yes', 'no'], voters: names, rule }))
-    .outcome;
-}
-
-async function decideByCalls() {
-  const replies = await Promise.all(
-    voters.slice(1).map(({ name }) => voters[0]!.call(reply, 'Water?', { to: name })),
-  );
-  return replies.filter((one) => one === 'yes').length >= 2 ? 'yes' : 'no';
-}
-
-async function printVoteCosts(): Promise<void> {
-  const kinds = {
-    calls: decideByCalls,
-    majority: () => decide('majority'),
-    byzantine: () => decide('byzantine'),
-  };
-  const costs: Record<string, number> = {};
-  for (const [name, run] of Object.entries(kinds)) costs[name] = await measure(run);
-  console.log(JSON.stringify(costs));
-}
-
 async function serveOrders(): Promise<void> {
   const part = { goal: 'Water', parts: { one: reply.with('Water?') } };
   const kinds = {
@@ -103,7 +65,7 @@ async function serveOrders(): Promise<void> {
 try {
   for (const name of ['grower', 'drone', 'rover', 'mast']) await start(name);
   await sleep(settleMs);
-  await (measuresWork ? serveOrders() : printVoteCosts());
+  await serveOrders();
 } finally {
   await killSpawnedNodes();
 }
