@@ -18,6 +18,10 @@ export type BudgetLimit = Omit<BudgetState, 'left' | 'resetsAt'>;
 type Limits = { readonly tokens?: number | undefined; readonly cost?: number | undefined } | undefined;
 type Budget = { readonly per: BudgetState['per']; readonly total?: Limits; readonly person?: Limits };
 
+/** The limit for an answer under a budget, if the caller sets none. Some hosted models refuse more. */
+export const answerTokensOf = (window: number | undefined) =>
+  Math.min(16_384, Math.floor((window ?? Infinity) / 2));
+
 /** What all callers together may spend in a day at a hosted server whose owner has set no budget. */
 export const defaultBudget = { cost: 10, tokens: 2_000_000 } as const;
 export const defaultBudgetText = '10 dollars a day, or 2 million tokens for models without a price';
