@@ -60,9 +60,7 @@ export class BatchRun {
     const ended = new AbortController();
     const watching = Promise.allSettled([this.#watchWorkers(ended.signal)]);
     try {
-      await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) =>
-        this.#call(one, freeSlot),
-      );
+      await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) => this.#call(one, freeSlot));
     } finally {
       ended.abort();
       await watching;

@@ -53,8 +53,7 @@ export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdi
   const isRefused = kind === 'invalid' || kind === 'denied' || (known && refusals.includes(known.code));
   if (!hasStarted && !isRefused) return { ...verdict, state: 'waiting', cause: 'worker' };
 
-  if (mayRepeat && outcome === 'unknown' && !isServed)
-    return { ...verdict, state: 'waiting', cause: 'worker' };
+  if (mayRepeat && outcome === 'unknown' && !isServed) return { ...verdict, state: 'waiting', cause: 'worker' };
 
   const ended = outcome === 'unknown' ? 'unknown' : 'failed';
   const cause = wasRefused ? 'budget' : modelRefusal.test(reasonOf(thrown)) ? 'model' : undefined;

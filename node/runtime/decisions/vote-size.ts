@@ -1,11 +1,10 @@
 /** Checks that the opening and the outcome of a vote fit a message, and that the count of a BFT vote fits a proposal. */
 import { valueLengthMax } from '../../../protocol/consensus/index.ts';
-import type { BallotCertificate } from '../../../protocol/decisions/index.ts';
+import type { BallotCertificate, DecisionRecord } from '../../../protocol/decisions/index.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
 import { checkJson, type JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { fitsMessage } from '../../../protocol/long-content/index.ts';
-import type { Opening } from './decision-opening.ts';
 
 /** A ballot without its choice, as JSON. */
 const ballotLength = 360;
@@ -16,7 +15,10 @@ const outcomeLength = 200;
  * Returns an error if the question is too long for this many voters. It names the length that would fit.
  * @param message the `ballot` message, which holds the question twice
  */
-export function whyQuestionTooLong(message: object, { decision, rule }: Opening): Refusal | undefined {
+export function whyQuestionTooLong(
+  message: object,
+  { decision, rule }: { readonly decision: DecisionRecord; readonly rule: string },
+): Refusal | undefined {
   const { question, options, voters } = decision;
   const overMessage = Math.ceil((JSON.stringify(message).length - limits.messageBytesMax) / 2);
 
