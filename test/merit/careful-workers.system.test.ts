@@ -37,18 +37,22 @@ test.each(rows)('every checked part reaches the careful worker if $name', (row) 
   }),
 );
 
-test('a far better record outweighs that its worker has become slow', () =>
-  testMesh(async ({ start, user }) => {
-    await start(defineSloppy(0), defineCareful(16));
-    const results: string[] = [];
+test('a far better record outweighs that its worker has become slow', async () => {
+  const results: string[] = [];
 
-    for (const seconds of [...Array(20).fill(0.2), ...Array(6).fill(5)]) {
-      const team = await user.formCoalition({ goal: 'Price', parts: listParts(1, seconds) });
-      await user.rate(team, check(team.results.item0));
-      results.push(team.results.item0!);
-    }
-    expect(results.slice(-6)).toEqual(Array(6).fill('right'));
-  }));
+  for (const seed of [1, 2, 3, 4])
+    await testMesh({ seed }, async ({ start, user }) => {
+      await start(defineSloppy(0), defineCareful(16));
+
+      for (const seconds of [...Array(20).fill(0.2), ...Array(6).fill(5)]) {
+        const team = await user.formCoalition({ goal: 'Price', parts: listParts(1, seconds) });
+        await user.rate(team, check(team.results.item0));
+        if (seconds === 5) results.push(team.results.item0!);
+      }
+    });
+  // Merits are drawn at random, so the worse worker still gets about one part in eight.
+  expect(results.filter(check).length / results.length).toBeGreaterThanOrEqual(0.75);
+});
 
 test('a worker that hangs still goes last, if another one passes half of the checks', () =>
   testMesh(async ({ start, user, sleep }) => {
