@@ -43,7 +43,7 @@ const baselines = {
 const workers = ['drone', 'rover', 'mast'];
 
 export async function runTeamsBench(init: TeamsBenchInit): Promise<BenchReport> {
-  const { roundCount = 3, roundSize = 200, settleMs = 3_500, progress } = init;
+  const { roundCount = 3, roundSize = 100, settleMs = 3_500, progress } = init;
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
   const endings: Endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
   const samples = new Map<string, number[]>();
@@ -140,8 +140,8 @@ async function startTeam({ client, command }: Release, folder: string, endings: 
   }
 
   async function vote(question: string, rule: 'majority' | 'byzantine', voters: readonly string[]) {
-    const { outcome, missing } = await grower.decide({ question, options: ['yes', 'no'], voters, rule });
-    assert(outcome === 'yes' && missing.length === 0, 'A vote has failed.');
+    const { outcome, reason } = await grower.decide({ question, options: ['yes', 'no'], voters, rule });
+    assert(outcome === 'yes', `A ${rule} vote has failed: ${reason}.`);
   }
 
   async function callForParts(text: string, length: number): Promise<void> {

@@ -51,7 +51,7 @@ test('lost lists of members delay the opening of a vote, and lose no ballot', ()
     expect(await voting).toMatchObject({ outcome: 'yes', missing: [] });
   }));
 
-test('a vote of 100 on 30 nodes sends at most 4 MB and writes 10 MB, or 16 and 24 MB with BFT', async () => {
+test('a vote of 100 on 30 nodes sends at most 4 MB and writes 10 MB, or 16 MB each with BFT', async () => {
   for (const count of isLong ? [10, 30, 100] : [100])
     for (const rule of ['majority', 'byzantine'] as const)
       await onLargeMesh({ nodes: 30 }, async (mesh) => {
@@ -64,7 +64,7 @@ test('a vote of 100 on 30 nodes sends at most 4 MB and writes 10 MB, or 16 and 2
         if (isLong) console.log({ count, rule, megabytes, ms, writtenMegabytes, written });
         expect(value).toMatchObject({ outcome: 'yes', missing: [] });
         expect(megabytes).toBeLessThan(rule === 'majority' ? 4 : 16);
-        expect(writtenMegabytes).toBeLessThan(rule === 'majority' ? 10 : 24);
+        expect(writtenMegabytes).toBeLessThan(rule === 'majority' ? 10 : 16);
       });
 });
 
