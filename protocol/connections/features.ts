@@ -1,5 +1,7 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
+
 import { payerFeature } from '../calls/index.ts';
+import { directVotesFeature } from '../decisions/terms.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
 
@@ -57,6 +59,7 @@ const features = [
 
 export const listFeatures = (embedder = 'builtin') => [
   ...features,
+  directVotesFeature,
   payerFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,

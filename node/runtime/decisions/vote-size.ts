@@ -1,10 +1,10 @@
-/** Checks that the opening of a vote fits a message, and that the count of a BFT vote fits a proposal. */
+/** Checks that the opening and the outcome of a vote fit a message, and that the count of a BFT vote fits a proposal. */
 import { valueLengthMax } from '../../../protocol/consensus/index.ts';
-import type { BallotCertificate } from '../../../protocol/decisions/index.ts';
+import type { BallotCertificate, DecisionRecord } from '../../../protocol/decisions/index.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
 import { checkJson, type JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
-import type { Opening } from './decision-opening.ts';
+import { fitsMessage } from '../../../protocol/long-content/index.ts';
 
 /** A ballot without its choice, as JSON. */
 const ballotLength = 360;
@@ -15,7 +15,10 @@ const outcomeLength = 200;
  * Returns an error if the question is too long for this many voters. It names the length that would fit.
  * @param message the `ballot` message, which holds the question twice
  */
-export function whyQuestionTooLong(message: object, { decision, rule }: Opening): Refusal | undefined {
+export function whyQuestionTooLong(
+  message: object,
+  { decision, rule }: { readonly decision: DecisionRecord; readonly rule: string },
+): Refusal | undefined {
   const { question, options, voters } = decision;
   const overMessage = Math.ceil((JSON.stringify(message).length - limits.messageBytesMax) / 2);
 
@@ -41,3 +44,13 @@ export function fitsProposal(count: BallotCertificate): boolean {
 
 /** A packet may have ten times this many keys and items. The rest is left for the certificates around the count. */
 const countSizes = { stringLengthMax: limits.stringLengthMax, keyCountMax: limits.jsonKeyCountMax - 20 };
+
+/** Leaves room for the envelope around a certificate. */
+const postedBytesMax = limits.messageBytesMax - 8_192;
+
+export function fitsEntry(certificate: object): boolean {
+  const sizes = { stringLengthMax: limits.stringLengthMax, keyCountMax: limits.jsonKeyCountMax - 10 };
+  return (
+    fitsMessage(JSON.stringify(certificate), postedBytesMax) && checkJson(certificate as JsonObject, sizes).ok
+  );
+}
