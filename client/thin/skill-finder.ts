@@ -3,6 +3,7 @@ import * as z from 'zod';
 import {
   defineSkill,
   openUntypedCaller,
+  readScope,
   type Schema,
   type Self,
   type Skill,
@@ -40,7 +41,7 @@ export class SkillFinder {
   async find(reference: z.infer<typeof skillReference>): Promise<AnySkill> {
     if (typeof reference !== 'string') return this.#declare(reference);
 
-    const { agent: _worker, schemas, ...contract } = await this.#caller.find(reference, findMs);
+    const { schemas, ...contract } = await this.#lookUp(reference);
 
     // The worker checks its own schemas, and the requester gets every field of the output.
     const input = schemas.input && toUncheckedSchema(schemas.input);
@@ -57,6 +58,23 @@ export class SkillFinder {
       this.#hint(
         `Agents bid for ${skill.name} by its input, but see none. Set \`bidsSeeInput\` in the part.`,
       );
+  }
+
+  /** A durable run records the contract, because its recorded calls must replay while their workers are away. */
+  #lookUp(name: string) {
+    const find = async () => {
+      const { agent: _worker, ...contract } = await this.#caller.find(name, findMs);
+      return contract;
+    };
+    const { journal, step: parent } = readScope() ?? {};
+    if (journal === undefined || journal.isCleaningUp) return find();
+
+    const note = { kind: 'find', name };
+    const request = { parent, name: 'the contract', input: name, note, summarize: () => 'found' };
+    return journal.run(request, (step) => {
+      step.isDeferred = true;
+      return find();
+    });
   }
 
   get #caller(): UntypedCaller {

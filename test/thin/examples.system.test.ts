@@ -5,10 +5,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { nodesAsProcesses } from '../harness/nodes.ts';
-import { reportMissing } from '../tiers.ts';
+import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { isGate, reportMissing } from '../tiers.ts';
+import { joinThin } from './join-thin.ts';
 
 const run = promisify(execFile);
 const examples = join(import.meta.dirname, '../../examples/any-language');
@@ -50,6 +52,38 @@ test.runIf(hasGo)('the Go agents survey the farm, and again after their node has
   await Promise.all([untilReady(), forGo.restart(0, { port: Number(new URL(node.agentUrl).port) })]);
   expect(await survey()).toMatch(/: The north field is dry\nwater: yes\n$/);
 });
+
+test.runIf(hasGo && !isGate)(
+  'the run of the Go irrigator survives `kill -9`, and opens the valve once',
+  async () => {
+    const node = forGo.nodes[0]!;
+    const env = { AMPMESH_NODE: node.agentUrl, AMPMESH_TOKEN: node.agentToken };
+    let printed = '';
+    function start(): ChildProcess {
+      const child = spawn(join(forGo.folder, 'survey'), ['irrigator'], { cwd: forGo.folder, env });
+      child.stdout.on('data', (data) => (printed += data));
+      scouts.push(child);
+      return child;
+    }
+
+    const first = start();
+    await until(() => printed === 'ready\n');
+    const { call, socket } = await joinThin(
+      { url: node.agentUrl, token: node.agentToken },
+      { name: 'farmer' },
+    );
+    const result = call('call', { skill: 'irrigate', input: '', key: 'north' });
+    await until(() => printed.includes('open'));
+    // The record follows the step's reply, and the run then sleeps for ten seconds.
+    await sleep(3_000);
+    first.kill('SIGKILL');
+    start();
+
+    expect(await result).toBe('That was watering 1 of north.');
+    expect(printed.match(/^.* the valve/gm)).toEqual(['open the valve', 'close the valve']);
+    socket.close();
+  },
+);
 
 test.runIf(existsSync(executablePath))(
   'the page needs the token, and surveys the farm again after a reload',

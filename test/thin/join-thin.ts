@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { NodeAddress } from '../../client.ts';
-import { type Frame, ThinClient, type ThinHandlers } from './thin-client.ts';
+import { type Frame, NodeError, ThinClient, type ThinHandlers } from './thin-client.ts';
 
 export interface ThinSocket {
   readonly socket: WebSocket;
@@ -52,6 +52,11 @@ export async function joinThin(
     ...join,
   });
   const welcome = await opened.client.welcome.promise;
-  await started.promise;
+  // The node checks a state key after its welcome.
+  const refusal = await Promise.race([
+    started.promise,
+    opened.closed.then(() => opened.client.frames.at(-1)),
+  ]);
+  if (refusal !== undefined) throw new NodeError(refusal);
   return { ...opened, welcome };
 }

@@ -24,7 +24,7 @@ const listCalls = ({ frames }: { frames: Frame[] }, method: string) =>
   frames.filter((one) => one.method === method);
 
 test.each([
-  ['state', { skills: [{ ...skillOf('count'), state: { name: 'counts' } }] }],
+  ['stateKey', { skills: [{ ...skillOf('count'), state: { name: 'counts' } }] }],
   ['did', { did: 'did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK' }],
   ['onRecord', { onRecord: {} }],
   ['readOnly', { skills: [{ ...skillOf('count'), readonly: true }] }],

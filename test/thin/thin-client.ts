@@ -11,11 +11,14 @@ export type Frame = Record<string, any>;
 export class NodeError extends Error {
   readonly code: string;
   readonly facts: Frame;
+  readonly data: unknown;
 
-  constructor({ code, message, facts = {} }: Frame) {
+  constructor({ code, message, facts = {}, name = 'Error', data }: Frame) {
     super(message);
     this.code = code;
     this.facts = facts;
+    this.name = name;
+    this.data = data;
   }
 }
 
@@ -27,6 +30,8 @@ export interface HandlerContext {
   readonly call: ThinClient['call'];
   /** Sent with the reply. */
   spent?: Frame;
+  state?: Frame;
+  deletesState?: boolean;
 }
 
 export type ThinHandlers = Readonly<
@@ -91,10 +96,11 @@ export class ThinClient {
     try {
       outcome = { value: await this.#handlers[frame.skill ?? frame.method]?.(frame.value, context) };
     } catch (error) {
-      const { message, code, facts, name, data } = error as Frame;
-      outcome = { error: { message, code, facts, name, data } };
+      const { message, code, facts, name, data, isFinal } = error as Frame;
+      outcome = { error: { message, code, facts, name, data, isFinal } };
     }
     this.#running.delete(id);
-    this.send({ type: 'call_reply', id, ...outcome, spent: context.spent });
+    const { spent, state, deletesState } = context;
+    this.send({ type: 'call_reply', id, ...outcome, spent, state, deletesState });
   }
 }

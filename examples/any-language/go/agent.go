@@ -24,9 +24,19 @@ type Frame struct {
 	Within  string          `json:"within,omitempty"`
 	Value   json.RawMessage `json:"value,omitempty"`
 	Error   *Failure        `json:"error,omitempty"`
+	Request string          `json:"request,omitempty"`
+	Work    *Work           `json:"work,omitempty"`
+	State   any             `json:"state,omitempty"`
+	DID     string          `json:"did,omitempty"`
 	Spent   Object          `json:"spent,omitempty"`
 	Resume  string          `json:"resume,omitempty"`
 	Message string          `json:"message,omitempty"`
+}
+
+// Work comes with the call of a skill. A skill with a state has a key.
+type Work struct {
+	Key   string          `json:"key"`
+	State json.RawMessage `json:"state"`
 }
 
 type Failure struct {
@@ -38,14 +48,16 @@ type Failure struct {
 func (failure *Failure) Error() string { return failure.Message }
 
 // A Handler answers one call of the node. Its context ends when that call is cancelled.
-// After the method `think`, it sets `call.Spent`.
+// After the method `think`, it sets `call.Spent`. To store a state, it sets `call.State`.
 type Handler func(ctx context.Context, agent *Agent, call *Frame) (any, error)
 
 type Agent struct {
+	DID     string
 	socket  *websocket.Conn
 	writing sync.Mutex
 	count   atomic.Int64
 	replies sync.Map // for the agent's open calls: id -> chan Frame
+	steps   sync.Map // for its open steps: id -> Handler
 	cancels sync.Map // for the running handlers: id -> context.CancelFunc
 	closed  <-chan struct{}
 }
@@ -61,7 +73,26 @@ func (agent *Agent) send(frame any) {
 
 // Call runs a method. With a handler's context, it shares that handler's deadline and budget.
 func (agent *Agent) Call(ctx context.Context, method string, value Object, result any) error {
-	id := strconv.FormatInt(agent.count.Add(1), 10)
+	return agent.call(ctx, agent.nextID(), method, value, result)
+}
+
+// Step runs act, unless an earlier attempt at this run has recorded its result. act gets an idempotency key.
+func (agent *Agent) Step(ctx context.Context, name string, act func(context.Context, string) (any, error), result any) error {
+	id := agent.nextID()
+	agent.steps.Store(id, Handler(func(ctx context.Context, _ *Agent, call *Frame) (any, error) {
+		var step struct{ ID string }
+		if err := json.Unmarshal(call.Value, &step); err != nil {
+			return nil, err
+		}
+		return act(ctx, step.ID)
+	}))
+	defer agent.steps.Delete(id)
+	return agent.call(ctx, id, "step", Object{"name": name}, result)
+}
+
+func (agent *Agent) nextID() string { return strconv.FormatInt(agent.count.Add(1), 10) }
+
+func (agent *Agent) call(ctx context.Context, id, method string, value Object, result any) error {
 	reply := make(chan Frame, 1)
 	agent.replies.Store(id, reply)
 
@@ -84,8 +115,11 @@ func (agent *Agent) Call(ctx context.Context, method string, value Object, resul
 
 // answer replies to every call, also to a cancelled one.
 func (agent *Agent) answer(ctx context.Context, handle Handler, call Frame) {
+	if step, isStep := agent.steps.Load(call.Request); isStep {
+		handle = step.(Handler)
+	}
 	value, err := handle(ctx, agent, &call)
-	reply := Frame{Type: "call_reply", ID: call.ID, Spent: call.Spent}
+	reply := Frame{Type: "call_reply", ID: call.ID, Spent: call.Spent, State: call.State}
 	if err == nil {
 		reply.Value, err = json.Marshal(value)
 	}
@@ -128,6 +162,7 @@ func Serve(join Object, resumeFile string, handle Handler) error {
 
 		switch frame.Type {
 		case "welcome":
+			agent.DID = frame.DID
 			if err := os.WriteFile(resumeFile, []byte(frame.Resume), 0o600); err != nil {
 				return err
 			}

@@ -75,12 +75,20 @@ func grower(_ context.Context, agent *Agent, _ *Frame) (any, error) {
 
 func main() {
 	if len(os.Args) < 2 {
-		log.Fatal("Usage: survey NAME CONFIDENCE, or survey grower")
+		log.Fatal("Usage: survey NAME CONFIDENCE, survey grower, or survey irrigator")
 	}
 	join := Object{"name": os.Args[1], "handlers": []string{"onStart"}}
 	handle := grower
 
-	if len(os.Args) > 2 {
+	if os.Args[1] == "irrigator" {
+		key, err := loadStateKey("irrigator.key")
+		if err != nil {
+			log.Fatal(err)
+		}
+		join["stateKey"] = key.Public()
+		join["skills"] = []Object{irrigateSkill}
+		handle = irrigator(key)
+	} else if len(os.Args) > 2 {
 		confidence, err := strconv.ParseFloat(os.Args[2], 64)
 		if err != nil {
 			log.Fatal(err)

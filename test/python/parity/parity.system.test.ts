@@ -67,6 +67,8 @@ test('each method of a thin agent has a row', () => {
     'emit',
     'endThought',
     'partial',
+    // The tests `durable` and `resume` in test/thin/ cover these.
+    ...Object.keys(methods).filter((name) => name === 'race' || name.startsWith('queue.')),
     ...rows.flatMap(({ uses }) => uses),
     ...Object.values(withoutRow).flat(),
   ];
