@@ -28,6 +28,8 @@ export interface Memory extends SharedValues {
   readonly space: string;
   /** Resolves with the entity's id once it is on the node's disk. Sent again after a lost connection. */
   claim(claim: Claim): Promise<string>;
+  /** @internal The same edit retracts these claims. */
+  claim(claim: Claim, retracts: readonly string[]): Promise<string>;
   attest(target: string, attestation: Attestation | Attestation['stance']): Promise<void>;
   /** `kind` may be your own, such as `works-at`. Resolves with the relation's id, which `retract` takes. */
   relate(kind: string, from: string, to: string): Promise<string>;
@@ -100,11 +102,12 @@ export function openMemory(agent: Agent, space: string): Memory {
 
   return {
     space,
-    claim: ({ expiresAt, ...claim }) =>
+    claim: ({ expiresAt, ...claim }: Claim, retracts?: readonly string[]) =>
       write({
         type: 'claim',
         claim: { id: makeId(), ...claim },
         ...(expiresAt !== undefined && { expiresAt }),
+        ...(Array.isArray(retracts) && retracts.length > 0 && { retracts }),
       }),
     erase: (entity) => writeSurely<ErasedClaim>(agent, space, { type: 'retract', entity, erase: true }),
     async attest(target, said) {

@@ -62,7 +62,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "links", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file"). For "calls", "steps" measures durable steps instead, and "large" inputs of 1 MB and streams. For "precision", "tuning" or "design" replaces the held-out questions',
+      'parts of the benchmarks "links", "operations", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file"). For "calls", "steps" measures durable steps instead. For "precision", "tuning" or "design" replaces the held-out questions',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);

@@ -67,6 +67,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
       }),
   },
+  operations: {
+    about:
+      'CPU time of each main operation through TypeScript, Python, the thin socket and HTTP, against NATS',
+    run: async (flags) => (await import('./operations/operations.ts')).runOperationsBench(flags),
+  },
   logs: {
     about: 'CPU time and memory of a lookup of twenty identifiers in a large log, against ripgrep',
     run: async (flags) =>

@@ -1,5 +1,6 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
 import { payerFeature } from '../calls/index.ts';
+import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
 
@@ -58,6 +59,7 @@ const features = [
 export const listFeatures = (embedder = 'builtin') => [
   ...features,
   payerFeature,
+  retractsFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];

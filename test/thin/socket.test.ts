@@ -72,6 +72,22 @@ test('items that are sent without waiting all arrive, in order', async () => {
   expect(await Array.fromAsync(reader.stream(defineSkill(skill), ''))).toEqual(items);
 });
 
+test('lists of items arrive in order and in few frames that fit, also before an error', async () => {
+  const items = [...Array.from({ length: 600 }, (_, at) => `${at}`), ...Array(8).fill('é'.repeat(100_000))];
+  async function recite(_: unknown, { call }: HandlerContext): Promise<void> {
+    await call('emit', { items: items.slice(0, 600) });
+    for (const item of items.slice(600)) await call('emit', { item });
+    throw new Error('hoarse');
+  }
+  const batches: string[][] = [];
+  await thin({ name: 'reciter', skills: [{ ...skillOf('recite'), stream: true }] }, { recite });
+  const { call } = await thin({ name: 'listener' }, { onItems: (batch) => void batches.push(batch) });
+
+  await expect(call('stream', { skill: 'recite', input: '', batch: true })).rejects.toThrow('hoarse');
+  expect(batches.flat()).toEqual(items);
+  expect(batches.length).toBeLessThan(100);
+});
+
 test('the hint about a hidden input comes once, and not if the part chooses that', async () => {
   const skills = [{ ...skillOf('greet'), bidsSeeInput: true }];
   await thin({ name: 'greeter', skills }, { greet: () => 'hello', onBid: () => 0.9 });

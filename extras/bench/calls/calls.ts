@@ -13,7 +13,6 @@ import { findFreePorts, findNatsVersion, spawnNats } from '../../../node/local/s
 import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
 import { listReleases } from '../lookup-mesh.ts';
 import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
-import { runLargeBench } from './large.ts';
 import { type Endings, measureRound, type Party, type Round, startParty, type Way } from './parties.ts';
 import type { PartyInit } from './party.ts';
 import { runStepsBench } from './steps.ts';
@@ -21,7 +20,7 @@ import { runStepsBench } from './steps.ts';
 export interface CallsBenchInit {
   /** A clone of another release with its dependencies, or its installed package. */
   readonly release?: string | undefined;
-  /** `steps` selects the benchmark of `steps.ts`, and `large` that of `large.ts`. */
+  /** `steps` selects the benchmark of `steps.ts`. */
   readonly part?: string | undefined;
   readonly roundCount?: number;
   /** The calls of one round, singly. With 16 at once, a round has four times as many. */
@@ -34,7 +33,6 @@ const beside = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 export async function runCallsBench(init: CallsBenchInit): Promise<BenchReport> {
   if (init.part === 'steps') return runStepsBench(init);
-  if (init.part === 'large') return runLargeBench(init);
 
   const { roundCount = 5, roundSize = 400, progress } = init;
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));

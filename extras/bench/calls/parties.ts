@@ -1,4 +1,4 @@
-/** Starts and measures the callers and workers of `bench calls`. */
+/** Starts and measures the callers and workers of `bench calls` and `bench operations`. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,7 +9,7 @@ import { readCpuMs } from '../report.ts';
 export interface Party {
   readonly pid: number;
   readonly address?: string;
-  measure(count: number, concurrency: number): Promise<readonly number[]>;
+  measure(count: number, concurrency: number, order?: object): Promise<readonly number[]>;
 }
 
 export interface Way {
@@ -25,17 +25,27 @@ const settleMs = 200;
 
 export type Round = Awaited<ReturnType<typeof measureRound>>;
 
-export async function measureRound({ caller, pids }: Way, count: number, concurrency: number) {
+export async function measureRound(
+  { caller, pids }: Way,
+  count: number,
+  concurrency: number,
+  order?: object,
+) {
   const cpuBeforeMs = readCpuMs([caller.pid, ...pids]);
   const startedMs = performance.now();
-  const medianMs = medianOf(await caller.measure(count, concurrency));
+  const medianMs = medianOf(await caller.measure(count, concurrency, order));
   const perSecond = (1_000 * count) / (performance.now() - startedMs);
   await sleep(settleMs);
   return { cpuMs: (readCpuMs([caller.pid, ...pids]) - cpuBeforeMs) / count, medianMs, perSecond };
 }
 
-export async function startParty(endings: Endings, program: string, ...args: string[]): Promise<Party> {
-  const child = spawn(program, args);
+export async function startParty(
+  endings: Endings,
+  command: string | { readonly program: string; readonly env: NodeJS.ProcessEnv },
+  ...args: string[]
+): Promise<Party> {
+  const child =
+    typeof command === 'string' ? spawn(command, args) : spawn(command.program, args, { env: command.env });
   endings.push(() => child.kill('SIGKILL'));
   let tail = '';
   child.stderr.on('data', (chunk) => {
@@ -50,8 +60,8 @@ export async function startParty(endings: Endings, program: string, ...args: str
   return {
     ...(await readLine()),
     pid: child.pid!,
-    async measure(count, concurrency) {
-      child.stdin.write(`${JSON.stringify([count, concurrency])}\n`);
+    async measure(count, concurrency, order) {
+      child.stdin.write(`${JSON.stringify([count, concurrency, order])}\n`);
       return (await readLine()).timesMs;
     },
   };

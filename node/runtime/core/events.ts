@@ -19,8 +19,6 @@ export interface MeshEvent extends MeshEventBody {
 }
 
 export const eventsBucket = 'events';
-/** An event that nothing depends on waits this long for a commit that it can share. */
-const unhurriedMs = 500;
 
 export interface EventLogComponents {
   readonly store: Store;
@@ -49,7 +47,6 @@ export class EventLog {
   #seq: number;
   /** Events that are not committed yet. */
   #fresh: MeshEvent[] | undefined;
-  #hasCommitTimer = false;
 
   constructor(parts: EventLogComponents, init: EventLogInit) {
     this.#parts = parts;
@@ -73,14 +70,7 @@ export class EventLog {
 
   /** Like `note`, for a frequent event that a crash may lose. It costs no commit of its own. */
   noteUnhurried(body: MeshEventBody): void {
-    const { turn, clock } = this.#parts;
-    turn.rideAlong(() => this.note(body));
-    if (this.#hasCommitTimer) return;
-    this.#hasCommitTimer = true;
-    clock.setTimer(clock.nowMs() + unhurriedMs, () => {
-      this.#hasCommitTimer = false;
-      turn.schedule();
-    });
+    this.#parts.turn.unhurried(() => this.note(body));
   }
 
   #keep(event: MeshEvent): void {

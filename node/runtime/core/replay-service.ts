@@ -72,6 +72,7 @@ export class ReplayService {
 
   #persist(print: string): void {
     if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#gather());
+    else this.#parts.turn.schedule();
     this.#gathered += print;
   }
 

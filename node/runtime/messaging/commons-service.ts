@@ -5,6 +5,7 @@ import type { Did } from '../../../protocol/brand.ts';
 import { isSameEnvironment } from '../../../protocol/identity/environment.ts';
 import { selectorMark } from '../../../protocol/machines/index.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
+import { topicMark } from '../../../protocol/own-marks.ts';
 import { agentAccess, maySeeRequests } from '../../permissions/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
@@ -160,7 +161,10 @@ export class CommonsService {
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());
     if (message.envelope.type === 'broadcast')
       this.#core.note({ kind: 'broadcast-sent', ...describeMessage(message.envelope) });
-    else if (this.#beside.threads.isAlone(agent.did, threadOf(message.envelope)))
+    else if (
+      message.envelope.ext?.[topicMark] === undefined &&
+      this.#beside.threads.isAlone(agent.did, threadOf(message.envelope))
+    )
       this.#reportNoReceiver(
         agent,
         message.envelope.id,

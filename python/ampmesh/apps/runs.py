@@ -99,7 +99,9 @@ class Runs:
         sent = None if fields is None else json.dumps(fields).encode()
 
         def send() -> bytes:
-            with self._find_node().open(method, f"{path}?{urlencode(terms)}", sent, timeout=TIMEOUT_SECONDS) as response:
+            with self._find_node().open(
+                method, f"{path}?{urlencode(terms)}", sent, timeout=TIMEOUT_SECONDS
+            ) as response:
                 return response.read()
 
         return await asyncio.to_thread(send)

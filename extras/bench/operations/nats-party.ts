@@ -1,0 +1,56 @@
+/** The same messages over one NATS server, without signatures, storage or flow control. */
+import { equal } from 'node:assert/strict';
+import { connect } from '@nats-io/transport-node';
+import { listWords, makeText, type Operations, type PartyInit } from './orders.ts';
+
+const workers = [0, 1, 2];
+const timeout = 60_000;
+
+export async function joinNats({ isWorker, nodes: [server] }: PartyInit): Promise<Operations> {
+  if (isWorker) return startWorkers(server!.url);
+
+  const nats = await connect({ servers: server!.url });
+  async function call(worker: number, bytes?: number): Promise<void> {
+    const text = makeText(bytes);
+    equal((await nats.request(`size${worker}`, JSON.stringify(text), { timeout })).json(), `${text.length}`);
+  }
+  const callAll = (bytes?: number) => Promise.all(workers.map((worker) => call(worker, bytes)));
+
+  return {
+    call: (bytes) => call(0, bytes),
+    async stream(count) {
+      const terms = { strategy: 'count', maxMessages: count, maxWait: timeout } as const;
+      const items = await Array.fromAsync(await nats.requestMany('words', `${count}`, terms), (one) =>
+        one.json(),
+      );
+      equal(items.length, count);
+    },
+    async coalition(count) {
+      await callAll();
+      await Promise.all(listWords(count).map(() => call(0)));
+    },
+    vote: callAll,
+    publish(bytes) {
+      nats.publish('news', JSON.stringify(makeText(bytes)));
+      return nats.flush();
+    },
+  };
+}
+
+async function startWorkers(servers: string): Promise<Operations> {
+  for (const worker of workers) {
+    const nats = await connect({ servers });
+    nats.subscribe(`size${worker}`, {
+      callback: (_, one) => void one.respond(JSON.stringify(`${one.json<string>().length}`)),
+    });
+    nats.subscribe('news', { callback: (_, one) => void one.json() });
+    nats.subscribe('words', {
+      queue: 'workers',
+      callback(_, one) {
+        for (const word of listWords(one.json())) one.respond(JSON.stringify(word));
+      },
+    });
+    await nats.flush();
+  }
+  return {};
+}

@@ -1,0 +1,151 @@
+/**
+ * `bench operations`: the CPU time of each main operation through each interface, small and large, beside NATS. A
+ * requester is on one node, and a worker on each of three others. The ways take turns, one operation at a time.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
+import { extname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { medianOf } from '../../../analysis/statistics.ts';
+import { findPython } from '../../../node/local/find-python.ts';
+import { findNatsVersion, spawnNats } from '../../../node/local/spawn-nats.ts';
+import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
+import { readPackageInfo } from '../../../node/package-info.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { type Endings, measureRound, type Way as Side, startParty } from '../calls/parties.ts';
+import type { BenchFlags } from '../index.ts';
+import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
+import type { Order, PartyInit, Way } from './orders.ts';
+
+type Row = readonly [Order['operation'], size: number, count: number, ways: readonly Way[]];
+
+const clients = ['typescript', 'python', 'thin'] as const;
+const all = [...clients, 'http', 'nats'] as const;
+const rows: readonly Row[] = [
+  ['call', 60, 400, all],
+  ['call', 100_000, 50, all],
+  // A thin agent's frame is too small for it.
+  ['call', 1_000_000, 8, ['typescript', 'python', 'http', 'nats']],
+  ['stream', 10, 100, all],
+  ['stream', 1_000, 12, all],
+  ['keyed', 60, 40, [...clients, 'http']],
+  ['keyed', 50_000, 12, [...clients, 'http']],
+  ['coalition', 1, 60, [...clients, 'nats']],
+  ['coalition', 20, 8, [...clients, 'nats']],
+  ['vote', 60, 25, [...clients, 'nats']],
+  ['publish', 60, 200, [...clients, 'nats']],
+  ['publish', 50_000, 20, [...clients, 'nats']],
+  ['claim', 60, 60, clients],
+  ['set', 60, 60, clients],
+  ['queue', 60, 40, clients],
+  ['queue', 50_000, 12, clients],
+];
+/** CPU time is counted in ticks of 10 ms, so a cheaper way needs more operations. */
+const natsFactor = 5;
+
+const goals = [
+  ['stream.1000.thin', 'stream.1000.typescript', 2],
+  ['call.60.thin', 'call.60.typescript', 1.4],
+  ['call.1000000.typescript', 'call.1000000.nats', 5],
+  ['publish.60.typescript', 'publish.60.nats', 8],
+  ['set.60.typescript', 'claim.60.typescript', 1.5],
+] as const;
+
+export async function runOperationsBench({ size, part, progress }: BenchFlags): Promise<BenchReport> {
+  const chosen = rows.filter(([operation]) => part?.split(',').includes(operation) ?? true);
+  if (chosen.length === 0) throw new AmpError('AMP-1502', `There is no operation "${part}".`);
+
+  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
+  const endings: Endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
+  const figures: Record<string, number> = {};
+  try {
+    const sides = await startSides(folder, endings, progress);
+    for (const row of chosen) {
+      progress?.(`${row[0]} of size ${row[1]}`);
+      Object.assign(figures, await measureRow(row, sides, size === 'tiny'));
+    }
+  } finally {
+    for (const end of endings.reverse()) await end();
+  }
+
+  return {
+    bench: 'operations',
+    machine: describeMachine(),
+    figures: { ...figures, loadAverage: round(loadavg()[0]!) },
+    goals: goals.map(([own, other, max]) => {
+      const ratio = figures[`${own}.cpuMs`]! / figures[`${other}.cpuMs`]!;
+      const name = `${own}, as a multiple of ${other}`;
+      return Number.isFinite(ratio)
+        ? atMost(name, round(ratio), max)
+        : skippedGoal(name, `<= ${max}`, 'not measured');
+    }),
+  };
+}
+
+/** Returns the median of the rounds after the first two, which warm up. */
+async function measureRow(
+  [operation, size, count, ways]: Row,
+  sides: ReadonlyMap<Way, Side>,
+  isTiny: boolean,
+) {
+  const results = new Map(ways.filter((way) => sides.has(way)).map((way) => [way, [] as number[]]));
+
+  for (let at = isTiny ? 2 : -2; at < 3; at++)
+    for (const [way, list] of results) {
+      const total = isTiny ? 1 : count * (way === 'nats' ? natsFactor : 1);
+      const { cpuMs } = await measureRound(sides.get(way)!, total, 1, { operation, size });
+      if (at >= 0) list.push(cpuMs);
+    }
+  return Object.fromEntries(
+    [...results].map(([way, list]) => [`${operation}.${size}.${way}.cpuMs`, round(medianOf(list))]),
+  );
+}
+
+async function startSides(folder: string, endings: Endings, progress: BenchFlags['progress']) {
+  const nodes: NodeProcess[] = [];
+  for (const name of ['a', 'b', 'c', 'd']) {
+    const bootstrap = nodes.flatMap(({ addresses }) => addresses);
+    const node = await spawnNode({ name, data: join(folder, name), mesh: 'operations', bootstrap });
+    nodes.push(node);
+    endings.push(node.kill);
+  }
+
+  const python = findPython(process.cwd(), process.env);
+  // The agents keep their keys in the benchmark's folder.
+  const env = { ...process.env, PYTHONPATH: python.PYTHONPATH, AMPMESH_HOME: join(folder, 'home') };
+  const commands = {
+    python: [python.program, '-B', join(readPackageInfo().root, 'extras/bench/operations/python_party.py')],
+    other: [process.execPath, fileURLToPath(new URL(`party${extname(import.meta.url)}`, import.meta.url))],
+  };
+  function start(init: PartyInit) {
+    const [program, ...words] = init.way === 'python' ? commands.python : commands.other;
+    return startParty(endings, { program: program!, env }, ...words, JSON.stringify(init));
+  }
+
+  const sides = new Map<Way, Side>();
+  async function addSide(way: Way, places: PartyInit['nodes'], pids: readonly number[]): Promise<void> {
+    const workers = way === 'http' ? [] : [await start({ way, isWorker: true, nodes: places })];
+    const caller = await start({ way, isWorker: false, nodes: places });
+    sides.set(way, { caller, pids: [...pids, ...workers.map(({ pid }) => pid)] });
+  }
+
+  const places = nodes.map(({ agentUrl: url, agentToken: token }) => ({ url, token }));
+  const hasPython =
+    spawnSync(python.program, ['-B', '-c', 'import ampmesh, websockets'], { env }).status === 0;
+  const pids = nodes.map(({ pid }) => pid);
+  for (const way of clients)
+    if (way !== 'python' || hasPython) await addSide(way, places, pids);
+    else progress?.('Python is left out. To measure it, run this where "pip install ampmesh" has run.');
+  await addSide('http', [{ ...places[0]!, token: nodes[0]!.token }], sides.get('typescript')!.pids);
+
+  if ((await findNatsVersion()) === undefined)
+    progress?.('NATS is left out. To measure it, install nats-server.');
+  else {
+    const natsInit = { serverCount: 1, jetstream: false, config: 'max_payload: 8MB' } as const;
+    const nats = await spawnNats(join(folder, 'nats'), natsInit);
+    endings.push(() => nats.stop());
+    await addSide('nats', [{ url: nats.url, token: '' }], nats.pids);
+  }
+  return sides;
+}
