@@ -72,6 +72,14 @@ export const benches: Readonly<Record<string, Bench>> = {
       'CPU time of each main operation through TypeScript, Python, the thin socket and HTTP, against NATS',
     run: async (flags) => (await import('./operations/operations.ts')).runOperationsBench(flags),
   },
+  batches: {
+    about: 'CPU time, stored bytes and memory for each input of a batch, against a plain queue and Temporal',
+    run: async (flags) =>
+      (await import('./calls/batches.ts')).runBatchesBench({
+        ...flags,
+        ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
+      }),
+  },
   logs: {
     about: 'CPU time and memory of a lookup of twenty identifiers in a large log, against ripgrep',
     run: async (flags) =>

@@ -40,7 +40,8 @@ test.each(await listStores())(
     }
 
     for (const [name, person] of Object.entries(people)) {
-      expect(await office.ampmesh(['run', 'follow', 'night'], person)).toMatchObject({ code: 6 });
+      const { code, stderr } = await office.ampmesh(['run', 'follow', 'night'], person);
+      expect(code, stderr).toBe(6);
       expect(callsOf(name)).toBeLessThanOrEqual(budget);
     }
     const starts = office.listStarts();
@@ -63,7 +64,7 @@ test.each(await listStores())(
       );
     }
 
-    const { usage } = JSON.parse(
+    const usage = JSON.parse(
       (await office.ampmesh(['models', 'usage', '--by', 'person', '--json'], operator)).stdout,
     );
     const billed = Object.fromEntries(

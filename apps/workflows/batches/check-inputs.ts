@@ -1,6 +1,7 @@
 /** Checks a batch's inputs against the announced schema of its skill, so that a bad one starts nothing. */
 import * as z from 'zod';
 import { adapt, type JsonSchema } from '../../../client/internal.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 
 /** Returns a function that says what is wrong with an input. The worker checks the rules that JSON Schema cannot state. */
 export function openInputCheck(schema: JsonSchema | undefined): (input: unknown) => string | undefined {
@@ -9,8 +10,13 @@ export function openInputCheck(schema: JsonSchema | undefined): (input: unknown)
   const plain = withoutNatives(schema);
   const form = toForm(plain);
   return (input) => {
-    const [issue] = form.safeParse(adapt(plain, input, false)).error?.issues ?? [];
-    return issue && [issue.path.join('.'), issue.message].filter(Boolean).join(': ');
+    const [issue] = form.safeParse(adapt(plain, input, false), { reportInput: true }).error?.issues ?? [];
+    if (issue === undefined) return undefined;
+
+    const isDate = issue.code === 'invalid_format' && issue.pattern?.includes(isoDateStart);
+    const problem = isDate ? 'Write a date as 2027-03-04' : issue.message;
+    const value = issue.input === undefined ? 'missing' : oneLine(JSON.stringify(issue.input), 60);
+    return issue.path.length === 0 ? problem : `${issue.path.join('.')} is ${value}. ${problem}`;
   };
 }
 
