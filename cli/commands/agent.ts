@@ -1,5 +1,6 @@
 /** `ampmesh agent`: runs the user's own agents on real nodes, from an agent file or a behaviour. */
 
+import { flushCompileCache } from 'node:module';
 import { basename } from 'node:path';
 import type { Command } from 'commander';
 import type { AgentKind, AgentWay } from '../../apps/host/agent-kind.ts';
@@ -20,7 +21,6 @@ import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { json, note, noteService, print, progressBar } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
-import { tuneCompiler } from '../tune-compiler.ts';
 
 interface RunFlags extends RuleFlags {
   readonly node?: string;
@@ -280,7 +280,8 @@ export async function runAgentsOf(
     if (!areNodesNamed && listLocalNodes().length === 0) stopNode = await startOwnNode(abort.signal);
     const nodes = applyRuleFlags(findNodes(flags, 'agent'), rule);
     noteService();
-    tuneCompiler();
+    // Node.js writes its code cache at exit, which a killed process never reaches.
+    flushCompileCache();
     runs = kinds.map((kind, at) =>
       runKind({
         kind,
