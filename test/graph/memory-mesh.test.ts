@@ -55,6 +55,29 @@ describe('the knowledge graph across peers', () => {
     });
   });
 
+  test("a claim retracts its author's earlier claims in the same edit, and no other", () => {
+    const { mesh, team } = createTeam(['ann', 'ben']);
+    const [ann, ben] = team;
+    const foreign = claim(mesh, ben, { text: 'The door is ajar' });
+    const earlier = claim(mesh, ann, { text: 'The door is open' });
+    mesh.run(convergeMs);
+
+    const retracts = [earlier, foreign, `${ann.did}/unknown`];
+    ask(mesh, ann, {
+      type: 'claim',
+      space,
+      claim: { id: 'next', type: 'fact', text: 'It is shut' },
+      retracts,
+    });
+    mesh.run(convergeMs);
+    const show = (id: string) => look(mesh, ben, { ids: [id] }).items[0];
+    expect([earlier, foreign, `${ann.did}/next`].map(show)).toMatchObject([
+      { status: 'retracted' },
+      { status: 'hypothesis' },
+      { status: 'hypothesis', body: { text: 'It is shut' } },
+    ]);
+  });
+
   test('both sides of a partition go on writing, and 5 s after it heals all views are equal', () => {
     const { mesh, team } = createTeam(['ann', 'ben', 'cat']);
     const selves = mesh.peers.map((peer) => peer.self);

@@ -1,6 +1,6 @@
 /** How an agent replaces its own claim, also after it has moved to a node that lacks its last writes. */
 import { EventEmitter } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Agent } from '../../client/connection/index.ts';
 import { OwnClaims, type PlanReplacement } from '../../client/define/own-claims.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -65,6 +65,15 @@ function openAgent(claims: StoredClaim[] = []) {
     own.replace({ subject: 'door', predicate: 'state', text: value, value, expiresInMs }, keepRepeat);
   return { agent, node, own, state, moveTo };
 }
+
+test('a node with the feature `retracts` gets one write for a new value', async () => {
+  const { agent, node, state } = openAgent([{ id: 'ada/1', author: 'ada', body: { value: 'shut' } }]);
+  const askNode = vi.spyOn(Object.assign(agent, { nodeFeatures: ['retracts'] }), 'askNode');
+  await state('open');
+
+  expect(node.writes).toEqual(['claim open']);
+  expect(askNode.mock.lastCall).toMatchObject([{ type: 'claim', retracts: ['ada/1'] }]);
+});
 
 test("a claim replaces those of the agent's other instances on every page, and no other", async () => {
   const { node, state } = openAgent([

@@ -14,9 +14,15 @@ import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type Endings, measureRound, type Way as Side, startParty } from '../calls/parties.ts';
-import type { BenchFlags } from '../index.ts';
 import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
 import type { Order, PartyInit, Way } from './orders.ts';
+
+export interface OperationsBenchInit {
+  readonly size?: string | undefined;
+  /** The operations to measure, separated by commas. */
+  readonly part?: string | undefined;
+  readonly progress?: ((line: string) => void) | undefined;
+}
 
 type Row = readonly [Order['operation'], size: number, count: number, ways: readonly Way[]];
 
@@ -52,7 +58,11 @@ const goals = [
   ['set.60.typescript', 'claim.60.typescript', 1.5],
 ] as const;
 
-export async function runOperationsBench({ size, part, progress }: BenchFlags): Promise<BenchReport> {
+export async function runOperationsBench({
+  size,
+  part,
+  progress,
+}: OperationsBenchInit): Promise<BenchReport> {
   const chosen = rows.filter(([operation]) => part?.split(',').includes(operation) ?? true);
   if (chosen.length === 0) throw new AmpError('AMP-1502', `There is no operation "${part}".`);
 
@@ -102,7 +112,7 @@ async function measureRow(
   );
 }
 
-async function startSides(folder: string, endings: Endings, progress: BenchFlags['progress']) {
+async function startSides(folder: string, endings: Endings, progress: OperationsBenchInit['progress']) {
   const nodes: NodeProcess[] = [];
   for (const name of ['a', 'b', 'c', 'd']) {
     const bootstrap = nodes.flatMap(({ addresses }) => addresses);

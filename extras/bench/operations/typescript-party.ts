@@ -97,7 +97,7 @@ export async function joinWithHttp({ nodes: [node] }: PartyInit): Promise<Operat
   }
 
   const call = (path: string) => async (bytes: number) =>
-    equal((await post(path, makeText(bytes))).replaceAll('"', '').trim(), `${bytes}`);
+    equal(JSON.parse(await post(path, makeText(bytes))).output, `${bytes}`);
   return {
     call: call('size'),
     keyed: call('tally?key=web'),
