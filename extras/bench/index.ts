@@ -57,6 +57,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { roundCount: 1, roundSize: 2, settleMs: 0 }),
       }),
   },
+  operations: {
+    about:
+      'CPU time of each main operation through TypeScript, Python, the thin socket and HTTP, against NATS',
+    run: async (flags) => (await import('./operations/operations.ts')).runOperationsBench(flags),
+  },
   batches: {
     about: 'CPU time, stored bytes and memory for each input of a batch, against a plain queue and Temporal',
     run: async (flags) =>

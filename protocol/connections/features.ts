@@ -2,6 +2,7 @@
 
 import { payerFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
+import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
 
@@ -61,6 +62,7 @@ export const listFeatures = (embedder = 'builtin') => [
   ...features,
   directVotesFeature,
   payerFeature,
+  retractsFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];
