@@ -48,8 +48,10 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /v1/responses': "Forward a request of OpenAI's Responses API to a shared model.",
   'GET /shared-models':
     'List each shared model with its server. `?load` adds the running and waiting calls, and the remaining budgets.',
+  'POST /shared-models/demand':
+    'Take the request for the model API at `?route`, such as `/chat/completions`, and return the most `tokens` and `cost` that it can use. It calls no model.',
   'GET /shared-models/usage':
-    "Show each person's use of this node's shared models, from the UTC day `?since`, and the budgets.",
+    "Sum the [usage of the shared models](model-apis.md#usage) over all machines, with the budgets. Only an operator gets everybody's.",
   'POST /shared-models/lead':
     'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':
@@ -93,7 +95,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /people': 'List the people, guests and groups.',
   'POST /people': 'Change a person or a group.',
   'GET /tokens': 'List the tokens.',
-  'POST /tokens': 'Create a token.',
+  'POST /tokens': 'Create a token. It may have `skills`, and a `budget` with `cost`, `tokens` and `per`.',
   'DELETE /tokens/:name': 'Revoke a token.',
   'GET /invitations': 'List the invitations of all operator nodes, and who used them.',
   'POST /invitations': 'Create or revoke an invitation.',

@@ -6,7 +6,8 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../apps/llm/sharing/model-share.ts';
 import type { ModelShareSettings } from '../../apps/llm/sharing/share-settings.ts';
-import type { SharedModel, UsageReport } from '../../protocol/models/shared-models.ts';
+import type { SharedModel } from '../../protocol/models/shared-models.ts';
+import type { UsageReport } from '../../protocol/models/usage-report.ts';
 import { until } from '../harness/nodes.ts';
 import { recordTraffic } from './node-traffic.ts';
 import { type HeldServer, useScene } from './scene.ts';
@@ -290,7 +291,7 @@ test('callers see what is left of their own budget, and a refusal says when it s
     undefined,
   ]);
   const { usage, servers }: UsageReport = await scene.operate(1, 'GET /shared-models/usage');
-  const isCapped = ({ server }: { server: string }) => server === 'capped-0';
+  const isCapped = ({ server }: { server?: string | undefined }) => server === 'capped-0';
   expect([usage.find(isCapped), servers.find(isCapped)]).toMatchObject([
     { caller: 'dana', budgets: [{ left: 700 }, { left: 4_700 }] },
     { budgets: [{ left: 1_000 }, { left: 4_700 }] },
