@@ -6,7 +6,16 @@ import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 import { nodeBucket } from './node-identity.ts';
 import type { NodeInit } from './node-init.ts';
 
-const logs = ['file-uses-1', 'events', 'trail', 'access-log-1', 'job-heads', 'job-notes', 'pass-rates-1'];
+const logs = [
+  'file-uses-1',
+  'events',
+  'trail',
+  'access-log-1',
+  'job-heads',
+  'job-notes',
+  'pass-rates-1',
+  'work-history-1',
+];
 /** Agents and neighbours send these again after a restart. */
 const directories = [
   ...['instance', 'instance-grant', 'discovery/outcome', 'discovery/playbook', 'private-kinds-1'],

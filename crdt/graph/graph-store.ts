@@ -53,6 +53,8 @@ export interface EntityTable {
   delete(id: string): void;
   /** The first matching ids, in their order. */
   select(selection: EntitySelection, limit?: number): string[];
+  /** The ids of the entities that were created last. */
+  selectNewest(limit: number): string[];
   /** One matching id for each subject and predicate, in no particular order. Retracted claims do not match. */
   selectOnePerTopic(selection: EntitySelection, limit: number): string[];
   /** The claims of a value that were written last. */

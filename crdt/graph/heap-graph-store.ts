@@ -1,6 +1,6 @@
 /** The graph's view in memory, for the simulator, browsers and small spaces. */
 import { compareText } from '../../protocol/bytes.ts';
-import type { EntityNode, EntityStatus, Relation } from './graph-entity.ts';
+import { createdAt, type EntityNode, type EntityStatus, type Relation } from './graph-entity.ts';
 import {
   type EntitySelection,
   type EntityTable,
@@ -89,6 +89,11 @@ class HeapEntities extends Map<string, EntityNode> implements EntityTable {
     const ids: string[] = [];
     for (const id of this.#candidates(selection)) if (isSelected(id, this.get(id)!, selection)) ids.push(id);
     return ids.length === 0 ? ids : ids.sort(compareText).slice(0, limit);
+  }
+
+  selectNewest(limit: number): string[] {
+    const timeOf = (id: string) => createdAt(this.get(id)!.body, this.get(id)!.mark);
+    return [...this.keys()].sort((a, b) => timeOf(b) - timeOf(a)).slice(0, limit);
   }
 
   selectOnePerTopic(selection: EntitySelection, limit: number): string[] {

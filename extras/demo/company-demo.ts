@@ -55,7 +55,7 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
         : `\nThe LLM ${model.name} at ${model.url} writes the answers.`,
     );
     const { code } = await readView<{ code: string }>(mesh.nodes[0]!, '/page/links', { method: 'POST' });
-    const link = `${mesh.nodes[0]!.httpUrl}/#code=${code}`;
+    const link = `${mesh.nodes[0]!.httpUrl}/#code=${code}&page=chat`;
     if (stopped !== undefined) say(`\nOpen the chat: ${link}`);
     say(`\n> ampmesh ask "${question}"\n`);
     const interrupted = new AbortController();

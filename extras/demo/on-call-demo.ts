@@ -116,18 +116,22 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     show(
       '\nThe code of these agents is in examples/on-call. The same mesh also answers questions about its files.\n',
     );
-    await Promise.all([team.drain(5_000), machines.type(killed!, ['up'], ['--detach'])]);
+    await machines.type(killed!, ['up'], ['--detach']);
+    await team.restart(killed!);
   }
 
   async function conclude(machines: Machines, show: (text: string) => void) {
     show('');
     show(await machines.type('office', ['query', '--whole', sql]));
 
-    const link = await linkPage(findNode(machines, 'office', 'operator'), `calls/${repair!.id}`);
+    const link = await linkPage(findNode(machines, 'office', 'operator'), `runs/${repair!.id}`);
+    const overviewLink = await linkPage(findNode(machines, 'office', 'operator'), 'now');
     const timelineLink = await linkPage(findNode(machines, repair!.killed, 'operator'), 'timeline');
     if (stopped !== undefined)
-      show(`The bids, the dispute and the vote: ${timelineLink}\nEach step of the repair: ${link}`);
-    return { repair: { ...repair, link, timelineLink } };
+      show(
+        `The mesh, whose agents keep running: ${overviewLink}\nThe bids, the dispute and the vote: ${timelineLink}\nEach step of the repair: ${link}`,
+      );
+    return { repair: { ...repair, link, overviewLink, timelineLink } };
   }
 
   return {

@@ -8,9 +8,5 @@ const send = (message: AgentsMessage) => void process.send!(message);
 process.on('disconnect', () => process.exit());
 
 const [init] = await once(process, 'message');
-const agents = await startMachineAgents(init as MachineAgentsInit, (name, line) => send({ name, line }));
+await startMachineAgents(init as MachineAgentsInit, (name, line) => send({ name, line }));
 send('started');
-
-const [drainMs] = await once(process, 'message');
-await Promise.all(agents.map((agent) => agent.stop(drainMs as number)));
-process.exit();

@@ -1,6 +1,5 @@
 /** Starts the agents of `ampmesh demo on-call` on their machines, and kills a machine with its agents. */
 import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { globSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { createAgentKey } from '../../client/connection/index.ts';
@@ -27,6 +26,7 @@ export function openTeam() {
     ['ops', fork(program)],
   ]);
   const local: RunningAgent[] = [];
+  let restart: (machine: MachineName) => Promise<void>;
 
   async function startOn(machines: Machines, machine: MachineName, stateKey: string, onLine: OnLine) {
     const { agentUrl: url, token } = findNode(machines, machine, 'agent');
@@ -51,6 +51,7 @@ export function openTeam() {
   return {
     async start(machines: Machines, onLine: OnLine): Promise<void> {
       const stateKey = await (await createAgentKey()).export();
+      restart = (machine) => startOn(machines, machine, stateKey, onLine);
       const names = ['office', 'shop', 'ops', 'web'] as const;
       // After a failure, `stop` must find all agents that have started.
       const ends = await Promise.allSettled(
@@ -64,22 +65,15 @@ export function openTeam() {
       const { service } = JSON.parse(await machines.run(machine, ['status', '--json']));
       const all: { pid?: number }[] = [service, service.node, ...service.parts, children.get(machine)];
       const pids = new Set(all.flatMap(({ pid }) => pid ?? []));
-      children.delete(machine);
+      children.set(machine, fork(program));
 
       if (process.platform !== 'win32') for (const pid of pids) process.kill(pid, 'SIGSTOP');
       for (const pid of pids) process.kill(pid, 'SIGKILL');
       return pids.size;
     },
 
-    /** Lets the running handlers end, so that the incident's history is complete. */
-    async drain(drainMs: number): Promise<void> {
-      const running = [...children.values()].filter(({ connected }) => connected);
-      for (const child of running) child.send(drainMs);
-      await Promise.all([
-        ...running.map((child) => once(child, 'exit')),
-        ...local.map((agent) => agent.stop(drainMs)),
-      ]);
-    },
+    /** Starts the agents of a killed machine again, once its node is back. */
+    restart: (machine: MachineName) => restart(machine),
 
     async stop(): Promise<void> {
       for (const child of children.values()) child.kill();

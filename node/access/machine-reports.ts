@@ -1,4 +1,8 @@
-/** Collects every machine's rules and expectations, for trusted machines only: the protocol `/amp/<mesh>/access/1`. */
+/**
+ * Collects what other machines tell only trusted ones, with the protocol `/amp/<mesh>/access/1`: their rules and
+ * expectations, or their agents' work.
+ */
+import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -8,6 +12,10 @@ import { readLine, writeLine } from './senders.ts';
 /** Adds what only the machine's files know. */
 export type DescribeAccess = (facts: AccessFacts) => Promise<object>;
 
+/** With `work`, it asks for the work of these agents, or else for the failing skills. */
+const requestSchema = z.object({ work: z.object({ names: z.array(z.string()).optional() }).optional() });
+export type ReportRequest = z.infer<typeof requestSchema>;
+
 export interface MachineReport {
   readonly machine: string;
   /** Unchecked. It is absent if there is a `problem`. */
@@ -15,18 +23,22 @@ export interface MachineReport {
   readonly problem?: string;
 }
 
-interface ReportComponents {
+export interface ReportComponents {
   readonly peer: MeshPeer;
   readonly transport: Libp2pTransport;
   readonly mesh: Machines;
+  readonly observability: {
+    readonly work: { report(names: readonly string[] | undefined, isForOthers: boolean): unknown };
+    problems(): unknown;
+  };
 }
 
 const limits = { timeoutMs: 10_000, bytesMax: 2 ** 20 } as const;
 const askedAtOnce = 64;
 
-/** Returns the function that asks all other machines. */
+/** Returns the function that asks other machines, by default all. */
 export async function openMachineReports(
-  { peer, transport, mesh }: ReportComponents,
+  { peer, transport, mesh, observability }: ReportComponents,
   meshId: string,
   describe: DescribeAccess = async ({ parts }) => ({ resources: parts }),
 ) {
@@ -35,18 +47,18 @@ export async function openMachineReports(
 
   await transport.handleStream(protocol, (stream, from) => {
     const answer = async () => {
-      await readLine(stream);
       if (!isTrusted(from)) throw new Error('not trusted');
-      writeLine(
-        stream,
-        await describe(readAccessFacts(peer, mesh)).catch((error: Error) => ({ problem: error.message })),
-      );
+      const { work } = requestSchema.parse(await readLine(stream, limits));
+      const report = work
+        ? { skills: observability.work.report(work.names, true), problems: observability.problems() }
+        : await describe(readAccessFacts(peer, mesh)).catch((error: Error) => ({ problem: error.message }));
+      writeLine(stream, report);
       await stream.close();
     };
     answer().catch((error: Error) => stream.abort(error));
   });
 
-  async function ask(node: string): Promise<MachineReport> {
+  async function ask(node: string, request: ReportRequest): Promise<MachineReport> {
     const machine = mesh.nameOf(node) ?? node;
     if (!isTrusted(peer.self)) return { machine, problem: 'it tells only trusted machines' };
     try {
@@ -55,7 +67,7 @@ export async function openMachineReports(
         protocol,
         AbortSignal.timeout(limits.timeoutMs),
       );
-      writeLine(stream, {});
+      writeLine(stream, request);
       const report = await readLine(stream, limits).finally(
         () => stream.status === 'open' && stream.abort(new Error('done')),
       );
@@ -65,11 +77,14 @@ export async function openMachineReports(
     }
   }
 
-  return async (): Promise<readonly MachineReport[]> => {
-    const pending = [...new Set(mesh.listMembers())].filter((node) => node !== peer.self).values();
+  return async (
+    request: ReportRequest = {},
+    nodes = mesh.listMembers(),
+  ): Promise<readonly MachineReport[]> => {
+    const pending = [...new Set(nodes)].filter((node) => node !== peer.self).values();
     const reports: MachineReport[] = [];
     const work = async () => {
-      for (const node of pending) reports.push(await ask(node));
+      for (const node of pending) reports.push(await ask(node, request));
     };
     await Promise.all(Array.from({ length: askedAtOnce }, work));
     return reports.sort((a, b) => a.machine.localeCompare(b.machine));

@@ -1,28 +1,23 @@
 /** Connects the gates and the access log to a running node. */
 import type { Store } from '../../protocol/ports.ts';
 import type { RequestRow } from '../../protocol/privacy/index.ts';
-import type { Libp2pTransport } from '../adapters/index.ts';
 import type { Access } from '../permissions/index.ts';
-import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
-import { type Machines, readAccessFacts } from './access-facts.ts';
+import { readAccessFacts } from './access-facts.ts';
 import { gateAgent } from './agent-gate.ts';
 import { checkApprover, mayApprove } from './approvers.ts';
-import { type DescribeAccess, openMachineReports } from './machine-reports.ts';
+import { type DescribeAccess, openMachineReports, type ReportComponents } from './machine-reports.ts';
 import { openRequestLog } from './request-log.ts';
 import { openSenders } from './senders.ts';
 
-interface AccessControlComponents {
-  readonly peer: MeshPeer;
+interface AccessControlComponents extends ReportComponents {
   readonly store: Store;
-  readonly mesh: Machines;
-  readonly transport: Libp2pTransport;
 }
 
 export type NodeAccessControl = Awaited<ReturnType<typeof openAccessControl>>;
 
 export async function openAccessControl(
-  { peer, store, transport, mesh }: AccessControlComponents,
+  { peer, store, transport, mesh, observability }: AccessControlComponents,
   {
     meshId,
     onFatal,
@@ -40,7 +35,7 @@ export async function openAccessControl(
 
   return {
     close: log.close,
-    readReports: await openMachineReports({ peer, transport, mesh }, meshId, describeAccess),
+    readReports: await openMachineReports({ peer, transport, mesh, observability }, meshId, describeAccess),
     mayApprove: mayApprove.bind(undefined, peer),
     checkApprover: checkApprover.bind(undefined, peer),
     readFacts: () => readAccessFacts(peer, mesh),

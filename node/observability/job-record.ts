@@ -58,7 +58,7 @@ export function readJobRecord(message: Envelope): JobRecord | undefined {
   return { ...head, kind: 'declined', text, spent: readSpent(judging.spent) };
 }
 
-export function readSpent(said: unknown): Spent | undefined {
+function readSpent(said: unknown): Spent | undefined {
   if (typeof said !== 'object' || said === null) return undefined;
   const amount = (value: unknown) => (typeof value === 'number' && value >= 0 && value < 1e15 ? value : 0);
   const { calls, tokens, cost } = said as Record<string, unknown>;

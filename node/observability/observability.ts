@@ -10,8 +10,8 @@ import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { EndedCall } from '../runtime/messaging/index.ts';
 import { JobJournal } from './job-journal.ts';
-import { readSpent, type Spent, sumSpent } from './job-record.ts';
 import { createNotifier } from './notifier.ts';
+import { openWorkHistory } from './work-history.ts';
 import { createWorkMetrics } from './work-metrics.ts';
 
 export interface ObservabilitySettings {
@@ -78,6 +78,7 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
   const onProblem = (reason: string) =>
     void (stopped.signal.aborted || peer.events.note({ kind: 'export-failed', reason }));
   const metrics = createWorkMetrics(parts.registry, peer);
+  const work = openWorkHistory(peer, store);
   const notify = createNotifier(init, stopped.signal, onProblem);
   const journal: JobJournal = new JobJournal(
     store,
@@ -91,19 +92,15 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
   const traces = spans && (await import('./job-traces.ts')).traceJobs(peer, journal, spans.write);
   /** Neighbours' names, retained so that missing nodes can be named. */
   const nodeNames = new Map<string, string>();
-  const modelUse = new Map<string, Spent>();
   const alarms = new Map<string, MeshEvent>();
 
   function seeEvent(event: MeshEvent): void {
     const { kind } = event;
     journal.seeEvent(event);
     metrics.seeEvent(event);
+    work.seeEvent(event);
     traces?.seeEvent(event);
     if (alarming.has(kind)) remember(alarms, `${kind} ${event.agent ?? event.peer}`, event);
-    if (kind === 'model-call') {
-      const agent = String(event.agent);
-      remember(modelUse, agent, sumSpent([modelUse.get(agent), readSpent({ ...event, calls: 1 })]));
-    }
     if (kind !== 'approval-asked' && kind !== 'message-held') return;
     const asked = peer.approvals.list().find(({ id }) => id === event.id);
     if (asked !== undefined) notify({ id: asked.id, kind: 'approval', text: asked.question });
@@ -126,9 +123,10 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     });
   }
 
-  function flush(): void {
+  function flush(isFinal = false): void {
     try {
       journal.flush();
+      work.flush(isFinal);
     } catch (error) {
       init.onFatal(error);
     }
@@ -153,12 +151,16 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     peer.calls.watch(seeCall),
     peer.trail.watch((message, way) => {
       metrics.seeMessage(message, way === 'sent');
+      if (way === 'sent') work.seeSent(message);
       const job = journal.seeMessage(message, way === 'sent');
       if (job !== undefined && way === 'sent') traces?.seeSent(job, message);
     }),
   ];
-  peer.keeping.keyed.onEnded = (call) =>
+  peer.calls.onServed = work.seeServed;
+  peer.keeping.keyed.onEnded = (call) => {
+    work.seeKeyed(call);
     seeCall({ ...call, caller: call.caller as Did, worker: call.worker as Did, deadlineAt: Infinity });
+  };
   peer.keeping.keyed.onApproval = ({ id, question }) => notify({ id, kind: 'approval', text: question });
   look();
 
@@ -167,6 +169,7 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     store,
     mesh,
     journal,
+    work,
     notify,
     nodeNames,
     /** Adds the known name beside each DID of an event, such as `peerName` beside `peer`. */
@@ -179,13 +182,11 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
       });
       return names.length === 0 ? event : { ...Object.fromEntries(names), ...event };
     },
-    /** LLM usage of local agents since the node started, by DID. */
-    modelUse,
     alarms,
     problems: () => parts.maintenance.status().problems,
     async close(): Promise<void> {
       for (const end of endings) end();
-      flush();
+      flush(true);
       traces?.stop();
       await spans?.close();
       stopped.abort();

@@ -1,70 +1,86 @@
-/** Agents with what they announce to the whole mesh, their record and their costs. */
+/** Agents with what they announce to the whole mesh, and their records. */
 
+import type { AttachedAgent } from '../../client/connection/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
-import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
-import { authorize } from '../../node/permissions/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
+import { authorize, maySeeAgent, operatorName } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
-import { limits } from '../../protocol/limits.ts';
-import { agentSkillTag, toolsTag } from '../../protocol/own-marks.ts';
+import { deployHostPrefix, isAutoscalerName } from '../../protocol/own-marks.ts';
 import { isSuperseded } from '../../protocol/selection/describe-records.ts';
-import type { AgentDetail, ShownAgents, ShownProof, ShownTrackRecord } from './browser/api-types.ts';
-import { type JobViews, maySeeMessages } from './jobs.ts';
+import { cutText } from '../../protocol/text/cut-text.ts';
+import type {
+  AgentDetail,
+  ShownAgent,
+  ShownAgents,
+  ShownProof,
+  ShownTrackRecord,
+} from './browser/api-types.ts';
+import type { JobViews } from './jobs.ts';
 import { loadOfAgent } from './nodes.ts';
 import type { PageViewer } from './person.ts';
+import { isShare } from './shared.ts';
 import type { Traffic } from './traffic.ts';
 
-/** What agents offer to the whole mesh. A deployed agent also announces a proof of its identity, which is no offer. */
-export const listPublic = ({ peer }: Observability) =>
-  [...peer.capabilities.index.records()]
-    .map(({ body }) => body)
-    .filter(
-      (one) =>
-        one.audience === 'mesh' && !isProofCapability(one.capability) && !one.tags?.includes(agentSkillTag),
-    );
+/** The list has the beginning of each description, and an agent's page all of it. */
+const listedCharsMax = 200;
 
+const isOfNode = (name: string) =>
+  name === operatorName || name.startsWith(deployHostPrefix) || isAutoscalerName(name);
+type Attached = AttachedAgent & { readonly isRequester?: true };
+type Tagged = { readonly capability: string; readonly tags?: readonly string[] | undefined };
+
+const isSkill = ({ tags }: Tagged) => tags?.some((tag) => tag.startsWith('skill:')) === true;
+const nameSkill = (record: Tagged) => (isSkill(record) ? record.capability : undefined);
+
+/** An agent's skills, or else its descriptions. Its other records, such as its offer to bid, only repeat those. */
+export function listOffers(
+  { peer }: Observability,
+  { did, capabilities }: Pick<Attached, 'did' | 'capabilities'>,
+) {
+  const records = peer.capabilities.index
+    .recordsOf(did, 'arrival')
+    .map(({ body }) => body)
+    .filter(({ audience, capability }) => audience === 'mesh' && !isProofCapability(capability));
+  return records.some(isSkill)
+    ? records.filter(isSkill)
+    : records.filter(({ text }) => capabilities.includes(text));
+}
+
+/** The agents of `ampmesh agents --all`. */
+function listAttached({ peer }: Observability, { access }: PageViewer): readonly Attached[] {
+  return (peer.agents.list() as unknown as Attached[]).filter(({ did }) => maySeeAgent(access.limits, did));
+}
+
+export function listAgents(observability: Observability, viewer: PageViewer): ShownAgent[] {
+  const { peer } = observability;
+  return listAttached(observability, viewer).map((agent) => {
+    const { did, name = did.slice(-8), identityName, node, isOnline, isRequester } = agent;
+    const offers = listOffers(observability, agent);
+    return {
+      did,
+      name,
+      group: identityName ?? name,
+      node,
+      load: isOnline ? (loadOfAgent(peer, did, node) ?? 0) : undefined,
+      isPerson: offers.some(({ tags }) => tags?.includes('person')),
+      isClient: isRequester === true || isOfNode(name),
+      isShare: peer.capabilities.index.recordsOf(did, 'arrival').some(({ body }) => isShare(body)),
+      skills: offers.map((one) => ({ name: nameSkill(one), text: cutText(one.text, listedCharsMax) })),
+      version: offers.find(({ version }) => version)?.version,
+    };
+  });
+}
+
+/** @param people the agents of this node's web UI */
 export function showAgents(
   observability: Observability,
   viewer: PageViewer,
   { traffic, people }: { readonly traffic: Traffic; readonly people: ReadonlySet<string> },
 ): ShownAgents {
-  const { peer, journal } = observability;
-  const skills = Map.groupBy(listPublic(observability), ({ agent }) => agent);
-  const spent = new Map<string, Spent>();
-  for (const head of journal.list().filter((one) => maySeeMessages(viewer, one)))
-    for (const [agent, used] of Object.entries(head.spent))
-      spent.set(agent, sumSpent([spent.get(agent), used]));
-  if (authorize(viewer.access, 'GET /metrics').ok)
-    for (const { did, llmUse } of peer.local.list())
-      if (llmUse) spent.set(did, sumSpent([spent.get(did), llmUse]));
-  // A command such as `discover` joins under a new key each time.
-  const listed = peer.attachments().filter(({ agent, node, at, expiresAt }) => {
-    const isTransient = expiresAt - at === limits.transientAttachmentMs;
-    return (
-      !isTransient ||
-      skills.has(agent) ||
-      spent.has(agent) ||
-      (node === peer.self && loadOfAgent(peer, agent, node) !== undefined)
-    );
-  });
-  const agents = listed.map(({ agent: did, name = did.slice(-8), node }) => {
-    const own = skills.get(did);
-    const main =
-      own?.find(({ capability }) => capability === 'main') ??
-      own?.find(({ tags }) => !tags?.includes(toolsTag)) ??
-      own?.[0];
-    const load = loadOfAgent(peer, did, node);
-    return {
-      did,
-      name,
-      node,
-      load,
-      isPerson: people.has(did) || main?.tags?.includes('person') === true,
-      skill: main?.text.slice(0, 120),
-      version: main?.version,
-      spent: spent.get(did),
-    };
-  });
+  const agents = listAgents(observability, viewer).map((one) =>
+    people.has(one.did) ? { ...one, isPerson: true } : one,
+  );
   const places = new Map<string | undefined, number>(agents.map(({ did }, at) => [did, at]));
   const pairs = authorize(viewer.access, 'GET /trail').ok ? traffic.pairs() : [];
   const talk = pairs
@@ -115,31 +131,37 @@ export function openProof({ observability: { peer }, models }: IntegrationHost) 
   };
 }
 
+/** @param group the name of an agent with all its replicas */
 export function showAgent(
   observability: Observability,
   viewer: PageViewer,
   jobs: JobViews,
-  did: string,
+  group: string,
 ): AgentDetail {
-  const { peer, modelUse } = observability;
-  const uses = [modelUse.get(did), peer.local.get(did as Did)?.llmUse];
+  const { peer } = observability;
+  const replicas = listAttached(observability, viewer).filter(
+    ({ identityName, name }) => (identityName ?? name) === group,
+  );
+  const dids = replicas.map(({ did }) => did as Did);
+  const offers = new Map(
+    replicas.flatMap((one) => listOffers(observability, one)).map((one) => [one.capability, one]),
+  );
+
   return {
-    skills: listPublic(observability)
-      .filter(({ agent }) => agent === did)
-      .map(({ text, resources, capability }) => ({
-        text,
-        models: resources?.models ?? [],
-        record: peer.outcomes.book.reputationOf(
-          peer.outcomes.identityOf(did as Did),
-          capability,
-          peer.nowMs(),
-        ),
-      })),
-    rankFactor: peer.learning.rankFactorOf(did as Did),
-    modelUse: authorize(viewer.access, 'GET /metrics').ok && uses.some(Boolean) ? sumSpent(uses) : undefined,
+    skills: [...offers.values()].map((one) => ({
+      name: nameSkill(one),
+      text: one.text,
+      models: one.resources?.models ?? [],
+      record: peer.outcomes.book.reputationOf(
+        peer.outcomes.identityOf(one.agent as Did),
+        one.capability,
+        peer.nowMs(),
+      ),
+    })),
+    rankFactor: Math.min(1, ...dids.map((did) => peer.learning.rankFactorOf(did))),
     jobs: jobs
       .list(viewer)
-      .filter((head) => jobs.membersOf(head).some(({ agent }) => agent === did))
+      .filter((head) => jobs.membersOf(head).some(({ agent }) => dids.includes(agent as Did)))
       .slice(0, 20)
       .map((head) => jobs.summarise(viewer, head)),
   };

@@ -13,7 +13,7 @@ import * as f from '../../protocol/message-fields.ts';
 import type { PageViewer } from './person.ts';
 
 export const memoryLookSchema = z.object({
-  what: z.enum(['graph', 'beliefs', 'around', 'conflicts', 'traces', 'history', 'in-jobs']),
+  what: z.enum(['graph', 'newest', 'beliefs', 'around', 'conflicts', 'traces', 'history', 'in-jobs']),
   filter: z.looseObject({ space: f.spaceId, entity: z.string().max(384).optional() }),
   text: z.string().max(2_000).optional(),
 });
@@ -79,6 +79,12 @@ export async function lookIntoMemory(
       );
     }
     return found;
+  }
+  if (asked.what === 'newest') {
+    // This read checks the viewer's permission, and opens the space.
+    if ((await read('graph', { space }, undefined, 1)).length === 0) return [];
+    const ids = peer.memory.storedSpace(space as SpaceId)?.graph.view.nodes.selectNewest(itemsMax) ?? [];
+    return ((await read('graph', { space, ids })) as Known[]).toSorted((a, b) => b.at - a.at);
   }
   if (asked.what === 'history') {
     if ((await read('graph', { space, ids: [entity] })).length === 0) return [];

@@ -13,9 +13,11 @@ import type { QueueStats } from '../../protocol/queue/index.ts';
 import { createDescriber, formatEntry, type LoggedEvent } from '../../protocol/timeline/index.ts';
 import { type AvoidedWorker, describeAvoided } from '../../protocol/work/index.ts';
 import type { Attention, ShownJob, ShownNode, ShownNow } from './browser/api-types.ts';
+import { hasLlm } from './has-llm.ts';
 import type { JobViews } from './jobs.ts';
 import { listNodes, nameOfNode } from './nodes.ts';
 import type { PageViewer } from './person.ts';
+import { readSharesVersion } from './shared.ts';
 import type { Traffic } from './traffic.ts';
 
 const shownMax = { events: 30, jobs: 6, heldUp: 20, approvals: 50, inbox: 50, answered: 8 } as const;
@@ -109,7 +111,8 @@ export function openNow(
   function* findWorkFaults(viewer: PageViewer): Generator<Attention> {
     for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings, dead, avoided } of queues) {
       yield* warnOfAvoided(avoided ?? [], queue);
-      if (dead > 0)
+      // The node's own queues hold runs, which Overview names one by one.
+      if (dead > 0 && !queue.startsWith('@'))
         yield warn(
           `Queue ${queue} has dead tasks: ${dead}`,
           `“ampmesh queue tasks ${queue} --state dead” says why. Retry or cancel them.`,
@@ -223,6 +226,8 @@ export function openNow(
       nowMs,
       node: nameOfNode(observability, viewer, peer.self),
       mesh,
+      sharesVersion: readSharesVersion(observability),
+      hasLlm: hasLlm(peer),
       me: {
         name,
         did: person?.did,

@@ -44,7 +44,10 @@ export async function changeOwnFolders(
   if (refusal !== undefined) throw new AmpError('AMP-1212', refusal);
   if ('remove' in change) return { removed: (await removePart(change.remove)).name };
   const { add, ...options } = change;
-  return addFolder(add, options);
+  return addFolder(add, options).catch((error: unknown) => {
+    if (!(error instanceof AmpError && error.facts.needsAudience)) throw error;
+    throw new AmpError(error.code, `${error.what} Name people or groups, or open it to everybody.`);
+  });
 }
 
 export async function previewOwnFolder(

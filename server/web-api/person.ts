@@ -8,8 +8,10 @@ import type { SpaceId } from '../../protocol/brand.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
+import { deriveKey } from '../callers/token-key.ts';
 import type { InboxItem } from './browser/api-types.ts';
 import { openChats } from './chat/chats.ts';
+import { openSkillCalls } from './skill-calls.ts';
 
 export interface PageViewer extends Viewer {
   readonly name: string;
@@ -55,6 +57,8 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
   });
   delegate.meanwhile(() => undefined);
   const chats = openChats(peer, store, delegate, asks);
+  const ownerKey = async () => deriveKey((await caller.findNodes(true))[0]!.token);
+  const calls = openSkillCalls(delegate, ownerKey);
 
   function receive(message: Delivered): void {
     const { id, from: to, space, thread } = message;
@@ -145,6 +149,9 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     partId,
     asks,
     chats,
+    calls,
+    /** Owns the person's runs, as it does those that their token starts over HTTP. */
+    ownerKey,
     promised,
     inbox,
     settle,
@@ -164,7 +171,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     noteVisit(): void {
       seenAtMs = Date.now();
     },
-    isBusy: () => asks.size > 0 || skill !== '',
+    isBusy: () => asks.size > 0 || calls.isBusy() || skill !== '',
     close(): void {
       clearInterval(signs);
       chats.close();

@@ -5,8 +5,6 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';
 import type * as z from 'zod';
-import { readAccess } from '../../apps/documents/host/access-log.ts';
-import { listSharedFolders } from '../../apps/host/release/registry.ts';
 import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
 import { defaultPersonName } from '../../node/http/page-sessions.ts';
 import { hasRight } from '../../node/permissions/index.ts';
@@ -14,19 +12,20 @@ import type { pageRoutes } from '../../node/permissions/page-operations.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { matchSchema } from '../../protocol/decode.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
+import type { JsonObject } from '../../protocol/json.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
-import { refuseForeignToken, showAccessOverview } from './access.ts';
+import { listFolderAccess, refuseForeignToken, showAccessOverview } from './access.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts';
 import { listAssistants, listLessons } from './assistants.ts';
 import { listBoards, showBoard } from './boards.ts';
-import { listCalls, showCall } from './calls.ts';
 import { chatActSchema } from './chat/chats.ts';
 import { streamChat } from './chat/stream-chat.ts';
 import { showDeployments } from './deployments.ts';
-import { listFlowRuns, showFlowRun } from './flows.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
+import { openMeshWork } from './mesh-work.ts';
 import { openNow } from './overview.ts';
 import {
   changeOwnFolders,
@@ -36,6 +35,7 @@ import {
   previewOwnFolder,
 } from './own-folders.ts';
 import { openPerson, type PageViewer } from './person.ts';
+import { inputsQuery, listInputs, listRuns, runsOf, sendResults, showInput, showRun } from './runs.ts';
 import {
   filesAs,
   filesSchema,
@@ -47,8 +47,8 @@ import {
   sendOriginal,
 } from './search.ts';
 import { listFolders, listToolServers } from './shared.ts';
+import { skillCallSchema } from './skill-calls.ts';
 import { operateAs, sourcesBodySchema } from './sources.ts';
-import { chooseStartPage } from './start-page.ts';
 import { listSearches, showSwarm } from './swarms.ts';
 import { readCertificate, showTimeline } from './timeline.ts';
 import { watchTraffic } from './traffic.ts';
@@ -69,12 +69,19 @@ export function openPageIntegration(
   const jobs = openJobViews(observability);
   const showNow = openNow(host, jobs, traffic);
   const folder = openAgentFolder(host);
+  const work = openMeshWork(host);
   atEnd(folder.close);
+
+  /** An agent calls only within its environment, so the person has one in each. */
+  async function callsOf({ name }: PageViewer, { query, res }: Request) {
+    const environment = parseEnvironment(String(query.environment ?? ''));
+    return (await personOf(res!, environment ? qualify('agent', 'page-caller', environment) : name)).calls;
+  }
 
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
     'GET /page/now': showNow,
     'GET /page/timeline': (viewer) => showTimeline(observability, viewer),
-    'GET /page/start': (viewer) => chooseStartPage(host, viewer),
+    'GET /page/health': work.showHealth,
     'GET /page/certificates/:id': (_, { params }) => readCertificate(observability, String(params.id)),
     'GET /page/chats': ({ person }, { query }) =>
       person!.chats.list(typeof query.q === 'string' ? query.q : ''),
@@ -98,6 +105,13 @@ export function openPageIntegration(
     'GET /page/proof': openProof(host),
     'GET /page/agents': (viewer) => showAgents(observability, viewer, { traffic, people }),
     'GET /page/agents/:id': (viewer, { params }) => showAgent(observability, viewer, jobs, String(params.id)),
+    'GET /page/agents/:id/work': (viewer, { params }) => work.showWork(viewer, String(params.id)),
+    'GET /page/skills/:name': async (viewer, request) =>
+      (await callsOf(viewer, request)).describe(String(request.params.name)),
+    'GET /page/skill-calls/:id': async (viewer, request) =>
+      (await callsOf(viewer, request)).show(String(request.params.id)),
+    'POST /page/skill-calls': async (viewer, request) =>
+      (await callsOf(viewer, request)).perform(await read(request, skillCallSchema)),
     'GET /page/deployments': (viewer) => showDeployments(observability, viewer),
     'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),
     'GET /page/jobs/:id': (viewer, { params, query: { entry } }) =>
@@ -112,10 +126,14 @@ export function openPageIntegration(
     'GET /page/swarms': listSearches,
     'GET /page/swarms/:id': (viewer, { params, query }) =>
       showSwarm(viewer, String(params.id), query.attempt),
-    'GET /page/calls': (viewer) => listCalls(observability, viewer),
-    'GET /page/calls/:id': (viewer, { params }) => showCall(observability, viewer, String(params.id)),
-    'GET /page/flows': (viewer) => listFlowRuns(observability, viewer),
-    'GET /page/flows/:id': (viewer, { params }) => showFlowRun(observability, viewer, String(params.id)),
+    'GET /page/runs': (viewer) => listRuns(observability, viewer),
+    'GET /page/runs/:id': (viewer, { params }) => showRun(observability, viewer, String(params.id)),
+    'GET /page/runs/:id/inputs': async (viewer, { params, query }) =>
+      listInputs(await runsOf(observability, viewer), String(params.id), check(inputsQuery, query)),
+    'GET /page/runs/:id/inputs/:number': async (viewer, { params }) =>
+      showInput(await runsOf(observability, viewer), String(params.id), Number(params.number)),
+    'GET /page/runs/:id/results': async (viewer, { params, query, res }) =>
+      sendResults(await runsOf(observability, viewer), String(params.id), query.format === 'csv', res!),
     'GET /page/spaces': (viewer) => listMemories(observability, viewer),
     'POST /page/memory': async (viewer, request) =>
       lookIntoMemory(observability, viewer, await read(request, memoryLookSchema)),
@@ -139,7 +157,7 @@ export function openPageIntegration(
       changeOwnFolders(viewer, host.agentUrl, await read(request, folderChangeSchema)),
     'POST /page/own-folders/preview': async (viewer, request) =>
       previewOwnFolder(viewer, host.agentUrl, await read(request, folderChoiceSchema)),
-    'GET /page/access': () => listSharedFolders().map((name) => readAccess(name, { limit: 100 })),
+    'GET /page/access': () => listFolderAccess(host, people),
     'GET /page/permissions': (viewer) => showAccessOverview(host, viewer),
     'GET /page/files': folder.list,
     'POST /page/files/:name': async (viewer, request) => {
@@ -167,8 +185,10 @@ export function openPageIntegration(
       if (request.headers['x-version'] === version) response.status(204).end();
       else response.set('x-version', version).type('json').end(text);
     } catch (error) {
-      if (!(error instanceof AmpError)) throw error;
-      response.status(error.code === 'AMP-2502' ? 404 : 400).json({ code: error.code, error: error.what });
+      if (!(error instanceof AmpError) || response.headersSent) throw error;
+      response
+        .status(['AMP-2502', 'AMP-2002'].includes(error.code) ? 404 : 400)
+        .json({ code: error.code, error: error.what });
     }
   };
 }
@@ -177,7 +197,14 @@ async function read<Value>(request: Request, schema: z.ZodType<Value>): Promise<
   await readJson(request, request.res!).catch((error: Error) => {
     throw new AmpError('AMP-1502', `Send JSON of at most 1 MB, and longer texts as files: ${error.message}.`);
   });
-  const found = matchSchema(schema, request.body ?? {});
+  return check(schema, request.body ?? {});
+}
+
+function check<Value>(schema: z.ZodType<Value>, given: unknown): Value {
+  const found = matchSchema(schema, given as JsonObject);
   if (found.ok) return found.value;
-  throw new AmpError('AMP-1502', `${found.refusal.path}: ${found.refusal.message}`);
+  throw new AmpError(
+    'AMP-1502',
+    `The node does not accept the value of “${found.refusal.path}”. ${found.refusal.message}`,
+  );
 }

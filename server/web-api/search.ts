@@ -18,6 +18,8 @@ import {
   type SearchResult,
 } from '../../apps/documents/client/index.ts';
 import { searchSources } from '../../apps/sources/client/index.ts';
+import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import type { PageViewer } from './person.ts';
 
 export const searchSchema = z.object({
@@ -61,6 +63,14 @@ export function showSearch(result: SearchResult) {
 export async function filesAs({ person }: PageViewer, request: z.infer<typeof filesSchema>) {
   const agent = await person!.agent();
   if ('list' in request) return listDocuments(agent, request.list);
+
+  // A request to an owner that has left would wait for its return.
+  const { owner: wanted } = 'read' in request ? request.read : request.query;
+  if (
+    wanted?.startsWith('did:') &&
+    !(await agent.listAgents([wanted as Did])).some(({ isOnline }) => isOnline)
+  )
+    throw new AmpError('AMP-1521', 'Its folder is no longer shared, or its machine is offline.');
   return 'read' in request ? readDocument(agent, request.read) : queryTable(agent, request.query);
 }
 

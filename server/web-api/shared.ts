@@ -1,10 +1,13 @@
 /** What the mesh shares with a viewer: folders and tools. `GET /shared-models` lists the models. */
+import { hash } from 'node:crypto';
 import { askOwner, listOwners } from '../../apps/documents/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { listTools } from '../../client/tools/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { nameOfNode } from './nodes.ts';
+import { documentsTag, modelsTag, toolsTag } from '../../protocol/own-marks.ts';
+import { sourceSkill } from '../../protocol/sources/index.ts';
+import { loadOfAgent, nameOfNode } from './nodes.ts';
 import type { PageViewer } from './person.ts';
 
 export interface SharedFolder {
@@ -23,6 +26,26 @@ export interface SharedFolder {
 }
 
 const timeoutMs = 3_000;
+
+/** Whether the record offers a folder, a source or models. */
+export function isShare({ tags = [] }: { readonly tags?: readonly string[] | undefined }): boolean {
+  return [sourceSkill.tag, documentsTag, modelsTag].some((tag) => tags.includes(tag));
+}
+
+/** It asks no owner, so a page can watch it, and list the shares only when it has changed. */
+export function readSharesVersion({ peer }: Observability): string {
+  const shares = [...peer.capabilities.index.records()]
+    .map(({ body }) => body)
+    .filter((record) => isShare(record) || record.tags?.includes(toolsTag))
+    .map(
+      ({ agent, node, text, tags }) =>
+        `${agent} ${text} ${tags} ${loadOfAgent(peer, agent, node) === undefined}`,
+    );
+  const machines = [...peer.roster.entries.values()].map(
+    ({ body }) => `${body.name} ${body.labels} ${body.sources.map(({ attachment }) => attachment.agent)}`,
+  );
+  return hash('sha1', [...shares, ...machines].sort().join('\n'), 'base64url');
+}
 
 /** Each owner is asked, because only it knows whether the viewer may use its folder. */
 export async function listFolders(

@@ -19,7 +19,7 @@ export function showTimeline({ peer }: Observability, viewer: PageViewer): Shown
     maySeeEvent(viewer, event) ? describe(presentEvent(peer, event, viewer.access)) : [];
 
   const events = peer.events.since(peer.events.lastSeq - eventsMax, eventsMax);
-  // The page Now has the node's problems, with their remedies.
+  // Overview has the node's problems, with their remedies.
   const entries = events.flatMap(toEntries).filter((entry) => !isRoutine(entry) && entry.kind !== 'problem');
   const shown = entries.slice(-entriesMax);
 

@@ -5,19 +5,22 @@ import * as z from 'zod';
 import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { askOrRecall, startJob } from '../../apps/jobs/ask/index.ts';
 import { castVote } from '../../apps/launch/adapters/ballots.ts';
+import { batchShape } from '../../apps/runs/index.ts';
+import { openFlows } from '../../apps/workflows/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
 import { moderateSpace } from '../../client/space/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askOptions, pickAskOptions } from '../../protocol/job/ask-options.ts';
 import { conversationSchema } from '../../protocol/job/messages.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { InboxItem } from './browser/api-types.ts';
-import { flowsOfViewer } from './flows.ts';
 import { findVisibleJob } from './jobs.ts';
 import type { PageViewer, Person } from './person.ts';
+import { runsInit, runsOf } from './runs.ts';
 
 const text = z.string().trim().min(1).max(20_000);
 const askAct = z.object({
@@ -45,7 +48,8 @@ export const actSchema = z.discriminatedUnion('act', [
   askAct,
   answerAct,
   z.object({ act: z.enum(['approve', 'deny']), run: f.line, question: f.line, text: text.optional() }),
-  z.object({ act: z.literal('retry'), queue: f.line, call: f.line }),
+  z.object({ act: z.literal('retry'), run: f.line, budget: batchShape.budget }),
+  z.object({ act: z.literal('cancel'), run: f.line }),
   z.object({ act: z.literal('pass'), item: f.messageId }),
   z.object({ act: z.enum(['stop', 'join', 'delete']), job: f.messageId }),
   z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
@@ -143,9 +147,15 @@ export async function perform(
       });
     case 'approve':
     case 'deny':
-      return (await flowsOfViewer(viewer)).answer(wanted.run, wanted.question, wanted.act, wanted.text);
+      return openFlows(agent, runsInit).answer(wanted.run, wanted.question, wanted.act, wanted.text);
     case 'retry':
-      return void (await agent.queue(wanted.queue).retry(wanted.call));
+      return {
+        id: await (await runsOf(observability, viewer)).retry(wanted.run, {
+          budget: wanted.budget as Spending | undefined,
+        }),
+      };
+    case 'cancel':
+      return (await runsOf(observability, viewer)).cancel(wanted.run);
     case 'skill':
       if (!hasRight(viewer.access, 'join'))
         throw new AmpError('AMP-1212', 'This token does not have the permission "join".');

@@ -16,6 +16,8 @@ const nodeCaches = {
   'node/model-sharing/conversations.ts places': 100_000,
   // Two generations of unanswered awards, and the labels of skills and outcomes.
   'node/observability/work-metrics.ts': 2 * 10_000 + 2 * 200,
+  // 500 skills with 25 entries each, and the questions of votes.
+  'node/observability/work-history.ts': 500 * 27 + 100,
   'node/runtime/core/attachment-cache.ts bySignature': 20_000,
   'node/runtime/discovery/absent-agents.ts holding': discoveryLimits.recordsPerNodeMax,
   'node/runtime/delivery/vote-only.ts voteOnlySpaces': 64,
@@ -39,6 +41,7 @@ const nodeCaches = {
   'rows of instance': 20_000,
   'rows of model-vector-1': 65_536,
   'rows of page-sessions': 64,
+  'rows of work-history-1': 500,
 };
 
 const agentCaches = {

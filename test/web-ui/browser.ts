@@ -11,6 +11,8 @@ const executablePath = '/usr/bin/chromium';
 export const hasChromium = existsSync(executablePath);
 if (!hasChromium) reportMissing('the web UI in a browser: no chromium');
 
+const tabsMax = 60;
+
 const args = [
   '--no-sandbox',
   '--no-proxy-server',
@@ -47,6 +49,27 @@ export function watchFaults(page: Page, origin: string): string[] {
   return faults;
 }
 
+/** Like {@link inspectView}, in both themes, and with axe at both widths. */
+export async function inspectThemes(page: Page, name: string): Promise<readonly string[]> {
+  const faults: string[] = [];
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
+    faults.push(...(await inspectView(page, `${name}-${colorScheme}`, { checksPhone: true })));
+  }
+  return faults;
+}
+
+/** Presses Tab until the element with this name has the focus, and then Enter. */
+export async function tabTo(page: Page, name: RegExp, key = 'Tab'): Promise<void> {
+  const nameOfFocus = () =>
+    page.evaluate(() => document.activeElement!.ariaLabel ?? document.activeElement!.textContent!);
+  for (let count = 0; !name.test(await nameOfFocus()); count += 1) {
+    if (count === tabsMax) throw new Error(`${name} cannot be reached by keyboard`);
+    await page.keyboard.press(key);
+  }
+  await page.keyboard.press('Enter');
+}
+
 /** Serious findings of axe-core, and widths at which the view overflows. `PAGE_SHOTS=folder` keeps screenshots. */
 export async function inspectView(
   page: Page,
@@ -56,7 +79,7 @@ export async function inspectView(
   const folder = process.env.PAGE_SHOTS;
   const faults: string[] = [];
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
-  for (const width of folder === undefined ? [390, 1440] : [390, 768, 1440]) {
+  for (const width of folder === undefined ? [390, 1280] : [390, 768, 1280]) {
     await page.setViewportSize({ width, height: 900 });
     await page.waitForFunction(() =>
       [...document.querySelectorAll<SVGSVGElement>('.mesh')].every(
@@ -67,7 +90,7 @@ export async function inspectView(
       faults.push(`${name} overflows at ${width}`);
     if (folder !== undefined)
       await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
-    else if (width !== 1440 && !checksPhone) continue;
+    else if (width !== 1280 && !checksPhone) continue;
     const found = await page.evaluate<axe.Result[]>(
       "axe.run({ iframes: false, resultTypes: ['violations'] }).then((all) => all.violations)",
     );

@@ -9,7 +9,7 @@ import { writeFiles } from '../documents/owners.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 import { readQuoted } from '../models/plausible-model.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, inspectView, launchBrowser, tabTo, watchFaults } from './browser.ts';
 import { type ChatScene, startChatScene, twoOwnerQuestion } from './chat-scene.ts';
 import { callRoute, linkOf } from './scene.ts';
 
@@ -43,23 +43,7 @@ describe.runIf(hasChromium)('the chat', () => {
     await page.getByText('What do you want to know?').waitFor();
   }
 
-  /** Presses Tab until the element with this name has the focus, and then Enter. */
-  async function tabTo(name: RegExp, key = 'Tab'): Promise<void> {
-    const nameOfFocus = () =>
-      page.evaluate(() => document.activeElement!.ariaLabel ?? document.activeElement!.textContent!);
-    for (let count = 0; !name.test(await nameOfFocus()); count += 1) {
-      expect(count, `${name} cannot be reached by keyboard`).toBeLessThan(50);
-      await page.keyboard.press(key);
-    }
-    await page.keyboard.press('Enter');
-  }
-
-  async function inspect(name: string): Promise<void> {
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-      faults.push(...(await inspectView(page, `chat-${name}-${colorScheme}`, { checksPhone: true })));
-    }
-  }
+  const inspect = async (name: string) => faults.push(...(await inspectThemes(page, `chat-${name}`)));
 
   beforeAll(async () => {
     const order = {
@@ -91,13 +75,12 @@ describe.runIf(hasChromium)('the chat', () => {
     await page.getByText('3 shared folders').waitFor();
     await page.locator('textarea:focus').waitFor();
     expect(await page.getByRole('navigation').getByRole('link').allInnerTexts()).toEqual([
-      'New chat',
-      'Explore',
-      'Shared',
+      ...['Overview', 'Runs', 'Agents', 'Timeline', 'Knowledge', 'Costs'],
+      ...['New chat', 'Explore', 'Shared', 'Assistants'],
     ]);
     await page.keyboard.type(`${twoOwnerQuestion}\n`);
     await untilEnded();
-    await tabTo(/^Source 1: accident-report.pdf/, 'Shift+Tab');
+    await tabTo(page, /^Source 1: accident-report.pdf/, 'Shift+Tab');
     await panel().getByText('Page 1').last().waitFor();
     await panel().getByText('Original PDF').waitFor();
     expect(await panel().locator('mark').allInnerTexts()).toContainEqual(
@@ -106,20 +89,20 @@ describe.runIf(hasChromium)('the chat', () => {
     expect(await panel().locator('.facts').textContent()).toMatch(/operations.*2026-10-14/);
     await inspect('source');
     await page.keyboard.press('Escape');
-    await tabTo(/^How was this answered/);
+    await tabTo(page, /^How was this answered/);
     expect(await page.getByRole('dialog').textContent()).toMatch(
       /3\smachines.*operations.*people.*assistant.*Reading page 1 of accident-report/,
     );
     await inspect('how');
     await page.keyboard.press('Escape');
-    await tabTo(/^Your question$/);
+    await tabTo(page, /^Your question$/);
     await page.keyboard.type('And which extension does Ilsa Penhallow have?\n');
     await lastTurn().getByText('214').first().waitFor();
     await untilEnded();
     expect(scene.models.calls.at(-1)!.prompt.text).toContain(twoOwnerQuestion);
     const spaces = (await readTurns()).map(({ space }) => space);
-    await tabTo(/^Delete “/, 'Shift+Tab');
-    await tabTo(/^Delete$/);
+    await tabTo(page, /^Delete “/, 'Shift+Tab');
+    await tabTo(page, /^Delete$/);
     await page.getByText('What do you want to know?').waitFor();
     await history().getByRole('link').waitFor({ state: 'detached' });
     await until(() =>
@@ -252,6 +235,30 @@ describe.runIf(hasChromium)('the chat', () => {
     await page.keyboard.press('Escape');
   });
 
+  test('a double click on a suggestion makes one conversation, and Back closes a source on a phone', async () => {
+    const countChats = async () => (await (await callRoute(ada, '/page/chats')).json()).length;
+    const before = await countChats();
+    await startChat();
+    await button(/^Summarise/)
+      .first()
+      .dblclick();
+    await untilEnded();
+    expect(await countChats()).toBe(before + 1);
+
+    await page.setViewportSize({ width: 390, height: 800 });
+    await ask(deposit);
+    await untilEnded();
+    await lastTurn()
+      .getByRole('button', { name: /^Source 1: lease.pdf/ })
+      .first()
+      .click();
+    await panel().waitFor();
+    await page.goBack();
+    await panel().waitFor({ state: 'detached' });
+    await page.getByRole('article', { name: deposit }).waitFor();
+    await page.setViewportSize({ width: 1280, height: 900 });
+  });
+
   test('shows gaps, unsupported sentences, tables and code, and keeps markup as text', async () => {
     await startChat();
     const markup =
@@ -284,7 +291,7 @@ describe.runIf(hasChromium)('the chat', () => {
     await ask('What is in this file?');
     await lastTurn().getByText('Green tea, 4 boxes').waitFor();
     const boss = await browser.newPage();
-    await boss.goto(await linkOf(scene.mesh.nodes[1]!, 'bo'));
+    await boss.goto(`${await linkOf(scene.mesh.nodes[1]!, 'bo')}&page=chat`);
     scene.script.reply = ({ tools, results }) =>
       tools.length === 0
         ? undefined

@@ -88,9 +88,9 @@ describe.runIf(hasChromium)('the web UI', () => {
     const faults = watchFaults(page, scene.node.httpUrl);
     link = JSON.parse((await runCommand(scene.node, 'open', '--as', 'ada', '--json')).text).url;
     await page.goto(link);
-    await page.getByRole('link', { name: 'Now' }).click();
     await region('The mesh').getByText('oslo').waitFor();
     faults.push(...(await inspectView(page, 'now')));
+    await page.goto(`${scene.node.httpUrl}/#/jobs`);
     await page.getByLabel('Your question').fill(question);
     await page.evaluate((text) => {
       const dataTransfer = new DataTransfer();

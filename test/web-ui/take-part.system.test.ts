@@ -30,7 +30,8 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
   let faults: string[];
   const region = (name: string) => page.getByRole('region', { name, exact: true });
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
-  const go = (name: string) => page.getByRole('navigation').getByRole('link', { name }).click();
+  const go = (name: string) => page.getByRole('banner').getByRole('link', { name }).click();
+  const goToJobs = () => go('Runs').then(() => page.getByRole('link', { name: 'Jobs at this node' }).click());
   const inspect = async (name: string) => faults.push(...(await inspectView(page, name)));
 
   beforeAll(async () => {
@@ -146,13 +147,16 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
       close: { person: 'Close the month?', after: 'book' },
     };
     const id = await openFlows(asker).start({ name: 'Month end', steps });
-    await go('Jobs');
-    await region('Workflow runs').getByText('waits for a person').waitFor();
+    await go('Runs');
+    await region('All runs').getByText('waits for a person').waitFor();
     await page.getByRole('link', { name: 'Month end' }).click();
     await region('Steps').getByText('All is booked.').waitFor();
     await inspect('flow');
     await press('Approve');
-    await page.getByText('complete', { exact: true }).waitFor();
+    await page.getByText('Done', { exact: true }).waitFor();
+    await region('Steps')
+      .getByText(/^Approved by/)
+      .waitFor();
     expect((await runCommand(scene.node, 'why', id)).text).toMatch(/close +approved by/);
   });
 
@@ -195,40 +199,40 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     onTestFinished(() => shop!.stop(0));
     await expect(shop!.call(order, '', { key: 'kim' })).rejects.toThrow();
 
-    await go('Jobs');
-    await region('Recent durable calls').getByText('ampmesh queue tasks').waitFor();
-    await region('Recent durable calls').getByRole('link', { name: 'order for kim' }).click();
+    await go('Runs');
+    await region('All runs').getByRole('link', { name: 'order for kim' }).click();
     for (const text of ['Seat 7', 'undone', 'version 4']) await region('Steps').getByText(text).waitFor();
     await inspect('call');
     await press('Retry');
+    await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
     await region('Steps').getByText('done', { exact: true }).waitFor();
   });
 
   test('is told what the lists of jobs, events and agents leave out', async () => {
-    await go('Jobs');
+    await goToJobs();
     await page.getByLabel('Filter by text').fill('no such words');
     await page.getByText(/^No question(s yet| matches)/).waitFor();
 
     await go('Timeline');
     await page.getByText('on the nodes whose agents take part').waitFor();
 
-    (await scene.mesh.attach(0, 'twin')).close();
-    await scene.mesh.attach(0, 'twin-2');
+    (await scene.mesh.attach(0, 'twin', [{ text: 'Copies' }])).close();
+    await scene.mesh.attach(0, 'twin-2', [{ text: 'Copies' }]);
     await go('Agents');
     await page.getByLabel('Filter by name').fill('twin');
     await region('1 agent online, 1 away').waitFor();
   });
 
   test('is told why no agent helps', async () => {
-    await go('Jobs');
+    await goToJobs();
     await page.getByLabel('Your question').fill('Knit socks');
     await inspect('jobs');
     await page
       .locator('[type=file]')
       .setInputFiles({ name: 'Süd.csv', mimeType: 'text/csv', buffer: Buffer.from('München;4', 'latin1') });
     await page.getByText('Süd.csv').waitFor();
-    await go('Memory');
-    await go('Now');
+    await go('Knowledge');
+    await goToJobs();
     await press('Ask');
     await page.getByText('No agent offers').waitFor();
     await page.getByText('attached file').click();
@@ -242,7 +246,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
   });
 
   test('searches the knowledge graph, and sees conflicts and traces', async () => {
-    await go('Memory');
+    await go('Knowledge');
     await region('Open conflicts').getByText('the builder’s report').waitFor();
     await region('Traces').getByText('shop/checkout').waitFor();
     await inspect('memory');
@@ -253,13 +257,15 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await page.getByLabel('Your reason').fill('net prices');
     await press('Dispute');
     await region('History').getByText('Ada L disputes it; evidence: net prices').waitFor();
-    await page.getByText('2 for, 1 against').waitFor();
     await page.getByText('Only independent agents').waitFor();
+    expect((await page.getByRole('main').innerText()).match(/\d for\W+(and )?\d against/g)).toEqual([
+      '2 for, 0 against',
+    ]);
     const drawn = page.getByRole('group', { name: 'Neighbours, sources and disputes' }).locator('title');
     expect(await drawn.allTextContents()).toContain('disputes: Ada L');
     await inspect('claim-map');
     await press('Withdraw');
-    await page.getByText('2 for, 0 against').waitFor();
+    await page.getByText('Only independent agents').waitFor({ state: 'detached' });
   });
 
   test('writes, starts, changes and stops an agent', async () => {
@@ -273,14 +279,13 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await page.getByLabel('Agent file').fill(text);
     await press('Save');
     await press('Start');
-    await page.getByText('100 % of searches').waitFor();
+    await page.getByRole('link', { name: /^reader/ }).waitFor();
     await press('Edit');
     await page.getByLabel('Agent file').fill(`${text}instructions: Be kind`);
     await press('Save');
-    await page.getByText('25 % of searches').waitFor();
     await inspect('agents');
-    await page.getByRole('link', { name: 'reader-0' }).click();
-    await region('Versions').getByText('75 %').waitFor();
+    await page.getByRole('link', { name: /^reader/ }).click();
+    for (const share of ['25 %', '75 %']) await region('Replicas').getByText(share).waitFor();
     await inspect('agent');
     await go('Agents');
     await press('Stop');

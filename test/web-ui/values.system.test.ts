@@ -1,4 +1,4 @@
-/** The Memory page's table of present values, in real Chromium. */
+/** The Knowledge page's table of present values, in real Chromium. */
 import { expect, onTestFinished, test } from 'vitest';
 import { openGraph } from '../../client/define/shared-state.ts';
 import { openIntegrations } from '../../server/integrations.ts';
@@ -9,7 +9,7 @@ import { linkOf } from './scene.ts';
 const ignore = () => undefined;
 
 test.skipIf(!hasChromium)(
-  'the Memory page opens on the values, with both sides, and follows a change',
+  'the Knowledge page opens on the values, with both sides, and follows a change',
   async () => {
     const mesh = nodesInProcess({ openIntegrations });
     onTestFinished(() => mesh.stop());
@@ -29,25 +29,22 @@ test.skipIf(!hasChromium)(
     page.setDefaultTimeout(90_000);
     const faults = watchFaults(page, node.httpUrl);
     await page.goto(await linkOf(node));
-    await page.getByRole('link', { name: 'Memory' }).click();
+    await page.getByRole('link', { name: 'Knowledge' }).click();
 
     const readRow = (at: number) =>
       page.locator('table.rows tbody tr').nth(at).locator('td').allTextContents();
     const since = expect.stringMatching(/\d:\d\d/);
     await expect
       .poll(() => readRow(1), { timeout: 90_000 })
-      .toEqual([
-        'db state: "up"db · state · "up"Rivals: "slow"',
-        'hypothesis',
-        'north, south',
-        'critic',
-        since,
-      ]);
-    expect((await readRow(0))[0]).toContain('<b>hall</b> · note · {"html":"<img src=x>"}');
+      .toEqual(['updb · stateRivals: slow', 'Leads, but is not confirmed', 'north, south', 'critic', since]);
+    expect((await readRow(0))[0]).toContain('html: <img src=x><b>hall</b> · note');
     faults.push(...(await inspectView(page, 'memory-values', { checksPhone: true })));
 
     await critic.set('db', 'state', 'down');
-    await page.getByRole('region', { name: 'Present values' }).getByRole('link', { name: '"down"' }).click();
+    await page
+      .getByRole('region', { name: 'Present values' })
+      .getByRole('link', { name: 'down', exact: true })
+      .click();
     await page.waitForURL(/claim=/);
     expect(faults).toEqual([]);
   },

@@ -15,12 +15,12 @@ import {
   permissionColumns,
   requestColumns,
 } from '../../server/web-api/browser/access-rows.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
 import { card, h1, loading, para, rowsTable } from './parts/tags.ts';
 
 export function AccessView() {
-  const { value, error } = usePolled<readonly SharedFolderAccess[]>('page/access', 3_000);
-  const overview = usePolled<AccessOverview>('page/permissions', 10_000);
+  const { value, error } = useNode<readonly SharedFolderAccess[]>('page/access');
+  const overview = useNode<AccessOverview>('page/permissions', { pace: 'slow' });
   const drawFolder = ({ name, rule, entries, hasMore, damagedCount }: SharedFolderAccess) =>
     card(
       name,

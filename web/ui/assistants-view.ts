@@ -1,15 +1,14 @@
 /** Coding assistants: who works on what, and the lessons that they have written. */
 import type { ShownAssistants, ShownLessons } from '../../server/web-api/assistants.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
 import { badge, card, div, failure, h1, loading, pageLink, para, rowsTable, small } from './parts/tags.ts';
 
 const filesShownMax = 8;
-/** Reading lessons sends requests to colleagues' machines. */
-const lessonsPollMs = 300_000;
 
 export function AssistantsView() {
-  const open = usePolled<ShownAssistants>('page/assistants', 3_000);
-  const written = usePolled<ShownLessons>('page/lessons', lessonsPollMs);
+  const open = useNode<ShownAssistants>('page/assistants');
+  // Reading lessons sends requests to colleagues' machines.
+  const written = useNode<ShownLessons>('page/lessons', { pace: 'shares' });
   return [
     h1('', 'Assistants'),
     card(

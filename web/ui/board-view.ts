@@ -1,6 +1,6 @@
 /** Task boards: the list on the jobs page, and one board with its tasks by state. */
 import type { ListedBoards, ShownBoard } from '../../server/web-api/boards.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
 import {
   badge,
   card,
@@ -23,7 +23,7 @@ const titles: Readonly<Record<string, string>> = {
 };
 
 export function BoardsCard() {
-  const { value = [], error } = usePolled<ListedBoards>('page/boards', 5_000);
+  const { value = [], error } = useNode<ListedBoards>('page/boards');
   if (value.length === 0 && error === undefined) return null;
   const rows = value.map(({ name, openCount, landedCount }) => [
     pageLink(`boards/${name}`, name),
@@ -35,7 +35,7 @@ export function BoardsCard() {
 
 export function BoardView({ name, task }: { readonly name: string; readonly task: string | null }) {
   const query = task === null ? '' : `?task=${encodeURIComponent(task)}`;
-  const { value: board, error } = usePolled<ShownBoard>(`page/boards/${name}${query}`, 3_000);
+  const { value: board, error } = useNode<ShownBoard>(`page/boards/${encodeURIComponent(name)}${query}`);
   if (board === undefined) return loading(error);
   const columns = board.columns.map(({ state, count, tasks }) => {
     const rows = tasks.map(({ id, title, paths, reason = '' }) => [

@@ -54,10 +54,9 @@ export function ClaimView({
     claim && [claim.status, claim.provenance.seq, ...claim.attestations.map(({ stance }) => stance)].join();
   const history = useMemory<ClaimChange>(
     claim !== undefined && { what: 'history', filter: { space, entity: id, seen } },
-    600_000,
+    'slow',
   );
-  const relations =
-    useMemory<KnownRelation>({ what: 'around', filter: { space, entity: id } }, 15_000).value ?? [];
+  const relations = useMemory<KnownRelation>({ what: 'around', filter: { space, entity: id } }).value ?? [];
   const conflicts = useMemory<ClaimConflict>(
     Boolean(claim?.conflicts.length) && { what: 'conflicts', filter: { space, entity: id } },
   ).value;
@@ -83,17 +82,20 @@ export function ClaimView({
   const [pro, contra] = ['support', 'dispute'].map(
     (said) => claim.attestations.filter(({ stance }) => stance === said).length,
   );
+  const isAllCounted = pro === claim.support && contra === claim.dispute;
   const end = (one: string) =>
     one === id ? 'this claim' : pageLink(claimPlace(space, one), shortly(textOf(one), 100));
   return [
     div(
       '',
-      pageLink(`memory/${space}`, '← Memory'),
+      pageLink(`memory/${space}`, '← Knowledge'),
       h1('', shortly(body.text, 200)),
       para(
         'row',
         statusBadge(status),
-        small(`by ${nameOf(claim.author)}, ${momentText(claim.at)} · ${pro} for, ${contra} against`),
+        small(
+          `by ${nameOf(claim.author)}, ${momentText(claim.at)} · ${claim.support} for, ${claim.dispute} against`,
+        ),
         claim.expiresAt !== undefined && small(`expires ${new Date(claim.expiresAt).toLocaleString()}`),
       ),
     ),
@@ -139,10 +141,10 @@ export function ClaimView({
               shortly([body.subject, body.predicate, JSON.stringify(body.value)].join(' ').trim(), 2_000),
             ),
           para('', `Evidence: ${body.evidence?.join('; ') || 'none named'}`),
-          (pro !== claim.support || contra !== claim.dispute) &&
+          !isAllCounted &&
             para(
               '',
-              `Its status is based on the agents’ stances: ${claim.support} for and ${claim.dispute} against. Only independent agents count: by default one per node, and none on the author’s node.`,
+              'Not every stance in its history is counted. Only independent agents decide a claim’s status: by default one for each node, and none on the author’s node.',
             ),
           lacks !== undefined && para('quiet', `To become a fact, this claim needs ${lacks}.`),
           h(

@@ -3,8 +3,8 @@ import { useMemo } from 'preact/hooks';
 import type { Known } from '../../client/graph/index.ts';
 import type { ShownAgents } from '../../server/web-api/browser/api-types.ts';
 import type { MemoryLookAsked } from '../../server/web-api/memory.ts';
-import { inPercent, shortly } from './parts/format.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { inPercent, momentText, shortly } from './parts/format.ts';
+import { type Pace, useNode } from './parts/node-data.ts';
 import { badge, div, pageLink, small, type Tone } from './parts/tags.ts';
 
 export type NameOf = (did: string) => string;
@@ -20,9 +20,9 @@ const tones: Readonly<Record<string, Tone>> = {
 export const statusBadge = (status: string) => badge(tones[status] ?? 'plain', status);
 export const claimPlace = (space: string, id: string) => `memory/${space}?claim=${encodeURIComponent(id)}`;
 
-/** Polls the knowledge graph. Pass `false` to skip the request. */
-export function useMemory<Item>(asked: MemoryLookAsked | false, everyMs = 4_000) {
-  return usePolled<readonly Item[]>(asked ? 'page/memory' : undefined, everyMs, asked || undefined);
+/** Reads the knowledge graph. Pass `false` to skip the request. */
+export function useMemory<Item>(asked: MemoryLookAsked | false, pace: Pace = 'usual') {
+  return useNode<readonly Item[]>(asked ? 'page/memory' : undefined, { pace, body: asked || undefined });
 }
 
 export function useClaims(space: string, ids: readonly string[]): readonly Known[] {
@@ -33,14 +33,14 @@ export function useClaims(space: string, ids: readonly string[]): readonly Known
 }
 
 export function useNames(mayList = true): NameOf {
-  const { value } = usePolled<ShownAgents>(mayList ? 'page/agents' : undefined, 30_000);
+  const { value } = useNode<ShownAgents>(mayList ? 'page/agents' : undefined);
   const names = useMemo(() => new Map(value?.agents.map(({ did, name }) => [did, name])), [value]);
   return (did) => names.get(did) ?? `…${did.slice(-8)}`;
 }
 
 export function drawClaim(
   space: string,
-  { id, body, status, author, attestations, score }: Known,
+  { id, body, status, author, attestations, score, at }: Known,
   nameOf: NameOf,
 ) {
   const by = (stance: string, word: string) => {
@@ -49,7 +49,7 @@ export function drawClaim(
   };
   const facts = [
     !['fact', 'hypothesis'].includes(body.type) && body.type,
-    `by ${nameOf(author)}`,
+    `by ${nameOf(author)}, ${momentText(at)}`,
     by('support', 'supported'),
     by('dispute', 'disputed'),
     score !== undefined && `match ${inPercent(score)}`,

@@ -1,20 +1,17 @@
 /** Jobs in a list. */
 
 import { h } from 'preact';
-import { useState } from 'preact/hooks';
 import type { Spent } from '../../node/observability/job-record.ts';
 import type { ShownJob, ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { AskForm } from './ask-form.ts';
 import { BoardsCard } from './board-view.ts';
-import { FlowsCard } from './flows-view.ts';
 import { costText, durationText, hasSpent, momentText, shortly, usageText } from './parts/format.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
+import { pageHead, useFilter } from './parts/page-parts.ts';
 import {
   badge,
   card,
   div,
-  h1,
-  labelled,
   li,
   loading,
   pageLink,
@@ -25,6 +22,8 @@ import {
   ul,
 } from './parts/tags.ts';
 import { useFirst } from './parts/widgets.ts';
+import { runTabs } from './runs/run-list.ts';
+import { runPlace, useRuns } from './runs/run-parts.ts';
 import { SwarmsCard } from './swarm/swarm-page.ts';
 import { TeamworkCard } from './teamwork-card.ts';
 
@@ -43,13 +42,12 @@ const ends = new Map<string | undefined, readonly [Tone, string]>([
 
 export const endBadge = (end: ShownJob['end']) =>
   badge(...(ends.get(end?.how) ?? (['plain', 'Ended'] as const)));
-export const drawSpent = (spent: Spent | undefined) =>
+const drawSpent = (spent: Spent | undefined) =>
   hasSpent(spent) && [spent.cost > 0 && costText(spent.cost), small(usageText(spent))];
 const waitsText = ({ waitsFor }: ShownJob) =>
   waitsFor.length > 0 && `held up by ${shortly(waitsFor.join(', '), 60)}`;
 
 export function listJobs(jobs: readonly ShownJob[]) {
-  if (jobs.length === 0) return para('quiet', 'No jobs have been started or worked on at this node.');
   const facts = (job: ShownJob) => [
     waitsText(job),
     job.isAskedHere && job.spent.cost > 0 && `model cost ${costText(job.spent.cost)}`,
@@ -68,17 +66,15 @@ export function listJobs(jobs: readonly ShownJob[]) {
 }
 
 export function JobsView({ now }: { readonly now: ShownNow }) {
-  const { value: jobs, error } = usePolled<readonly ShownJob[]>('page/jobs', 2_000);
-  const [sought, setSought] = useState('');
+  const { value: jobs, error } = useNode<readonly ShownJob[]>('page/jobs');
+  const [matches, filterBox] = useFilter('Filter by text, requester or state');
   const fits = ({ id, query, askerName, detached = '', end }: ShownJob) =>
-    `${id} ${detached} ${query} ${askerName} ${ends.get(end?.how)?.[1]}`.toLowerCase().includes(sought);
+    matches(`${id} ${detached} ${query} ${askerName} ${ends.get(end?.how)?.[1]}`);
   const [shown, more] = useFirst(jobs?.filter(fits) ?? [], 25);
-  const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
-    setSought(currentTarget.value.trim().toLowerCase());
   const rows = shown.map((job) => [
     [
       pageLink(`jobs/${job.id}`, job.query),
-      small(job.detached && `One team of a detached job: ampmesh jobs show ${job.detached}`),
+      job.detached && small('One team of ', pageLink(runPlace(job.detached), 'a detached job')),
     ],
     [endBadge(job.end), small(waitsText(job))],
     [momentText(job.at), small(job.askerName && `by ${job.askerName}`)],
@@ -86,16 +82,14 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
     job.isAskedHere ? drawSpent(job.spent) : small('shown on the requester’s node'),
   ]);
   return [
-    h1('', 'Jobs'),
+    pageHead('Runs', { tools: filterBox }),
+    runTabs(undefined, useRuns(now).value),
     card('Ask the mesh', h(AskForm, null)),
     h(TeamworkCard, null),
     h(SwarmsCard, null),
     now.me.may.includes('join') && h(BoardsCard, null),
-    now.me.may.includes('operate') && h(FlowsCard, { of: 'flows' }),
-    now.me.may.includes('operate') && h(FlowsCard, { of: 'calls' }),
     card(
       'Asked or worked on at this node',
-      labelled('Filter by text, requester or state', { type: 'search', onInput }),
       jobs === undefined
         ? loading(error)
         : rows.length === 0

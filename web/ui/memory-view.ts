@@ -4,13 +4,13 @@ import type { Known, SensedMark } from '../../client/graph/index.ts';
 import type { ClaimConflict } from '../../crdt/index.ts';
 import { drawClaim, type NameOf, useClaims, useMemory, useNames } from './claims.ts';
 import { momentText } from './parts/format.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
+import { pageHead } from './parts/page-parts.ts';
 import {
   badge,
   card,
   div,
   failure,
-  h1,
   labelled,
   li,
   loading,
@@ -31,22 +31,18 @@ export const cutNote = (items: readonly unknown[] | undefined, advice: string) =
 
 export function MemoryPage({ space, text }: { readonly space: string; readonly text: string }) {
   const nameOf = useNames();
-  const sought = { text, filter: { space } };
   const spaces =
-    usePolled<readonly { id: string; name: string; at?: number }[]>('page/spaces', 15_000).value ?? [];
+    useNode<readonly { id: string; name: string; at?: number }[]>('page/spaces', { pace: 'slow' }).value ??
+    [];
   const { value: found, error } = useMemory<Known>(
-    {
-      what: 'graph',
-      filter: { space },
-      ...(text !== '' && sought),
-    },
-    text === '' ? undefined : 30_000,
+    { what: text === '' ? 'newest' : 'graph', filter: { space }, ...(text !== '' && { text }) },
+    text === '' ? 'usual' : 'slow',
   );
   const isWide = text !== '' && space === 'commons';
   // With `min`, thirty spaces do not each wait for the embedding model.
   const inJobs = useMemory<Known & { space: string }>(
     isWide && { what: 'in-jobs', text, filter: { space, min: 0 } },
-    60_000,
+    'slow',
   );
   const all = [...(found ?? []).map((one) => ({ ...one, space })), ...(inJobs.value ?? [])]
     .filter(({ score = 1 }) => score >= matchMin)
@@ -68,7 +64,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
     tag('option')({ value: id, selected: id === space }, at ? `${momentText(at)} ${name}` : name),
   );
   return [
-    h1('', 'Memory'),
+    pageHead('Knowledge'),
     tag('form')(
       { class: 'card row fields', role: 'search', onSubmit },
       tag('label')(
@@ -86,7 +82,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
     div(
       'split',
       card(
-        text === '' ? 'What is known' : 'Most similar claims',
+        text === '' ? 'Newest claims' : 'Most similar claims',
         found === undefined && loading(error),
         failure(inJobs.error),
         isWide &&

@@ -58,10 +58,13 @@ export function drawMesh(nodes: readonly ShownNode[], { agents, talk }: ShownAge
 
 function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'], width: number): Layout {
   const down = new Set(nodes.filter(({ isUp }) => !isUp).map(({ did }) => did));
-  // Omit requesters that have left.
   const shown = agents
     .map((agent, at) => ({ ...agent, at }))
-    .filter(({ load, skill, node }) => (load ?? skill) !== undefined || down.has(node))
+    .filter(
+      ({ isClient, load, skills, node }) =>
+        !isClient && (load !== undefined || skills.length > 0 || down.has(node)),
+    )
+    .filter(({ isPerson, skills }) => !isPerson || skills.length > 0)
     .sort((a, b) => compareText(a.name, b.name));
   const byNode = Map.groupBy(shown, ({ node }) => node);
   const isNamed = shown.length <= namedMax;

@@ -1,49 +1,41 @@
-/** The web UI's entry point: sign-in, the layout around all views, and routing. */
+/** The web UI's entry point: sign-in, and the layout around all views. */
 
 import inter from '@fontsource-variable/inter/files/inter-latin-wght-normal.woff2';
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { pageStyle } from '../widgets/page-style.ts';
-import { AccessView } from './access-view.ts';
-import { AgentsView, AgentView } from './agents-view.ts';
-import { AssistantsView } from './assistants-view.ts';
-import { BoardView } from './board-view.ts';
 import { chatStyle } from './chat/chat-style.ts';
-import { ChatView, NewChat } from './chat/chat-view.ts';
-import { ClaimView } from './claim-view.ts';
-import { ExplorePage } from './explore/explore-page.ts';
+import { chooseView } from './choose-view.ts';
+import { consoleStyle } from './console-style.ts';
 import { exploreStyle } from './explore/explore-style.ts';
-import { FlowRunView } from './flows-view.ts';
-import { InboxView, useNotifications } from './inbox-view.ts';
-import { JobPage } from './job/job-page.ts';
-import { JobsView } from './jobs-view.ts';
-import { MemoryPage } from './memory-view.ts';
-import { NowView } from './overview-view.ts';
+import { useNotifications } from './inbox-view.ts';
 import { momentText } from './parts/format.ts';
-import { iconButton } from './parts/icons.ts';
-import { callNode, postToNode, proofKey, usePolled } from './parts/node-calls.ts';
-import { button, card, div, failure, h1, labelled, loading, para, pre, tag } from './parts/tags.ts';
+import { icon, iconButton } from './parts/icons.ts';
+import { callNode, postToNode, proofKey } from './parts/node-calls.ts';
+import { forgetData, readAgain, useNow } from './parts/node-data.ts';
+import { button, card, div, failure, h1, labelled, loading, para, pre, span, tag } from './parts/tags.ts';
 import { ActForm, Contained, textIn } from './parts/widgets.ts';
-import { SharedView } from './shared-view.ts';
-import { applyTheme, pageRights, Sidebar } from './sidebar.ts';
-import { StartView } from './start-page.ts';
+import { applyTheme, Sidebar } from './sidebar.ts';
 import { nodePageStyle } from './style.ts';
-import { SwarmPage } from './swarm/swarm-page.ts';
-import { TimelineView, timelineStyle } from './timeline-view.ts';
+import { timelineStyle } from './timeline-view.ts';
 
 /** Below this width the sidebar covers the page, and starts closed. */
 const narrow = matchMedia('(max-width: 54rem)');
 let linkError: string | undefined;
+let drawnProof: string | null = null;
 
 function Shell({ place }: { readonly place: string }) {
-  const { value: now, error } = usePolled<ShownNow>('page/now', 1_000);
-  const [path = '', query] = place.split('?');
-  const [named, id] = path.split('/').filter(Boolean);
+  const { value: now, error } = useNow();
+  const [path] = place.split('?');
   const main = useRef<HTMLElement>(null);
   const [leaveError, setLeaveError] = useState<string>();
   const [isSideOpen, setSideOpen] = useState(!narrow.matches);
+  const sharesVersion = useRef<string>(undefined);
   useNotifications(now);
+  useEffect(() => {
+    if (sharesVersion.current !== undefined) readAgain('shares');
+    sharesVersion.current = now?.sharesVersion;
+  }, [now?.sharesVersion]);
   useEffect(() => {
     narrow.onchange = () => setSideOpen(!narrow.matches);
     if (narrow.matches) setSideOpen(false);
@@ -51,8 +43,7 @@ function Shell({ place }: { readonly place: string }) {
     scrollTo(0, 0);
   }, [path]);
   if (now === undefined) return tag('main')('entrance', loading(error));
-  const mayOpen = (name: string) => pageRights[name] === undefined || now.me.may.includes(pageRights[name]);
-  const section = [named ?? 'start', 'chat', 'now'].find(mayOpen)!;
+  const { section, id, view } = chooseView(now, place);
   const onSignOut = () =>
     void signOut().catch(({ message }: Error) => setLeaveError(`Not signed out. ${message}`));
   const onHide = () => setSideOpen(false);
@@ -64,6 +55,12 @@ function Shell({ place }: { readonly place: string }) {
     },
     button('Skip to the content', () => main.current?.focus(), 'skip'),
     iconButton('menu', 'Show the sidebar', () => setSideOpen(true), { class: 'tool show-side' }),
+    now.waitingCount > 0 &&
+      tag('a')(
+        { class: 'tool top-inbox', href: '#/inbox', 'aria-label': `${now.waitingCount} waiting for you` },
+        icon('inbox'),
+        span('count', now.waitingCount),
+      ),
     h(Sidebar, { now, section, id, onHide, onSignOut }),
     div('shade'),
     tag('main')(
@@ -78,35 +75,9 @@ function Shell({ place }: { readonly place: string }) {
           (error &&
             `${error} This page shows the state at ${momentText(now.nowMs)}. The web UI keeps trying to reconnect.`),
       ),
-      h(
-        Contained,
-        { key: path },
-        chooseView(now, section, section === named ? id : undefined, new URLSearchParams(query)),
-      ),
+      h(Contained, { key: path }, view),
     ),
   );
-}
-
-function chooseView(now: ShownNow, section: string, id: string | undefined, query: URLSearchParams) {
-  if (section === 'start') return h(StartView, null);
-  if (section === 'chat') return id ? h(ChatView, { now, id }) : h(NewChat, { now });
-  if (section === 'shared') return h(SharedView, { now });
-  if ((section === 'flows' || section === 'calls') && id) return h(FlowRunView, { id, of: section });
-  if (section === 'boards' && id) return h(BoardView, { name: id, task: query.get('task') });
-  if (section === 'swarms' && id) return h(SwarmPage, { now, id });
-  if (section === 'search') return h(ExplorePage, { query, me: now.me.did });
-  if (section === 'assistants') return h(AssistantsView, {});
-  if (section === 'access') return h(AccessView, {});
-  if (section === 'timeline') return h(TimelineView, { now, topic: id && decodeURIComponent(id) });
-  if (section === 'inbox') return h(InboxView, { now });
-  if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });
-  if (section === 'agents')
-    return id ? h(AgentView, { now, did: id }) : h(AgentsView, { now, node: query.get('node') });
-  if (section !== 'memory') return h(NowView, { now });
-  const [space, claim] = [id ?? 'commons', query.get('claim')];
-  return claim === null
-    ? h(MemoryPage, { space, text: query.get('q') ?? '' })
-    : h(ClaimView, { key: claim, space, id: claim, me: now.me.did });
 }
 
 function Entrance() {
@@ -161,6 +132,8 @@ async function signOut(): Promise<void> {
 
 function draw(): void {
   const proof = localStorage.getItem(proofKey);
+  if (proof !== drawnProof) forgetData();
+  drawnProof = proof;
   render(
     proof === null ? h(Entrance, null) : h(Shell, { key: proof, place: location.hash.slice(1) }),
     document.getElementById('page')!,
@@ -181,7 +154,7 @@ async function followAddress(): Promise<void> {
 /*! Inter: Copyright 2016 The Inter Project Authors. SIL Open Font License 1.1, https://openfontlicense.org */
 document.fonts.add(new FontFace('Inter', inter, { weight: '100 900' }));
 document.head.appendChild(document.createElement('style')).textContent =
-  pageStyle + nodePageStyle + chatStyle + exploreStyle + timelineStyle;
+  pageStyle + nodePageStyle + chatStyle + exploreStyle + timelineStyle + consoleStyle;
 applyTheme();
 addEventListener('hashchange', followAddress);
 addEventListener('storage', draw);

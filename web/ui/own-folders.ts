@@ -5,7 +5,8 @@ import { useState } from 'preact/hooks';
 import type { SharePreview } from '../../server/service/preview-folder.ts';
 import type { OwnFolders } from '../../server/web-api/own-folders.ts';
 import { CopyButton, icon } from './parts/icons.ts';
-import { postToNode, usePolled } from './parts/node-calls.ts';
+import { postToNode } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
 import {
   card,
   checkable,
@@ -21,7 +22,7 @@ import {
   strong,
   ul,
 } from './parts/tags.ts';
-import { ActForm, textIn } from './parts/widgets.ts';
+import { ActForm, ConfirmButton, textIn } from './parts/widgets.ts';
 import { drawPreview } from './share-preview.ts';
 
 /** A page must not start commands or take keys, so it shows the line for a terminal. */
@@ -35,7 +36,7 @@ const terminalLines = {
 
 export function OwnFoldersCard() {
   const [preview, setPreview] = useState<SharePreview>();
-  const { value, error } = usePolled<OwnFolders>('page/own-folders', 2_000);
+  const { value, error } = useNode<OwnFolders>('page/own-folders');
   if (value === undefined || value.refusal !== undefined)
     return card('On this machine', value === undefined ? loading(error) : para('quiet', value.refusal));
 
@@ -71,11 +72,15 @@ export function OwnFoldersCard() {
             small(progress ? `${progress.task}: ${progress.done} of ${progress.total}` : (summary ?? state)),
           ),
         ),
-        h(ActForm, {
-          isQuiet: true,
-          buttons: { remove: 'Stop sharing' },
-          onSend: () => postToNode('page/own-folders', { remove: name }),
-        }),
+        h(
+          ConfirmButton,
+          {
+            words: 'Stop sharing',
+            question: `Stop sharing ${name}?`,
+            onConfirm: () => postToNode('page/own-folders', { remove: name }),
+          },
+          para('', `Nobody can then search ${target}, or open its citations. Its files stay where they are.`),
+        ),
       ),
       warning && para('quiet', warning.text),
       failure(problem),
@@ -86,7 +91,12 @@ export function OwnFoldersCard() {
     ul('list', rows),
     h(
       ActForm,
-      { key: rows.length, buttons: { preview: 'Preview', add: 'Share the folder' }, onSend: send },
+      {
+        key: rows.length,
+        isAlwaysChecked: true,
+        buttons: { preview: 'Preview', add: 'Share the folder' },
+        onSend: send,
+      },
       labelled('Path of a folder', { name: 'path', required: true, placeholder: '~/Documents' }),
       labelled('Only with these people or groups (optional)', { name: 'with', placeholder: 'dana, finance' }),
       checkable('Or open it to everybody in the mesh', { name: 'open', type: 'checkbox' }),

@@ -5,13 +5,14 @@ import type { ListResult } from '../../apps/documents/client/index.ts';
 import type { SharedModel } from '../../protocol/models/shared-models.ts';
 import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import type { SharedFolder, ToolServers } from '../../server/web-api/shared.ts';
+import { useFolders } from './chat/chat-calls.ts';
 import { SourcePanel } from './chat/source-panel.ts';
 import { goTo } from './explore/view.ts';
 import { MachinesCard } from './machines-card.ts';
 import { OwnFoldersCard } from './own-folders.ts';
 import { counted } from './parts/format.ts';
 import { icon } from './parts/icons.ts';
-import { usePolled } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
 import {
   badge,
   button,
@@ -31,19 +32,11 @@ import {
 } from './parts/tags.ts';
 import { Dialog, useFirst } from './parts/widgets.ts';
 
-/** Each listing is an entry in every owner's access log, so the page asks often only while a folder is indexed. */
-const everyMs = { indexing: 3_000, idle: 60_000 };
-
 const logName = /\.(?:log|jsonl|ndjson)$/i;
 
 export function SharedView({ now }: { readonly now: ShownNow }) {
-  const [isIndexing, setIndexing] = useState(false);
-  const { value: folders, error } = usePolled<readonly SharedFolder[]>(
-    'page/folders',
-    everyMs[isIndexing ? 'indexing' : 'idle'],
-  );
+  const { value: folders, error } = useFolders();
   const [shown, more] = useFirst(folders ?? [], 20);
-  if (isIndexing !== (folders?.some(({ pendingCount }) => pendingCount) ?? false)) setIndexing(!isIndexing);
   return div(
     'stack shared',
     div(
@@ -109,7 +102,10 @@ function FolderRow({ folder }: { readonly folder: SharedFolder }) {
 }
 
 function FileRows({ folder: { did: owner, name: by } }: { readonly folder: SharedFolder }) {
-  const { value, error } = usePolled<ListResult>('page/files', 600_000, { list: { owners: [owner] } });
+  const { value, error } = useNode<ListResult>('page/files', {
+    pace: 'shares',
+    body: { list: { owners: [owner] } },
+  });
   const [shown, more] = useFirst(value?.files ?? [], 20);
   const [file, setFile] = useState<string>();
   const onClose = () => setFile(undefined);
@@ -142,7 +138,7 @@ function FileRows({ folder: { did: owner, name: by } }: { readonly folder: Share
 }
 
 function Models() {
-  const { value: models, error } = usePolled<readonly SharedModel[]>('shared-models?load', 10_000);
+  const { value: models, error } = useNode<readonly SharedModel[]>('shared-models?load');
   const [shown, more] = useFirst(models ?? [], 20);
   const rows = shown.map(
     ({ name, machine, kind, window, tools, images, isHosted, mayCall, running = 0, waiting = 0 }) => {
@@ -180,7 +176,7 @@ function Models() {
 }
 
 function Tools() {
-  const { value, error } = usePolled<ToolServers>('page/tools', everyMs.idle);
+  const { value, error } = useNode<ToolServers>('page/tools', { pace: 'shares' });
   const rows = value?.servers.map(({ name, tools }) =>
     li(
       '',

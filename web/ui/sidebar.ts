@@ -3,6 +3,7 @@ import { h } from 'preact';
 import type { Right } from '../../node/permissions/index.ts';
 import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { ChatList } from './chat/chat-list.ts';
+import { mayOpen } from './choose-view.ts';
 import { type IconName, icon, iconButton } from './parts/icons.ts';
 import { div, small, span, strong, tag } from './parts/tags.ts';
 
@@ -16,21 +17,6 @@ interface SidebarProps {
 
 const themeKey = 'ampmesh-theme';
 
-/** The permission that each page needs. */
-export const pageRights: Readonly<Record<string, Right>> = {
-  ...{ chat: 'ask', search: 'ask', shared: 'ask', jobs: 'ask', memory: 'ask', agents: 'ask' },
-  ...{
-    assistants: 'ask',
-    start: 'ask',
-    timeline: 'ask',
-    boards: 'join',
-    swarms: 'ask',
-    flows: 'operate',
-    calls: 'operate',
-    access: 'operate',
-  },
-};
-
 export function applyTheme(): void {
   document.documentElement.style.colorScheme = localStorage.getItem(themeKey) ?? '';
 }
@@ -43,16 +29,11 @@ function toggleTheme(): void {
   applyTheme();
 }
 
-export function Sidebar({
-  now: { me, node, mesh, waitingCount },
-  section,
-  id,
-  onHide,
-  onSignOut,
-}: SidebarProps) {
+export function Sidebar({ now, section, id, onHide, onSignOut }: SidebarProps) {
+  const { me, node, mesh, waitingCount } = now;
   const may = (right: Right) => me.may.includes(right);
   const link = (name: string, words: string, picture?: IconName, query = '') =>
-    (pageRights[name] === undefined || may(pageRights[name])) &&
+    mayOpen(now, name) &&
     tag('a')(
       { href: `#/${name}${query}`, 'aria-current': name === section && !(name === 'chat' && id) && 'page' },
       picture && icon(picture),
@@ -73,27 +54,29 @@ export function Sidebar({
       iconButton('menu', 'Hide the sidebar', onHide),
     ),
     tag('nav')(
-      { 'aria-label': 'Pages' },
-      link('chat', 'New chat', 'pencil'),
-      link('search', 'Explore', 'search', '?since=24h&usual=24h'),
-      link('shared', 'Shared', 'folder'),
+      { 'aria-label': 'The mesh' },
+      link('now', 'Overview', 'overview'),
+      link('runs', 'Runs', 'runs'),
+      link('agents', 'Agents', 'agents'),
+      link('timeline', 'Timeline', 'timeline'),
+      link('memory', 'Knowledge', 'logo'),
+      link('costs', 'Costs', 'costs'),
       (waitingCount > 0 || may('join') || may('approve')) && link('inbox', 'Inbox', 'inbox'),
     ),
-    may('ask') ? h(ChatList, { current: section === 'chat' ? id : undefined }) : div('history'),
-    tag('details')(
-      { class: 'more', open: isMonitor || section === 'timeline' || undefined },
-      tag('summary')('', 'Behind the scenes'),
+    may('ask') &&
       tag('nav')(
-        { 'aria-label': 'Monitoring' },
-        isMonitor && link('now', 'Now'),
-        link('timeline', 'Timeline'),
-        link('jobs', 'Jobs'),
-        link('memory', 'Memory'),
-        link('agents', 'Agents'),
+        { 'aria-label': 'Ask', class: 'apart' },
+        link('chat', 'New chat', 'pencil'),
+        link('search', 'Explore', 'search', '?since=24h&usual=24h'),
+        link('shared', 'Shared', 'folder'),
+      ),
+    may('ask') ? h(ChatList, { current: section === 'chat' ? id : undefined }) : div('history'),
+    may('ask') &&
+      tag('nav')(
+        { 'aria-label': 'More', class: 'more' },
         link('assistants', 'Assistants'),
         link('access', 'Access'),
       ),
-    ),
     div(
       'me',
       span({ class: 'avatar', 'aria-hidden': true }, [...me.name][0]),

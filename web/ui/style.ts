@@ -36,21 +36,20 @@ button:disabled { opacity: .55; cursor: default }
 .actions [aria-pressed=true] .icon { fill: color-mix(in srgb, var(--brand) 30%, transparent); color: var(--brand) }
 .cut { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; min-width: 0 }
 .bar > .grow, .chat-head > .grow, .side .grow { flex: 1 }
-.shell { display: grid; grid-template-columns: 16.5rem minmax(0, 1fr); min-height: 100dvh }
-.side { background: var(--side); border-right: 1px solid var(--line); padding: .5rem; display: flex; flex-direction: column; gap: .35rem; position: sticky; top: 0; height: 100dvh }
+.shell { display: grid; grid-template-columns: 15.5rem minmax(0, 1fr); min-height: 100dvh }
+.side { background: var(--side); border-right: 1px solid var(--line); padding: .5rem; display: flex; flex-direction: column; gap: .35rem; position: sticky; top: 0; height: 100dvh; overflow-y: auto }
 .side small { display: block; font-size: .75rem; line-height: 1.2 }
 .brand, .me { display: flex; align-items: center; gap: .55rem; padding: .3rem 0 .3rem .55rem }
 .brand > .icon { width: 1.5rem; height: 1.5rem; color: var(--brand) }
 .brand b { font-size: .95rem; font-weight: 600; letter-spacing: -.01em }
 .me { gap: 0; padding-left: .3rem; border-top: 1px solid var(--line); padding-top: .55rem }
 .avatar { display: grid; place-items: center; flex: none; width: 1.9rem; height: 1.9rem; margin-right: .55rem; border-radius: 50%; background: var(--brand); color: var(--paper); font-weight: 600; text-transform: uppercase }
-.side a { color: inherit; text-decoration: none; padding: .45rem .6rem; border-radius: .6rem; outline-offset: -2px }
+.side a { color: inherit; text-decoration: none; padding: .38rem .6rem; border-radius: .6rem; outline-offset: -2px }
 .side nav a { display: flex; align-items: center; gap: .65rem }
 .side nav a:hover, .side nav [aria-current=page], .history li:hover, .history .current { background: var(--fill) }
-.more summary, .day { color: var(--quiet); font-size: .78rem; padding: .35rem .6rem }
-.more nav { display: grid; grid-template-columns: 1fr 1fr }
-.more nav a { padding-block: .3rem }
-.history { flex: 1; min-height: 0; display: flex; flex-direction: column; gap: .2rem }
+.day { color: var(--quiet); font-size: .78rem; padding: .35rem .6rem }
+.more { display: flex; font-size: .85rem; color: var(--quiet) }
+.history { flex: 1; min-height: 7rem; display: flex; flex-direction: column; gap: .2rem }
 .history > input { background: none !important; border-color: var(--line) !important; border-radius: .6rem !important }
 .groups { overflow-y: auto; scrollbar-width: thin }
 .day { padding-top: .8rem }

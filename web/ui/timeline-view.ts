@@ -7,7 +7,8 @@ import { useNames } from './claims.ts';
 import { drawMesh } from './mesh-picture.ts';
 import { saveAs } from './parts/agent-files.ts';
 import { momentText } from './parts/format.ts';
-import { callNode, usePolled } from './parts/node-calls.ts';
+import { callNode } from './parts/node-calls.ts';
+import { useNode } from './parts/node-data.ts';
 import {
   badge,
   button,
@@ -60,8 +61,8 @@ interface TimelineProps {
 
 export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps) {
   const nameOf = useNames();
-  const { value: live, error } = usePolled<ShownTimeline>('page/timeline', 2_000);
-  const { value: known = { agents: [], talk: [] } } = usePolled<ShownAgents>('page/agents', 3_000);
+  const { value: live, error } = useNode<ShownTimeline>('page/timeline');
+  const { value: known = { agents: [], talk: [] } } = useNode<ShownAgents>('page/agents');
   const [paused, pause] = useState<ShownTimeline>();
   const [isFaultsOnly, setFaultsOnly] = useState(false);
   const timeline = paused ?? live;

@@ -58,7 +58,7 @@ export const accessColumns = ['When', 'Who', 'Files sent', 'LLM agents admitted'
 /** One row of `accessColumns` for each question. */
 export function describeAccess(entries: readonly DocumentAccess[], showTime: (atMs: number) => string) {
   return groupAccess(entries).map((group) => {
-    const { at, requester, requesterName = 'an agent' } = group[0]!;
+    const { at, requester, requesterName = 'an agent', machine } = group[0]!;
     const person = group.find((one) => one.person !== undefined)?.person;
     const byFile = Map.groupBy(
       group.flatMap(({ files }) => files),
@@ -77,7 +77,8 @@ export function describeAccess(entries: readonly DocumentAccess[], showTime: (at
     return [
       showTime(at),
       // Anybody can call an agent "dana", so that name must not look like a person's.
-      person ?? `no person’s token (agent "${requesterName}", …${requester.slice(-8)})`,
+      person ??
+        `${machine ? `the machine ${machine}` : 'no person’s token'} (agent "${requesterName}", …${requester.slice(-8)})`,
       [...sent, ...new Set(refusals)].join(', ') || 'nothing',
       [...new Set(readers)].join(', '),
     ];

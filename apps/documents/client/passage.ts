@@ -203,6 +203,8 @@ export interface DocumentAccess {
   readonly requester: string;
   /** The name that this agent chose for itself. Unlike `person`, it proves nothing. */
   readonly requesterName?: string | undefined;
+  /** The name that its node chose for itself. */
+  readonly machine?: string | undefined;
   /** Set for a request by a member of a job. */
   readonly job?: string | undefined;
   /** The name of the agent that sent the request. */

@@ -4,6 +4,14 @@ import { notFound, readFirstSearch, writeFirstSearch } from '../../../protocol/j
 import type { TeamView } from '../../../protocol/job/team.ts';
 import { describeGrounds, describeUnusedPassages } from './team-report.ts';
 
+test('a passage that the answer quotes already is not printed again', () => {
+  const facts = [{ by: 'notes', place: 'trip.md', text: 'Our room is 412.' }];
+  const [heading, quote] = describeUnusedPassages({ facts });
+  expect(quote).toContain('412');
+  expect(describeUnusedPassages({ facts }, `## Passages\n\n${quote}`)).toEqual([]);
+  expect(describeUnusedPassages({ facts }, 'Ask the desk.')).toEqual([heading, quote]);
+});
+
 test('the notes below an answer come once, concern its sources, and do not contradict them', () => {
   const cited = { by: 'legal', place: 'a.pdf', text: '', owner: 'did', notices: ['a.pdf lacks page 2.'] };
   const team = {

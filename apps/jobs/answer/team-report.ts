@@ -227,7 +227,9 @@ export function describeUnusedPassages(
 ): readonly string[] {
   const head = body.split('\n\n', 2);
   const isQuoted = Object.values(evidenceHeadings).some((heading) => head.includes(heading));
-  const quoted = isQuoted ? [] : describeEvidence(team);
+  // Beside a skill's result, a folder may have contributed the same passages.
+  const others = isQuoted ? [] : describeEvidence(team).filter((one) => !body.includes(one));
+  const quoted = others.every((one) => Object.values(evidenceHeadings).includes(one)) ? [] : others;
   const isPassages = quoted.length > 0 && !team.facts?.length;
   const opening = isPassages ? ['No LLM wrote an answer. These passages match the question:'] : [];
   return [...opening, ...quoted, ...listChecked(team, [])];

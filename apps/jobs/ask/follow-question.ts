@@ -7,7 +7,7 @@ import { readWindow } from '../../../protocol/sources/index.ts';
 import { toBriefed } from '../../documents/client/index.ts';
 import { followSources } from '../../sources/follow/follow-sources.ts';
 import { openSources } from '../../sources/follow/open-sources.ts';
-import { type AskInit, graphName, searchText } from '../job/index.ts';
+import { type AskInit, graphName } from '../job/index.ts';
 import { inheritLabel } from './apply-label.ts';
 import { type FirstSearch, weakScoreMin } from './prepare-research.ts';
 
@@ -51,7 +51,7 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   const linked = used.length > 0 && asked >= owners ? found.map(({ text }) => text) : undefined;
 
   if (sources.hasRecords) init.onActivity?.('Looking in logs, databases and history');
-  return followSources(sources, searchText(init), {
+  return followSources(sources, searches.at(-1)!.text, {
     passages,
     nearest: used.length === 0 || sources.hasRecords ? nearest : [],
     claims: used.length > 0 ? claims : [...claims, ...(await sources.listAnnouncements())],

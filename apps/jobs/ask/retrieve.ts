@@ -40,7 +40,10 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
     init.each === undefined ? [searchText({ ...init, conversation: undefined }), searchText(init)] : [];
   if (texts.length > 0)
     init.onActivity?.(`Searching the ${init.folders ? 'chosen folders' : 'shared documents'}`);
-  const found = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
+  const tried = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
+  // A passage that covers the question as it stands needs no earlier topic beside it.
+  const standsAlone = (tried[0]?.search?.used[0]?.score ?? 0) >= answeredScore;
+  const found = standsAlone ? tried.slice(0, 1) : tried;
   const all = found.flatMap((one) => one.passages);
   const passages = all.filter(
     (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),

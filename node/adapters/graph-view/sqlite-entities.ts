@@ -203,6 +203,10 @@ export class SqliteEntities implements EntityTable {
     );
   }
 
+  selectNewest(limit: number): string[] {
+    return this.#ids('INDEXED BY timeIndex ORDER BY at DESC LIMIT +?', limit);
+  }
+
   selectOnePerTopic(selection: EntitySelection, limit: number): string[] {
     const { sql, values } = toCondition({ ...selection, isUnretracted: true });
     const hasTopic = 'subject IS NOT NULL AND predicate IS NOT NULL';

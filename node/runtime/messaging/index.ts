@@ -1,6 +1,6 @@
 /** Messaging for local agents: from the socket to the responsible service, and back. */
 export type { AgentService } from './agent-service.ts';
-export type { CallService, EndedCall } from './call-service.ts';
+export type { CallService, EndedCall, ServedCall } from './call-service.ts';
 export { withRecordedMessages } from './job-records.ts';
 export { listAvoided } from './list-health.ts';
 export { livenessFilter } from './liveness-subscriptions.ts';

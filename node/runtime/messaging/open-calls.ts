@@ -8,7 +8,7 @@ export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace'
   readonly atMs: number;
   readonly deadlineAt: number;
   /** It belongs to an auction, whose requester tracks and rates it. */
-  readonly isPart?: boolean;
+  readonly part?: FrameOf<'call'>['part'];
 }
 
 export class OpenCalls {

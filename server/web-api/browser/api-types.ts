@@ -7,13 +7,19 @@ import type { TrackRecord } from '../../../node/runtime/reputation/index.ts';
 import type { Pooling } from '../../../protocol/job/pooling.ts';
 import type { Envelope, FileReference } from '../../../protocol/messages.ts';
 import type { RouterSavings } from '../../../protocol/models/shared-models.ts';
+import type { Usage } from '../../../protocol/models/thinking.ts';
 import type { VoteVerdict } from '../../../protocol/selection/index.ts';
 import type { TimelineEntry } from '../../../protocol/timeline/index.ts';
+import type { WorkEntry } from '../../../protocol/work/work-history.ts';
+import type { Dialogue } from './chat-types.ts';
 
 export interface ShownNow {
   readonly nowMs: number;
   readonly node: string;
   readonly mesh: string;
+  /** Changes when a folder, a source, a model or a tool is shared, or no longer. */
+  readonly sharesVersion: string;
+  readonly hasLlm: boolean;
   readonly me: {
     readonly name: string;
     readonly did: string | undefined;
@@ -49,10 +55,6 @@ export interface ShownTimeline {
   readonly certified: readonly string[];
 }
 
-export interface StartPage {
-  readonly page: 'chat' | 'timeline';
-}
-
 export interface Attention {
   readonly level: 'fault' | 'warning';
   readonly what: string;
@@ -76,39 +78,110 @@ export interface ShownAgents {
   readonly talk: readonly (readonly [number, number])[];
 }
 
-/** `did` is absent for a shared model. */
 /** For each task with enough known answers, the vote beside its best member; and what the router has cost. */
 export interface ShownProof {
   readonly verdicts: readonly VoteVerdict[];
   readonly savings: RouterSavings;
 }
 
+/** `did` is absent for a shared model. */
 export type ShownTrackRecord = TrackRecord & { readonly name: string; readonly did: string | undefined };
 
 export interface ShownAgent {
   readonly did: string;
   readonly name: string;
+  /** The name that it shares with its replicas. */
+  readonly group: string;
   readonly node: string;
   readonly isPerson: boolean;
+  /** It stands for a command or an HTTP client, or belongs to its node. */
+  readonly isClient: boolean;
+  /** It serves a shared folder, source or model. */
+  readonly isShare: boolean;
   /** 0 to 1; none while it is away. */
   readonly load: number | undefined;
-  /** The agent's first capability, shortened. */
-  readonly skill: string | undefined;
+  readonly skills: readonly ShownSkill[];
   readonly version: { readonly name: string; readonly trafficShare: number } | undefined;
-  /** The agent's LLM usage in the jobs that the viewer may see. */
-  readonly spent: Spent | undefined;
+}
+
+export interface ShownSkill {
+  /** Absent for a capability that is only described in words. */
+  readonly name: string | undefined;
+  readonly text: string;
 }
 
 export interface AgentDetail {
-  readonly skills: readonly {
-    readonly text: string;
+  readonly skills: readonly (ShownSkill & {
     readonly models: readonly string[];
     readonly record: { readonly mean: number; readonly weight: number; readonly raterCount: number };
-  }[];
+  })[];
   /** Below 1 when its answers have drifted. */
   readonly rankFactor: number;
-  readonly modelUse: Spent | undefined;
   readonly jobs: readonly ShownJob[];
+}
+
+export interface AgentWork {
+  /** The newest first. */
+  readonly entries: readonly (WorkEntry & Readonly<Record<'agent' | 'skill' | 'machine', string>>)[];
+  /** One for each replica and skill. They need the permission `watch`. */
+  readonly counts:
+    | readonly { readonly skill: string; readonly done: number; readonly failed: number }[]
+    | undefined;
+  /** One sentence for each reason why a machine is missing. */
+  readonly gaps: readonly string[];
+}
+
+export interface MeshHealth {
+  readonly failing: readonly FailingSkill[];
+  /** Those of other machines. */
+  readonly faults: readonly Readonly<Record<'node' | 'machine' | 'what' | 'todo', string>>[];
+  readonly gaps: readonly string[];
+}
+
+export interface FailingSkill {
+  readonly agent: string;
+  readonly skill: string;
+  /** Of its latest `count` outcomes. */
+  readonly failedCount: number;
+  readonly count: number;
+  /** The very latest has succeeded. */
+  readonly hasRecovered: boolean;
+  /** These describe the latest failure. */
+  readonly atMs: number;
+  readonly machine: string;
+  readonly error?: string | undefined;
+}
+
+/** A call from a skill's form. */
+export interface SkillCall extends Dialogue {
+  readonly id: string;
+  readonly state: 'running' | 'done' | 'failed' | 'stopped';
+  readonly atMs: number;
+  readonly tookMs?: number;
+  readonly runs: readonly NestedRun[];
+  /** The first items of a stream. */
+  readonly items: readonly unknown[];
+  readonly itemCount: number;
+  readonly output?: unknown;
+  readonly error?: string;
+  readonly usage?: Usage;
+  /** For a skill with state: the id of its run, and of the approvals that it waits for. */
+  readonly run?: string;
+  readonly approvals?: readonly string[];
+}
+
+/** One handler that works for a call. */
+export interface NestedRun {
+  readonly id: string;
+  readonly parent: string | undefined;
+  readonly name: string;
+  readonly state: 'running' | 'done' | 'failed';
+  /** Its latest message. */
+  readonly text: string;
+  readonly tools: readonly string[];
+  readonly error?: string;
+  /** Some of its text, its tools or the runs below it are not listed. */
+  readonly isCut?: boolean;
 }
 
 export interface ShownJob

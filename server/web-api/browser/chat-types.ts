@@ -18,7 +18,7 @@ export interface Chat extends ChatHead {
 }
 
 /** A question, and what has become of it. */
-export interface ChatTurn {
+export interface ChatTurn extends Dialogue {
   readonly id: string;
   readonly at: number;
   readonly question: string;
@@ -35,8 +35,6 @@ export interface ChatTurn {
   readonly state: 'running' | 'done' | 'stopped' | 'failed' | 'erased';
   /** What the team has done, in plain words. */
   readonly steps: readonly string[];
-  /** What the skills of a running turn ask the person. */
-  readonly questions?: readonly ChatQuestion[] | undefined;
   /** The unchecked text of a running or stopped turn. */
   readonly draft?: string | undefined;
   /** The latest draft of a running turn that the team has withdrawn. */
@@ -54,6 +52,19 @@ export interface ChatTurn {
   readonly receipt?: string | undefined;
   /** That note's id, and a correction's text unless the answer is private. */
   readonly note?: { readonly id: string; readonly correction?: string | undefined } | undefined;
+}
+
+/** What skills ask the person now, and what the person has answered. */
+export interface Dialogue {
+  readonly questions?: readonly ChatQuestion[] | undefined;
+  readonly replies?: readonly ChatReply[] | undefined;
+}
+
+export interface ChatReply {
+  readonly from: string;
+  readonly question: string;
+  /** Empty if the person has declined. */
+  readonly answer: string;
 }
 
 export interface ChatQuestion {

@@ -52,7 +52,9 @@ export function openChatStore(store: AgentStore) {
     /** The oldest first, because their ids sort by time. */
     listTurns: (chat: string) => load<KeptTurn>(turnsOf(chat)),
     putTurn(chat: string, turn: KeptTurn): void {
-      const row = turn.isPrivate ? { ...turn, steps: [], draft: undefined, answer: undefined } : turn;
+      const row = turn.isPrivate
+        ? { ...turn, steps: [], replies: undefined, draft: undefined, answer: undefined }
+        : turn;
       if (known.has(chat)) store.save(turnsOf(chat), turn.id, JSON.stringify(row));
     },
     remove(chat: string): void {

@@ -20,10 +20,10 @@ import * as f from '../../../protocol/message-fields.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Delegate } from '../../callers/delegate.ts';
 import type { ChatHead } from '../browser/chat-types.ts';
+import { questionClosed } from '../open-questions.ts';
 import { readBuildWish } from './build-turn.ts';
 import { type KeptTurn, openChatStore, restoreTurn } from './chat-store.ts';
-import { type RunningTurn, runTurn } from './run-turn.ts';
-import { questionClosed } from './turn-questions.ts';
+import { interruption, type RunningTurn, runTurn } from './run-turn.ts';
 
 const chat = f.messageId;
 const askAct = z.object({
@@ -80,7 +80,7 @@ export function openChats(
     const agent = await delegate.agent();
     const restore = (turn: KeptTurn): KeptTurn | Promise<KeptTurn> =>
       turn.state === 'running' && running.get(id)?.current().id !== turn.id
-        ? { ...turn, state: 'failed', error: 'The node stopped before the answer was complete.' }
+        ? { ...turn, state: 'failed', error: interruption }
         : restoreTurn(peer, agent, turn);
     return Promise.all(store.listTurns(store.find(id).id).map(restore));
   }
@@ -257,7 +257,7 @@ export function openChats(
     },
     close(): void {
       isClosed = true;
-      for (const run of running.values()) run.stop.abort();
+      for (const run of running.values()) run.stop.abort(interruption);
     },
   };
 }

@@ -18,17 +18,18 @@ import { oneLine } from '../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { applyEvent } from '../browser/chat-events.ts';
 import type { ChatEvent } from '../browser/chat-types.ts';
+import { hasLlm } from '../has-llm.ts';
+import { type OpenQuestions, openQuestions } from '../open-questions.ts';
 import { type BuildTurnInit, runBuildTurn } from './build-turn.ts';
 import type { KeptTurn } from './chat-store.ts';
 import { describeAnswer } from './describe-answer.ts';
-import { openTurnQuestions, type TurnQuestions } from './turn-questions.ts';
 
 export interface RunningTurn {
   current(): KeptTurn;
   /** `turn` events carry the turn as it is kept. */
   readonly events: EventEmitter<{ event: [ChatEvent] }>;
   readonly stop: AbortController;
-  readonly reply: TurnQuestions['reply'];
+  readonly reply: OpenQuestions['reply'];
   /** It never rejects. */
   readonly ended: Promise<KeptTurn>;
 }
@@ -40,6 +41,8 @@ type TurnInit = Required<Pick<AskInit, 'conversation' | 'files'>> &
   };
 
 const stepsMax = 200;
+/** The reason with which a node ends its running turns. */
+export const interruption = 'The node was stopped or restarted before the answer was complete. Ask again.';
 
 export function runTurn(
   peer: MeshPeer,
@@ -61,7 +64,12 @@ export function runTurn(
     if (turn.steps.length < stepsMax && turn.steps.at(-1) !== step) emit({ step });
   }
 
-  const { onQuestion, reply } = openTurnQuestions((questions) => emit({ turn: { ...turn, questions } }));
+  const { onQuestion, reply } = openQuestions((dialogue) => emit({ turn: { ...turn, ...dialogue } }));
+
+  function toStopped(last: KeptTurn): KeptTurn {
+    if (stop.signal.reason !== interruption) return { ...last, state: 'stopped' };
+    return { ...last, state: 'failed', draft: undefined, error: interruption };
+  }
 
   async function run(): Promise<KeptTurn> {
     const { id, question: query, folders, build } = turn;
@@ -93,7 +101,7 @@ export function runTurn(
       },
     });
     const ended = { ...turn, job: result.id, space: result.space, isPrivate: isPrivateJob(result.view) };
-    if (stop.signal.aborted) return { ...ended, state: 'stopped' };
+    if (stop.signal.aborted) return toStopped(ended);
     const answer = describeAnswer(peer, result, await findQuoted(agent, turn, result));
     if (answer.text === '') throw new Error(`The agents gave no answer. ${answer.open.join(' ')}`);
     const reasons = !result.view.team?.bids.length && ended.isPrivate ? answer.open : undefined;
@@ -104,8 +112,8 @@ export function runTurn(
     .catch(
       (error: unknown): KeptTurn =>
         stop.signal.aborted
-          ? { ...turn, state: 'stopped' }
-          : { ...turn, state: 'failed', draft: undefined, ...describeFailure(error) },
+          ? toStopped(turn)
+          : { ...turn, state: 'failed', draft: undefined, ...describeFailure(peer, error) },
     )
     .then((last) => ({
       ...last,
@@ -136,14 +144,18 @@ async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contr
   return [...facts, ...others];
 }
 
-function describeFailure(error: unknown) {
-  return { error: explain(error), errorCode: error instanceof AmpError ? error.code : undefined };
+function describeFailure(peer: MeshPeer, error: unknown) {
+  return { error: explain(peer, error), errorCode: error instanceof AmpError ? error.code : undefined };
 }
 
 /** The advice in the error is for the command line. */
-function explain(error: unknown): string {
+function explain(peer: MeshPeer, error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
   if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0 || error.facts.skills)
     return error.what;
-  return `${error.facts.isUnmatched === true ? `${notFound} ` : ''}Nobody can answer this now. The computer with your team’s AI model may be switched off.`;
+
+  const cause = hasLlm(peer)
+    ? 'The computer with your team’s AI model may be switched off.'
+    : 'No AI model is shared in this mesh, so the chat can only quote passages that match a question.';
+  return `${error.facts.isUnmatched === true ? `${notFound} ` : ''}Nobody can answer this now. ${cause}`;
 }

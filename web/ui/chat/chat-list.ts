@@ -3,7 +3,7 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ChatHead } from '../../../server/web-api/browser/chat-types.ts';
 import { iconButton } from '../parts/icons.ts';
-import { usePolled } from '../parts/node-calls.ts';
+import { useNode } from '../parts/node-data.ts';
 import { div, labelled, li, para, small, span, tag, ul } from '../parts/tags.ts';
 import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
 import { actInChat } from './chat-calls.ts';
@@ -12,11 +12,11 @@ const dayMs = 86_400_000;
 
 export function ChatList({ current }: { readonly current: string | undefined }) {
   const [sought, setSought] = useState('');
-  const { value: all = [] } = usePolled<readonly ChatHead[]>('page/chats', 3_000);
+  const { value: all = [] } = useNode<readonly ChatHead[]>('page/chats');
   // A search reads every conversation, so it is not repeated often.
-  const { value: found } = usePolled<readonly ChatHead[]>(
+  const { value: found } = useNode<readonly ChatHead[]>(
     sought === '' ? undefined : `page/chats?q=${encodeURIComponent(sought)}`,
-    60_000,
+    { pace: 'slow' },
   );
   const [shown, more] = useFirst(sought === '' ? all : (found ?? []), 100);
   const [dialog, setDialog] = useState<{ act: 'rename' | 'delete'; head: ChatHead }>();

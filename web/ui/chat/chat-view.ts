@@ -22,11 +22,20 @@ export function NewChat({ now }: { readonly now: ShownNow }) {
   const [error, setError] = useState<string>();
   const fileCount = folders?.reduce((sum, one) => sum + (one.fileCount ?? 0), 0) ?? 0;
   const examples = (folders ?? []).filter(({ example, isPrivate }) => example && !isPrivate).slice(0, 3);
-  const ask = (question: string) =>
+  const isAsking = useRef(false);
+
+  function ask(question: string): void {
+    if (isAsking.current) return;
+    isAsking.current = true;
     actInChat({ act: 'ask', question }).then(
       ({ chat }) => location.assign(`#/chat/${chat}`),
-      ({ message }: Error) => setError(message),
+      ({ message }: Error) => {
+        isAsking.current = false;
+        setError(message);
+      },
     );
+  }
+
   return div(
     'welcome',
     h1('', icon('logo'), 'What do you want to know?'),
@@ -49,16 +58,18 @@ export function NewChat({ now }: { readonly now: ShownNow }) {
     failure(error),
     div(
       'examples',
-      examples.map(({ example }) =>
-        labelledButton('spark', `Summarise “${example}”`, () => void ask(`Summarise “${example}”`)),
-      ),
+      now.hasLlm
+        ? examples.map(({ example }) =>
+            labelledButton('spark', `Summarise “${example}”`, () => ask(`Summarise “${example}”`)),
+          )
+        : small('No AI model is shared, so answers quote the passages that match your question.'),
     ),
   );
 }
 
 export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: string }) {
   const { value: chat, error } = useChat(id);
-  const [source, setSource] = useState<{ source: Evidence; claim: string; label: string | undefined }>();
+  const [source, setSource] = useOpenSource();
   const scroller = useRef<HTMLDivElement>(null);
   const [isAtEnd, setAtEnd] = useState(true);
   const turns = chat?.turns ?? [];
@@ -111,8 +122,10 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
         failure(error),
         h(Composer, {
           chat: id,
-          placeholder: last?.answer?.needsInput ? 'Write your reply' : 'Ask a follow-up',
+          placeholder:
+            last?.answer?.needsInput || last?.questions?.length ? 'Write your reply' : 'Ask a follow-up',
           isRunning: last?.state === 'running',
+          openQuestion: last?.questions?.[0]?.id,
           folders: last?.folders,
           askOptions: last?.askOptions,
         }),
@@ -126,6 +139,24 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
         onClose: () => setSource(undefined),
       }),
   );
+}
+
+/** The open source is a step in the browser's history, so that Back closes it, and stays in the conversation. */
+function useOpenSource() {
+  const [source, setSource] = useState<{ source: Evidence; claim: string; label: string | undefined }>();
+  useEffect(() => {
+    const close = () => setSource(undefined);
+    addEventListener('popstate', close);
+    return () => removeEventListener('popstate', close);
+  }, []);
+
+  function change(next: typeof source): void {
+    if (next === undefined && history.state === 'source') history.back();
+    else if (next !== undefined && history.state !== 'source') history.pushState('source', '');
+    setSource(next);
+  }
+
+  return [source, change] as const;
 }
 
 /** Each question with the versions that replaced it. */

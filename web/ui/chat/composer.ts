@@ -15,6 +15,8 @@ interface ComposerProps {
   readonly chat: string | undefined;
   readonly placeholder: string;
   readonly isRunning: boolean;
+  /** The id of a skill's question, which the box then answers. */
+  readonly openQuestion?: string | undefined;
   /** The folders of the latest question. */
   readonly folders: readonly string[] | undefined;
   /** The options of the latest question. */
@@ -29,7 +31,14 @@ const draftKey = (chat = 'new') => `ampmesh-draft-${chat}`;
 /** On a touch screen, Enter makes a new line, and focus would open the keyboard over the answer. */
 const hasKeyboard = () => matchMedia('(pointer: fine), (pointer: none)').matches;
 
-export function Composer({ chat, placeholder, isRunning, folders: earlier, askOptions }: ComposerProps) {
+export function Composer({
+  chat,
+  placeholder,
+  isRunning,
+  openQuestion,
+  folders: earlier,
+  askOptions,
+}: ComposerProps) {
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const [text, setText] = useState(sessionStorage.getItem(draftKey(chat)) ?? '');
@@ -42,14 +51,23 @@ export function Composer({ chat, placeholder, isRunning, folders: earlier, askOp
   const isOver = useDroppedFiles(add);
   const folders = chosen ?? earlier ?? [];
   const fail = ({ message }: Error) => setState({ error: message });
-  useEffect(() => void (hasKeyboard() && field.current?.focus()), []);
+  useEffect(() => void (hasKeyboard() && field.current?.focus()), [openQuestion]);
   useLayoutEffect(() => {
     field.current!.style.height = 'auto';
     field.current!.style.height = `${field.current!.scrollHeight}px`;
     sessionStorage.setItem(draftKey(chat), text);
   }, [text]);
 
+  async function reply(question: string): Promise<void> {
+    if (text.trim() === '' || isBusy) return;
+    setState({ isBusy: true });
+    await actInChat({ act: 'reply', chat: chat!, question, text });
+    setText('');
+    setState({});
+  }
+
   async function send(): Promise<void> {
+    if (openQuestion !== undefined) return reply(openQuestion);
     const question = field.current!.value.trim() || (files.length > 0 ? 'Describe the attached files.' : '');
     if (question === '' || isBusy || isRunning) return;
     setState({ isBusy: true });
@@ -135,9 +153,9 @@ export function Composer({ chat, placeholder, isRunning, folders: earlier, askOp
       span(
         'grow',
         isBusy && files.length > 0 && small('Uploading…'),
-        isRunning && !isEmpty && small('You can send this when the answer has ended.'),
+        isRunning && !isEmpty && !openQuestion && small('You can send this when the answer has ended.'),
       ),
-      isRunning
+      isRunning && (isEmpty || !openQuestion)
         ? iconButton('stop', 'Stop', stop, { class: 'send' })
         : tag('button')(
             { class: 'send', title: 'Send', 'aria-label': 'Send', disabled: isEmpty || isBusy },
@@ -165,7 +183,7 @@ function FolderChoice(props: FolderProps) {
 }
 
 function FolderPanel({ chosen, onChoose }: FolderProps) {
-  const { value: folders, error } = useFolders(true);
+  const { value: folders, error } = useFolders();
   const names = [...new Set([...(folders ?? []).map(({ name }) => name), ...chosen])];
   const toggle = (name: string) =>
     onChoose(chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name]);

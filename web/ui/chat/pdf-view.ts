@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type * as PdfJs from 'unpdf/pdfjs';
 import { iconButton } from '../parts/icons.ts';
-import type { Polled } from '../parts/node-calls.ts';
+import type { Loaded } from '../parts/node-data.ts';
 import { div, loading, small, tag } from '../parts/tags.ts';
 
 interface PdfProps {
@@ -19,7 +19,7 @@ const heightPxMax = 4_000;
 const squeeze = (text: string) => text.normalize('NFKC').replaceAll(/\s/g, '');
 
 export function PdfView({ load, page: cited, passage }: PdfProps) {
-  const [{ value: pdf, error }, setState] = useState<Polled<Pdf>>({});
+  const [{ value: pdf, error }, setState] = useState<Loaded<Pdf>>({});
   const [page, setPage] = useState(cited);
   const [isLarge, setLarge] = useState(false);
   const canvas = useRef<HTMLCanvasElement>(null);

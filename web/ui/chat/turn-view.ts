@@ -31,7 +31,7 @@ import {
 import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
 import { actInChat } from './chat-calls.ts';
 import { drawHow } from './how-picture.ts';
-import { QuestionCard } from './question-card.ts';
+import { drawReplies, QuestionCard } from './question-card.ts';
 import { nameSource } from './source-panel.ts';
 import { toHtml } from './to-html.ts';
 
@@ -153,7 +153,14 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
           ),
         now.inbox.filter((item) => item.space === space).map(drawInboxItem),
       ],
-    turn.questions?.map((one) => h(QuestionCard, { key: one.id, chat, question: one })),
+    drawReplies(turn),
+    turn.questions?.map((one) =>
+      h(QuestionCard, {
+        key: one.id,
+        question: one,
+        onReply: (text) => actInChat({ act: 'reply', chat, question: one.id, text }),
+      }),
+    ),
     answer &&
       h(AnswerView, {
         answer,

@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import type { FoundRecord, FoundRecords } from '../../../protocol/sources/index.ts';
 import { counted } from '../parts/format.ts';
-import type { Polled } from '../parts/node-calls.ts';
+import type { Loaded } from '../parts/node-data.ts';
 import { div, loading, para, tag } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
 import { drawCoverage } from './draw-coverage.ts';
@@ -42,7 +42,7 @@ export function ChangesPane({ view, scope: { path: _, since, ...scope } }: PaneP
   );
 }
 
-function drawFound(view: View, { value, error }: Polled<FoundRecords>, explanation: string) {
+function drawFound(view: View, { value, error }: Loaded<FoundRecords>, explanation: string) {
   if (value === undefined) return div('card', loading(error));
 
   const groups = Map.groupBy(value.records, titleOf);

@@ -1,7 +1,7 @@
 /** Asks the sources through the node. A request ends, at the sources too, when nothing shows its result any more. */
-import { useEffect, useState } from 'preact/hooks';
 import type { PageSources } from '../../../server/web-api/sources.ts';
-import { asJson, callNode, type Polled } from '../parts/node-calls.ts';
+import { asJson, callNode } from '../parts/node-calls.ts';
+import { type Loaded, useLoaded } from '../parts/node-data.ts';
 
 type Request<Name extends keyof PageSources> = NonNullable<Parameters<PageSources[Name]>[0]>;
 type Result<Name extends keyof PageSources> = Awaited<ReturnType<PageSources[Name]>>;
@@ -27,19 +27,12 @@ export async function callSources<Name extends keyof PageSources>(
 export function useSources<Name extends keyof PageSources>(
   name: Name,
   request: Request<Name> | undefined,
-): Polled<Result<Name>> {
-  const key = JSON.stringify([name, request]);
-  const [state, setState] = useState<Polled<Result<Name>> & { key?: string }>({});
-
-  useEffect(() => {
-    if (request === undefined) return undefined;
-    const gone = new AbortController();
-    const show = (value: Result<Name>) => setState({ key, value });
-    callSources(name, request, gone.signal, show).then(
-      show,
-      ({ message }: Error) => gone.signal.aborted || setState({ key, error: message }),
-    );
-    return () => gone.abort();
-  }, [key]);
-  return state.key === key ? state : {};
+): Loaded<Result<Name>> {
+  return useLoaded<Result<Name>>(
+    request && ['sources', name, request],
+    async ({ signal, show, previous }) => ({
+      value: await callSources(name, request!, signal, previous?.value ? undefined : show),
+    }),
+    { pace: name === 'machines' || name === 'catalogue' ? 'shares' : 'once' },
+  );
 }

@@ -13,7 +13,8 @@ import { endBadge } from '../jobs-view.ts';
 import { FileList, saveAs } from '../parts/agent-files.ts';
 import { counted, durationText, momentText, shortly } from '../parts/format.ts';
 import { Prose } from '../parts/markdown.ts';
-import { callNode, doAct, usePolled } from '../parts/node-calls.ts';
+import { callNode, doAct } from '../parts/node-calls.ts';
+import { useNode } from '../parts/node-data.ts';
 import {
   badge,
   button,
@@ -44,11 +45,10 @@ const jumpTo = (words: string, selector: string) =>
   button(`↓ ${words}`, () => document.querySelector(selector)?.scrollIntoView(), 'slight');
 
 export function JobPage({ now, id }: { readonly now: ShownNow; readonly id: string }) {
-  const [everyMs, setEveryMs] = useState(700);
-  const { value, error } = usePolled<JobStory | { isPending: true }>(`page/jobs/${id}`, everyMs);
+  const { value, error } = useNode<JobStory | { isPending: true }>(`page/jobs/${encodeURIComponent(id)}`, {
+    pace: (told) => (told && 'head' in told && told.head.end ? 'usual' : 'live'),
+  });
   const story = value !== undefined && 'head' in value ? value : undefined;
-  const isOver = story?.head.end !== undefined;
-  useEffect(() => setEveryMs(isOver ? 5_000 : 700), [isOver]);
   if (story !== undefined) return h(StoryView, { now, told: story });
   return value === undefined || error !== undefined
     ? loading(error)

@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { sumSpent } from '../../../node/observability/job-record.ts';
 import { describeAnswer } from '../../../protocol/decisions/approval-answer.ts';
-import type { ShownAgents, ShownNow } from '../../../server/web-api/browser/api-types.ts';
+import type { ShownAgents } from '../../../server/web-api/browser/api-types.ts';
 import {
   costText,
   counted,
@@ -12,7 +12,7 @@ import {
   shortly,
   usageText,
 } from '../parts/format.ts';
-import { usePolled } from '../parts/node-calls.ts';
+import { useNode, useNow } from '../parts/node-data.ts';
 import { badge, card, div, li, para, small, tonedCard, ul } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
 import type { JobMoment } from './job-snapshot.ts';
@@ -86,9 +86,10 @@ export function drawCost({ notes, end, story }: JobMoment) {
 
 /** Lists offline agents that might have helped. */
 function AwayAgents() {
-  const agents = usePolled<ShownAgents>('page/agents', 10_000).value?.agents ?? [];
-  const down = usePolled<ShownNow>('page/now', 10_000).value?.nodes.filter(({ isUp }) => !isUp) ?? [];
-  const away = agents.flatMap(({ name, skill, load, node }) => {
+  const agents = useNode<ShownAgents>('page/agents').value?.agents ?? [];
+  const down = useNow().value?.nodes.filter(({ isUp }) => !isUp) ?? [];
+  const away = agents.flatMap(({ name, skills, load, node }) => {
+    const skill = skills[0]?.text;
     const lost = down.find(({ did }) => did === node);
     if (load !== undefined || (lost ?? skill) === undefined) return [];
     return para(

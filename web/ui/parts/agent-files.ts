@@ -3,7 +3,8 @@ import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { counted, shortly } from './format.ts';
-import { callNode, type Polled } from './node-calls.ts';
+import { callNode } from './node-calls.ts';
+import type { Loaded } from './node-data.ts';
 import { div, li, loading, pre, small, strong, tag, ul } from './tags.ts';
 import { ActForm } from './widgets.ts';
 
@@ -70,7 +71,7 @@ export function FilePreview({
   beside?: readonly AgentsFile[];
   alt?: string;
 }) {
-  const [{ value, error }, setState] = useState<Polled<string>>({});
+  const [{ value, error }, setState] = useState<Loaded<string>>({});
   useEffect(() => {
     readForShow(file, beside).then(
       (value) => setState({ value }),

@@ -4,6 +4,11 @@ import { span, tag } from './tags.ts';
 
 const paths = {
   logo: 'M12 3a2.5 2.5 0 1 0 .01 0M5 15.5a2.5 2.5 0 1 0 .01 0M19 15.5a2.5 2.5 0 1 0 .01 0M10.7 7.8l-4.4 8M13.3 7.8l4.4 8M7.5 18h9',
+  overview: 'M4 4h7v9H4zM14 4h6v5h-6zM14 12h6v8h-6zM4 16h7v4H4z',
+  runs: 'M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM10 8.5l5.5 3.5-5.5 3.5z',
+  agents: 'M5 8h14v11H5zM12 8V4.5M9.5 12.5v2M14.5 12.5v2M2.5 12v3M21.5 12v3',
+  timeline: 'M2.5 12h4l3-7.5 5 15 3-7.5h4',
+  costs: 'M4 4v16h16M8.5 16v-4M13 16V7M17.5 16v-6',
   plus: 'M12 5v14M5 12h14',
   close: 'M6 6l12 12M18 6 6 18',
   menu: 'M4 5h16v14H4zM9 5v14',

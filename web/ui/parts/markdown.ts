@@ -91,7 +91,7 @@ export function colourLines(text: string, name: string) {
   );
 }
 
-function drawCode({ text, lang: label = '' }: Tokens.Code) {
+export function drawCode({ text, lang: label = '' }: Pick<Tokens.Code, 'text' | 'lang'>) {
   const [name = ''] = label.split(' ');
   const coloured = colourLines(text, name)?.map((line, at) => [at > 0 && '\n', line]);
   return div(

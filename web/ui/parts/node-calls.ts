@@ -1,10 +1,7 @@
-/** The web UI's HTTP client. It polls, because a browser allows only six open streams per host. */
-import { useEffect, useState } from 'preact/hooks';
+/** The web UI's HTTP client. Views read through `node-data.ts`, and act through `postToNode`. */
 import type { PageAct } from '../../../server/web-api/user-actions.ts';
 
 export const proofKey = 'ampmesh-proof';
-const hiddenMs = 5_000;
-const answerMs = 20_000;
 const changes = new EventTarget();
 
 export async function callNode(path: string, init: RequestInit = {}): Promise<Response> {
@@ -34,66 +31,16 @@ export const asJson = (body: object, headers = {}) => ({
   body: JSON.stringify(body),
 });
 
-/** Change something; all that is shown is then read again. */
+/** Changes something. All that is shown is then read again, also after a refusal, which may mean that it is outdated. */
 export async function postToNode<Answer>(path: string, body: object, headers = {}): Promise<Answer> {
-  const answer = await (await callNode(path, asJson(body, headers))).json();
-  changes.dispatchEvent(new Event('change'));
-  return answer;
+  try {
+    return await (await callNode(path, asJson(body, headers))).json();
+  } finally {
+    changes.dispatchEvent(new Event('change'));
+  }
 }
 
-/** Calls `listener` after each change by the user. Returns a function that stops. */
-export function onChange(listener: () => void): () => void {
-  changes.addEventListener('change', listener);
-  return () => changes.removeEventListener('change', listener);
-}
+/** Calls `listener` after each change by the user. */
+export const onChange = (listener: () => void) => changes.addEventListener('change', listener);
 
 export const doAct = (wanted: PageAct) => postToNode<{ id?: string }>('page/acts', wanted);
-
-export interface Polled<Value> {
-  readonly value?: Value | undefined;
-  readonly error?: string | undefined;
-}
-
-/** Polls `path` and returns the latest response. During a failure it returns the last response with the error. */
-export function usePolled<Value>(path: string | undefined, everyMs: number, body?: object): Polled<Value> {
-  const key = JSON.stringify([path, body]);
-  const [state, setState] = useState<Polled<Value> & { key?: string }>({});
-  useEffect(() => {
-    if (path === undefined) return undefined;
-    const gone = new AbortController();
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    let version = '';
-    let turn = 0;
-    async function poll(): Promise<void> {
-      clearTimeout(timer);
-      const own = ++turn;
-      const isOutdated = () => own !== turn || gone.signal.aborted;
-      try {
-        const headers = { 'x-version': version };
-        const init = body === undefined ? { headers } : asJson(body, headers);
-        const response = await callNode(path!, { ...init, signal: AbortSignal.timeout(answerMs) });
-        const text = await response.text();
-        if (isOutdated()) return;
-        version = response.headers.get('x-version') ?? version;
-        if (text !== '') setState({ key, value: JSON.parse(text) });
-      } catch (error) {
-        if (isOutdated()) return;
-        version = '';
-        setState((old) => ({
-          key,
-          value: old.key === key ? old.value : undefined,
-          error: (error as Error).message,
-        }));
-      }
-      timer = setTimeout(poll, document.hidden ? Math.max(hiddenMs, everyMs) : everyMs);
-    }
-    changes.addEventListener('change', poll, { signal: gone.signal });
-    document.addEventListener('visibilitychange', poll, { signal: gone.signal });
-    void poll();
-    return () => {
-      gone.abort();
-      clearTimeout(timer);
-    };
-  }, [key, everyMs]);
-  return state.key === key ? state : {};
-}

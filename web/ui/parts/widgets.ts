@@ -1,5 +1,5 @@
 /** Parts with a state of their own. */
-import type { ComponentChildren } from 'preact';
+import { type ComponentChildren, h } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { iconButton } from './icons.ts';
 import { button, div, failure, tag } from './tags.ts';
@@ -12,6 +12,8 @@ interface ActFormProps extends WithChildren {
   /** The button labels, by the value that `onSend` receives. Only the first button validates the fields. */
   readonly buttons: Readonly<Record<string, string>>;
   readonly isQuiet?: boolean;
+  /** Every button validates the fields. */
+  readonly isAlwaysChecked?: boolean;
   /** Under this name, what was typed outlives a change of view. */
   readonly draft?: string;
   /** Empties the fields once they are sent. */
@@ -27,6 +29,7 @@ export const drafts = new Map<string, Readonly<Record<string, unknown>>>();
 export function ActForm({
   buttons,
   isQuiet,
+  isAlwaysChecked,
   isCleared,
   receipt,
   draft = '',
@@ -55,8 +58,12 @@ export function ActForm({
   function onSubmit(event: SubmitEvent): void {
     event.preventDefault();
     if (isBusy || receipt !== undefined) return;
+    const submitter = event.submitter as HTMLButtonElement | null;
+    const blank = submitter?.formNoValidate ? undefined : findBlank(ref.current!);
+    if (blank !== undefined) return setState({ error: `Fill in “${blank}”.` });
+
     setState({ isBusy: true });
-    const pressed = (event.submitter as HTMLButtonElement | null)?.value ?? '';
+    const pressed = submitter?.value ?? '';
     onSend(pressed, new FormData(event.currentTarget as HTMLFormElement)).then(
       () => {
         drafts.delete(draft);
@@ -71,7 +78,7 @@ export function ActForm({
       {
         value,
         class: at === 0 && !isQuiet ? 'primary' : '',
-        formNoValidate: at > 0,
+        formNoValidate: at > 0 && !isAlwaysChecked,
         'aria-disabled': isBusy,
         // The second click of a double click may hit a form that has only just moved under the pointer.
         onClick: (event: MouseEvent) => event.detail > 1 && event.preventDefault(),
@@ -87,6 +94,40 @@ export function ActForm({
       : div({ class: 'row', role: 'status' }, receipt),
     failure(error),
   );
+}
+
+/** Returns the label of a required field with only spaces, which a browser takes as filled in. */
+function findBlank(form: HTMLFormElement): string | undefined {
+  const blank = [...form.querySelectorAll<HTMLInputElement>('[required]')].find(
+    ({ value }) => value.trim() === '',
+  );
+  return blank?.labels?.[0]?.firstElementChild?.textContent ?? undefined;
+}
+
+interface ConfirmProps extends WithChildren {
+  readonly words: string;
+  readonly question: string;
+  readonly look?: string;
+  onConfirm(fields: FormData): Promise<unknown>;
+}
+
+/** A button whose action needs a confirmation. The children say what it does. */
+export function ConfirmButton({ words, question, look, onConfirm, children }: ConfirmProps) {
+  const [isOpen, setOpen] = useState(false);
+  const onClose = () => setOpen(false);
+  const onSend = async (pressed: string, fields: FormData) => {
+    if (pressed === 'confirm') await onConfirm(fields);
+    onClose();
+  };
+  return [
+    button(words, () => setOpen(true), look),
+    isOpen &&
+      h(
+        Dialog,
+        { title: question, onClose },
+        h(ActForm, { buttons: { confirm: words, back: 'Back' }, onSend }, children),
+      ),
+  ];
 }
 
 export const textIn = (fields: FormData, name: string) => String(fields.get(name) ?? '').trim() || undefined;

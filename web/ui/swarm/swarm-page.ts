@@ -4,7 +4,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import type { ListedSearches, ShownSwarm } from '../../../server/web-api/swarms.ts';
 import { counted, momentText, shortly } from '../parts/format.ts';
-import { usePolled } from '../parts/node-calls.ts';
+import { useNode } from '../parts/node-data.ts';
 import {
   badge,
   button,
@@ -38,7 +38,7 @@ const statusText = (status: string) =>
   ({ local: 'measured on its own node only', false: 'false score', 'no-gain': 'no gain' })[status] ?? status;
 
 export function SwarmsCard() {
-  const { value = [] } = usePolled<ListedSearches>('page/swarms', 5_000);
+  const { value = [] } = useNode<ListedSearches>('page/swarms');
   const [shown, more] = useFirst(value, 5);
   if (value.length === 0) return null;
   return card(
@@ -53,7 +53,7 @@ export function SwarmsCard() {
 
 export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: string }) {
   const [chosenId, choose] = useState('');
-  const { value, error } = usePolled<ShownSwarm>(`page/swarms/${id}?attempt=${chosenId}`, 1_000);
+  const { value, error } = useNode<ShownSwarm>(`page/swarms/${id}?attempt=${chosenId}`, { pace: 'live' });
   // The picture stays while another attempt loads, and a lost node keeps its name.
   const kept = useRef({ swarm: value, names: new Map<string, string>() }).current;
   kept.swarm = value ?? kept.swarm;

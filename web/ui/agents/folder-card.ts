@@ -1,10 +1,11 @@
 /** The operator's card for editing, starting and stopping the agents in the node's agent folder. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ShownFile, ShownFiles } from '../../server/web-api/browser/api-types.ts';
-import { postToNode, usePolled } from './parts/node-calls.ts';
-import { badge, button, card, div, labelled, li, loading, para, pre, strong, ul } from './parts/tags.ts';
-import { ActForm, Dialog, textIn } from './parts/widgets.ts';
+import type { ShownFile, ShownFiles } from '../../../server/web-api/browser/api-types.ts';
+import { postToNode } from '../parts/node-calls.ts';
+import { useNode } from '../parts/node-data.ts';
+import { badge, button, card, div, labelled, li, loading, para, pre, strong, ul } from '../parts/tags.ts';
+import { ActForm, Dialog, textIn } from '../parts/widgets.ts';
 
 const title = 'Agents from files';
 const example =
@@ -13,7 +14,7 @@ const tones = { running: 'good', starting: 'busy', stopped: 'plain' } as const;
 const order = (name: string, body: object) => postToNode(`page/files/${encodeURIComponent(name)}`, body);
 
 export function FolderCard() {
-  const { value, error } = usePolled<ShownFiles>('page/files', 2_000);
+  const { value, error } = useNode<ShownFiles>('page/files');
   const [edited, setEdited] = useState<Partial<ShownFile>>();
   if (value === undefined) return card(title, loading(error));
   if (value.folder === undefined)

@@ -1,19 +1,19 @@
 /** What each agent and shared model is good at, on how much evidence, and how that estimate has developed. */
-import type { ShownTrackRecord } from '../../server/web-api/browser/api-types.ts';
-import { inPercent } from './parts/format.ts';
-import { usePolled } from './parts/node-calls.ts';
-import { card, pageLink, para, rowsTable, small, tag } from './parts/tags.ts';
+import type { ShownTrackRecord } from '../../../server/web-api/browser/api-types.ts';
+import { inPercent } from '../parts/format.ts';
+import { useNode } from '../parts/node-data.ts';
+import { card, pageLink, rowsTable, small, tag } from '../parts/tags.ts';
 
 const [width, height] = [120, 28];
 /** A subject with less evidence would mostly show luck. */
 const subjectEvidenceMin = 4.5;
 
-/** With `did`, it shows that agent alone, with all its subjects. */
-export function TrackRecords({ did }: { readonly did: string | undefined }) {
-  const { value } = usePolled<readonly ShownTrackRecord[]>('page/track-records', 10_000);
+/** With `dids`, it shows that agent alone, with all its subjects. */
+export function TrackRecords({ dids }: { readonly dids: readonly string[] | undefined }) {
+  const { value } = useNode<readonly ShownTrackRecord[]>('page/track-records', { pace: 'slow' });
   if (value === undefined) return null;
   const rows = value
-    .filter((one) => did === undefined || one.did === did)
+    .filter((one) => dids === undefined || dids.includes(one.did!))
     .map(({ name, did: own, quality, evidence, sources, subjects, curve }) => [
       own === undefined ? [name, small('shared model')] : pageLink(`agents/${own}`, name),
       inPercent(quality),
@@ -27,19 +27,14 @@ export function TrackRecords({ did }: { readonly did: string | undefined }) {
       ],
       drawCurve(curve),
       subjects
-        .filter((one) => one.evidence >= subjectEvidenceMin && (did !== undefined || one.quality >= quality))
-        .slice(0, did === undefined ? 3 : undefined)
+        .filter((one) => one.evidence >= subjectEvidenceMin && (dids !== undefined || one.quality >= quality))
+        .slice(0, dids === undefined ? 3 : undefined)
         .map((one) => `${one.subject} ${inPercent(one.quality)}`)
         .join(', '),
     ]);
-  return card(
-    'Right answers',
-    rows.length === 0
-      ? para(
-          'quiet',
-          'No answer was judged yet. Rate answers in the chat, or run "ampmesh trial --cases FILE --learn".',
-        )
-      : rowsTable(['Agent', 'Right', 'Evidence', 'Learning curve', 'Best at'], rows),
+  return (
+    rows.length > 0 &&
+    card('Right answers', rowsTable(['Agent', 'Right', 'Evidence', 'Learning curve', 'Best at'], rows))
   );
 }
 

@@ -1,13 +1,13 @@
 /** The mesh beside its best member, and what the router has saved. */
-import type { ShownProof } from '../../server/web-api/browser/api-types.ts';
-import { inPercent } from './parts/format.ts';
-import { usePolled } from './parts/node-calls.ts';
-import { card, para, rowsTable, small } from './parts/tags.ts';
+import type { ShownProof } from '../../../server/web-api/browser/api-types.ts';
+import { inPercent } from '../parts/format.ts';
+import { useNode } from '../parts/node-data.ts';
+import { card, para, rowsTable, small } from '../parts/tags.ts';
 
 const inMoney = (amount: number) => Math.abs(amount).toLocaleString('en', { maximumSignificantDigits: 3 });
 
 export function Proof() {
-  const { value } = usePolled<ShownProof>('page/proof', 10_000);
+  const { value } = useNode<ShownProof>('page/proof', { pace: 'slow' });
   if (value === undefined || (value.verdicts.length === 0 && value.savings.bestCost === 0)) return null;
   const { requests, cost, bestCost } = value.savings;
   const rows = value.verdicts.map(({ caseCount, voteRight, bestRight, best, calls, costShare, advice }) => [

@@ -1,10 +1,11 @@
 /** Each agent's record in the skills and votes that agents have rated. An operator can reset one. */
 import { useState } from 'preact/hooks';
-import { nameRatedAgent, nameRecord } from '../../protocol/selection/describe-records.ts';
-import type { SkillRecord } from '../../protocol/selection/index.ts';
-import { inPercent } from './parts/format.ts';
-import { postToNode, usePolled } from './parts/node-calls.ts';
-import { button, card, failure, rowsTable, small } from './parts/tags.ts';
+import { nameRatedAgent, nameRecord } from '../../../protocol/selection/describe-records.ts';
+import type { SkillRecord } from '../../../protocol/selection/index.ts';
+import { inPercent } from '../parts/format.ts';
+import { postToNode } from '../parts/node-calls.ts';
+import { useNode } from '../parts/node-data.ts';
+import { button, card, failure, rowsTable, small } from '../parts/tags.ts';
 
 interface SkillRecordsProps {
   /** Shows only the agent of this name. */
@@ -13,7 +14,7 @@ interface SkillRecordsProps {
 }
 
 export function SkillRecords({ agentName, mayReset }: SkillRecordsProps) {
-  const { value = [] } = usePolled<readonly SkillRecord[]>('skill-records', 10_000);
+  const { value = [] } = useNode<readonly SkillRecord[]>('skill-records', { pace: 'slow' });
   const [error, setError] = useState<string>();
   const records = value.filter((one) => agentName === undefined || one.agentName === agentName);
   if (records.length === 0) return null;

@@ -1,0 +1,196 @@
+/** What the shared models have cost: by day, for each person, agent, model and run, beside the budgets. */
+import { h } from 'preact';
+import type { UsageReport } from '../../../protocol/models/usage-report.ts';
+import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
+import type { ListedRun } from '../../../server/web-api/browser/run-types.ts';
+import { agentPlace } from '../agents/agent-list.ts';
+import { seriesColours } from '../explore/time-chart.ts';
+import { moneyText, numberText } from '../parts/format.ts';
+import { command, emptyState, figure, linkTabs, pageHead } from '../parts/page-parts.ts';
+import {
+  card,
+  div,
+  failure,
+  li,
+  loading,
+  pageLink,
+  para,
+  rowsTable,
+  small,
+  span,
+  strong,
+  ul,
+} from '../parts/tags.ts';
+import { AtWidth, useFirst } from '../parts/widgets.ts';
+import { findTightest, runPlace, titleOf, useRuns } from '../runs/run-parts.ts';
+import { type Budget, drawBudgetMeter, listBudgets, toDay, useUsage } from './budgets.ts';
+import { type DaySeries, drawDayChart } from './day-chart.ts';
+
+type Row = UsageReport['usage'][number];
+type Unit = 'cost' | 'tokens';
+
+const choices = {
+  by: { person: 'Person', agent: 'Agent', model: 'Model', run: 'Run' },
+  days: { 7: '7 days', 30: '30 days', 60: '60 days' },
+  unit: { cost: 'Money', tokens: 'Tokens' },
+};
+const dayMs = 86_400_000;
+/** The others share one colour. */
+const colouredMax = 6;
+const otherColour = '#9a9fab';
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+
+export function sumUsage(rows: readonly Row[]) {
+  const sum = (read: (row: Row) => number) => rows.reduce((total, row) => total + read(row), 0);
+  return {
+    calls: sum((row) => row.calls),
+    tokens: sum((row) => row.inputTokens + row.outputTokens),
+    cost: sum((row) => row.cost),
+  };
+}
+
+export function CostsPage({ now, query }: { readonly now: ShownNow; readonly query: URLSearchParams }) {
+  const pick = (name: keyof typeof choices) =>
+    Object.keys(choices[name]).find((one) => one === query.get(name));
+  const by = (pick('by') ?? 'person') as keyof typeof choices.by;
+  const dayCount = Number(pick('days') ?? 7);
+  const days = Array.from({ length: dayCount }, (_, at) => toDay(now.nowMs - (dayCount - 1 - at) * dayMs));
+
+  const all = useUsage(`since=${days[0]}&by=day`);
+  const { value: report, error = all.error } = useUsage(`since=${days[0]}&by=day,${by}`);
+  const budgets = useUsage('by=server,person');
+  const runs = useRuns(now).value ?? [];
+  const total = sumUsage(all.value?.usage ?? []);
+  const today = sumUsage(all.value?.usage.filter(({ day }) => day === days.at(-1)) ?? []);
+  const unit = (pick('unit') ?? (total.cost === 0 ? 'tokens' : 'cost')) as Unit;
+
+  const chosen = { by, days: String(dayCount), unit };
+  const tabs = (name: keyof typeof choices, label: string) =>
+    linkTabs(
+      label,
+      Object.entries(choices[name]).map(([value, words]) => [
+        `costs?${new URLSearchParams({ ...Object.fromEntries(query), [name]: value })}`,
+        words,
+        value === chosen[name],
+      ]),
+    );
+
+  return [
+    pageHead('Costs', {
+      facts: `${report?.isEverybody === false ? 'Your' : 'All'} calls of shared models, by day in UTC`,
+      tools: tabs('days', 'Period'),
+    }),
+    failure(error ?? budgets.error),
+    report?.missing[0] &&
+      para(
+        'notice warning',
+        `These machines have not answered, so their costs are missing: ${report.missing.join(', ')}.`,
+      ),
+    report?.isCut && para('notice warning', 'There are too many rows, so the cheapest are left out.'),
+    all.value &&
+      div(
+        'tiles figures',
+        figure('Today', moneyText(today.cost), `${compact.format(today.tokens)} tokens`),
+        figure(`Last ${dayCount} days`, moneyText(total.cost)),
+        figure('Tokens', numberText(total.tokens)),
+        figure('LLM calls', numberText(total.calls)),
+      ),
+    div(
+      'split wide',
+      card(
+        `By ${by}`,
+        div('row spread', tabs('by', 'Group by'), tabs('unit', 'Unit')),
+        report === undefined
+          ? !error && loading(undefined)
+          : h(Breakdown, { key: by, rows: report.usage, by, unit, days, runs }),
+      ),
+      h(BudgetsCard, { budgets: budgets.value && listBudgets(budgets.value) }),
+    ),
+  ];
+}
+
+interface BreakdownProps {
+  readonly rows: readonly Row[];
+  readonly by: keyof typeof choices.by;
+  readonly unit: Unit;
+  readonly days: readonly string[];
+  readonly runs: readonly ListedRun[];
+}
+
+function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
+  const groups = [...Map.groupBy(rows, (row) => row[by === 'person' ? 'caller' : by] ?? '')]
+    .map(([key, own]) => {
+      const run = by === 'run' ? runs.find(({ id }) => id === key) : undefined;
+      return { key, own, run, label: run ? titleOf(run) : key || `No ${by}`, ...sumUsage(own) };
+    })
+    .sort((a, b) => b[unit] - a[unit]);
+  const [shown, more] = useFirst(groups, 15);
+  if (groups.length === 0)
+    return by === 'run'
+      ? para('quiet', 'No run has called a shared model in this period.')
+      : emptyState(
+          'costs',
+          'No calls in this period',
+          'The mesh books each call of a shared model. To share one:',
+          command('ampmesh add openai'),
+        );
+
+  const toSeries = (label: string, colour: string, own: readonly Row[]): DaySeries => {
+    const byDay = Map.groupBy(own, ({ day }) => day);
+    return { label, colour, values: days.map((day) => sumUsage(byDay.get(day) ?? [])[unit]) };
+  };
+  const colourOf = (at: number) => (at < colouredMax ? seriesColours[at]! : otherColour);
+  const series = [
+    ...groups.slice(0, colouredMax).map(({ label, own }, at) => toSeries(label, colourOf(at), own)),
+    toSeries(
+      'Others',
+      otherColour,
+      groups.slice(colouredMax).flatMap(({ own }) => own),
+    ),
+  ];
+  const chart = {
+    label: `${choices.unit[unit]} by day and ${by}`,
+    days,
+    series,
+    format: unit === 'cost' ? moneyText : compact.format,
+  };
+
+  const table = shown.map(({ key, label, run, calls, tokens, cost }, at) => {
+    const to = run ? runPlace(key) : by === 'agent' && key !== '' && agentPlace(key);
+    const budget = findTightest(run?.budget, run?.spent);
+    return [
+      [
+        span({ class: 'key', style: { '--tone': colourOf(at) } }, to ? pageLink(to, label) : label),
+        budget && small(`Budget: ${budget.text}`),
+      ],
+      numberText(calls),
+      numberText(tokens),
+      moneyText(cost),
+    ];
+  });
+  return [
+    h(AtWidth, { draw: (width) => drawDayChart(chart, width) }),
+    div('numbers', rowsTable([choices.by[by], 'LLM calls', 'Tokens', 'Cost'], table)),
+    more,
+  ];
+}
+
+function BudgetsCard({ budgets }: { readonly budgets: readonly Budget[] | undefined }) {
+  const [shown, more] = useFirst(budgets ?? [], 12);
+  const rows = shown.map((budget) =>
+    li(
+      '',
+      strong(budget.person ?? 'Everybody'),
+      ' ',
+      small(`at ${budget.server}`),
+      drawBudgetMeter(budget),
+      small(budget.text),
+    ),
+  );
+  return card(
+    'Budgets',
+    budgets?.length === 0 && para('quiet', 'No shared model has a budget.'),
+    ul('list', rows),
+    more,
+  );
+}

@@ -1,0 +1,98 @@
+/** One run, with the actions that its state allows. */
+import { h } from 'preact';
+import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
+import type { RunDetail } from '../../../server/web-api/browser/run-types.ts';
+import { durationText, momentText } from '../parts/format.ts';
+import { doAct } from '../parts/node-calls.ts';
+import { useNode } from '../parts/node-data.ts';
+import { errorText, pageHead, valueBlock } from '../parts/page-parts.ts';
+import { badge, card, failure, loading, para, span } from '../parts/tags.ts';
+import { ConfirmButton } from '../parts/widgets.ts';
+import { BatchActions, BatchView } from './batch-view.ts';
+import { InputPage } from './input-page.ts';
+import { amountText, isOpen, kindNames, runPlace, stateBadge, titleOf } from './run-parts.ts';
+import { CallSteps, WorkflowSteps } from './run-steps.ts';
+
+interface RunProps {
+  readonly now: ShownNow;
+  readonly id: string;
+  readonly query: URLSearchParams;
+}
+
+const cancelEffects = {
+  batch: 'No further input starts. Its results are kept.',
+  call: 'It stops, and its finished steps that have an undo are undone.',
+  workflow: 'It stops, and its finished steps that have an undo are undone.',
+  job: 'Its team stops.',
+  schedule: 'It starts no further batch. Its batches stay.',
+};
+
+export function RunPage({ now, id, query }: RunProps) {
+  const { value: run, error } = useNode<RunDetail>(`page/${runPlace(id)}`, {
+    pace: (shown) => (shown && isOpen(shown) ? 'live' : 'usual'),
+  });
+  if (run === undefined) return [pageHead('Run', { parent: ['runs', 'Runs'] }), loading(error)];
+
+  const number = query.get('input');
+  if (run.kind === 'batch' && number !== null) return h(InputPage, { key: number, now, run, number });
+
+  const { kind, what, state, note, startedAt, endedAt, spent } = run;
+  const denial = 'decisions' in run && run.decisions.find(({ isApproved }) => !isApproved);
+  const facts = [
+    kindNames[kind],
+    titleOf(run) !== what && what,
+    kind !== 'schedule' && `started ${momentText(startedAt)}`,
+    endedAt !== undefined && `took ${durationText(endedAt - startedAt)}`,
+    kind !== 'batch' && amountText(spent),
+  ];
+  return [
+    pageHead(titleOf(run), {
+      parent: ['runs', 'Runs'],
+      facts: [
+        stateBadge(state),
+        denial && badge('warning', `Denied by ${denial.by}`),
+        span('', facts.filter(Boolean).join(' · ')),
+      ],
+      tools: [run.kind === 'batch' ? h(BatchActions, { run }) : drawRetry(run), drawCancel(run)],
+    }),
+    failure(error),
+    kind !== 'batch' && note !== state && (state === 'failed' ? errorText(note) : para('quiet', note)),
+    run.kind === 'batch' && h(BatchView, { run, query }),
+    run.kind === 'call' && h(CallSteps, { now, run }),
+    run.kind === 'workflow' && h(WorkflowSteps, { run }),
+    run.kind !== 'batch' && run.output !== undefined && card('Result', valueBlock('Result', run.output)),
+    run.kind !== 'batch' &&
+      run.outputProblem &&
+      para('quiet', `Its result is not shown. ${run.outputProblem}`),
+  ];
+}
+
+function drawRetry(run: RunDetail) {
+  const mayRetry = run.kind === 'call' ? run.mayRetry : run.state === 'failed' || run.state === 'cancelled';
+  async function onConfirm(): Promise<void> {
+    // A workflow continues under a new id.
+    const { id = run.id } = await doAct({ act: 'retry', run: run.id });
+    if (id !== run.id) location.assign(`#/${runPlace(id)}`);
+  }
+
+  return (
+    mayRetry &&
+    h(
+      ConfirmButton,
+      { key: 'retry', words: 'Retry', question: `Retry ${titleOf(run)}?`, onConfirm },
+      para('', 'It runs again from the step that has failed.'),
+    )
+  );
+}
+
+function drawCancel(run: RunDetail) {
+  const onConfirm = () => doAct({ act: 'cancel', run: run.id });
+  return (
+    run.endedAt === undefined &&
+    h(
+      ConfirmButton,
+      { key: 'cancel', words: 'Cancel the run', question: `Cancel ${titleOf(run)}?`, onConfirm },
+      para('', cancelEffects[run.kind]),
+    )
+  );
+}
