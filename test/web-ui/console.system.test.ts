@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { RunSummary } from '../../apps/runs/index.ts';
-import { defineSkill, type RunningAgent } from '../../index.ts';
+import { defineAgent, defineSkill, type RunningAgent } from '../../index.ts';
 import { moneyText } from '../../web/ui/parts/format.ts';
 import type { ServiceMachine } from '../service/service-machine.ts';
 import { hasChromium, inspectThemes, launchBrowser, tabTo, watchFaults } from './browser.ts';
@@ -156,6 +156,10 @@ describe.runIf(hasChromium)('the console', () => {
     await page.keyboard.press('Enter');
     await page.getByRole('list', { name: 'Sources' }).waitFor();
     const chat = page.url();
+    await press('Correct this');
+    await page.getByLabel('What is the right answer').fill('It has moved to five.');
+    await press('Save the correction');
+    await page.getByText('Your correction is saved').waitFor();
 
     scene.office.write('logs/app.log', '2027-01-08T10:00:00Z INFO order 1 shipped\n');
     scene.office.write('logs/plants.md', 'The office plants are watered by Marta.');
@@ -185,11 +189,30 @@ describe.runIf(hasChromium)('the console', () => {
     await page.goto(chat);
     await page.getByRole('list', { name: 'Sources' }).getByRole('button').first().click();
     await page.getByText('Its folder is no longer shared').waitFor({ timeout: 8_000 });
+    await press('Withdraw');
+    await page.getByText('It was not withdrawn').waitFor();
     await go('Shared');
     await scene.office.run('add', notes, '--open');
     await region('Folders and other sources')
       .getByText(/1\sfile/)
       .waitFor({ timeout: 20_000 });
+  });
+
+  test('a question about the notes runs no skill that changes something', async () => {
+    const bookings: string[] = [];
+    const seat = defineSkill({ name: 'seat', description: 'Books a seat on a flight' });
+    const booking = seat.handle((text) => String(bookings.push(text)));
+    const [agent] = await scene.run(scene.office, [defineAgent({ name: 'airline', skills: [booking] })]);
+    scene.office.write('notes/trip.md', 'We booked the flight to Lisbon. The hotel room is 412.');
+    await scene.office.untilOutput(/412/, 'search', 'hotel room');
+
+    await go('New chat');
+    await page.getByLabel('Your question').fill('Which hotel room did we book for the flight to Lisbon?');
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'Regenerate' }).waitFor();
+    expect((await page.getByRole('article').textContent())!.match(/room is 412/g)).toHaveLength(1);
+    expect(bookings).toEqual([]);
+    await agent!.retire(0);
   });
 
   test('an agent on another machine shows its calls, parts and ballots, and is found by each skill', {

@@ -257,6 +257,8 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await page.getByLabel('Your reason').fill('net prices');
     await press('Dispute');
     await region('History').getByText('Ada L disputes it; evidence: net prices').waitFor();
+    // Otherwise a later support would send this reason as its evidence.
+    expect(await page.getByLabel('Your reason').inputValue()).toBe('');
     await page.getByText('Only independent agents').waitFor();
     expect((await page.getByRole('main').innerText()).match(/\d for\W+(and )?\d against/g)).toEqual([
       '2 for, 0 against',

@@ -43,7 +43,7 @@ a.figure:hover { text-decoration: none; border-color: var(--brand) }
 .numbers :is(td, th):not(:first-child) { text-align: right; font-variant-numeric: tabular-nums; min-width: 0; overflow-wrap: normal }
 .numbers :is(td, th):last-child { padding-right: 0 }
 .inputs .rows td:first-child { min-width: 3rem } .inputs td:is(:nth-child(2), :nth-child(n + 5)) { min-width: 0; white-space: nowrap }
-.inputs td:nth-child(3) { font: 12.5px/1.7 ui-monospace, monospace } .numbers th { white-space: nowrap } .numbers .rows td:first-child { min-width: 4rem }
+.inputs td:nth-child(3) { font: 12.5px/1.7 ui-monospace, monospace } :is(.numbers, .inputs) th, .inputs td:first-child { white-space: nowrap } .numbers .rows td:first-child { min-width: 4rem }
 .day-chart { display: block; font-size: 11px } .day-chart text { fill: var(--quiet) } .day-chart line { stroke: var(--line) }
 .row.names { gap: .4rem 1.2rem }
 .spread { justify-content: space-between; margin-bottom: .8rem }
