@@ -96,7 +96,7 @@ async def test_votes(mesh: Mesh, scene: Data) -> None:
 
 
 @pytest.mark.mesh(nodes=2, seed=1)
-async def test_repeated_votes_share_a_space_and_ask_again(mesh: Mesh) -> None:
+async def test_repeated_votes_have_no_space_and_ask_again(mesh: Mesh) -> None:
     choices = ["yes", "no", "yes", "no"]
     upcoming = iter(choices)
     voter = Agent("voter")
@@ -105,4 +105,4 @@ async def test_repeated_votes_share_a_space_and_ask_again(mesh: Mesh) -> None:
 
     results = [await mesh.user.decide("Go?", ["yes", "no"], voters=["voter"]) for _ in choices]
     assert [one.outcome for one in results] == choices
-    assert len({one.certificate["decision"]["space"] for one in results}) == 2
+    assert all(one.certificate["decision"]["space"] == one.certificate["decision"]["id"] for one in results)
