@@ -49,14 +49,14 @@ def make_desk() -> Agent:
 
     @agent.skill(Skill("python-desk", "Serves a customer at the front desk"))
     async def serve(order: str) -> str:
-        way, name, text = order.split(": ")
+        way, name, text, did = order.split(": ")
         poet = Skill(name, DESCRIPTION, read_only=True)
         later = Skill(f"{name}-later", "Keeps a diary", state=State(name))
         ways = {
             "a call": lambda: agent.call(poet, text),
             "a call by mail": lambda: agent.call(poet, text, durable=True),
             "a part": lambda: agent.form_coalition(text, {"poem": poet.with_input(text)}),
-            "a ballot": lambda: agent.decide(text, ["yes", "no"], voters=[name]),
+            "a ballot": lambda: agent.decide(text, ["yes", "no"], voters=[did]),
             "a broadcast": lambda: agent.broadcast(text),
             "a task of a queue": lambda: add_task(name, text),
             "a call with a key": lambda: agent.call(later, text, key="k"),
@@ -77,6 +77,12 @@ def make_spender() -> Agent:
         ends = await asyncio.gather(*map(agent.llm, lines.split("\n")), return_exceptions=True)
         return " ".join(one.code if isinstance(one, AmpError) else "ok" for one in ends)
 
+    return agent
+
+
+def make_limiter() -> Agent:
+    agent = Agent("python-limiter")
+
     @agent.skill(Skill("python-limit", "Calls a skill under a budget of tokens", read_only=True))
     async def limit(order: str) -> str:
         name, tokens, lines = order.split(": ")
@@ -85,4 +91,4 @@ def make_spender() -> Agent:
     return agent
 
 
-{"poet": make_poet, "desk": make_desk, "spender": make_spender}[sys.argv[1]]().run()
+{"poet": make_poet, "desk": make_desk, "spender": make_spender, "limiter": make_limiter}[sys.argv[1]]().run()
