@@ -218,7 +218,7 @@ test('an outcome survives a restart and a replay, until its space is erased', ()
 test('beyond 1,000 votes, a node forgets the oldest that has ended', () => {
   const store = createDecisionStore(new VoteNodes().core(0), () => undefined);
   for (let at = 0; at <= 1_000; at++) {
-    const known = store.open(partial({ decision: { id: `${at}` } }), '');
+    const known = store.open(partial({ decision: { id: `${at}` }, terms: {} }), '');
     if (at > 0) store.conclude(known, partial({}));
   }
   expect(['0', '1', '2'].filter((id) => store.get(id))).toEqual(['0', '2']);
