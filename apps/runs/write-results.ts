@@ -9,8 +9,9 @@ export const toResultLine = (input: BatchInput) => `${JSON.stringify(input)}\n`;
 
 /** Each field of an object has a column. No cell is read as a formula. */
 export function toResultsCsv(inputs: readonly BatchInput[]): string {
-  const parts = inputs.map(({ number, input, state, output, error, bill, traceId }) => [
+  const parts = inputs.map(({ number, kept, input, state, output, error, bill, traceId }) => [
     { number },
+    toCells('kept', kept),
     toCells('input', input),
     { state },
     toCells('output', output),

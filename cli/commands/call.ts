@@ -53,6 +53,7 @@ export function addCallCommand(parent: Command): void {
     )
     .option('--timezone <zone>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
     .option('--column <name>', 'for a skill that takes text: the column that has it')
+    .option('--keep <columns>', 'columns that appear in the results although the skill does not take them, such as an id')
     .option('--encoding <name>', 'encoding of a file that is not Unicode, such as windows-1252')
     .summary('call a skill or a shared tool, once or for each input of a file')
     .addHelpText('before', examples)

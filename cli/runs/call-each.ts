@@ -11,7 +11,7 @@ import { command, json, note, print } from '../screen.ts';
 import { checkOutFile, followBatch, writeResults } from './follow-batch.ts';
 import { readInputFile, toInputs } from './read-inputs.ts';
 
-type Worded = 'name' | 'budget' | 'concurrency' | 'out' | 'cron' | 'timezone' | 'column' | 'encoding';
+type Worded = 'name' | 'budget' | 'concurrency' | 'out' | 'cron' | 'timezone' | 'column' | 'keep' | 'encoding';
 
 export interface BatchFlags
   extends PersonFlags,

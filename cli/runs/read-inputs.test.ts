@@ -86,3 +86,13 @@ test.each([
 ])('a bad %s is refused with its cause (%#)', async (name, content, isTyped, cause) => {
   await expect(read(name, content, isTyped)).rejects.toThrow(cause);
 });
+
+test.each([
+  ['a.csv', 'Order no,zip,unitPrice\n007,N1,2\n', true],
+  ['a.csv', 'Order no,text\n007,hello\n', false],
+  ['a.jsonl', '{"order no":"007","zip":"N1","unitPrice":2}\n', true],
+])('%s with %j keeps a column beside the input', async (name, content, isTyped) => {
+  const { inputs, kept, notes } = await read(name, content, isTyped, { keep: 'order no' });
+  expect({ kept, notes }).toEqual({ kept: [{ 'order no': '007' }], notes: [] });
+  expect(JSON.stringify(inputs)).not.toContain('007');
+});

@@ -17,12 +17,15 @@ export interface ReadInputsInit {
   readonly key?: string | undefined;
   /** The column or field that has the text, for a skill without a schema. */
   readonly column?: string | undefined;
+  /** The columns or fields that appear in the results, separated by commas. */
+  readonly keep?: string | undefined;
   readonly encoding?: string | undefined;
 }
 
 export interface ReadInputs {
   readonly inputs: readonly unknown[];
   readonly keys: readonly string[] | undefined;
+  readonly kept?: readonly Record<string, string>[] | undefined;
   /** Where each input stands, such as `Row 12 of tickets.csv`. */
   nameInput(at: number): string;
   /** What the file has and the batch does not use. */
@@ -83,11 +86,11 @@ function readLines(
   path: string,
   lines: NonNullable<InputFile['lines']>,
   skill: Skill,
-  { key, column }: ReadInputsInit,
+  { key, column, keep }: ReadInputsInit,
 ): ReadInputs {
   const nameInput = (at: number) => `Line ${lines[at]!.number} of ${path}`;
   const schema = skill.schemas.input;
-  const isJson = schema !== undefined || /\.(jsonl|ndjson)$/i.test(path) || (key ?? column) !== undefined;
+  const isJson = schema !== undefined || /\.(jsonl|ndjson)$/i.test(path) || (key ?? column ?? keep) !== undefined;
   if (!isJson) return { inputs: lines.map(({ text }) => text), keys: undefined, nameInput, notes: [] };
 
   const values = lines.map(({ text }, at) => {
@@ -122,7 +125,11 @@ function readLines(
 
   const inputs = values.map(pick);
   const keys = key === undefined ? undefined : values.map((_, at) => readField(key, at));
-  return { inputs, keys, nameInput, notes: describeUnused(skill, 'fields', [...unused]) };
+  const kept = readKept(keep, values.length, (name) => {
+    unused.delete(name);
+    return values.map((_, at) => readField(name, at));
+  });
+  return { inputs, keys, kept, nameInput, notes: describeUnused(skill, 'fields', [...unused]) };
 }
 
 function readTable(
@@ -195,11 +202,19 @@ function readTable(
     );
 
   const keys = init.key === undefined ? undefined : readColumn(requireColumn(init.key));
+  const kept = readKept(init.keep, rows.length, (name) => readColumn(requireColumn(name)));
   const inputs = skill.schemas.input === undefined ? readTexts() : readObjects(skill.schemas.input);
   const unused = columns.filter((name, at) => !used.has(at) && name !== '');
   const ofTotals =
     totals.length === 0 ? [] : [`These rows are totals, and are left out: ${totals.join(', ')}.`];
-  return { inputs, keys, nameInput, notes: [...describeUnused(skill, 'columns', unused), ...ofTotals] };
+  return { inputs, keys, kept, nameInput, notes: [...describeUnused(skill, 'columns', unused), ...ofTotals] };
+}
+
+function readKept(keep: string | undefined, count: number, readColumn: (name: string) => readonly string[]) {
+  if (keep === undefined) return undefined;
+
+  const columns = keep.split(',').map((name) => [name.trim(), readColumn(name.trim())] as const);
+  return Array.from({ length: count }, (_, at) => Object.fromEntries(columns.map(([name, cells]) => [name, cells[at]!])));
 }
 
 /** A cell that has none of the types stays a text, so that the check of the input names it. */
@@ -251,5 +266,5 @@ const simplify = (name: string) =>
 function describeUnused({ name }: Skill, kind: string, unused: readonly string[]): readonly string[] {
   return unused.length === 0
     ? []
-    : [`${name} does not take these ${kind}, so they are left out: ${unused.slice(0, 20).join(', ')}.`];
+    : [`${name} does not take these ${kind}, so they are left out: ${unused.slice(0, 20).join(', ')}. To have one in the results, name it with --keep.`];
 }

@@ -53,6 +53,12 @@ test('a table runs, its failure is explained and retried, and the results are te
   expect(office.provider.calls).toHaveLength(3);
 });
 
+test('--keep carries a column that the skill does not take into the results', async () => {
+  const { stdout, stderr } = await ampmesh('call label --each tickets.csv --keep id');
+  expect(readLines(stdout).map(({ kept }) => kept)).toEqual([{ id: '1' }, { id: '2' }, { id: '3' }]);
+  expect(stderr).not.toContain('left out');
+});
+
 test('a version in staging is compared with production', async () => {
   await office.startWorker({ AMPMESH_ENVIRONMENT: 'staging' }, '!');
   expect(await ampmesh('call label --each tickets.csv --name trial --environment staging')).toMatchObject({

@@ -11,6 +11,8 @@ import {
 /** With their texts, these take a third of the 8 KiB of a task's progress. */
 const groupsMax = 10;
 const errorBytesMax = 200;
+/** A word with a digit, such as an id or a row's number. An error code of the mesh names a cause. */
+const varyingWord = /(?<![\w-])(?!AMP-)[\w-]*\d[\w-]*/g;
 
 export class BatchTally {
   readonly counts: Record<InputState, number>;
@@ -64,17 +66,19 @@ export class BatchTally {
   }
 
   #groupErrors(): readonly ErrorGroup[] {
-    const groups = new Map<string, { count: number; first: number }>();
+    const groups = new Map<string, ErrorGroup>();
     for (const [number, record] of this.#open) {
       if (!hasFailed(record)) continue;
 
       const { error = '' } = record;
-      const { count = 0, first = number } = groups.get(error) ?? {};
-      groups.set(error, { count: count + 1, first: Math.min(first, number) });
+      const kind = error.replaceAll(varyingWord, '#');
+      const known = groups.get(kind);
+      const earliest = known !== undefined && known.first < number ? known : { error, first: number };
+      groups.set(kind, { ...earliest, count: (known?.count ?? 0) + 1 });
     }
 
-    const sorted = [...groups].sort(([, a], [, b]) => b.count - a.count || a.first - b.first);
-    return sorted.slice(0, groupsMax).map(([error, group]) => ({ error: shorten(error), ...group }));
+    const sorted = [...groups.values()].sort((a, b) => b.count - a.count || a.first - b.first);
+    return sorted.slice(0, groupsMax).map((group) => ({ ...group, error: shorten(group.error) }));
   }
 }
 

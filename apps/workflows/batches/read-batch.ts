@@ -15,6 +15,7 @@ import {
   type ReadRecord,
   readRecords,
   readWish,
+  type StoredInput,
   stepOf,
 } from './stored-batch.ts';
 
@@ -29,11 +30,9 @@ export interface BatchShown
   readonly leftMs?: number | undefined;
 }
 
-export interface BatchInput extends Omit<InputRecord, 'serial' | 'round'> {
+export interface BatchInput extends StoredInput, Omit<InputRecord, 'serial' | 'round'> {
   /** Counts from 1. */
   readonly number: number;
-  readonly input: unknown;
-  readonly key?: string | undefined;
   readonly output?: unknown;
 }
 

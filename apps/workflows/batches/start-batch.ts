@@ -32,6 +32,8 @@ export interface StartBatchInit {
   readonly concurrency?: number | undefined;
   /** For a skill with a state: the key of each input. @default a new key for each */
   readonly keys?: readonly string[] | undefined;
+  /** For each input: values that appear in its result, such as a row's id. The skill does not get them. */
+  readonly kept?: readonly Readonly<Record<string, string>>[] | undefined;
   /** For each input. @default 600,000, not counting long waits */
   readonly timeoutMs?: number | undefined;
   /** Starts a new batch at each of these times, unless the previous one has not ended. It needs `name`, and the permission "operate". */
@@ -42,6 +44,9 @@ export interface StartBatchInit {
   readonly nameInput?: ((at: number) => string) | undefined;
 }
 
+/** The bad inputs that one error names. */
+const problemsMax = 5;
+
 const { budget, concurrency, timeoutMs } = batchOrderForm.shape;
 export const batchShape = {
   name: z
@@ -51,6 +56,7 @@ export const batchShape = {
   budget,
   concurrency: concurrency.optional(),
   keys: z.array(z.string()).optional(),
+  kept: z.array(z.record(z.string(), z.string())).optional(),
   timeoutMs,
   cron: z.string().optional(),
   timezone: z.string().optional(),
@@ -80,7 +86,7 @@ export async function startBatch(
 
   const caller = openUntypedCaller(agent, { hint: () => undefined });
   const contract = typeof skill === 'string' ? await caller.find(skill) : skill;
-  const texts = await writeInputs(contract, inputs, init.keys, nameInput);
+  const texts = await writeInputs(contract, inputs, init, nameInput);
   const link = new QueueLink(agent, flowsQueue, queueInit);
   const id = idOfBatch(init.name ?? makeId().slice(-8), (queueInit.owner ?? agent).did);
   await requireRecords(link, id);
@@ -132,14 +138,16 @@ function describeOrder({ skill, environment, count }: BatchOrder): string {
 async function writeInputs(
   skill: SkillContract,
   inputs: readonly unknown[],
-  keys: readonly string[] | undefined,
+  { keys, kept }: StartBatchInit,
   nameInput: (at: number) => string,
 ): Promise<readonly string[]> {
   if (keys !== undefined && skill.state === undefined)
     refuse(`The skill ${skill.name} has no state, so it takes no key.`);
   if (keys !== undefined && keys.length !== inputs.length) refuse('`keys` must have one key for each input.');
+  if (kept !== undefined && kept.length !== inputs.length) refuse('`kept` must have one item for each input.');
 
   const findProblem = openInputCheck(skill.schemas.input);
+  const problems: string[] = [];
   const files: string[][] = [];
   let bytes = 0;
 
@@ -147,20 +155,22 @@ async function writeInputs(
     const { value: input } = await encodeValue(nameInput(at), given);
     const key = keys?.[at];
     const problem = findProblem(input);
-    if (problem !== undefined) refuse(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
+    if (problem !== undefined) problems.push(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
+    if (problems.length === problemsMax) break;
     if (
       key !== undefined &&
       (key === '' || !key.isWellFormed() || utf8Length(key) > queueLimits.stateKeyBytesMax)
     )
       refuse(`${nameInput(at)} needs a key of 1 to ${queueLimits.stateKeyBytesMax} bytes.`);
 
-    const text = JSON.stringify({ input, key });
+    const text = JSON.stringify({ input, key, kept: kept?.[at] });
     if (at % batchLimits.inputsOfFile === 0) files.push([]);
     files.at(-1)!.push(text);
     bytes += utf8Length(text);
     if (bytes > batchLimits.bytesMax)
       refuse(`The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB.`, 'Split them.');
   }
+  if (problems.length > 0) refuse(problems.join(' '));
 
   const texts = files.map((items) => `[${items.join(',')}]`);
   if (texts.some((text) => utf8Length(text) > limits.longBytesMax))

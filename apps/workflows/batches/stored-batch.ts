@@ -47,6 +47,8 @@ export type BatchOrder = Omit<z.infer<typeof batchOrderForm>, 'budget'> & {
 export interface StoredInput {
   readonly input: unknown;
   readonly key?: string | undefined;
+  /** Values that appear in the input's result. The skill does not get them. */
+  readonly kept?: Readonly<Record<string, string>> | undefined;
 }
 
 /** `unknown`: its call has begun and has no outcome, so it may have acted. */

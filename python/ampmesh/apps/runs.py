@@ -37,6 +37,7 @@ class Runs:
         budget: Budget | None = None,
         concurrency: int | None = None,
         keys: Sequence[str] | None = None,
+        kept: Sequence[dict[str, str]] | None = None,
         timeout: float | None = None,
     ) -> str:
         """Store a batch that calls the skill for each input, and return its id. A bad input starts nothing."""
@@ -50,6 +51,7 @@ class Runs:
             "budget": budget,
             "concurrency": concurrency,
             "keys": keys and [*keys],
+            "kept": kept and [*kept],
             "timeoutMs": None if timeout is None else round(timeout * 1_000),
         }
         path = f"/skills/{quote(skill if isinstance(skill, str) else skill.name, safe='')}/batches"
