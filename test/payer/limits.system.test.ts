@@ -1,6 +1,8 @@
 /** Budgets, audiences and rate limits of shared models on real nodes. The provider's log is the oracle. */
+
 import { beforeAll, describe, expect, test } from 'vitest';
-import { AmpError, defineSkill, type RunningAgent, type Self } from '../../client.ts';
+import { AmpError, defineSkill, openRuns, type RunningAgent, type Self } from '../../client.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { until } from '../harness/nodes.ts';
 import type { HeldCall, HeldServer } from '../sharing/scene.ts';
 import { usePayerScene } from './payer-scene.ts';
@@ -115,6 +117,26 @@ describe('a limit of tokens', () => {
     provider.onCall = (call) => held.push(call) === 4 && held.forEach(answer);
     expect(await requesters.TypeScript('spend', 100_000, '9000\n9000\n9000\n9000')).toBe('ok ok ok ok');
     provider.onCall = answer;
+  });
+
+  test('of a batch is strict too, and pauses it', async () => {
+    spentTokens = 0;
+    scene.atEnd(runDetachedWork(scene.mesh.nodes[0]!, 'runner', () => undefined));
+    await scene.startAgent(1, {
+      name: 'clerk',
+      skills: [skillOf('file').handle((line, self) => self.llm(line))],
+    });
+
+    const runs = openRuns(dana.agent);
+    const inputs = ['90', '90', '5000', ...Array(40).fill('90')];
+    const id = await runs.startBatch(skillOf('file'), inputs, { budget: { tokens: 3_000 } });
+    await until(async () => (await runs.show(id)).state === 'paused');
+
+    expect(spentTokens).toBeLessThanOrEqual(3_000);
+    const { usage } = await scene.readUsage(1, `by=person&run=${id}`);
+    expect(usage.map((row) => [row.caller, row.inputTokens + row.outputTokens])).toEqual([
+      ['dana', spentTokens],
+    ]);
   });
 
   test('of the agent itself is strict too', async () => {
