@@ -154,10 +154,10 @@ test('the bills by agent and by run have the same calls', async () => {
   );
   expect(byAgent.reduce((sum, { calls }) => sum + calls, 0)).toBe(provider.calls.length);
 
-  // Each of the 4 workers had 2 stored runs of each person, and 2 of them also had 2 calls with a key.
+  // For each person, the 4 workers had a workflow, a job and an `ask` from Python, and 2 had 2 calls with a key.
   const { usage: byRun } = await scene.readUsage(1, 'by=run,person');
-  expect(new Set(byRun.map(({ run }) => run)).size).toBe(people.length * (4 * 2 + 2 * 2));
-  expect(byRun).toHaveLength(people.length * (4 * 2 + 2 * 2));
+  expect(new Set(byRun.map(({ run }) => run)).size).toBe(people.length * (4 * 3 + 2 * 2));
+  expect(byRun).toHaveLength(people.length * (4 * 3 + 2 * 2));
 });
 
 test('a person reads only her own usage', async () => {
