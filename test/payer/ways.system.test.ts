@@ -127,8 +127,11 @@ async function expectOwnBills(desk: string, way: string): Promise<void> {
 describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
   const name = `${kind}-poet`;
   const hasHandlers = kind === 'typescript' || kind === 'python';
-  const isTaken = (way: string) =>
-    hasHandlers || !(way in handlerWays || (way === 'a ballot' && kind === 'thin'));
+  const isTaken = (way: string) => {
+    // All workers have one description, so a later call by it may still find the worker before.
+    if (way === 'a call by description') return kind === 'typescript';
+    return hasHandlers || !(way in handlerWays || (way === 'a ballot' && kind === 'thin'));
+  };
   let stopWorker: () => unknown;
 
   beforeAll(async () => {
