@@ -127,8 +127,11 @@ async function expectOwnBills(desk: string, way: string): Promise<void> {
 describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
   const name = `${kind}-poet`;
   const hasHandlers = kind === 'typescript' || kind === 'python';
-  const isTaken = (way: string) =>
-    hasHandlers || !(way in handlerWays || (way === 'a ballot' && kind === 'thin'));
+  const isTaken = (way: string) => {
+    // All workers have one description, so a later call by it may still find the worker before.
+    if (way === 'a call by description') return kind === 'typescript';
+    return hasHandlers || !(way in handlerWays || (way === 'a ballot' && kind === 'thin'));
+  };
   let stopWorker: () => unknown;
 
   beforeAll(async () => {
@@ -154,10 +157,10 @@ test('the bills by agent and by run have the same calls', async () => {
   );
   expect(byAgent.reduce((sum, { calls }) => sum + calls, 0)).toBe(provider.calls.length);
 
-  // Each of the 4 workers had 2 stored runs of each person, and 2 of them also had 2 calls with a key.
+  // For each person, the 4 workers had a workflow, a job and an `ask` from Python, and 2 had 2 calls with a key.
   const { usage: byRun } = await scene.readUsage(1, 'by=run,person');
-  expect(new Set(byRun.map(({ run }) => run)).size).toBe(people.length * (4 * 2 + 2 * 2));
-  expect(byRun).toHaveLength(people.length * (4 * 2 + 2 * 2));
+  expect(new Set(byRun.map(({ run }) => run)).size).toBe(people.length * (4 * 3 + 2 * 2));
+  expect(byRun).toHaveLength(people.length * (4 * 3 + 2 * 2));
 });
 
 test('a person reads only her own usage', async () => {
