@@ -16,7 +16,8 @@ import { openStore, untilRedundant } from '../work/stores.ts';
 
 export type Office = Awaited<ReturnType<typeof openOffice>>;
 
-export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft') {
+/** @param callsPerSecond above this many calls in a second, the provider answers 429 */
+export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft', callsPerSecond = Infinity) {
   const mesh = nodesAsProcesses();
   const { folder } = mesh;
   const store = await openStore(kind, folder);
@@ -57,7 +58,14 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
   }
 
   const provider = createProvider(() => ({ words: 'Fine.', wordMs: 60 }));
-  const server = createServer(provider.serve);
+  const limit = { endsAt: 0, usedCount: 0, refusedCount: 0 };
+  const server = createServer((request, response) => {
+    if (Date.now() >= limit.endsAt) Object.assign(limit, { endsAt: Date.now() + 1_000, usedCount: 0 });
+    if (request.method !== 'POST' || ++limit.usedCount <= callsPerSecond) return provider.serve(request, response);
+
+    limit.refusedCount += 1;
+    return response.writeHead(429, { 'retry-after': '1' }).end('{"error": {"message": "Rate limit reached"}}');
+  });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
   const sharing = begin(['models', 'share', url, '--name', 'provider', '--price', '1,2']);
@@ -72,6 +80,7 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
     mesh,
     folder,
     provider,
+    limit,
     begin,
     request,
     ampmesh: (words: readonly string[], variables?: NodeJS.ProcessEnv) => begin(words, variables).ended,
