@@ -269,6 +269,8 @@ export const commands = {
   share: 'say announce',
   models: 'GET /shared-models',
   tools: 'say award',
+  call: 'say award',
+  run: 'say queue',
   'decisions ask': 'say ballot',
   'agent run': 'say announce',
   'agent improve': 'GET /page/chats',

@@ -19,13 +19,13 @@ export const otherCommands: Readonly<Record<string, readonly string[]>> = {
   'shares a folder with the code of `add`': ['share', 'agent', 'service', 'up', 'demo'],
   'attaches a folder with the code of `ask`': ['eval', 'trial'],
   'sends a bundle with the code of `deploy`': ['cluster'],
-  'sends only files that are named one by one': ['chat', 'open'],
+  'sends only files that are named one by one': ['call', 'chat', 'open'],
   'sends the files that a model names, which `team.system.test.ts` tries with every marker': ['mcp'],
   'sends a git repository, which does not pass the exit': ['build', 'task', 'land'],
   'sends no file':
     `access agents approvals backup bench certificate compact completion config conformance correct decisions
     discover doctor down events forget gaps graph group init invite jobs link log logs mail mesh models node notes peers
-    people purge query quotas rate read remove restore search sim space status token tools traces uninstall whoami why`.split(
+    people purge query quotas rate read remove restore run search sim space status token tools traces uninstall whoami why`.split(
       /\s+/,
     ),
 };

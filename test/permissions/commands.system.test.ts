@@ -33,6 +33,8 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   correct: ['It is blue.'],
   trial: ['a', 'b', '--cases', join(mesh.folder, 'cases.yaml')],
   why: [someId],
+  call: ['paint', 'a wall'],
+  run: ['list'],
   forget: ['nobody'],
   graph: ['query', '--space', 'commons'],
   traces: ['--space', 'commons'],
