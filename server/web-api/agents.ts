@@ -3,7 +3,7 @@
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import type { Observability } from '../../node/observability/index.ts';
-import { authorize, maySeeAgent, operatorName } from '../../node/permissions/index.ts';
+import { authorize, hasRight, maySeeAgent, operatorName } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { isProofCapability } from '../../protocol/identity/instance-proof.ts';
 import { deployHostPrefix, isAutoscalerName } from '../../protocol/own-marks.ts';
@@ -30,6 +30,9 @@ const isOfNode = (name: string) =>
 type Attached = AttachedAgent & { readonly isRequester?: true };
 type Tagged = { readonly capability: string; readonly tags?: readonly string[] | undefined };
 
+/** The versions of an agent file run as `writer-0` and `writer-1`. */
+const groupOf = ({ did, name = did.slice(-8), identityName, versions }: Attached) =>
+  identityName ?? (versions === undefined ? name : name.replace(/-\d+$/, ''));
 const isSkill = ({ tags }: Tagged) => tags?.some((tag) => tag.startsWith('skill:')) === true;
 const nameSkill = (record: Tagged) => (isSkill(record) ? record.capability : undefined);
 
@@ -54,20 +57,22 @@ function listAttached({ peer }: Observability, { access }: PageViewer): readonly
 
 export function listAgents(observability: Observability, viewer: PageViewer): ShownAgent[] {
   const { peer } = observability;
+  const seesCosts = hasRight(viewer.access, 'operate');
   return listAttached(observability, viewer).map((agent) => {
-    const { did, name = did.slice(-8), identityName, node, isOnline, isRequester } = agent;
+    const { did, name = did.slice(-8), node, isOnline, isRequester } = agent;
     const offers = listOffers(observability, agent);
     return {
       did,
       name,
-      group: identityName ?? name,
+      group: groupOf(agent),
       node,
-      load: isOnline ? (loadOfAgent(peer, did, node) ?? 0) : undefined,
+      load: isOnline && peer.verdictOf(node) !== 'lost' ? (loadOfAgent(peer, did, node) ?? 0) : undefined,
       isPerson: offers.some(({ tags }) => tags?.includes('person')),
       isClient: isRequester === true || isOfNode(name),
       isShare: peer.capabilities.index.recordsOf(did, 'arrival').some(({ body }) => isShare(body)),
       skills: offers.map((one) => ({ name: nameSkill(one), text: cutText(one.text, listedCharsMax) })),
       version: offers.find(({ version }) => version)?.version,
+      spent: seesCosts ? peer.local.get(did)?.llmUse : undefined,
     };
   });
 }
@@ -139,9 +144,7 @@ export function showAgent(
   group: string,
 ): AgentDetail {
   const { peer } = observability;
-  const replicas = listAttached(observability, viewer).filter(
-    ({ identityName, name }) => (identityName ?? name) === group,
-  );
+  const replicas = listAttached(observability, viewer).filter((one) => groupOf(one) === group);
   const dids = replicas.map(({ did }) => did as Did);
   const offers = new Map(
     replicas.flatMap((one) => listOffers(observability, one)).map((one) => [one.capability, one]),

@@ -34,8 +34,8 @@ async function openExplore() {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
   page.setDefaultTimeout(90_000);
   const faults = watchFaults(page, fleet.laptop.httpUrl);
-  await page.goto(await linkOf(fleet.laptop));
-  // The chat opens first and focuses its text box. A key that is pressed sooner can land in that box.
+  await page.goto(`${await linkOf(fleet.laptop)}&page=chat`);
+  // The chat focuses its text box. A key that is pressed sooner can land in that box.
   await page.locator('textarea:focus').waitFor();
 
   return {
@@ -240,7 +240,7 @@ test.skipIf(!hasChromium)(
     laptop.peer.calls.watch(() => {
       lastCallAt = Date.now();
     });
-    await press('link', 'Jobs');
+    await press('link', 'Runs');
     await expect.poll(() => Date.now() - lastCallAt).toBeGreaterThan(2_500);
 
     const lineCount = tier === 'long' ? 1_000_000 : 50_000;

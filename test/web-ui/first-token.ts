@@ -21,7 +21,7 @@ scene.script.reply = ({ text }) =>
     : { text: 'Zebra, the lease names a deposit for the unit [1].', tokenMs: 125 };
 const browser = await launchBrowser();
 const page = await browser.newPage();
-await page.goto(await linkOf(scene.node));
+await page.goto(`${await linkOf(scene.node)}&page=chat`);
 
 /** `script` gives the command a terminal, without which it does not stream. */
 async function inTerminal(command: string, input: string, onText: () => void): Promise<void> {

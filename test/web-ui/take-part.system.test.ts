@@ -201,7 +201,8 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
 
     await go('Runs');
     await region('All runs').getByRole('link', { name: 'order for kim' }).click();
-    for (const text of ['Seat 7', 'undone', 'version 4']) await region('Steps').getByText(text).waitFor();
+    for (const text of ['Seat 7', 'undone', 'step · by shop · version 4'])
+      await region('Steps').getByText(text).waitFor();
     await inspect('call');
     await press('Retry');
     await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();

@@ -30,7 +30,7 @@ try {
   const page = await browser.newPage({ viewport: { width: 1280, height: 640 } });
   const save = (name: string) =>
     page.screenshot({ path: fileURLToPath(new URL(`../../docs/${name}.png`, import.meta.url)) });
-  await page.goto(await linkOf(await scene.addPerson('ada', ['ask', 'watch'])));
+  await page.goto(`${await linkOf(await scene.addPerson('ada', ['ask', 'watch']))}&page=chat`);
   await page.getByLabel('Your question').fill(twoOwnerQuestion);
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: /^Source \d: accident-report/ }).click({ timeout: 120_000 });

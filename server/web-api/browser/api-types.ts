@@ -102,6 +102,8 @@ export interface ShownAgent {
   readonly load: number | undefined;
   readonly skills: readonly ShownSkill[];
   readonly version: { readonly name: string; readonly trafficShare: number } | undefined;
+  /** For an agent of this node: its handlers' LLM calls since the node started, also those at its own provider. */
+  readonly spent: Spent | undefined;
 }
 
 export interface ShownSkill {

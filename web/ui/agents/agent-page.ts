@@ -9,7 +9,7 @@ import type {
   ShownNow,
 } from '../../../server/web-api/browser/api-types.ts';
 import { listJobs } from '../jobs-view.ts';
-import { counted, inPercent, numberText } from '../parts/format.ts';
+import { counted, hasSpent, inPercent, numberText, spentText } from '../parts/format.ts';
 import { useNode } from '../parts/node-data.ts';
 import { pageHead } from '../parts/page-parts.ts';
 import { badge, card, div, failure, li, loading, para, small, span, ul } from '../parts/tags.ts';
@@ -121,12 +121,13 @@ function ReplicasCard({
     10,
   );
   const rows = shown.map((replica) => {
-    const { did, name, node, version } = replica;
+    const { did, name, node, version, spent } = replica;
     return li(
       { key: did },
       div('row', span('grow', `${name} on ${nameMachine(now, node)}`), stateBadge([replica])),
       version &&
         div('', small(`Version ${version.name}, with ${inPercent(version.trafficShare)} of the searches`)),
+      hasSpent(spent) && div('', small(`Since this node started: ${spentText(spent)}`)),
       div({ class: 'cut', title: did }, small(did)),
     );
   });

@@ -88,7 +88,9 @@ export function drawCost({ notes, end, story }: JobMoment) {
 function AwayAgents() {
   const agents = useNode<ShownAgents>('page/agents').value?.agents ?? [];
   const down = useNow().value?.nodes.filter(({ isUp }) => !isUp) ?? [];
-  const away = agents.flatMap(({ name, skills, load, node }) => {
+  const isCutOff = ({ node }: (typeof agents)[number]) => Number(down.some(({ did }) => did === node));
+  const sorted = agents.filter(({ isClient }) => !isClient).sort((a, b) => isCutOff(b) - isCutOff(a));
+  const away = sorted.flatMap(({ name, skills, load, node }) => {
     const skill = skills[0]?.text;
     const lost = down.find(({ did }) => did === node);
     if (load !== undefined || (lost ?? skill) === undefined) return [];
