@@ -96,8 +96,8 @@ test('a person and a Python agent hand in tasks, and the web UI shows the board'
   const page = await browser.newPage();
   const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
   await page.goto(/http\S+/.exec(await run('ampmesh open'))![0]);
-  await page.getByText('Behind the scenes').click();
-  for (const name of ['Jobs', /^board-/, 'verbose'])
+  await page.getByRole('link', { name: 'Runs', exact: true }).click();
+  for (const name of ['Jobs at this node', /^board-/, 'verbose'])
     await page.getByRole('link', { name, exact: true }).first().click();
   await page.getByText('Should -v work too?').waitFor();
   expect(await page.locator('main').textContent()).toMatch(

@@ -122,7 +122,7 @@ test.runIf(hasChromium)('the web UI shows how the answer was reached, and takes 
     await page.getByRole('button', { name: 'Ask', exact: true }).click();
     await region('The answer').getByText(end).waitFor();
   }
-  await page.goto(await linkOf(shop.mesh.nodes[0]!));
+  await page.goto(`${await linkOf(shop.mesh.nodes[0]!)}&page=chat`);
   await page.locator('textarea:focus').waitFor();
   await page.keyboard.type(`${question}\n`);
   await page.getByText('How was this answered?').click();
