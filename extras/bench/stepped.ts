@@ -12,8 +12,13 @@ import {
   round,
   skippedGoal,
 } from './report.ts';
-import type { SwarmBenchOptions } from './swarm.ts';
 import { type MesaRun, runMesa, runSwarm, type SwarmRun } from './swarm-process.ts';
+
+interface SteppedBenchInit {
+  readonly size?: string | undefined;
+  readonly part?: string | undefined;
+  readonly progress?: ((line: string) => void) | undefined;
+}
 
 interface Model {
   /** The name of our scenario file. */
@@ -74,11 +79,7 @@ const models: Readonly<Record<string, Model>> = {
 /** 5 % over all models together (Bonferroni). */
 const significance = 0.05 / Object.keys(models).length;
 
-export async function runSteppedBench({
-  size,
-  part,
-  progress,
-}: SwarmBenchOptions & { readonly part?: string | undefined }): Promise<BenchReport> {
+export async function runSteppedBench({ size, part, progress }: SteppedBenchInit): Promise<BenchReport> {
   const isTiny = size === 'tiny';
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];
@@ -103,7 +104,6 @@ export async function runSteppedBench({
       const runOurs = (changed = {}) =>
         runSwarm({
           study: model.file,
-          mode: 'stepped',
           peers,
           seeds,
           parameters: { ...parameters, ...changed },
@@ -111,7 +111,7 @@ export async function runSteppedBench({
       progress?.(`${name}, ${seeds} seeds`);
       // The speed of a shared machine changes within seconds, so our runs are timed before and after those of Mesa.
       const ours = await runOurs();
-      const mesa = await runMesa('steps', { study, peers, seeds, parameters });
+      const mesa = await runMesa({ study, peers, seeds, parameters });
       const seconds = mesa === undefined ? ours.seconds : meanOf([ours.seconds, (await runOurs()).seconds]);
       record('msPerRun', (1_000 * seconds) / seeds);
       record('result', meanOf(ours.results));

@@ -1,5 +1,8 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
+
 import { payerFeature } from '../calls/index.ts';
+import { directVotesFeature } from '../decisions/terms.ts';
+import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
 
@@ -57,7 +60,9 @@ const features = [
 
 export const listFeatures = (embedder = 'builtin') => [
   ...features,
+  directVotesFeature,
   payerFeature,
+  retractsFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];

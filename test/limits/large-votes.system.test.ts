@@ -15,14 +15,24 @@ function startVoters(mesh: LargeMesh, count: number, waitMsOf = (_at: number) =>
   );
 }
 
-test.for([33, 34])(
-  'on %i nodes, every ballot of a unanimous vote counts, also with a long question',
-  (nodes) =>
-    onLargeMesh({ nodes }, async (mesh) => {
-      const voters = await startVoters(mesh, nodes);
+/** One such voter makes the vote use a space. */
+const startReader = (mesh: LargeMesh) =>
+  mesh.start([{ name: 'reader', onBallot: () => 'yes', onMessage: () => undefined }]);
 
-      // After two votes, the voters share a kept space.
-      for (const question of ['Go?', 'Go?', 'Go?', 'x'.repeat(56_000), chinese(45_000)]) {
+test.for([
+  [33, 'with'],
+  [34, 'with'],
+  [34, 'without'],
+] as const)(
+  'on %i nodes %s a space, every ballot of a unanimous vote counts, also with a long question',
+  ([nodes, space]) =>
+    onLargeMesh({ nodes }, async (mesh) => {
+      const voters = [
+        ...(await startVoters(mesh, nodes)),
+        ...(space === 'with' ? await startReader(mesh) : []),
+      ];
+
+      for (const question of ['Go?', 'x'.repeat(56_000), chinese(45_000)]) {
         const result = await mesh.user.decide({ ...asked, question, voters, rule: 'unanimity' });
         expect(result).toMatchObject({ outcome: 'yes', missing: [] });
       }
@@ -31,7 +41,7 @@ test.for([33, 34])(
 
 test('lost lists of members delay the opening of a vote, and lose no ballot', () =>
   onLargeMesh({ nodes: 34 }, async (mesh) => {
-    const voters = await startVoters(mesh, 40);
+    const voters = [...(await startVoters(mesh, 40)), ...(await startReader(mesh))];
 
     mesh.traffic.lostKind = 'space/members';
     const voting = mesh.user.decide({ ...asked, voters, rule: 'unanimity' });
@@ -41,7 +51,7 @@ test('lost lists of members delay the opening of a vote, and lose no ballot', ()
     expect(await voting).toMatchObject({ outcome: 'yes', missing: [] });
   }));
 
-test('a vote of 100 on 30 nodes takes at most 7 MB, and 20 MB with BFT', async () => {
+test('a vote of 100 on 30 nodes sends at most 4 MB and writes 10 MB, or 16 MB each with BFT', async () => {
   for (const count of isLong ? [10, 30, 100] : [100])
     for (const rule of ['majority', 'byzantine'] as const)
       await onLargeMesh({ nodes: 30 }, async (mesh) => {
@@ -53,9 +63,8 @@ test('a vote of 100 on 30 nodes takes at most 7 MB, and 20 MB with BFT', async (
         const writtenMegabytes = Object.values(written).reduce((sum, bytes) => sum + bytes) / 1e6;
         if (isLong) console.log({ count, rule, megabytes, ms, writtenMegabytes, written });
         expect(value).toMatchObject({ outcome: 'yes', missing: [] });
-        expect(megabytes).toBeLessThan(rule === 'majority' ? 7 : 20);
-        // Release 0.10.0 wrote 55 and 69 MB.
-        expect(writtenMegabytes).toBeLessThan(rule === 'majority' ? 46 : 60);
+        expect(megabytes).toBeLessThan(rule === 'majority' ? 4 : 16);
+        expect(writtenMegabytes).toBeLessThan(rule === 'majority' ? 10 : 16);
       });
 });
 

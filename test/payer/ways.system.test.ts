@@ -29,7 +29,7 @@ const handlerWays: Readonly<Record<string, Way>> = {
 const ways: Readonly<Record<string, Way>> = {
   ...awaitedWays,
   ...handlerWays,
-  'a ballot': (self, { name }, question) => self.decide({ question, options: ['yes', 'no'], voters: [name] }),
+  'a ballot': (self, { did }, question) => self.decide({ question, options: ['yes', 'no'], voters: [did] }),
   async 'a stored workflow'({ agent }, { skill }, input) {
     const flows = openFlows(agent);
     return flows.result(await flows.start({ steps: { poem: { call: skill.name, input } } }));
@@ -46,16 +46,15 @@ const kinds: Readonly<Record<string, (name: string) => Promise<() => unknown>>> 
   async typescript(name) {
     const poet = await scene.startAgent(1, {
       name,
-      skills: [
-        skillOf(name).handle((text, self) => self.llm(text)),
-        laterOf(name).handle((text, self) => self.sleep(100).then(() => self.llm(text))),
-      ],
+      skills: [skillOf(name).handle((text, self) => self.llm(text))],
       onStart: (self) => void self.agent.queue<string, string>(name).serve(({ value }) => self.llm(value)),
       onBid: ({ goal }, self) => self.llm(goal).then(() => 0.9),
       onBallot: ({ question }, self) => self.llm(question).then(() => 'yes'),
       onBroadcast: ({ text }, self) => self.llm(text).then(() => undefined),
     });
-    return poet.stop;
+    const later = laterOf(name).handle((text, self) => self.sleep(100).then(() => self.llm(text)));
+    const diarist = await scene.startAgent(1, { name: 'diarist', skills: [later] });
+    return () => Promise.all([poet.stop(), diarist.stop()]);
   },
   python: () => scene.startPython(1, 'poet'),
   async thin(name) {
@@ -117,7 +116,8 @@ function readLogged(): Record<string, number> {
 
 async function expectOwnBills(desk: string, way: string): Promise<void> {
   const before = readLogged();
-  const order = (name: string) => `${way}: ${worker.name}: ${description} for ${name} ${++orderCount}`;
+  const order = (name: string) =>
+    `${way}: ${worker.name}: ${description} for ${name} ${++orderCount}: ${worker.did}`;
   await Promise.all(users.map((user, at) => user.call(deskOf(desk), order(people[at]!))));
 
   await expect.poll(async () => [await readBilled()]).toEqual([readLogged()]);
@@ -150,9 +150,7 @@ describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
 test('the bills by agent and by run have the same calls', async () => {
   const { usage: byAgent } = await scene.readUsage(1, 'by=agent');
   expect(byAgent.map(({ agent }) => agent).sort()).toEqual(
-    Object.keys(kinds)
-      .map((kind) => `${kind}-poet`)
-      .sort(),
+    ['diarist', ...Object.keys(kinds).map((kind) => `${kind}-poet`)].sort(),
   );
   expect(byAgent.reduce((sum, { calls }) => sum + calls, 0)).toBe(provider.calls.length);
 
