@@ -61,8 +61,10 @@ export function describeProgress({ batch }: Pick<ShownBatch, 'batch'>): string {
 
 /** Prints the summary, and sets the exit code. */
 export function concludeBatch(run: ShownBatch): void {
-  const { bill, pause, errors } = run.batch;
+  const { bill, budget, pause, errors } = run.batch;
   note([run.note, bill && describeSpent(bill)].filter(Boolean).join('; '));
+  if (budget.cost !== undefined && bill !== undefined && bill.calls > 0 && bill.cost === 0)
+    note('Its LLM calls have no price, so its budget of cost has limited nothing. Limit calls or tokens instead.');
   if (run.state === 'done') return;
 
   const isSpent = pause?.cause === 'budget' || pause?.cause === 'model';
