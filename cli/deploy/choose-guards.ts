@@ -3,6 +3,7 @@ import type { HostReport } from '../../apps/deploy/host/reports.ts';
 import { type Deployment, type Guards, listDeployments, type Plan } from '../../apps/deploy/plan/plan.ts';
 import { listRunningNames } from '../../apps/deploy/survey.ts';
 import { type Agent, readAgentKey } from '../../client/connection/index.ts';
+import { findContracts } from '../../client/define/index.ts';
 import { listKnownStates, readKeyVersions } from './check-change.ts';
 
 export interface GuardFlags {
@@ -21,7 +22,7 @@ interface GuardFacts {
 
 export async function chooseGuards(facts: GuardFacts, { shareNames, force }: GuardFlags): Promise<Guards> {
   return {
-    takenNames: shareNames ? [] : listTakenNames(facts),
+    takenNames: shareNames ? [] : [...listTakenNames(facts), ...(await listUndeployedSkills(facts))],
     storedStates: force ? [] : await listStoredStates(facts),
     checksModels: force !== true,
   };
@@ -41,6 +42,27 @@ export function listTakenNames({
   return [...byTitle]
     .filter(([title]) => !removed.some(({ name }) => name === title))
     .flatMap(([by, names]) => Array.from(names.difference(own), (name) => ({ name, by })));
+}
+
+/** The skills of agents that `add` or a program runs. Once a deployment has replicas, its own would look the same. */
+async function listUndeployedSkills({
+  agent,
+  deployment,
+  reports,
+}: GuardFacts): Promise<Guards['takenNames']> {
+  const running = reports.flatMap(({ deployments }) => deployments);
+  if (running.some(({ name }) => name === deployment.name)) return [];
+
+  const { environment = '' } = deployment;
+  const deployed = running.flatMap(({ replicas }) => replicas.flatMap(({ names = [] }) => names));
+  const { contracts } = await findContracts(agent, undefined, environment);
+  const agents = await agent.listAgents();
+
+  return contracts.flatMap((skill) => {
+    const name = `skill ${skill.name}${environment && `~${environment}`}`;
+    const by = agents.find(({ did, isOnline }) => isOnline && did === skill.agent)?.name;
+    return by === undefined || deployed.includes(name) ? [] : { name, by, isAgent: true };
+  });
 }
 
 /** A version that has migrated no key yet stands in nobody's way. */

@@ -15,7 +15,7 @@ import { describeSpent } from '../../protocol/models/thinking.ts';
 import { exitCodes } from '../exit.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { command, flushOutput, json, note, print, progress } from '../screen.ts';
-import { describeErrors } from './show-batch.ts';
+import { describeErrors, describeForfeit } from './show-batch.ts';
 
 export type ShownBatch = RunShown & { readonly kind: 'batch' };
 
@@ -61,14 +61,18 @@ export function describeProgress({ batch }: Pick<ShownBatch, 'batch'>): string {
 
 /** Prints the summary, and sets the exit code. */
 export function concludeBatch(run: ShownBatch): void {
-  const { bill, budget, pause, errors } = run.batch;
+  const { bill, budget, forfeited, pause, errors } = run.batch;
   note([run.note, bill && describeSpent(bill)].filter(Boolean).join('; '));
   if (budget.cost !== undefined && bill !== undefined && bill.calls > 0 && bill.cost === 0)
-    note('Its LLM calls have no price, so its budget of cost has limited nothing. Limit calls or tokens instead.');
+    note(
+      'Its LLM calls have no price, so its budget of cost has limited nothing. Limit calls or tokens instead.',
+    );
   if (run.state === 'done') return;
 
   const isSpent = pause?.cause === 'budget' || pause?.cause === 'model';
   process.exitCode = isSpent ? exitCodes.needsInput : exitCodes.failure;
+  if (pause?.cause === 'budget' && forfeited !== undefined)
+    note(`The budget also counts ${describeForfeit(forfeited)}.`);
   if (errors.length > 0) note(describeErrors(run.batch));
   note(...adviseOnBatch(run));
 }

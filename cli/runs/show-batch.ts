@@ -41,6 +41,9 @@ export function describeErrors({ errors, counts }: BatchShown): Line {
   return table(['inputs', 'first', 'error'], [...rows, ...others]);
 }
 
+export const describeForfeit = (forfeited: NonNullable<BatchShown['forfeited']>) =>
+  `${describeAmounts(forfeited)}, which was reserved for running calls when the batch's node stopped`;
+
 export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownBatch): void {
   const { bill, budget, forfeited, leftMs, errors } = batch;
   printFacts({
@@ -52,7 +55,7 @@ export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownB
     'time left': leftMs !== undefined && showSpan(Math.max(1_000, leftMs)),
     budget: describeAmounts(budget),
     bill: bill && describeSpent(bill),
-    forfeited: forfeited && `${describeAmounts(forfeited)} of the budget, which a lost runner may have spent`,
+    forfeited: forfeited && describeForfeit(forfeited),
   });
   if (bill !== undefined) print(...describeBill(bill));
   if (errors.length > 0) print('', describeErrors(batch));
@@ -102,7 +105,9 @@ export function printComparison(
   print(table(['batch', 'what', 'state', 'bill'], bills), '');
 
   const unmatched = unmatchedCount > 0 ? ` ${unmatchedCount} are in only one batch, or have not ended.` : '';
-  print(`${changed.length} inputs have another result, and ${sameCount} the same.${unmatched}`);
+  print(
+    `${changed.length} ${changed.length === 1 ? 'input has' : 'inputs have'} another result, and ${sameCount} the same.${unmatched}`,
+  );
   if (changed.length === 0) return;
 
   const cut = (text: string) => printableLine(text, isFull ? Infinity : cellLengthMax);

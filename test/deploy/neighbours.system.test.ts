@@ -64,3 +64,16 @@ test('a second deployment with a skill of the same name is refused, and warned o
   machine.write('shop/agents.ts', `${writeReviewer('clerk')}// A later version`);
   expect(await deploy('shop')).toMatchObject({ code: 0 });
 });
+
+test('a new deployment is refused while an added agent has its skill', async () => {
+  machine.write('bakery/baker.ts', writeReviewer('baker').replace("name: 'review'", "name: 'bake'"));
+  await machine.run('add', 'bakery/baker.ts');
+  await machine.untilOutput(/fine/, 'call', 'bake', 'bread');
+  expect(await deploy('bakery')).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/The running agent baker\S* also has the skill bake/),
+  });
+
+  await machine.run('remove', 'baker');
+  expect(await deploy('bakery')).toMatchObject({ code: 0 });
+});

@@ -66,7 +66,7 @@ test('a version in staging is compared with production', async () => {
   });
 
   const { stdout } = await ampmesh('run show night trial');
-  expect(stdout).toContain('1 inputs have another result, and 2 the same.');
+  expect(stdout).toContain('1 input has another result, and 2 the same.');
   expect(stdout).toMatch(/label~staging[^\n]*3 LLM calls[\s\S]*Größe!/);
 });
 

@@ -100,6 +100,19 @@ test.each([
     }),
 );
 
+test('an input waits once for a model that no machine shares', () =>
+  inBatchWorld('safe', async (world) => {
+    const absent = new Error('No machine that is online shares the model "tiny".');
+    world.behave = () => Promise.reject(absent);
+    await world.startWorker();
+    const id = await world.start(5);
+    expect(await world.follow(id)).toMatchObject({ state: 'paused', counts: { failed: 0 } });
+
+    world.behave = (number) => (number === 3 ? Promise.reject(absent) : undefined);
+    await pass(90_000);
+    expect((await world.follow(id)).counts).toMatchObject({ done: 4, failed: 1 });
+  }));
+
 test('inputs that always fail do not keep a batch from its end', () =>
   inBatchWorld('safe', async (world) => {
     world.behave = (id) => (id <= 20 ? Promise.reject(new Error('bad')) : undefined);

@@ -14,6 +14,8 @@ export function listNames({ names, skills = [] }: Declared, environment: string)
 export function findRefusal(guards: Guards, declared: Declared, environment: string): string | undefined {
   const names = listNames(declared, environment);
   const taken = guards.takenNames.find(({ name }) => names.includes(name));
+  if (taken?.isAgent)
+    return `The running agent ${taken.by} also has the ${taken.name}, so each would get a part of the calls. Stop it first, for an added one with "ampmesh remove". To allow it, add --share-names.`;
   if (taken !== undefined)
     return `The deployment ${taken.by} also has the ${taken.name}, so each would get a part of the other's work. Rename one, or use --environment. To allow it, add --share-names.`;
 

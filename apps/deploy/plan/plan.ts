@@ -29,7 +29,7 @@ const didSchema = z.string().regex(didPattern);
 /** What the hosts check before they start a version that has not passed its trial. */
 const guardsSchema = z.object({
   /** The agents and skills of other deployments, such as `skill review~staging`. */
-  takenNames: z.array(z.object({ name: z.string(), by: z.string() })),
+  takenNames: z.array(z.object({ name: z.string(), by: z.string(), isAgent: z.boolean().optional() })),
   /** The highest version that a key of each state has, if that is above 1. */
   storedStates: z.array(z.object({ name: z.string(), version: z.int() })),
   /** The models of its YAML agents must exist. */

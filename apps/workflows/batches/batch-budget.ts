@@ -60,8 +60,19 @@ export class BatchBudget implements AccountPool {
     return this.#fits(mapKinds((kind) => known[kind] + findRest(kind) + dearest[kind]));
   }
 
+  /** A crash forfeits the grants, which are far larger than most calls. So calls that run together hold at most half of the rest. */
   get room(): Room {
-    return { free: findRemainder(this.#limit, this.#findHeld(0)), isHeld: this.#callingCount > 0 };
+    const isHeld = this.#callingCount > 0;
+    const held = this.#findHeld(0);
+    const rest = findRemainder(this.#limit, this.spent);
+    const spared = (kind: keyof Spent) => (isHeld && kind !== 'calls' ? (rest[kind] ?? 0) / 2 : 0);
+    return {
+      free: findRemainder(
+        this.#limit,
+        mapKinds((kind) => held[kind] + spared(kind)),
+      ),
+      isHeld,
+    };
   }
 
   judge(takesGrant: boolean): 'open' | 'wait' | 'used-up' {

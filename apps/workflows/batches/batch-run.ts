@@ -60,7 +60,9 @@ export class BatchRun {
     const ended = new AbortController();
     const watching = Promise.allSettled([this.#watchWorkers(ended.signal)]);
     try {
-      await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) => this.#call(one, freeSlot));
+      await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) =>
+        this.#call(one, freeSlot),
+      );
     } finally {
       ended.abort();
       await watching;
@@ -156,6 +158,7 @@ export class BatchRun {
       mayRepeat: this.#mayRepeat,
       wasRefused: account.hasRefused,
       isCancelled: signal.aborted,
+      isFirstTry: tries === 0,
       isServed: this.absence === undefined,
     });
     if (cause !== undefined) this.#halt ??= { cause, reason: error };

@@ -10,6 +10,7 @@ export interface FailureFacts {
   /** The batch's budget has refused an LLM call of this input. */
   readonly wasRefused: boolean;
   readonly isCancelled: boolean;
+  readonly isFirstTry: boolean;
   /** An agent announces the skill. */
   readonly isServed: boolean;
 }
@@ -36,10 +37,12 @@ const refusals: readonly ErrorCode[] = [
 
 /** Only the code in a refusal's text survives the libraries of LLMs, and nested calls. */
 const modelRefusal = /\bAMP-2703\b/;
+/** After a restart, a batch can continue before its model is shared again. */
+const modelAbsence = /No machine that is online shares/;
 
 /** An input waits again only if that cannot make a skill act twice. */
 export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdict {
-  const { mayRepeat, wasRefused, isCancelled, isServed } = facts;
+  const { mayRepeat, isCancelled, isServed } = facts;
   const known = thrown instanceof AmpError ? thrown : undefined;
   const { outcome, kind } = known?.facts ?? {};
   const hasStarted = outcome !== 'not-started';
@@ -53,12 +56,20 @@ export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdi
   const isRefused = kind === 'invalid' || kind === 'denied' || (known && refusals.includes(known.code));
   if (!hasStarted && !isRefused) return { ...verdict, state: 'waiting', cause: 'worker' };
 
-  if (mayRepeat && outcome === 'unknown' && !isServed) return { ...verdict, state: 'waiting', cause: 'worker' };
+  if (mayRepeat && outcome === 'unknown' && !isServed)
+    return { ...verdict, state: 'waiting', cause: 'worker' };
 
   const ended = outcome === 'unknown' ? 'unknown' : 'failed';
-  const cause = wasRefused ? 'budget' : modelRefusal.test(reasonOf(thrown)) ? 'model' : undefined;
+  const cause = findCause(reasonOf(thrown), facts);
   if (cause !== undefined) return { ...verdict, state: mayRepeat ? 'waiting' : ended, cause };
   return { ...verdict, state: ended, isSuspect: kind !== 'invalid' };
+}
+
+function findCause(reason: string, { wasRefused, isFirstTry }: FailureFacts): FailureVerdict['cause'] {
+  if (wasRefused) return 'budget';
+  if (modelRefusal.test(reason)) return 'model';
+  // A later try fails, because the input itself may name a model that nobody has.
+  return isFirstTry && modelAbsence.test(reason) ? 'failures' : undefined;
 }
 
 /** Without the worker's name, equal errors of several replicas form one group. */
