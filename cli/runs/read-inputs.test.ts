@@ -69,7 +69,7 @@ test('a key has its own column, and what is left out is named', async () => {
     key: 'customer',
   });
   expect(keys).toEqual(['ada']);
-  expect(notes).toEqual([expect.stringMatching(/: note\.$/)]);
+  expect(notes).toEqual([expect.stringMatching(/: note\. .*--keep/)]);
 });
 
 test.each([

@@ -22,8 +22,8 @@ async function fill(busyNames: readonly string[]) {
   }));
 
   async function visit(name: string): Promise<void> {
-    const response = Object.assign(new EventEmitter(), { req: { headers: {} } });
-    await findHeld(response as Response, name);
+    const response = Object.assign(new EventEmitter(), { req: { headers: {} }, locals: { access: {} } });
+    await findHeld(response as unknown as Response, name);
     response.emit('close');
   }
 

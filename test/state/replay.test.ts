@@ -152,7 +152,7 @@ test('a coalition, a vote, a topic and a deposit happen once, and a found agent 
     expect(versions).toEqual(['1']);
     expect(steps.map(({ kind, text }) => `${kind} ${text}`.trim())).toEqual([
       'find helper',
-      'formCoalition logs: helper',
+      'formCoalition logs: helper: 1',
       'decide restart (helper: restart)',
       'publish',
       'traces.deposit',
