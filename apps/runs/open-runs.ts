@@ -167,12 +167,24 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
       if (run.kind !== 'batch' && terms.budget !== undefined)
         throw new AmpError('AMP-1502', `${run.id} is no batch, so a retry cannot change its budget.`);
 
+      if (run.kind === 'batch' && run.state !== 'done') requireRoom(terms.budget ?? {}, run.batch.bill);
+
       if (run.kind === 'workflow') return flows.retry(run.id);
       if (run.kind === 'batch') await retryBatch(run, terms.budget);
       else await queueOf(run).retry(run.id);
       return run.id;
     },
   };
+}
+
+function requireRoom(budget: Spending, bill: Bill | undefined): void {
+  const kind = (['calls', 'tokens', 'cost'] as const).find(
+    (one) => (bill?.[one] ?? 0) >= (budget[one] ?? Infinity),
+  );
+  if (kind === undefined) return;
+
+  const what = `The budget is a total, and the batch has spent ${kind}=${Number(bill![kind].toFixed(6))} already.`;
+  throw new AmpError('AMP-1502', what, {}, undefined, 'Give a larger one.');
 }
 
 const isContract = (skill: object): skill is SkillContract => 'schemas' in skill;

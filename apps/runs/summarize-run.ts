@@ -4,7 +4,6 @@ import type { Spending } from '../../protocol/budget/spending.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { CallShown, TaskRecord, TaskSchedule, TaskShown } from '../../protocol/queue/task-record.ts';
 import type { DetachedProgress } from '../jobs/detached/index.ts';
-import { streakMax } from '../workflows/batches/batch-run.ts';
 import { type BatchShown, readPause } from '../workflows/batches/read-batch.ts';
 import { type BatchProgress, inputStates, readWish } from '../workflows/batches/stored-batch.ts';
 import {
@@ -33,6 +32,8 @@ export interface RunSummary {
   readonly note: string;
   /** The DID of the key that has started it. */
   readonly owner: string;
+  /** The person who pays for it, or `token:NAME`. */
+  readonly payer?: string | undefined;
   /** For a schedule: its next start. */
   readonly startedAt: number;
   readonly endedAt?: number | undefined;
@@ -60,6 +61,7 @@ function summarizeTask(task: TaskRecord) {
     state: readState(task),
     note: describeTaskState(task),
     owner,
+    payer: task.payer?.name,
     startedAt: addedAt,
     endedAt,
   };
@@ -98,7 +100,7 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
 function describePause({ cause, reason, untilAt }: NonNullable<BatchShown['pause']>): string {
   const next = untilAt === undefined ? '' : `. It tries again at ${showMoment(untilAt)}`;
   const last = printableLine(reason, 200).replace(/\.$/, '');
-  if (cause === 'failures') return `at least ${streakMax} inputs in a row have failed (${last})${next}`;
+  if (cause === 'failures') return `its inputs keep failing (${last})${next}`;
   if (cause === 'model') return `the budget of a shared model is used up${next}`;
   return cause === 'worker' ? `no agent takes its calls (${last})` : reason;
 }

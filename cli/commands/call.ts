@@ -32,7 +32,7 @@ export function addCallCommand(parent: Command): void {
     .option('--detach', 'with --key or --each: print the id as soon as the work is stored')
     .option(
       '--timeout <time>',
-      'deadline for a skill, not counting long waits (default: 60s, or 10m with --each)',
+      'deadline for a skill (default: 60s, or 10m with --each, not counting long waits)',
     )
     .option('--environment <name>', 'environment of the skill, such as staging')
     .option('--user <id>', 'the end user, for a skill with usersFrom')
@@ -53,7 +53,10 @@ export function addCallCommand(parent: Command): void {
     )
     .option('--timezone <zone>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
     .option('--column <name>', 'for a skill that takes text: the column that has it')
-    .option('--keep <columns>', 'columns that appear in the results although the skill does not take them, such as an id')
+    .option(
+      '--keep <columns>',
+      'columns that appear in the results although the skill does not take them, such as an id',
+    )
     .option('--encoding <name>', 'encoding of a file that is not Unicode, such as windows-1252')
     .summary('call a skill or a shared tool, once or for each input of a file')
     .addHelpText('before', examples)

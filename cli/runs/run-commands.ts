@@ -61,15 +61,16 @@ export async function listRuns(flags: RunFlags): Promise<void> {
     if (all.length === 0) return none();
     if (flags.json === true) return print(...all.map((run) => json(run)));
 
-    const rows = all.map(({ id, kind, what, startedAt, note: state, spent }) => [
+    const rows = all.map(({ id, kind, what, startedAt, note: state, spent, payer = '' }) => [
       id,
       kind,
       printableLine(what, 60),
       kind === 'schedule' ? '' : showMoment(startedAt),
       printableLine(state, 120),
       spent === undefined ? '' : describeAmounts(spent.cost ? { cost: spent.cost } : spent),
+      printableLine(payer),
     ]);
-    print(table(['id', 'kind', 'what', 'began', 'state', 'spent'], rows));
+    print(table(['id', 'kind', 'what', 'began', 'state', 'spent', 'payer'], rows));
   });
 }
 

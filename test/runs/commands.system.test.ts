@@ -126,6 +126,7 @@ test('over HTTP, a token starts and reads its own batch, and no other', async ()
     'output.twice',
   );
   expect((await as(ada, 'POST /skills/label/batches', { inputs: [{ text: 1 }] })).status).toBe(400);
+  expect(await (await as(ada, 'GET /runs')).json()).toMatchObject({ runs: [{ name: 'web', payer: 'ada' }] });
 
   for (const route of [
     `GET ${path}`,

@@ -49,6 +49,9 @@ test('a spent budget pauses between inputs, and a retry without a budget keeps t
     expect(paused).toMatchObject({ state: 'paused', counts: { done: 10, waiting: 20, failed: 0 } });
     expect(paused.batch.pause).toMatchObject({ cause: 'budget', untilAt: undefined });
 
+    await expect(world.runs.retry(id, { budget: { calls: 20 } })).rejects.toThrow(
+      'has spent calls=20 already',
+    );
     await world.runs.retry(id, { budget: { calls: 40 } });
     await world.runs.retry(id);
     expect((await world.follow(id)).counts).toMatchObject({ done: 20, waiting: 10 });

@@ -129,6 +129,14 @@ test('a retry repeats what was undone or ended the call, and nothing else', () =
     await expect(shop.queue.retry(id)).rejects.toMatchObject({ code: 'AMP-2004' });
   }));
 
+test('a call is listed while it runs', () =>
+  testMesh(alone, async (mesh) => {
+    const shop = await openShop(mesh, () => mesh.sleep(20_000));
+    const id = await shop.submit();
+    await mesh.sleep(5_000);
+    expect(await listRecentCalls(shop.asOwner)).toMatchObject([{ task: { id, state: 'working' } }]);
+  }));
+
 test('a failed call outlasts one without steps, until it is retried or erased', () =>
   testMesh(alone, async (mesh) => {
     const shop = await openShop(mesh, async (_self, act, { key, fencing }) => {

@@ -96,7 +96,7 @@ export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps)
           para(
             '',
             topic === undefined
-              ? 'Nothing yet. Bids and awards appear on the node of the agent that calls for bids.'
+              ? 'Nothing yet. Failed calls and batches are under Overview and Runs. Bids and awards appear on the node of the agent that calls for bids.'
               : 'This card is not among the latest entries.',
           ),
         groups.reverse().map((group) => drawCard(group, timeline.certified)),

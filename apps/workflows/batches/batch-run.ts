@@ -27,7 +27,7 @@ export interface BatchRunInit extends BatchCaller {
 }
 
 /** So many inputs in a row do not fail by chance. */
-export const streakMax = 20;
+const streakMax = 20;
 /** The stored calls that may wait for a person, or sleep, beside the running ones. Each holds a long poll at the leader. */
 const parkedMax = 1_000;
 /** Longer than an upgrade takes to replace a worker. */

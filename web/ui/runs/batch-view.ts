@@ -44,7 +44,7 @@ const budgetLabels = {
   tokens: 'Total budget in tokens',
   calls: 'Total budget in LLM calls',
 };
-const inputViews = { '': 'All', failed: 'Failed', done: 'Done', running: 'Running' };
+const inputViews = { '': 'All', failed: 'Failed', done: 'Done', running: 'Running', waiting: 'Waiting' };
 
 const countFailed = ({ batch: { counts } }: BatchDetail) => counts.failed + counts.unknown;
 
@@ -88,7 +88,7 @@ export function BatchView({ run, query }: BatchProps) {
       forfeited &&
         para(
           'quiet',
-          `A runner that was lost may have spent another ${amountText(forfeited)} of the budget.`,
+          `The budget also counts ${amountText(forfeited)}, which was reserved for running calls when the batch’s node stopped.`,
         ),
     ),
     (failedCount > 0 || bill) && div(failedCount > 0 && bill ? 'split' : '', drawErrors(run), drawBill(bill)),
@@ -183,7 +183,7 @@ export function BatchActions({ run }: { readonly run: BatchDetail }) {
 }
 
 function drawRetry(run: BatchDetail) {
-  const { budget, counts, pause } = run.batch;
+  const { skill, count, bill, forfeited, budget, counts, pause } = run.batch;
   const kinds = (['cost', 'tokens', 'calls'] as const).filter((kind) => budget[kind] !== undefined);
   const openCount = countFailed(run) + counts.waiting + counts.running;
   const onConfirm = (fields: FormData) =>
@@ -192,15 +192,21 @@ function drawRetry(run: BatchDetail) {
       run: run.id,
       budget: Object.fromEntries(kinds.map((kind) => [kind, numberIn(fields, kind)])),
     });
+  /** The total at the cost of the finished inputs, and a tenth more. */
+  function suggest(kind: (typeof kinds)[number]): number {
+    const total = (1.1 * (bill?.[kind] ?? 0) * count) / Math.max(1, counts.done) + (forfeited?.[kind] ?? 0);
+    return Math.max(budget[kind]!, kind === 'cost' ? Number(total.toPrecision(3)) : Math.ceil(total));
+  }
   const words = counts.waiting > 0 ? 'Resume' : 'Retry the failures';
 
   return h(
     ConfirmButton,
     { key: 'retry', words, question: `${words}?`, look: 'primary', onConfirm },
-    para('', `This calls the skill for ${counted(openCount, 'input')}. The results of the others stay.`),
+    para('', `This calls the skill “${skill}” for the ${counted(openCount, 'input')} without a result.`),
     counts.unknown > 0 &&
       para('', `${counted(counts.unknown, 'input')} may have run already, and would then run twice.`),
-    pause?.cause === 'budget' && para('', 'Its budget is spent, so raise it.'),
+    pause?.cause === 'budget' &&
+      para('', 'Its budget is spent. The suggested total is an estimate for all inputs.'),
     kinds.map((kind) =>
       labelled(budgetLabels[kind], {
         name: kind,
@@ -208,7 +214,7 @@ function drawRetry(run: BatchDetail) {
         min: 0,
         step: kind === 'cost' ? 'any' : 1,
         required: true,
-        defaultValue: budget[kind],
+        defaultValue: suggest(kind),
       }),
     ),
   );

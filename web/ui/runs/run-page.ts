@@ -41,6 +41,7 @@ export function RunPage({ now, id, query }: RunProps) {
   const facts = [
     kindNames[kind],
     titleOf(run) !== what && what,
+    run.payer !== undefined && `started by ${run.payer}`,
     kind !== 'schedule' && `started ${momentText(startedAt)}`,
     endedAt !== undefined && `took ${durationText(endedAt - startedAt)}`,
     kind !== 'batch' && amountText(spent),
