@@ -135,6 +135,7 @@ test('a call is listed while it runs', () =>
     const id = await shop.submit();
     await mesh.sleep(5_000);
     expect(await listRecentCalls(shop.asOwner)).toMatchObject([{ task: { id, state: 'working' } }]);
+    await shop.untilEnded(id);
   }));
 
 test('a failed call outlasts one without steps, until it is retried or erased', () =>
