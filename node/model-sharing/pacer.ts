@@ -5,9 +5,11 @@
  */
 
 /** Without `retry-after`, the pause doubles from the first to the second while the server accepts nothing. */
-const [pauseMsMin, pauseMsMax] = [250, 8_000];
+const pauseMsMin = 250;
+const pauseMsMax = 8_000;
 /** After so many calls, or so long without a refusal, the space has halved. */
-const [halvingCalls, halvingMs] = [450, 135_000];
+const halvingCalls = 450;
+const halvingMs = 135_000;
 /** After so many halving periods, the limit is forgotten. */
 const forgottenAge = 5;
 /** With fewer accepted calls between two refusals, the space was far too short. */

@@ -26,7 +26,8 @@ interface AdmittedCall extends ReturnType<BudgetAccount['reserve']> {
 export type AdmitCall = (model: ModelOption, context: CallContext, size: CallSize) => Promise<AdmittedCall>;
 
 /** A serving node reserves a token for each byte of a prompt, and this much for an image. */
-const [bytesPerToken, imageTokens] = [4, 4_096];
+const bytesPerToken = 4;
+const imageTokens = 4_096;
 
 /** @param budget counts for this process, also the cost of tools, and for the requester of a job */
 export function createAdmitCall(agent: Agent, budget: BudgetAccount, own: OwnBudget): AdmitCall {
