@@ -58,6 +58,11 @@ function chooseSkill(join: Frame, given: TestedSkill | undefined): TestedSkill |
     throw new BrokenRule('C1', `Its \`join\` has no skill ${given.name}.`);
   if (skill === undefined) return undefined;
 
+  if (skill.state)
+    throw new AmpError(
+      'AMP-1502',
+      `The kit cannot test ${skill.name}, because it has a state. Name another skill with --skill.`,
+    );
   if (given === undefined && skill.input)
     throw new AmpError('AMP-1502', `The skill ${skill.name} takes an object, so give --skill and --input.`);
   return { name: String(skill.name), input: given?.input ?? 'test', isStream: skill.stream === true };

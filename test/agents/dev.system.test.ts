@@ -69,7 +69,7 @@ test('each event is printed once, and raw messages only on request', async () =>
   ]);
 
   const raw = await runUntil([...command, '--messages'], 'water', alone('survey-raw'));
-  expect(raw.stderr).toMatch(/drone ← grower call probe.*grower → drone invite: Water it\?/s);
+  expect(raw.stderr).toMatch(/drone ← grower call probe.*grower the vote ends: yes/s);
 });
 
 test('claims become facts on the temporary node, and a failed call without `await` ends no agent', async () => {
