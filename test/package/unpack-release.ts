@@ -8,6 +8,7 @@ import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { listFeatures } from '../../protocol/connections/features.ts';
 import { oldestRelease } from '../../protocol/connections/releases.ts';
 import { directVotesFeature } from '../../protocol/decisions/index.ts';
+import { retractsFeature } from '../../protocol/message-types/graph.ts';
 
 const commits = {
   '0.1.0': '0c10ee5',
@@ -66,7 +67,7 @@ export async function importPeer(release: Release): Promise<typeof createMeshPee
     const peer = module.createMeshPeer({ ...components, graphHost }, init);
     // The simulator calls this, and releases before 0.11.0 lack it.
     peer.agents.admitJoin ??= () => ({ ok: true });
-    peer.features ??= listFeatures().filter((one) => one !== directVotesFeature);
+    peer.features ??= listFeatures().filter((one) => one !== directVotesFeature && one !== retractsFeature);
     return peer;
   };
 }
