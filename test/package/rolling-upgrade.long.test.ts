@@ -196,7 +196,7 @@ test('a cluster of 0.12.0 is upgraded node by node and one node goes back and fo
   await flows.answer(flow, (await flows.show(flow)).questions[0]!.id, 'approve');
   expect(await flows.result(flow)).toMatchObject({
     end: 'complete',
-    output: expect.stringContaining('before and after'),
+    output: { id: 'before and after' },
   });
 
   const rows = Array.from({ length: 100 }, (_, at) => `row-${at}`);
