@@ -42,15 +42,17 @@ test('release.yaml is written, revised, approved and only then published', async
   expect(run.said.stderr).toContain('Publish 1.4?');
   expect(published()).toEqual([]);
   expect
-    .soft(await readPage('flows'))
-    .toMatchObject([{ flow: 'release version=1.4', state: expect.stringMatching(/^waits for a person/) }]);
+    .soft(await readPage('runs'))
+    .toContainEqual(expect.objectContaining({ what: 'release version=1.4', state: 'approval' }));
   expect((await flow('approve', 'release').ended).stdout).toBe('approved: Publish 1.4?\n');
   expect(await run.ended).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('Publish it') });
   expect(published().map(({ prompt }) => prompt.text)).toEqual([
     expect.stringMatching(/notes for 1\.4.*upgrades/),
   ]);
   expect(run.said.stderr).toMatch(/complete after .*; 7 tasks, [\d,]+ tokens/);
-  expect.soft(await readPage('flows')).toMatchObject([{ label: 'release', state: 'complete' }]);
+  expect
+    .soft(await readPage('runs'))
+    .toContainEqual(expect.objectContaining({ name: 'release', state: 'done' }));
   expect((await readPage('now')).answered).toMatchObject([{ how: expect.stringMatching(/^Approved by /) }]);
 });
 
