@@ -23,7 +23,7 @@ from ampmesh.thinking.reports import Granted
 
 
 def read_cases(name: str) -> Any:
-    return json.loads((Path(__file__).parents[2] / f"test/shared-cases/{name}.json").read_text(encoding="utf-8"))
+    return json.loads((Path(__file__).parent / f"shared_cases/{name}.json").read_text(encoding="utf-8"))
 
 
 def for_each(cases: dict[str, Message]) -> pytest.MarkDecorator:

@@ -2,5 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 export function readCases<Cases>(name: string): Cases {
-  return JSON.parse(readFileSync(new URL(`${name}.json`, import.meta.url), 'utf8'));
+  return JSON.parse(
+    readFileSync(new URL(`../../python/tests/shared_cases/${name}.json`, import.meta.url), 'utf8'),
+  );
 }

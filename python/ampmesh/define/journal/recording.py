@@ -27,7 +27,7 @@ RECORDED_BY_ITSELF = {
 # These set the agent up, or open an interface of its connection.
 NEVER_RECORDED = {
     *("skill", "source", "can", "contributes", "serves", "run", "serve", "drain", "did", "queue", "board"),
-    *("start", "stop", "watch_liveness", "think"),
+    *("start", "stop", "watch_liveness", "think", "runs"),
 }
 
 # These arguments do not identify a step, so a new version may change them.
