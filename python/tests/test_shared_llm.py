@@ -24,6 +24,8 @@ def respond(headers: Message, status: int = 200, choice: Message = ANSWER) -> Re
 class ScriptedNode:
     def __init__(self, *responses: Response) -> None:
         self.bill = Bill("default")
+        self.node = self
+        self.name = "writer"
         self.requests: list[tuple[Message, Message]] = []
         self._responses = iter(responses)
 
@@ -48,7 +50,11 @@ def test_the_node_chooses_the_model_unless_the_call_names_one(
     assert node.ask(named) == "Lisbon"
 
     [(body, headers)] = node.requests
-    assert (body["model"], headers, node.bill.model) == (sent, {"x-ampmesh-checked": mode}, billed)
+    assert (body["model"], headers, node.bill.model) == (
+        sent,
+        {"x-ampmesh-agent": "writer", "x-ampmesh-checked": mode},
+        billed,
+    )
 
 
 @pytest.mark.parametrize(("headers", "used"), [(BILLED, {"tokens": 7, "cost": 0.5}), ({}, {"tokens": 4})])
