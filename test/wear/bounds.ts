@@ -18,6 +18,7 @@ const nodeCaches = {
   'node/observability/work-metrics.ts': 2 * 10_000 + 2 * 200,
   // 500 skills with 25 entries each, and the questions of votes.
   'node/observability/work-history.ts': 500 * 27 + 100,
+  'node/observability/work-history.ts questions': 100,
   'node/runtime/core/attachment-cache.ts bySignature': 20_000,
   'node/runtime/discovery/absent-agents.ts holding': discoveryLimits.recordsPerNodeMax,
   'node/runtime/delivery/vote-only.ts voteOnlySpaces': 64,
@@ -29,6 +30,8 @@ const nodeCaches = {
   'node/runtime/reputation/task-kinds.ts kindVectors': 2_000,
   'node/runtime/spaces/space-service.ts declined': 100_000,
   'node/runtime/spaces/space-service.ts opened': 512,
+  'node/runtime/tokens/payers.ts signed': 4_096,
+  'node/runtime/tokens/payers.ts verified': 4_096,
   'protocol/delivery/recent-deliveries.ts byId': 20_000,
   // These two hold for each skill or queue.
   'protocol/work/worker-health.ts recent': 16,
@@ -139,6 +142,8 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   [/^series ampmesh_calls_total$/, 8],
   // One counter for each reason to ignore an input. A `CompactMap` shows its entries only from the ninth.
   [/^node\/runtime\/core\/peer-core.ts ignoredCounts$/, 16],
+  // A node's timers become visible as a map once it has had more than 32 at a time.
+  [/^node\/runtime\/core\/timers.ts named$/, 32],
   // Entries for each day or hour with requests, which stay for two months in memory and for three on disk.
   [/^node\/model-sharing\/ledger.ts totals$|^rows of access-log-1$/, 20],
   // The library refuses a cache without a limit.
