@@ -147,6 +147,8 @@ def test_assigning_a_handler_is_an_error() -> None:
 class RefusingNode:
     def __init__(self, status: int, error: dict[str, str]) -> None:
         self._response = Response(status, {"retry-after": "7"}, json.dumps({"error": error}).encode())
+        self.node = self
+        self.name = "writer"
 
     def fetch(self, *_: str) -> str:
         return json.dumps([{"name": "small"}])
