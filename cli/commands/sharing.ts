@@ -4,7 +4,6 @@ import type { Command } from 'commander';
 import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
 import { readView } from '../../node/local/node-client.ts';
-import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { describeLeft } from '../../protocol/models/model-budgets.ts';
 import { rankChatModels, type SharedModel } from '../../protocol/models/shared-models.ts';

@@ -11,7 +11,8 @@ import { command, json, note, print } from '../screen.ts';
 import { checkOutFile, followBatch, writeResults } from './follow-batch.ts';
 import { readInputFile, toInputs } from './read-inputs.ts';
 
-type Worded = 'name' | 'budget' | 'concurrency' | 'out' | 'cron' | 'timezone' | 'column' | 'keep' | 'encoding';
+type Worded =
+  'name' | 'budget' | 'concurrency' | 'out' | 'cron' | 'timezone' | 'column' | 'keep' | 'encoding';
 
 export interface BatchFlags
   extends PersonFlags,
@@ -47,7 +48,11 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
       if (run.kind !== 'batch') return print(flags.json === true ? json(run) : `${id} ${run.note}`);
       if (flags.name !== undefined && run.startedAt < beganAt)
         note(`The batch ${id} exists already, so nothing new was started.`);
-      if (run.state !== 'done' && init.budget !== undefined && !isDeepStrictEqual(init.budget, run.batch.budget))
+      if (
+        run.state !== 'done' &&
+        init.budget !== undefined &&
+        !isDeepStrictEqual(init.budget, run.batch.budget)
+      )
         note(
           `It keeps its budget (${describeAmounts(run.batch.budget) || 'none'}). To change that:`,
           command('ampmesh', 'run', 'retry', id, '--budget', flags.budget!),

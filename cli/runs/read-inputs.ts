@@ -90,7 +90,8 @@ function readLines(
 ): ReadInputs {
   const nameInput = (at: number) => `Line ${lines[at]!.number} of ${path}`;
   const schema = skill.schemas.input;
-  const isJson = schema !== undefined || /\.(jsonl|ndjson)$/i.test(path) || (key ?? column ?? keep) !== undefined;
+  const isJson =
+    schema !== undefined || /\.(jsonl|ndjson)$/i.test(path) || (key ?? column ?? keep) !== undefined;
   if (!isJson) return { inputs: lines.map(({ text }) => text), keys: undefined, nameInput, notes: [] };
 
   const values = lines.map(({ text }, at) => {
@@ -214,7 +215,9 @@ function readKept(keep: string | undefined, count: number, readColumn: (name: st
   if (keep === undefined) return undefined;
 
   const columns = keep.split(',').map((name) => [name.trim(), readColumn(name.trim())] as const);
-  return Array.from({ length: count }, (_, at) => Object.fromEntries(columns.map(([name, cells]) => [name, cells[at]!])));
+  return Array.from({ length: count }, (_, at) =>
+    Object.fromEntries(columns.map(([name, cells]) => [name, cells[at]!])),
+  );
 }
 
 /** A cell that has none of the types stays a text, so that the check of the input names it. */
@@ -266,5 +269,7 @@ const simplify = (name: string) =>
 function describeUnused({ name }: Skill, kind: string, unused: readonly string[]): readonly string[] {
   return unused.length === 0
     ? []
-    : [`${name} does not take these ${kind}, so they are left out: ${unused.slice(0, 20).join(', ')}. To have one in the results, name it with --keep.`];
+    : [
+        `${name} does not take these ${kind}, so they are left out: ${unused.slice(0, 20).join(', ')}. To have one in the results, name it with --keep.`,
+      ];
 }

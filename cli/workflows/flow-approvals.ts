@@ -52,7 +52,8 @@ export async function listFlowApprovals(
     });
   }).catch((error: unknown) => {
     // A token that may only approve has no runs, and neither has a serve-only machine.
-    if (!(error instanceof AmpError && ['AMP-1202', 'AMP-1212', 'AMP-1222'].includes(error.code))) throw error;
+    if (!(error instanceof AmpError && ['AMP-1202', 'AMP-1212', 'AMP-1222'].includes(error.code)))
+      throw error;
   });
   return listed.sort((a, b) => a.at - b.at);
 }

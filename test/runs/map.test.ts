@@ -1,6 +1,7 @@
 /** `self.map` in a handler, and the histories that durable calls leave. Time is virtual. */
 import { expect, onTestFinished, test } from 'vitest';
 import * as z from 'zod';
+import type { SkillHandler } from '../../client/define/index.ts';
 import {
   createAgentKey,
   defineAgent,
@@ -9,7 +10,6 @@ import {
   type RunningAgent,
   startAgents,
 } from '../../client.ts';
-import type { SkillHandler } from '../../client/define/index.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { inFlowWorld, pass } from '../workflows/flow-world.ts';

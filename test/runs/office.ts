@@ -61,10 +61,13 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
   const limit = { endsAt: 0, usedCount: 0, refusedCount: 0 };
   const server = createServer((request, response) => {
     if (Date.now() >= limit.endsAt) Object.assign(limit, { endsAt: Date.now() + 1_000, usedCount: 0 });
-    if (request.method !== 'POST' || ++limit.usedCount <= callsPerSecond) return provider.serve(request, response);
+    if (request.method !== 'POST' || ++limit.usedCount <= callsPerSecond)
+      return provider.serve(request, response);
 
     limit.refusedCount += 1;
-    return response.writeHead(429, { 'retry-after': '1' }).end('{"error": {"message": "Rate limit reached"}}');
+    return response
+      .writeHead(429, { 'retry-after': '1' })
+      .end('{"error": {"message": "Rate limit reached"}}');
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;

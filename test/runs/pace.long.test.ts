@@ -18,5 +18,7 @@ test('no input of a batch fails at a provider that limits the rate', { timeout: 
   expect(code, stderr).toBe(0);
   expect(readLines(stdout).filter(({ state }) => state === 'done')).toHaveLength(count);
   expect(office.provider.calls).toHaveLength(count);
-  console.log(`${ratio.toFixed(3)} times the floor, with ${office.limit.refusedCount / count} refusals for each answer`);
+  console.log(
+    `${ratio.toFixed(3)} times the floor, with ${office.limit.refusedCount / count} refusals for each answer`,
+  );
 });

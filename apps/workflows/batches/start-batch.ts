@@ -144,7 +144,8 @@ async function writeInputs(
   if (keys !== undefined && skill.state === undefined)
     refuse(`The skill ${skill.name} has no state, so it takes no key.`);
   if (keys !== undefined && keys.length !== inputs.length) refuse('`keys` must have one key for each input.');
-  if (kept !== undefined && kept.length !== inputs.length) refuse('`kept` must have one item for each input.');
+  if (kept !== undefined && kept.length !== inputs.length)
+    refuse('`kept` must have one item for each input.');
 
   const findProblem = openInputCheck(skill.schemas.input);
   const problems: string[] = [];
@@ -155,7 +156,8 @@ async function writeInputs(
     const { value: input } = await encodeValue(nameInput(at), given);
     const key = keys?.[at];
     const problem = findProblem(input);
-    if (problem !== undefined) problems.push(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
+    if (problem !== undefined)
+      problems.push(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
     if (problems.length === problemsMax) break;
     if (
       key !== undefined &&
