@@ -29,7 +29,8 @@ async function openProject() {
     return plan;
   };
   const survey = { callRoll: async () => [], watch: { list: () => [] } };
-  const deployer = partial<Deployer>({ agent: { blobs: { put: async () => ({}) } }, key, survey, change });
+  const agent = { blobs: { put: async () => ({}) }, discover: async () => [], listAgents: async () => [] };
+  const deployer = partial<Deployer>({ agent, key, survey, change });
 
   return async (graph: string) => {
     const flags = { env: [], environment: 'staging', graph, json: true };

@@ -45,7 +45,8 @@ test('a bundle with a secret of an earlier version is refused before it is uploa
     return plan;
   };
   const survey = { callRoll: async () => [], watch: { list: () => [] } };
-  const deployer = { agent: { blobs: { put } }, key, survey, change } as unknown as Deployer;
+  const agent = { blobs: { put }, discover: async () => [], listAgents: async () => [] };
+  const deployer = { agent, key, survey, change } as unknown as Deployer;
   await (await prepareDeployment([folder], { env: [], envFile: join(folder, '.env') }))(deployer);
   writeFiles(folder, { 'notes.txt': secret });
   await expect((await prepareDeployment([folder], { env: [] }))(deployer)).rejects.toMatchObject({
