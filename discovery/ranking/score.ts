@@ -1,4 +1,4 @@
-/** One relevance scale for all folders and claims, with or without an embedding model. Calibrated with `bench documents`. */
+/** One relevance scale for all folders and claims, with or without an embedding model. */
 import { multilingualSpace } from '../embed/index.ts';
 
 /** Combines the share of the query's words that a passage has with the cosine of their embeddings, if there are any. */

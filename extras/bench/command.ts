@@ -28,8 +28,8 @@ export function addCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
-  ampmesh bench calls              a table
-  ampmesh bench calls --json       one line of JSON, last; exit code 99 when a goal is missed
+  ampmesh bench teams              a table
+  ampmesh bench teams --json       one line of JSON, last; exit code 99 when a goal is missed
 `,
     )
     .addHelpText(
@@ -38,12 +38,12 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled test data for the benchmarks "discovery", "documents", "memory" and "recorded", with Restate installed for "calls", or with Temporal\'s SDK installed for "batches"',
+      'folder with labelled data for the benchmarks "discovery" and "recorded", with files for "masking", or with Temporal\'s SDK installed for "batches"',
     )
     .addOption(
       new Option(
         '--size <size>',
-        'size of the workload. "tiny" only checks that the benchmark works. "large" adds the slow test cases',
+        'size of the workload. "tiny" only checks that the benchmark works',
       )
         .choices(benchSizes)
         .default('normal'),
@@ -53,16 +53,12 @@ export function addCommand(program: Command): void {
       'file with example requests that describe each agent in the benchmark "discovery" (default: examples.jsonl in the --data folder)',
     )
     .option(
-      '--agent <file>',
-      'agent file that each owner of documents runs in the benchmark "documents". With this flag, the benchmark measures the answers of `ampmesh ask` instead of searches',
-    )
-    .option(
       '--release <folder>',
-      'clone or installed package of another release, which the benchmarks "calls", "footprint" and "links" measure in the same run',
+      'clone or installed package of another release, which the benchmark "teams" measures in the same run',
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "links", "operations", "recorded" and "stepped" to run, separated by commas (default: all, and for "links" the parts "busy" and "file"). For "calls", "steps" measures durable steps instead',
+      'parts of the benchmarks "operations", "recorded" and "stepped" to run, separated by commas (default: all)',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);

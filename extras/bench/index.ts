@@ -1,27 +1,25 @@
 /**
  * Every benchmark by name: loaded when asked for, so that one that needs much does not slow down the others.
  *
- *     const report = await benches.calls.run({});
+ *     const report = await benches.teams.run({});
  */
 import type { BenchReport } from './report.ts';
 
-/** `tiny` only shows that a benchmark runs. `large` adds the slow cases of `queue` and `memory`. */
-export const benchSizes = ['tiny', 'normal', 'large'] as const;
+/** `tiny` only shows that a benchmark runs. */
+export const benchSizes = ['tiny', 'normal'] as const;
 export type BenchSize = (typeof benchSizes)[number];
 
 /** The flags of `ampmesh bench`. Each benchmark reads those that apply to it. */
 export interface BenchFlags {
   /** @default 'normal' */
   readonly size?: BenchSize | undefined;
-  /** A folder with labelled data, for `discovery` and `documents`. */
+  /** A folder with labelled data, for `discovery`, `masking` and `recorded`, or with Temporal's SDK for `batches`. */
   readonly data?: string | undefined;
   /** Example requests for `discovery`: a file, or `examples.jsonl` in the data folder. */
   readonly examples?: string | true | undefined;
-  /** An agent file whose LLM answers the questions, for `documents`. */
-  readonly agent?: string | undefined;
-  /** The folder of another release to compare with, for `calls`, `footprint` and `links`. */
+  /** The folder of another release to compare with, for `teams`. */
   readonly release?: string | undefined;
-  /** The parts of `links`, `recorded` or `stepped` to run, separated by commas. */
+  /** The parts of `operations`, `recorded` or `stepped` to run, separated by commas. */
   readonly part?: string | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
@@ -39,15 +37,6 @@ function ifTiny<Options>({ size }: BenchFlags, options: Options): Partial<Option
 }
 
 export const benches: Readonly<Record<string, Bench>> = {
-  calls: {
-    about:
-      'CPU time, latency and rate of calls across two nodes, against another release, AutoGen, NATS and libp2p',
-    run: async (flags) =>
-      (await import('./calls/calls.ts')).runCallsBench({
-        ...flags,
-        ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
-      }),
-  },
   teams: {
     about:
       'CPU time and bytes of a vote and a coalition on four nodes, against plain calls and another release',
@@ -65,7 +54,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   batches: {
     about: 'CPU time, stored bytes and memory for each input of a batch, against a plain queue and Temporal',
     run: async (flags) =>
-      (await import('./calls/batches.ts')).runBatchesBench({
+      (await import('./batches/batches.ts')).runBatchesBench({
         ...flags,
         ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
       }),
@@ -86,60 +75,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { megabytes: 1 }),
       }),
   },
-  links: {
-    about:
-      'calls and files on a slow line, against HTTP and another release; with --part, idle traffic and 1,000 simulated nodes',
-    run: async (flags) => (await import('./links/index.ts')).runLinksBench(flags),
-  },
-  footprint: {
-    about: 'memory and CPU time of a host with 20 logs, against another release and node-exporter',
-    run: async (flags) =>
-      (await import('./hosts/footprint.ts')).runFootprintBench({
-        ...flags,
-        ...ifTiny(flags, { logCount: 2, settleMs: 15_000 }),
-      }),
-  },
-  queue: {
-    about:
-      'a queue on one node against BullMQ, and on NATS against a plain work queue; scaling to four nodes',
-    run: async (flags) =>
-      (await import('./queue.ts')).runQueueBench({
-        progress: flags.progress,
-        ...ifTiny(flags, { taskShare: 0.01, roundCount: 1 }),
-        ...(flags.size === 'large' && { backlogCount: 5_000_000 }),
-      }),
-  },
   discovery: {
     about: 'quality of semantic agent search, against BM25',
     run: async ({ data, progress, examples }) =>
       (await import('./discovery/discovery-layers.ts')).runLayersBench(data, progress, examples),
   },
-  documents: {
-    about: 'federated search over eight owners on three nodes, against one central index',
-    run: async (flags) =>
-      flags.data !== undefined && flags.agent !== undefined
-        ? (await import('./documents/answers.ts')).runAnswersBench(flags.data, flags.agent, flags.progress)
-        : (await import('./documents/federated-search.ts')).runDocumentsBench({
-            ...flags,
-            ...ifTiny(flags, { questionCount: 8 }),
-          }),
-  },
-  citations: {
-    about: 'planted faults that the check of an answer finds, and correct answers that it warns of',
-    run: async (flags) =>
-      (await import('./documents/citations.ts')).runCitationsBench(flags.data, flags.progress),
-  },
   'discovery-dht': {
     about: 'DHT discovery in meshes of growing size, with malicious peers',
     run: async (flags) => (await import('./discovery/discovery-dht.ts')).runDhtBench(ifTiny(flags, tinyDht)),
-  },
-  'discovery-words': {
-    about: 'DHT discovery with the built-in embedder',
-    run: async (flags) =>
-      (await import('./discovery/discovery-dht.ts')).runDhtBench({
-        layers: 'words',
-        ...ifTiny(flags, tinyDht),
-      }),
   },
   'discovery-model': {
     about: 'DHT discovery with the embedding model on each of 200 nodes',
@@ -159,18 +102,6 @@ export const benches: Readonly<Record<string, Bench>> = {
     run: async (flags) =>
       (await import('./reputation.ts')).runReputationBench(ifTiny(flags, { runCount: 1, roundCount: 4 })),
   },
-  memory: {
-    about:
-      'start, memory and queries with 100,000 claims, or a million with --size large; with --data, recall against shared folders',
-    run: async ({ data, size = 'normal', progress }) =>
-      data === undefined
-        ? (await import('./graph/large-graphs.ts')).runLargeGraphsBench({
-            progress,
-            counts: { tiny: [50, 100], normal: [10_000, 100_000], large: [10_000, 100_000, 1_000_000] }[size],
-            ...ifTiny({ size }, { roundCount: 1 }),
-          })
-        : (await import('./graph/claim-recall.ts')).runRecallBench(data, progress),
-  },
   checks: {
     about: 'how often a checked pool of recorded LLMs is right, and at what cost, against its best member',
     run: async (flags) =>
@@ -186,13 +117,6 @@ export const benches: Readonly<Record<string, Bench>> = {
   recorded: {
     about: 'selection and votes on the recorded replies of real LLMs in --data, against the best member',
     run: async (flags) => (await import('./recorded/recorded.ts')).runRecordedBench(flags),
-  },
-  consensus: {
-    about: 'BFT decisions per second, against the cost of their signatures alone',
-    run: async (flags) =>
-      (await import('./consensus.ts')).runConsensusBench(
-        ifTiny(flags, { sizes: [4], pairCount: 1, halfMs: 20 }),
-      ),
   },
   stepped: {
     about: 'the stepped mode of the simulator, against Mesa',

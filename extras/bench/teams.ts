@@ -11,8 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { medianOf } from '../../analysis/statistics.ts';
 import type { RunningAgent } from '../../client.ts';
 import { type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
-import type { Endings } from './calls/parties.ts';
-import { listReleases, type Release } from './lookup-mesh.ts';
+import type { Endings } from './parties.ts';
+import { listReleases, type Release } from './releases.ts';
 import { atMost, type BenchReport, describeMachine, readCpuMs, round } from './report.ts';
 
 export interface TeamsBenchInit {

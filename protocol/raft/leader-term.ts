@@ -41,7 +41,7 @@ const stalledMergeTicks = 150;
 
 /**
  * After a commit, the next entry waits this long for the clients that were just answered to ask again. Otherwise they
- * split into small groups, each with its own entry and fsyncs. Measured with `bench queue`: 8 ms gains little more.
+ * split into small groups, each with its own entry and fsyncs. With empty tasks, 8 ms gained little more.
  */
 const gatherMs = 3;
 /** A commit on a LAN takes 1 to 3 ms. A longer wait usually means that a follower is busy applying entries. */

@@ -1,6 +1,6 @@
 /**
  * What libp2p costs on top of the links: headers, handshakes, keep-alive traffic, relays for hidden nodes, and the limit on
- * connections. The sizes come from real nodes; `ampmesh bench links` compares the two.
+ * connections. The sizes come from real nodes.
  */
 import {
   CallPartners,

@@ -1,4 +1,4 @@
-/** Two real nodes at the ends of a slow, distant line. `ampmesh bench links` measures the times. */
+/** Two real nodes at the ends of a slow, distant line. */
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { ask, collectOffers, serveModel } from '../../client.ts';

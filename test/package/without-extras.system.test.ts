@@ -63,7 +63,7 @@ test('a user’s own simulation works', async () => {
   );
 });
 
-test.each(['demo --once', 'bench calls', 'sim list', 'sim run votes-correlated', 'sim replicate --all'])(
+test.each(['demo --once', 'bench teams', 'sim list', 'sim run votes-correlated', 'sim replicate --all'])(
   '`%s` reports the missing folder',
   async (line) => {
     await expect(run(command, ...line.split(' '))).rejects.toMatchObject({

@@ -320,5 +320,5 @@ export function describeContext(passage: Omit<Excerpt, 'text'>): string {
 
 /** Added when the query names a passage's title. A question about two subjects otherwise matches each only by half. */
 export const titleBonus = 0.15;
-/** A passage with this score probably answers the query, or a part of it. Chosen with `bench documents`. */
+/** A passage with this score probably answers the query, or a part of it. */
 export const goodScore = 0.48;

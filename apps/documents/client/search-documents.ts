@@ -89,7 +89,7 @@ export interface SearchResult {
   readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
 }
 
-// The thresholds were chosen with `bench documents` on XQuAD and HotpotQA.
+// The thresholds were chosen on XQuAD and HotpotQA.
 /** An owner is asked at once if its summary is so similar to the query, or nearly as similar as the best one. */
 const promising = { similarity: 0.28, shareOfBest: 0.8 };
 const firstRoundMax = 8;

@@ -13,7 +13,7 @@ import { findNatsVersion, spawnNats } from '../../../node/local/spawn-nats.ts';
 import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { type Endings, measureRound, type Way as Side, startParty } from '../calls/parties.ts';
+import { type Endings, measureRound, type Way as Side, startParty } from '../parties.ts';
 import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
 import type { Order, PartyInit, Way } from './orders.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../../client/connection/index.ts';
 import { withCountedMesh } from '../../../test/crowds/count-bytes.ts';
-import { createCrowd } from '../../bench/crowd/steps.ts';
+import { createCrowd } from './steps.ts';
 
 function countPerAgent(count: number) {
   const { agents, steps } = createCrowd(count);

@@ -21,7 +21,7 @@ import { dropWords } from './words.ts';
 
 /** The best passages that say how a second search can continue from them. */
 const leadsMax = 3;
-// The weights in this folder were chosen on the tuning questions of `bench documents` and of Docugami's quarterly reports.
+// The weights in this folder were chosen on questions of MuSiQue, and of Docugami's quarterly reports.
 /** In a chosen document, the factor makes up for the matching words that were taken out of the query. */
 const chosen = { factor: 1.15, headingBonus: 0.1 };
 const samePageFactor = 0.85;

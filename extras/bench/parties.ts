@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { medianOf } from '../../../analysis/statistics.ts';
-import { AmpError } from '../../../protocol/errors.ts';
-import { readCpuMs } from '../report.ts';
+import { medianOf } from '../../analysis/statistics.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { readCpuMs } from './report.ts';
 
 export interface Party {
   readonly pid: number;
