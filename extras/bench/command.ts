@@ -13,7 +13,6 @@ interface Flags {
   readonly json?: boolean;
   readonly size: BenchSize;
   readonly data?: string;
-  readonly agent?: string;
   readonly release?: string;
   readonly part?: string;
   readonly examples?: string | true;
@@ -73,7 +72,6 @@ async function runBench(name: string, flags: Flags): Promise<void> {
   const given: BenchFlags = {
     size: flags.size,
     data: flags.data,
-    agent: flags.agent,
     release: flags.release,
     part: flags.part,
     examples: flags.examples,

@@ -6,7 +6,7 @@
 import type { BenchReport } from './report.ts';
 
 /** `tiny` only shows that a benchmark runs. */
-export const benchSizes = ['tiny', 'normal'] as const;
+export const benchSizes = ['tiny', 'normal', 'large'] as const;
 export type BenchSize = (typeof benchSizes)[number];
 
 /** The flags of `ampmesh bench`. Each benchmark reads those that apply to it. */

@@ -1,4 +1,4 @@
-/** When a note matches clearly enough for a hint. The thresholds were chosen on `test/data/team-memory`. */
+/** When a note matches clearly enough for a hint. The thresholds were chosen on duplicate bug reports of GitBugs. */
 import { countTerms } from '../../../apps/documents/host/search/count-terms.ts';
 
 /** Among many notes, some note always scores well. So the best must lead the second by this much. */
