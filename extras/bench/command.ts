@@ -40,10 +40,7 @@ export function addCommand(program: Command): void {
       'folder with labelled data for the benchmarks "discovery" and "recorded", with files for "masking", or with Temporal\'s SDK installed for "batches"',
     )
     .addOption(
-      new Option(
-        '--size <size>',
-        'size of the workload. "tiny" only checks that the benchmark works',
-      )
+      new Option('--size <size>', 'size of the workload. "tiny" only checks that the benchmark works')
         .choices(benchSizes)
         .default('normal'),
     )

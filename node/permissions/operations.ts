@@ -217,7 +217,6 @@ export const topics = {
   graph: member,
   document: member,
 } as const satisfies Record<string, Rule>;
-export type TopicKind = keyof typeof topics;
 
 type Named<Prefix extends string, Rules> = {
   readonly [Name in keyof Rules & string as `${Prefix} ${Name}`]: Rule;

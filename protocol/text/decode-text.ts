@@ -40,7 +40,8 @@ export function decodeText(bytes: Uint8Array, stated?: string): Decoded | null {
   if (encoding.startsWith('utf-16')) {
     // The detector takes much binary data with zeros for UTF-16 without a byte order mark.
     const text = iconv.decode(bytes, encoding);
-    return bytes[0]! < 0xfe && mayBeBinary.test(text) ? null : { text, encoding, notes: [] };
+    const isText = bytes[0]! >= 0xfe || (/\s/.test(text) && !mayBeBinary.test(text));
+    return isText ? { text, encoding, notes: [] } : null;
   }
   if (asUtf8 !== undefined) return asUtf8;
 

@@ -106,7 +106,6 @@ const planSchema = z.object({
 export type Guards = z.infer<typeof guardsSchema>;
 export type Release = z.infer<typeof releaseSchema>;
 export type Deployment = z.infer<typeof deploymentSchema>;
-export type PlanPass = z.infer<typeof passSchema>;
 export type Plan = z.infer<typeof planSchema>;
 
 export interface PlanTerms {

@@ -12,8 +12,6 @@ const matchedFilesMax = 20_000;
 const appended =
   /(?<=[^/]\.[^/]+)(?:[._-]\d[\d_T-]*|\.(?:gz|xz|zst|bz2|lz4|zip|tgz|tar|old|bak|orig|save|tmp)|~)$/i;
 
-export type OpenExclusions = ReturnType<typeof openExclusions>;
-
 export function openExclusions({ folder, patterns, matched: stored }: Exclusions) {
   const rules = compilePatterns(patterns);
   // A pattern such as `*.draft` describes a state, which a rename is meant to end.

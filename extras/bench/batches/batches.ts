@@ -9,9 +9,9 @@ import { fileURLToPath } from 'node:url';
 import { medianOf } from '../../../analysis/statistics.ts';
 import { findFreePorts } from '../../../node/local/spawn-nats.ts';
 import { spawnNode } from '../../../node/local/spawn-node.ts';
+import { type Endings, measureRound, requireLoopbackOnly, startParty, type Way } from '../parties.ts';
 import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
 import type { BatchesPartyInit } from './batches-party.ts';
-import { type Endings, measureRound, requireLoopbackOnly, startParty, type Way } from '../parties.ts';
 
 export interface BatchesBenchInit {
   /** A folder in which Temporal's packages `client`, `worker` and `workflow` are installed. `temporal` must be on the PATH. */

@@ -38,7 +38,6 @@ const contentSchema = z.discriminatedUnion('type', [
   }),
   z.object({ type: z.literal('gap'), question: textSchema }),
 ]);
-export type NoteContent = z.infer<typeof contentSchema>;
 
 /** A finding has no author, because nobody chose to publish it. */
 export const noteSchema = contentSchema.and(
