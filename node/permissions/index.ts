@@ -38,7 +38,6 @@ export {
   queries,
   type Route,
   routes,
-  type TopicKind,
   topics,
 } from './operations.ts';
 export {
