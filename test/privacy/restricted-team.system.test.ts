@@ -375,6 +375,7 @@ describe('with the team’s LLM', () => {
     const refund = defineSkill({
       name: 'refund',
       description: 'Refunds an order whose checkout keeps failing',
+      readOnly: true,
     });
     const [agent] = await startAgents(
       [
@@ -402,6 +403,8 @@ describe('with the team’s LLM', () => {
     await answer(asDana, { query: 'Summarise the file', files: [file], audience: ['ops'] });
     const route = `GET /blobs/${file.sha256}`;
     expect(await http(server)(route)).toBe('zqattached');
+    // A personal machine gets a question's file only with work that has it.
+    await asDana.queue('inbox').add('Read it', { files: [file] });
     expect(await http(bob)(route)).toContain('AMP-1334');
 
     await upload();
