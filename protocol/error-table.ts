@@ -1,5 +1,5 @@
 /**
- * Every error code with its short name and the advice that ends its message. `docs/reference/protocol.md` is generated from it.
+ * Every error code with its short name and the advice that ends its message. `docs/reference/errors.md` is generated from it.
  *
  * Ranges: 10xx messages, 11xx identity and signatures, 12xx the agent socket, 13xx storage and delivery,
  * 14xx spaces, threads and jobs, 15xx configuration and command line, 16xx discovery, 17xx knowledge graph,

@@ -28,8 +28,8 @@ test('each guard that the privacy tests remove is in the code', () => {
   expect(Object.values(guards).filter(([file, code]) => !read(file).includes(code))).toEqual([]);
 });
 
-test('each long file belongs to a group with a duration in CONTRIBUTING.md, and each filter selects a file', () => {
-  const [, table] = /### Long tests(.*?)\n## /s.exec(read('CONTRIBUTING.md'))!;
+test('each long file belongs to a group with a duration in test/README.md, and each filter selects a file', () => {
+  const [, table] = /## Long tests(.*)/s.exec(read('test/README.md'))!;
   const filters = [...table!.matchAll(/^\| `([^|]+)` \| \d+ \|/gm)].flatMap(([, cell]) =>
     cell!.split('`, `'),
   );

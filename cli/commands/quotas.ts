@@ -9,7 +9,7 @@ export function addQuotasCommand(program: Command): void {
     .summary('list the clients that have exceeded a quota since the node started')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh quotas      sorted by number of refusals; docs/reference/quotas.md lists the quotas\n',
+      'Examples:\n  ampmesh quotas      sorted by number of refusals; docs/reference/limits.md#quotas lists the quotas\n',
     )
     .action(list);
 }

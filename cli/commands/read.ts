@@ -21,7 +21,7 @@ export function addReadCommand(program: Command): void {
     .summary('print the passages that the mesh sees in a file; needs no node')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh read contract.pdf       exits with 1 if text was not read; see docs/reference/file-formats.md\n',
+      'Examples:\n  ampmesh read contract.pdf       exits with 1 if text was not read; see docs/reference/sources.md#file-formats\n',
     )
     .addOption(createConvertOption())
     .option('--hidden', 'also print hidden content. A shared folder skips it, but an attachment includes it')

@@ -1,6 +1,6 @@
 /**
  * A direct job has no space while it runs. Its requester calls the members that it needs, holds the entries, and passes
- * them on. `docs/reference/protocol.md` specifies the three calls.
+ * them on. `README.md` specifies the three calls.
  */
 
 import * as z from 'zod';

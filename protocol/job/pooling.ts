@@ -1,4 +1,4 @@
-/** The two calls with which a requester pools what agents know. `docs/reference/protocol.md` specifies them. */
+/** The two calls with which a requester pools what agents know. `README.md` specifies them. */
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
 import { factsMax, pooledFactSchema, spendingSchema } from './messages.ts';

@@ -1,4 +1,4 @@
-/** The items of the query `machines`. `docs/reference/machines.md` specifies them. */
+/** The items of the query `machines`. `README.md` specifies them. */
 import type { Did } from '../brand.ts';
 import { AmpError } from '../errors.ts';
 

@@ -1,4 +1,4 @@
-/** The operations that a source announces, beyond the three of `contract.ts`. `docs/reference/sources.md` specifies them. */
+/** The operations that a source announces, beyond the three of `contract.ts`. `apps/sources/README.md` specifies them. */
 import * as z from 'zod';
 import { recordCharsMax, recordSchema } from './contract.ts';
 import { coverageSchema, windowShape } from './coverage.ts';

@@ -23,7 +23,7 @@ const descriptions: Descriptions = {
   'knowledge.unmask': 'Fields that are not masked as credentials, each as `name` or `table.column`.',
   'knowledge.keepLogDays': 'How long the access log is kept. The default is 90.',
   'knowledge.converters':
-    'Commands by file extension that read those files. See [converters](file-formats.md#converters).',
+    'Commands by file extension that read those files. See [converters](sources.md#converters).',
   'knowledge.summary': "What the agent publishes about the folder's topics (see below the table).",
   'knowledge.embeddings':
     'An OpenAI-compatible server that computes the embeddings, instead of a local model. It receives every passage and query.',

@@ -1,6 +1,7 @@
 /** Generates `docs/reference/` from the command tree, the settings table and the file schemas. */
 import { renderAgentFilePage } from './agent-file-page.ts';
 import { renderCliPage, renderSettingsPage } from './cli-page.ts';
+import { renderErrorsPage } from './errors-page.ts';
 import { renderHttpPage } from './http-page.ts';
 import { renderThinPage } from './thin-page.ts';
 import { renderWorkflowFilePage } from './workflow-file-page.ts';
@@ -12,6 +13,7 @@ export async function renderReference(): Promise<Readonly<Record<string, string>
   return {
     'agent-file.md': renderAgentFilePage(),
     'cli.md': await renderCliPage(),
+    'errors.md': renderErrorsPage(),
     'http-api.md': renderHttpPage(),
     'settings.md': renderSettingsPage(),
     'thin.md': renderThinPage(),

@@ -1,14 +1,12 @@
-/** Generates the Markdown for each message type and error in `docs/reference/protocol.md` from their definitions in the code. */
-import { type ErrorCode, errorTable } from '../../protocol/errors.ts';
+/** Generates the Markdown for each message type in `docs/reference/protocol.md` from its definition in the code. */
 import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-types/index.ts';
-import { errorCauses } from './error-causes.ts';
 import { renderJobTables } from './job-tables.ts';
 
 type Type = keyof typeof messageTypes;
 
 /** The generated sections of `docs/reference/protocol.md`, by marker name. */
 export function renderPageParts(): ReadonlyMap<string, string> {
-  return new Map([['messages', renderMessages()], ...renderJobTables(), ['errors', renderErrors()]]);
+  return new Map([['messages', renderMessages()], ...renderJobTables()]);
 }
 
 /** Replaces the generated sections of a document, between `<!-- name -->` and `<!-- /name -->`. */
@@ -33,13 +31,4 @@ function renderType(type: Type): string {
   const more = Object.keys(body).filter((field) => !(field in example) && field !== 'terms');
   const fields = more.length === 0 ? '' : ` More fields: ${more.map((field) => `\`${field}\``).join(', ')}.`;
   return `#### ${type}\n\n\`\`\`json\n${JSON.stringify(example)}\n\`\`\`\n\n${effect}${fields}\n`;
-}
-
-function renderErrors(): string {
-  const rows = (Object.keys(errorTable) as ErrorCode[]).map((code) => {
-    const { name, todo } = errorTable[code];
-    const cells = [code, `\`${name}\``, errorCauses[code], todo];
-    return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  });
-  return `| Code | Name | Cause | What to do |\n|---|---|---|---|\n${rows.join('\n')}\n`;
 }

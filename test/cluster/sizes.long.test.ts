@@ -1,4 +1,4 @@
-/** The table "by size" of docs/reference/resources.md: one node as it is published, given more and more. In the long tier. */
+/** The table under "Memory" in docs/reference/limits.md: one node as it is published, given more and more. In the long tier. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Agent, openMemory } from '../../client.ts';

@@ -1,4 +1,4 @@
-/** What may be larger after 4N life cycles than after N. `docs/reference/resources.md` describes the larger ones. */
+/** What may be larger after 4N life cycles than after N. */
 import { discoveryLimits } from '../../discovery/limits.ts';
 import { callLimits } from '../../protocol/calls/index.ts';
 

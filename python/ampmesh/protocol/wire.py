@@ -33,7 +33,7 @@ NAMED_TAG = "amp/named"
 
 
 class AmpError(Exception):
-    """Match on `code`, such as "AMP-1202"; docs/reference/protocol.md lists them."""
+    """Match on `code`, such as "AMP-1202"; docs/reference/errors.md lists them."""
 
     def __init__(self, code: str, message: str, facts: Message | None = None) -> None:
         message = "".join(char if char.isprintable() else " " for char in message)

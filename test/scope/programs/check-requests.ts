@@ -1,4 +1,4 @@
-/** No job's work has another job's user or listener. Its own arrive wherever docs/reference/requests.md says so. */
+/** No job's work has another job's user or listener. Its own arrive wherever docs/reference/user-requests.md says so. */
 import { type Action, chainOf, type History, jobOf, pathOf } from './history.ts';
 
 export function checkRequests(history: History): void {

@@ -1,4 +1,4 @@
-/** The causes in the error table of `docs/reference/protocol.md`. Only the manual uses them. */
+/** The causes in `docs/reference/errors.md`. Only the manual uses them. */
 import type { ErrorCode } from '../../protocol/errors.ts';
 
 /** Says when each error occurs. A new code does not compile without an entry. */
