@@ -1,6 +1,7 @@
 /** Votes without a space, and the cases that need one. */
 import { expect, test } from 'vitest';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
+import { ballotBucket } from '../../protocol/decisions/index.ts';
 import { pause } from '../liveness/scene.ts';
 import { type Committee, inCommittee, roundTripMs } from './committee.ts';
 
@@ -122,6 +123,19 @@ test.for(['majority', 'byzantine'] as const)('a restart keeps the certificate of
     expect(world.places[0]!.peer!.decisions.list()).toMatchObject([{ certificate }]);
   }),
 );
+
+test('a counted ballot is stored only in the outcome, and is still listed after a restart', () =>
+  inCommittee(allYes, {}, async ({ vote, crash, world, peers }) => {
+    await vote();
+    await pause(1_000);
+    const { decision } = peers[1]!.decisions.list()[0]!;
+    const voters = peers[1]!.decisions.listVoters(decision);
+
+    expect(world.places.flatMap(({ store }) => store!.scan(ballotBucket, '', '', 10))).toEqual([]);
+    crash(1);
+    expect(world.boot(1).decisions.listVoters(decision)).toEqual(voters);
+    expect(voters.map(({ choice }) => choice)).toEqual(Array(4).fill(['yes']));
+  }));
 
 test('a node that was down until long after the deadline still gets the outcome', () =>
   inCommittee('yes@2 yes yes@2', { nodes: 3, mayVotersMove: false }, async (committee) => {
