@@ -187,6 +187,7 @@ export async function addFolder(
     allowsHosted: options.hosted,
   });
   const isOpenCopy = known !== undefined && parts[chosen] === undefined && options.with === undefined;
+  const wasOpen = isOpenCopy ? wouldBeOpen(known, folder) : parts[chosen]?.open;
   const settings: PartEntry = parts[chosen] ?? { ...readLeftLimits(chosen, folder) };
   const earlier = [(isOpenCopy ? parts[known]! : settings).exclude ?? []].flat().map(String);
   const { exclude, unmatched } =
@@ -197,7 +198,7 @@ export async function addFolder(
     ...(exclude.length > 0 && { exclude }),
     folder,
     isFile: isFile || undefined,
-    open: (isOpen && (open || parts[chosen]?.open)) || undefined,
+    open: (isOpen && (open || wasOpen)) || undefined,
     ...(isTaken && { owner: `${owner}@${nameOfMachine(node)}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
   };

@@ -119,17 +119,22 @@ test('each part goes to the agent that bids most for its input', async () => {
   expect(team.workers).toEqual({ a: 'luc', b: 'anna' });
 });
 
-test('a hidden input and a thought outside its handler cause warnings, and advice names the reference', async () => {
+test('a hidden input causes a warning, a thought without its handler is refused, and advice names the reference', async () => {
   const listWarnings = ({ client }: JoinedThin) =>
     client.frames.flatMap(({ type, message }) => (type === 'warning' ? message : []));
+  const refusals: string[] = [];
+  async function onBid() {
+    await worker.call('think').catch((error: Error) => refusals.push(error.message));
+    return 0.9;
+  }
   const worker: JoinedThin = await thin(
     { name: 'muser', skills: [{ ...skillOf('muse'), bidsSeeInput: true }] },
-    { muse: () => 'done', onBid: () => worker.call('think').then(() => 0.9) },
+    { muse: () => 'done', onBid },
   );
   const requester = await thin({ name: 'patron' });
 
   await requester.call('formCoalition', { goal: 'Muse', parts: { one: { skill: 'muse', input: '' } } });
-  expect(listWarnings(worker)).toContainEqual(expect.stringContaining('add `within`'));
+  expect(refusals).toEqual([expect.stringContaining('Add `within`')]);
   expect(listWarnings(requester)).toEqual([expect.stringContaining('Set `bidsSeeInput`')]);
   await expect(requester.call('call', { skill: 'muse' })).rejects.toThrow(
     /`input`: it is missing.*reference\/thin.md/,
