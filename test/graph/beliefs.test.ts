@@ -61,7 +61,7 @@ test('a value with half a character is mended, also when it is repeated', () =>
   }));
 
 test("the reference's examples are among the cases", () => {
-  const page = readFileSync(new URL('../../docs/reference/beliefs.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/reference/graph.md', import.meta.url), 'utf8');
   const shown = [...page.matchAll(/^\| (`a` .*) \|$/gm)].map(([, row]) => {
     const [steps, ...cells] = row!.split('|').map((cell) => cell.trim());
     const plain = steps!.replaceAll(/(\d+) s pass/g, 'wait $1').replaceAll(/for (\d+) s/g, '$1');
