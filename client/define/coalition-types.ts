@@ -31,9 +31,11 @@ export interface RefusedResult {
 }
 
 export interface CoalitionOptions<Parts, Self> extends RequestOptions {
+  /** A text that every bidder sees. */
   readonly goal: string;
+  /** Up to 1,000 parts by name. Each is `skill.with(input)`, a description, or `{ description, input }`. */
   readonly parts: Parts;
-  /** No further LLM call starts once `usage` has reached it. */
+  /** Limits the LLM calls of all bids and parts. */
   readonly budget?: Spending;
   /**
    * Gets each result. If it returns false or throws, a part of an idempotent skill gets another attempt, whose worker
@@ -44,25 +46,26 @@ export interface CoalitionOptions<Parts, Self> extends RequestOptions {
     part: { readonly key: keyof NoInfer<Parts>; readonly worker: string; readonly signal: AbortSignal },
     self: Self,
   ) => boolean | Promise<boolean>;
-  /** With a `check`: each attempt but the last goes to the best pass rate for its price. */
+  /** With `price` and a `check`, each attempt but the last goes to the best pass rate for its price. */
   readonly prefer?: 'price';
   /**
    * How often one part may fail or be refused. Above three, also how often its check may run during an outage.
    * @default it may fail once at each bidder, and be refused three times
    */
   readonly attempts?: number;
-  /** Aborting it cancels the bids and the parts. */
+  /** Aborting it cancels the bids and the parts. In Python, cancel the task instead. */
   readonly signal?: AbortSignal;
   /**
-   * Gets each part as it finishes. The coalition waits for it, and fails if it throws. In a durable run, each later
+   * Gets `{ key, result, worker }` as each part finishes. The coalition waits for it, and fails if it throws. In a durable run, each later
    * attempt calls it again for the parts that have finished.
    */
   readonly onPart?: (part: FinishedPart<NoInfer<Parts>>) => unknown;
-  /** @default 60,000, plus the time in which bidders and workers think */
+  /** The time for the whole coalition. @default 60,000, plus the time in which bidders and workers think */
   readonly timeoutMs?: number;
 }
 
 export interface CoalitionResult<Parts> {
+  /** The output of each part, by the part's name. */
   readonly results: { readonly [Key in keyof Parts]: OutputOf<Parts[Key]> };
   /** The name of the agent that did each part. */
   readonly workers: { readonly [Key in keyof Parts]: string };

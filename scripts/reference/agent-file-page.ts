@@ -51,7 +51,8 @@ const descriptions: Descriptions = {
   'model.images': 'Whether the model accepts images.',
   'model.silence':
     'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds. A long prompt extends the wait for the first output.',
-  'model.timeout': 'Maximum duration of one LLM call, in seconds.',
+  'model.timeout':
+    'Maximum duration of one LLM call, in seconds. The default is 900, and more for a long prompt.',
   'model.price':
     'The price of one million input tokens (`in`) and of one million output tokens (`out`), such as `{ in: 0.15, out: 0.60 }`.',
   'model.upTo':

@@ -6,18 +6,50 @@ import { code, renderPage, renderTable } from './markdown.ts';
 
 type Row = readonly [name: string, description: string];
 
+/** A flag with one description in this many commands is listed once. Fewer repeats are easier to read in place. */
+const sharedUsesMin = 10;
+
+/** The label of each shared flag, by its row as text. */
+type SharedFlags = ReadonlyMap<string, string>;
+
 export async function renderCliPage(): Promise<string> {
   const program = await createProgram(undefined);
   const groups = Map.groupBy(listChildren(program), (command) => command.helpGroup().replace(':', ''));
+  const sharedRows = listSharedFlags(program);
 
+  const shared = new Map(sharedRows.map(({ row, label }) => [String(row), label]));
   return renderPage('Command-line reference', [
-    'Data goes to stdout and messages go to stderr. `ampmesh COMMAND --help` also shows examples. ' +
+    'Data goes to stdout and messages go to stderr. ' +
       'For shell completion, add `source <(ampmesh completion bash)` to `~/.bashrc`; `zsh` works the same way.',
+    '## Shared flags',
+    'Many commands take these flags, and name them below their own. A number marks a variant of a flag.',
+    renderTable(
+      ['Flag', 'Description'],
+      sharedRows.map(({ row: [flags, description], variant }) => [flags + variant, description]),
+    ),
     ...[...groups].flatMap(([title, commands]) => [
       `## ${title}`,
-      ...commands.flatMap((command) => renderCommand(command, 'ampmesh')),
+      ...commands.flatMap((command) => renderCommand(command, 'ampmesh', shared)),
     ]),
   ]);
+}
+
+function listSharedFlags(program: Command) {
+  const listAll = (command: Command): Row[] => [
+    ...listFlags(command),
+    ...listChildren(command).flatMap(listAll),
+  ];
+  const rows = [...Map.groupBy(listAll(program), String).values()]
+    .filter((uses) => uses.length >= sharedUsesMin)
+    .toSorted((one, other) => other.length - one.length)
+    .map((uses) => uses[0]!);
+
+  return [...Map.groupBy(rows, ([flags]) => /--[\w-]+/.exec(flags)![0])].flatMap(([name, variants]) =>
+    variants.map((row, at) => {
+      const variant = at === 0 ? '' : ` (${at + 1})`;
+      return { row, variant, label: code(name) + variant };
+    }),
+  );
 }
 
 function listChildren(command: Command): Command[] {
@@ -38,15 +70,16 @@ function listFlags(command: Command): Row[] {
 
 const takesSettings = (command: Command) => command.name() === 'node' && command.parent?.parent === null;
 
-function renderCommand(command: Command, parentPath: string): string[] {
+function renderCommand(command: Command, parentPath: string, shared: SharedFlags): string[] {
   const path = `${parentPath} ${command.name()}`;
 
   return [
     `### ${path}`,
     renderSummary(command, path),
     ...(takesSettings(command) ? ['Every [setting](settings.md) is also a flag of this command.'] : []),
-    ...renderFlags(command),
-    ...listChildren(command).flatMap((child) => renderCommand(child, path)),
+    ...renderExamples(command),
+    ...renderFlags(command, shared),
+    ...listChildren(command).flatMap((child) => renderCommand(child, path, shared)),
   ];
 }
 
@@ -59,17 +92,29 @@ function renderSummary(command: Command, path: string): string {
   return `${code(`${path} ${usage}`)}: ${summary}.`;
 }
 
-/** The table of a command's arguments and flags, unless it has none. */
-function renderFlags(command: Command): string[] {
+/** The examples and notes that `--help` prints above the usage. */
+function renderExamples(command: Command): string[] {
+  let help = '';
+  command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
+  const examples = help.split(/^Usage: /m)[0]!.trim();
+  return examples === '' ? [] : [`\`\`\`text\n${examples}\n\`\`\``];
+}
+
+/** The table of a command's own arguments and flags, and the names of its shared flags. */
+function renderFlags(command: Command, shared: SharedFlags): string[] {
   const help = command.createHelp();
   const argumentRows = command.registeredArguments
     .filter(({ description }) => description !== '')
     .map((argument) => [code(argument.name()), help.argumentDescription(argument)]);
-  const rows = [...argumentRows, ...listFlags(command)];
-  if (rows.length === 0) return [];
+  const flags = listFlags(command);
+  const rows = [...argumentRows, ...flags.filter((row) => !shared.has(String(row)))];
+  const labels = flags.flatMap((row) => shared.get(String(row)) ?? []);
 
   const title = argumentRows.length > 0 ? 'Argument or flag' : 'Flag';
-  return [renderTable([title, 'Description'], rows)];
+  return [
+    ...(rows.length > 0 ? [renderTable([title, 'Description'], rows)] : []),
+    ...(labels.length > 0 ? [`[Shared flags](#shared-flags): ${labels.join(', ')}.`] : []),
+  ];
 }
 
 /** A description of more than two sentences continues in a paragraph below the table. */

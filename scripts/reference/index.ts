@@ -1,7 +1,8 @@
-/** Generates `docs/reference/` from the command tree, the settings table and the file schemas. */
+/** Generates `docs/reference/` from the command tree, the settings table, the file schemas and the types of options. */
 import { renderAgentFilePage } from './agent-file-page.ts';
 import { renderCliPage, renderSettingsPage } from './cli-page.ts';
 import { renderHttpPage } from './http-page.ts';
+import { renderOptionsPage } from './options-page.ts';
 import { renderThinPage } from './thin-page.ts';
 import { renderWorkflowFilePage } from './workflow-file-page.ts';
 
@@ -13,6 +14,7 @@ export async function renderReference(): Promise<Readonly<Record<string, string>
     'agent-file.md': renderAgentFilePage(),
     'cli.md': await renderCliPage(),
     'http-api.md': renderHttpPage(),
+    'options.md': renderOptionsPage(),
     'settings.md': renderSettingsPage(),
     'thin.md': renderThinPage(),
     'workflow-file.md': renderWorkflowFilePage(),

@@ -82,7 +82,7 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
     chat: 'The topic that the agents discuss.',
     among: 'A name and a capability for each participant, such as `{ critic: Criticises ideas }`.',
     speaker:
-      'How the [next speaker](../workflows.md#step-types) is chosen. By default, the participant that has been silent longest speaks next.',
+      'Who speaks next: the participant that has been silent longest (`turn`), the closest capability (`relevance`), the most eager participant (`hand`), or the choice of the agent in `by` (`model`, `moderator`).',
     by: 'The agent that chooses the next speaker. This field applies only with `speaker: model` or `speaker: moderator`.',
     until:
       'With `until: agreement`, the chat ends when all participants agree. The step fails if the chat runs out of rounds or time before they agree.',

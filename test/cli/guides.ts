@@ -304,7 +304,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['operator', 'removed', '"ready"'],
   },
-  'queues#store-work-in-nats-jetstream': {
+  'reference/queues#store-work-in-nats-jetstream': {
     before: ['nats-server --addr 127.0.0.1 --port $PORT --jetstream --store_dir nats'],
     typed: {
       'nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222': 'nats://127.0.0.1:$PORT',
