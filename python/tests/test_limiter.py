@@ -1,4 +1,4 @@
-"""The places that an agent's skills share. docs/reference/places.md has the rules."""
+"""The places that an agent's skills share. docs/reference/calls.md has the rules."""
 
 import asyncio
 import math

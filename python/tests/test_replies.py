@@ -1,4 +1,4 @@
-"""When a bid or a ballot that nobody awaits ends. docs/reference/scopes.md has the rules."""
+"""When a bid or a ballot that nobody awaits ends. docs/reference/calls.md has the rules."""
 
 import asyncio
 import math

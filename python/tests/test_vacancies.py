@@ -1,4 +1,4 @@
-"""Which places an idle replica offers. docs/reference/places.md has the rules."""
+"""Which places an idle replica offers. docs/reference/calls.md has the rules."""
 
 import asyncio
 import time

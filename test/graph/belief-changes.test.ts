@@ -1,4 +1,4 @@
-/** When `onBelief` runs, and when a repeated report writes, as `docs/reference/beliefs.md` describes it. */
+/** When `onBelief` runs, and when a repeated report writes, as `docs/reference/graph.md` describes it. */
 import { expect, test } from 'vitest';
 import { defineAgent, type Self } from '../../client.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';

@@ -1,4 +1,4 @@
-/** Budgets and bills, as `docs/reference/scopes.md` describes them. */
+/** Budgets and bills, as `docs/reference/calls.md` describes them. */
 import { expect, test } from 'vitest';
 import { Account } from '../../../client/thinking/index.ts';
 import { sendReport } from '../../../client/thinking/send-report.ts';
