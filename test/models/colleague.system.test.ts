@@ -100,7 +100,7 @@ describe('models', () => {
   test('a prompt that cannot fit is not sent', async () => {
     const agent = await shop.start('wordy', { instructions: 'Be brief. '.repeat(3_000) });
     const { length } = shop.server.calls;
-    await expect(agent.task('Say tea')).rejects.toThrow('AMP-2101');
+    await expect(agent.task('Say tea')).rejects.toThrow('It was not sent');
     expect(shop.server.calls).toHaveLength(length);
   });
 
@@ -124,7 +124,7 @@ describe('budgets', () => {
     expect(await first.task('Say tea')).toContain('The text breaks off here');
     expect(lastCall().promptTokens + lastCall().answerTokens).toBeLessThanOrEqual(1_000);
     await first.stop();
-    await expect((await shop.start('thrifty', fields)).task('More')).rejects.toThrow('AMP-2102');
+    await expect((await shop.start('thrifty', fields)).task('More')).rejects.toThrow('budget is used up');
   });
 
   test('the requester’s budget limits a verbose model', async () => {
