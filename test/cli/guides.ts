@@ -192,24 +192,6 @@ export const guides: Readonly<Record<string, Guide>> = {
     skipped: /--attach secrets\.json/,
     shows: ['pay.md', '91,000', '#code=', 'purchasing office', 'dana.*pay.md'],
   },
-  benchmarks: {
-    files: {
-      'hotpot/questions.jsonl':
-        '{"question":"When can Acme cancel?","answers":["ninety"],"sources":["owner-1/acme.md"]}\n',
-      'hotpot/owner-1/acme.md': contract,
-    },
-    // The same commands, at a size that takes seconds.
-    typed: {
-      'URL --model NAME': `${ollama}/v1 --model qwen3 --limit 1`,
-      HOTPOTQA_FOLDER: 'hotpot',
-      ',…,owner:8': '',
-      'cd extras': `cd ${fromRoot('extras')}`,
-      '1..30': '1 --set peers=5 --out $HOME/naming',
-      '31..60': '1 --set peers=5 --out $HOME/bridge',
-      ' --set peers=50': '',
-    },
-    shows: ['facts', 'owner:1', 'naming', 'bridge'],
-  },
   'studies#replace-a-rule': {
     files: { 'my-rules.ts': 'export const select = (all) => all.map(({ quality }) => quality.mean);' },
     typed: {

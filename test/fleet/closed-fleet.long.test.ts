@@ -1,4 +1,4 @@
-/** Prints the figures of "Simulated fleets" in docs/benchmarks.md. It needs NODE_OPTIONS=--max-old-space-size=10000. */
+/** Prints the traffic of a closed fleet. It needs NODE_OPTIONS=--max-old-space-size=10000. */
 import { expect, test } from 'vitest';
 import type { MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import { rosterBucket } from '../../node/runtime/roster/roster-table.ts';

@@ -1,4 +1,4 @@
-/** Prints the figures of "Simulated fleets" in docs/benchmarks.md. They count bytes in virtual time, so they are the same on every machine. */
+/** Prints the cost of a question to a large fleet. The figures count bytes in virtual time, so they are the same on every machine. */
 import { expect, test } from 'vitest';
 import { isCallPacket } from '../../node/runtime/core/index.ts';
 import type { MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';

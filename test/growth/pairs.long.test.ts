@@ -1,4 +1,4 @@
-/** Why `ask` does not use the record of pairs. Full peers in virtual time; docs/benchmarks.md has the result. */
+/** Why `ask` does not use the record of pairs. On full peers in virtual time, it gains nothing. */
 
 import { expect, test } from 'vitest';
 import { meanOf } from '../../analysis/statistics.ts';

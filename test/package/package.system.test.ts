@@ -135,9 +135,8 @@ const runInstalled = (...args: string[]) =>
   run(process.execPath, [join(modules, 'ampmesh/cli/ampmesh.js'), ...args]);
 
 test('the installed command loads its benchmarks, simulation models and replications', async () => {
-  for (const name of [...(isLong ? ['ws'] : []), ...(isGate ? [] : ['ask'])])
+  for (const name of isGate ? ['masking'] : ['masking', 'checks', 'batches'])
     expect(await runInstalled('bench', name, '--size', 'tiny', '--json')).toContain('"figures"');
-  expect(JSON.parse(await runInstalled('bench', 'citations', '--json')).figures.answers).toBe(100);
   expect(await runInstalled('sim', 'run', 'votes-correlated', '--seeds', '1..2')).toContain('Checksum');
   expect(await runInstalled('sim', 'replicate', 'two-choices')).toContain('1 of 1 pass');
 }, 300_000);

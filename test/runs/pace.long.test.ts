@@ -1,4 +1,4 @@
-/** Prints the figure of "A provider's rate limit" in docs/benchmarks.md. `pacer.test.ts` holds the rule in virtual time. */
+/** Prints the figure of "Rate limits" in docs/benchmarks.md. `pacer.test.ts` holds the rule in virtual time. */
 import { expect, onTestFinished, test } from 'vitest';
 import { openOffice, readLines } from './office.ts';
 
