@@ -31,7 +31,7 @@ let mesh: Target;
 async function share(name: string, models: readonly string[], settings: Partial<ModelShareSettings> = {}) {
   const started = await startMockProvider([...models]);
   scene.atEnd(started.stop);
-  scene.share(1, name, { url: started.url, price, key: 'env:PROVIDER_KEY', ...settings });
+  scene.share(1, name, { url: started.url, price, key: 'env:PROVIDER_KEY', hosted: false, ...settings });
   return started;
 }
 
