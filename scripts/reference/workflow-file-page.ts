@@ -49,7 +49,7 @@ const common: Descriptions = {
   tries:
     'Maximum number of attempts for each task of the step. A `team` step ignores it. The default is 3 attempts, or 1 attempt if the step has a side effect.',
   timeout:
-    'Time limit for each task of the step. The default is `10m`, or `24h` for a `team` step. An approval step (type `person`) has no default limit.',
+    'Time limit for each attempt at a task of the step. The default is `10m`, or `24h` for a `team` step. An approval step (type `person`) has no default limit.',
 };
 
 const steps: Readonly<Record<StepKind, Descriptions>> = {
