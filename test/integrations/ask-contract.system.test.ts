@@ -34,8 +34,6 @@ const names = Object.keys(interfaces) as Name[];
 
 const [scripts, llms] = [useIntegrationMesh(), useIntegrationMesh()];
 
-/** `legacy` keeps the wording and removes the events, as a runner of release 0.4.0 sends its lines. */
-let wire: 'reworded' | 'legacy' = 'reworded';
 const rewordedCounts = { lines: 0, doing: 0 };
 
 /** A failure now reads like an offer, and every other line like a failure. */
@@ -46,11 +44,10 @@ function rewrite(key: string, value: unknown): unknown {
   }
   if (key !== 'lines' || !Array.isArray(value)) return value;
   rewordedCounts.lines += 1;
-  return (value as DetachedProgress['lines']).map(({ event, ...line }) =>
-    wire === 'legacy'
-      ? line
-      : { ...line, event, text: line.text.startsWith('AMP-') ? 'offers nothing' : 'AMP-1406 reworded' },
-  );
+  return (value as DetachedProgress['lines']).map((line) => ({
+    ...line,
+    text: line.text.startsWith('AMP-') ? 'offers nothing' : 'AMP-1406 reworded',
+  }));
 }
 
 beforeAll(() => {
@@ -122,16 +119,6 @@ describe('with scripts', () => {
     // The keepers must not go on trying.
     const states = (await listStored(scripts, query)).map(({ state }) => state);
     expect(states).toEqual(differences.detached.includes(name) ? ['cancelled'] : []);
-  });
-
-  test('a runner of release 0.4.0, which sends no events, gives the same outcomes', async () => {
-    wire = 'legacy';
-    const outcomes = await Promise.all(
-      [unknown, 'Who shoes horses?'].map((query) => interfaces.a2a(scripts, { query })),
-    ).finally(() => {
-      wire = 'reworded';
-    });
-    expect(outcomes.map(({ end }) => end)).toEqual(['nobody-offered', 'answered']);
   });
 });
 

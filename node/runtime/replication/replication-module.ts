@@ -1,7 +1,13 @@
 /** Creates the Raft service when the mesh first uses a job or queue, so that it costs nothing until then. */
 
 import type { NodeId } from '../../../protocol/brand.ts';
-import { type KeeperShown, type QueueStats, rowPrefixes } from '../../../protocol/queue/index.ts';
+import {
+  flowsQueue,
+  jobsQueue,
+  type KeeperShown,
+  type QueueStats,
+  rowPrefixes,
+} from '../../../protocol/queue/index.ts';
 import { stateQueuePrefix } from '../../../protocol/queue/requests.ts';
 import {
   erasureKey,
@@ -83,6 +89,15 @@ export class ReplicationModule {
     redactCalls(this.made, this.#core.clock, agent, { space, entity }).then(done, (error: unknown) =>
       done({ historyProblem: String(error) }),
     );
+  }
+
+  /** Whether this node's replica contains an unfinished job. */
+  get hasOpenJobs(): boolean {
+    return this.#hasRow(`${rowPrefixes.open}${jobsQueue}/`);
+  }
+
+  get hasOpenFlows(): boolean {
+    return this.#hasRow(`${rowPrefixes.open}${flowsQueue}/`);
   }
 
   /** Whether a task in this node's replica refers to the file. */
