@@ -102,7 +102,6 @@ export const slowFiles = [
   'test/mesh/resent-mail.test.ts',
   'test/models/many-agents.test.ts',
   'test/package/browser-bundle.test.ts',
-  'test/package/released.test.ts',
   'test/permissions/shares.test.ts',
   'test/permissions/table.test.ts',
   'test/permissions/threats.test.ts',

@@ -1,48 +1,25 @@
 /** Runs the Python programs of the guides in virtual time, and programs of both languages as a reader does. */
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PassThrough } from 'node:stream';
-import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { ollama } from '../cli/guides.ts';
-import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
 import { startModelServer } from '../models/model-server.ts';
 import type { ToolPrompt } from '../models/plausible-model.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { makeFolder } from '../sources/local-share.ts';
 import { isLong } from '../tiers.ts';
-import {
-  type GuideExample,
-  listGuidePrograms,
-  maskVarying,
-  readGuideExample,
-  shortenLike,
-} from './guide-programs.ts';
+import { type GuideExample, listGuidePrograms, maskVarying, readGuideExample } from './guide-programs.ts';
+import { runPytest } from './play-programs.ts';
 
 const timeout = 300_000;
 
-test.for(listGuidePrograms('py'))(
-  '$file prints what its guide shows',
-  { timeout },
-  async ({ path, shown }) => {
-    const cwd = makeFolder();
-    const env = { ...process.env, GUIDE_PROGRAM: path, GUIDE_LAST_LINE: shown.at(-1)! };
-    const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
-    const player = fromRoot('test/agents/play_guide_program.py');
-    const words = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'no:cacheprovider', command, player];
-
-    const { python } = await openSharedVenv();
-    const ended = await promisify(execFile)(python, words, { cwd, env }).catch((error) => error);
-    expect(ended.code, ended.stdout).toBeUndefined();
-
-    const output = readFileSync(join(cwd, 'output.txt'), 'utf8');
-    expect(shortenLike(shown, output.trimEnd().split('\n'))).toEqual(shown);
-  },
-);
+test('each Python program prints what its guide shows', { timeout }, async () => {
+  expect(await runPytest(listGuidePrograms('py'))).toEqual({});
+});
 
 /** A reader's machine with these files in its current folder, which is named as in docs/deploy.md. */
 async function openMachine(files: GuideExample['files']): Promise<ServiceMachine> {

@@ -22,22 +22,22 @@ export interface GuideExample {
 }
 
 const root = join(import.meta.dirname, '../..');
-const read = (file: string) => readFileSync(join(root, file), 'utf8');
+const read = (file: string, folder = root) => readFileSync(join(folder, file), 'utf8');
 
 /** TypeScript's `self.log` puts the agent's name before each line, and Python's `print` does not. */
 export const withoutName = (line: string): string => line.replace(/^[\w-]+: /, '');
 
-/** Throws if no guide shows a program exactly as its file has it. */
-export function listGuidePrograms(extension: 'ts' | 'py'): readonly GuideProgram[] {
-  const pages = globSync('docs/*.md', { cwd: root }).map(read);
+/** Throws if no guide shows a program exactly as its file has it. `folder` holds `docs/` and `examples/`. */
+export function listGuidePrograms(extension: 'ts' | 'py', folder = root): readonly GuideProgram[] {
+  const pages = globSync('docs/*.md', { cwd: folder }).map((page) => read(page, folder));
 
-  return globSync(`examples/{guides,teams}/*.${extension}`, { cwd: root }).flatMap((file) => {
-    const text = read(file);
+  return globSync(`examples/{guides,teams}/*.${extension}`, { cwd: folder }).flatMap((file) => {
+    const text = read(file, folder);
     const rest = pages.find((page) => page.includes(text))?.split(text)[1] ?? '';
     const [, language, output] = /^```(text|console)\n(.*?)\n```$/ms.exec(rest) ?? [];
     if (output === undefined) throw new Error(`No guide shows ${file} with its output.`);
     if (language === 'console') return [];
-    return { file, path: join(root, file), shown: output.split('\n').map(withoutName) };
+    return { file, path: join(folder, file), shown: output.split('\n').map(withoutName) };
   });
 }
 

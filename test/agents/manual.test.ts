@@ -1,17 +1,8 @@
 /** Runs the samples of `docs/reference/client.md` that `examples/ways.ts` holds, and checks their results. */
 import { readFileSync } from 'node:fs';
-import { testMesh } from 'ampmesh/testing';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { connectAgent, createAgentKey, offerForAsks, onBallot, openMemory } from '../../client.ts';
+import { expect, test } from 'vitest';
 import * as ways from '../../examples/ways.ts';
-
-const skills = [
-  'translates German',
-  'write about food',
-  'translate into French',
-  'writes software',
-  'knows what a shop for tea must do',
-];
+import { expectResultsOfWays } from './play-ways.ts';
 
 test('every sample of a way to get work done is a function of ways.ts', () => {
   const page = readFileSync(new URL('../../docs/reference/client.md', import.meta.url), 'utf8');
@@ -20,56 +11,4 @@ test('every sample of a way to get work done is a function of ways.ts', () => {
   expect(shown.sort()).toEqual(Object.keys(ways).sort());
 });
 
-test.each([1, 3])('the samples give their results on %i nodes', (nodes) =>
-  testMesh({ nodes }, async ({ addresses, sleep }) => {
-    const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
-    onTestFinished(() => log.mockRestore());
-    async function printed(run: Promise<void>): Promise<unknown[][]> {
-      await run.then(() => sleep(1_000));
-      return log.mock.calls.splice(0);
-    }
-    const join = async (name: string, at: number, texts: readonly string[] = []) => {
-      const capabilities = texts.map((text, number) => ({ text, capability: `can-${number}` }));
-      return connectAgent({
-        nodes: [addresses[at % nodes]!],
-        name,
-        key: await createAgentKey(),
-        capabilities,
-      });
-    };
-    const [agent, other] = [await join('asker', 0), await join('other', 1)];
-    const workers = await Promise.all([0, 1, 2].map((at) => join(`worker-${at}`, at, skills)));
-    const dids = workers.map(({ did }) => did);
-    const done = 'Good morning';
-    onBallot(agent, () => 'yes');
-    for (const worker of workers) {
-      ways.beOfUse(worker, async () => done);
-      offerForAsks(worker);
-      onBallot(worker, () => 'no');
-    }
-    await sleep(3_000);
-
-    expect(await printed(ways.askAll(agent))).toEqual([[expect.stringContaining(done)]]);
-    expect(await printed(ways.awardOne(agent, dids[1]!))).toEqual([[done]]);
-    expect((await printed(ways.awardSeveral(agent))).sort()).toEqual(dids.map((did) => [did, done]).sort());
-    expect(await printed(ways.callForBids(agent, dids))).toEqual([[expect.toBeOneOf(dids), done]]);
-    expect(await printed(ways.formTeam(agent))).toMatchObject([
-      [{ outcome: { kind: 'result' }, results: { size: 2 } }],
-    ]);
-    expect(await printed(ways.retry(agent))).toEqual([[done, false]]);
-    expect(await printed(ways.shoutQuickly(agent, other))).toEqual([['HELLO']]);
-    expect(await printed(ways.divide(agent))).toMatchObject([[done, [{ id: 'logo' }]]]);
-    expect(await printed(ways.announceBuild(agent, other))).toEqual([['builds/web', { ok: true }]]);
-
-    let space = '';
-    agent.on('sent', (message) => (space = message.space ?? space));
-    await printed(ways.meetAndDecide(agent, dids));
-    expect(await openMemory(workers[2]!, space).query()).toMatchObject([
-      { body: { text: 'Release on Friday: no' } },
-    ]);
-    await printed(ways.editTogether(agent, space));
-    const report = openMemory(workers[1]!, space).document('report');
-    await report.ready;
-    expect(report.doc.getText('body').toString()).toBe('First draft. ');
-  }),
-);
+test.each([1, 3])('the samples give their results on %i nodes', (nodes) => expectResultsOfWays(ways, nodes));

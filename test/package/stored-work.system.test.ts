@@ -30,7 +30,7 @@ test.each([
   onTestFinished(() => mesh.stop());
   const release = join(mesh.folder, 'release');
   const old = await mesh.start({ command: unpackRelease(version, release) });
-  const program = join(import.meta.dirname, 'released/leave-work.ts');
+  const program = join(import.meta.dirname, 'leave-work.ts');
   await promisify(execFile)(process.execPath, [program, release, mesh.folder, old.agentUrl, old.agentToken]);
   await old.stop();
 

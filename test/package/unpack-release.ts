@@ -42,6 +42,15 @@ export function unpackRelease(release: Release, folder: string): string {
   return command;
 }
 
+/** Writes the README, the docs and the examples of a release into `folder`. */
+export function unpackManual(release: Release, folder: string): void {
+  unpackCommit(commits[release], folder, ['README.md', 'docs', 'examples']);
+}
+
+export function readFromRelease(release: Release, path: string): string {
+  return execFileSync('git', ['show', `${commits[release]}:${path}`], { encoding: 'utf8' });
+}
+
 export function importFromRelease<Module>(release: Release, path: string): Promise<Module> {
   return import(join(prepareRelease(release), path));
 }

@@ -1,0 +1,22 @@
+/** The release whose manual is promised. After a release, name that one here, and empty the lists below. */
+export const lastRelease = '0.12.0';
+
+export type Kind = 'typescript' | 'python' | 'exports' | 'commands' | 'reference' | 'routes';
+
+/**
+ * What this release breaks on purpose, each with a phrase of the entry in CHANGELOG.md that gives the gain and the upgrade
+ * step. A failure of the test shows the name to list.
+ */
+export const deliberateBreaks: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
+  typescript: {},
+  python: {},
+  exports: {},
+  commands: {
+    'access tighten --secrets': '`access tighten --secrets` is gone: run `access tighten`',
+  },
+  reference: {
+    'access tighten --secrets': '`access tighten --secrets` is gone: run `access tighten`',
+    'bench --agent': '**`ampmesh bench` has fewer benchmarks,** and no `--agent`',
+  },
+  routes: {},
+};
