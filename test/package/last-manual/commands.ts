@@ -1,4 +1,5 @@
 /** Gives the commands of a manual to the current parser, and runs none of them. */
+import type { EventEmitter } from 'node:events';
 import { type Command, CommanderError } from 'commander';
 import { parseArgsStringToArgv } from 'string-argv';
 import { createProgram } from '../../../cli/main.ts';
@@ -47,7 +48,7 @@ export function listMentions(pages: readonly Page[]): readonly string[] {
 export async function createParser(): Promise<Command> {
   const program = await createProgram(undefined);
   // With this listener, the program would report an unknown command itself instead of throwing.
-  program.removeAllListeners('command:*');
+  (program as unknown as EventEmitter).removeAllListeners('command:*');
 
   function disarm(command: Command): void {
     command.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined });

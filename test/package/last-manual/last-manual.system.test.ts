@@ -52,7 +52,9 @@ function findFailure(running: Promise<unknown>): Promise<string | undefined> {
 /** Runs the files in one process, which loads ampmesh only once. The findings have the names of the tests. */
 async function runNodeTests(paths: readonly string[]): Promise<Findings> {
   const words = ['--test', '--test-isolation=none', '--test-reporter=tap', ...paths];
-  const { stdout } = await promisify(execFile)(process.execPath, words).catch((error: { stdout: string }) => error);
+  const { stdout } = await promisify(execFile)(process.execPath, words).catch(
+    (error: { stdout: string }) => error,
+  );
 
   const results = [...stdout.matchAll(/^(not )?ok \d+ - (.*)((?:\n .*)*)/gm)];
   expect(results.length, stdout).toBeGreaterThanOrEqual(paths.length);

@@ -1,4 +1,4 @@
-/** Deployments and shared models that gave right results in 0.11.0, each beside a later change of their recovery. */
+/** Which versions are rolled back, and what a failing request does to shared models. */
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import {
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { useScene } from '../sharing/scene.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-kept-deployments-'));
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-deployments-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 
 /** Each skill answers the input `cached` in every version. */

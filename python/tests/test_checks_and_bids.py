@@ -1,4 +1,4 @@
-"""Coalitions that gave right results in 0.11.0, each beside a later change of checks or bids."""
+"""A check whose LLM fails, and the bids of an agent that uses mail."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-/** Programs that gave right results in 0.11.0, next to the spans and the new facts of errors. */
+/** Traces, budgets and errors in a program with or without an OpenTelemetry SDK of its own. */
 import { context, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import {

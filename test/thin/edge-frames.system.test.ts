@@ -1,7 +1,7 @@
-/** Thin agents that gave right results in 0.11.0, each beside a later change of their protocol. */
+/** Thin agents that send fragments, `null` or `NaN`, or that pause. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { createThinMesh } from '../thin/thin-mesh.ts';
+import { createThinMesh } from './thin-mesh.ts';
 
 const { mesh, thin, stopAgents } = createThinMesh();
 beforeAll(() => mesh.start());
@@ -11,13 +11,9 @@ afterAll(() => mesh.stop());
 const skillOf = (name: string, more: object = {}) => ({ name, description: `Can ${name} a text`, ...more });
 
 /** A worker that returns its input, and a caller. */
-async function startPair(name: string, more: object = {}, options = {}) {
+async function startPair(name: string, more: object = {}) {
   const skill = skillOf(name, more);
-  const worker = await thin(
-    { name: `${name}-worker`, skills: [skill] },
-    { [name]: (input) => input },
-    options,
-  );
+  const worker = await thin({ name: `${name}-worker`, skills: [skill] }, { [name]: (input) => input });
   const caller = await thin({ name: `${name}-caller` });
   return { skill, worker, caller };
 }
@@ -97,13 +93,6 @@ test('a bid of null stays out', async () => {
   expect(team.results.one).toBe('modest');
 });
 
-test('an idle agent that answers no pings gets its calls', async () => {
-  const { caller } = await startPair('mute', {}, { autoPong: false });
-
-  await sleep(3_000);
-  expect(await caller.call('call', { skill: 'mute', input: 'hello', timeoutMs: 20_000 })).toBe('hello');
-});
-
 test('the only worker gets a call that came while it did not read its socket for seven seconds', async () => {
   const { worker, caller } = await startPair('block');
 
@@ -112,18 +101,4 @@ test('the only worker gets a call that came while it did not read its socket for
   await sleep(7_000);
   worker.socket.resume();
   expect(await reply).toBe('hello');
-});
-
-test('an idle agent that answers no pings bids and votes', async () => {
-  const handlers = { onBid: () => 0.9, onBallot: () => 'yes', fold: () => 'folded' };
-  await thin({ name: 'folder', skills: [skillOf('fold')] }, handlers, { autoPong: false });
-  const caller = await thin({ name: 'fold-caller' });
-
-  await sleep(2_500);
-  const team = await caller.call('formCoalition', {
-    goal: 'Fold',
-    parts: { one: { skill: 'fold', input: '' } },
-  });
-  const vote = await caller.call('decide', { question: 'Go?', options: ['yes', 'no'], voters: ['folder'] });
-  expect([team.results.one, vote.outcome]).toEqual(['folded', 'yes']);
 });

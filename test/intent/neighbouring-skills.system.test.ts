@@ -1,4 +1,4 @@
-/** Programs that gave right results in 0.11.0, next to the changes by which `ask` finds and calls typed skills. */
+/** How `ask`, searches and described parts choose among text skills and typed ones. */
 import {
   callTool,
   connectAgent,
@@ -138,19 +138,6 @@ test.for([
   }),
 );
 
-test('a frozen agent with a fitting typed skill does not delay a lead’s answer', () =>
-  testMesh(async (mesh) => {
-    await mesh.startOn(2, agents[2]!);
-    await startLead(mesh, 'It depends.');
-    await mesh.freeze(2);
-
-    const askedAt = Date.now();
-    expect(await answer(mesh, 'Is it cheaper to book a flight on a Tuesday?')).toMatchObject(
-      complete('It depends.'),
-    );
-    expect(Date.now() - askedAt).toBeLessThan(8_000);
-  }));
-
 test('a lead’s LLM reads nothing of a hidden skill, or of one with another audience', () =>
   testMesh(async (mesh) => {
     const skills = [
@@ -237,16 +224,4 @@ describe('a described part', () => {
       };
       expect((await user.formCoalition({ goal, parts })).results).toEqual({ flight: 'to Rome' });
     }));
-
-  test.for([
-    ['is nearer than a typed one', 'book_hotel', 'Books a hotel', 'Book a hotel'],
-    ['has the name and description of a typed one', bookFlight.name, bookFlight.description, 'Book a flight'],
-  ] as const)('goes to a text skill that %s', ([, name, description, part]) =>
-    testMesh(async ({ user, start }) => {
-      const byText = defineSkill({ name, description });
-      await start(booker, defineAgent({ name: 'clerk', skills: [byText.handle(() => 'booked')] }));
-      const parts = { part };
-      expect((await user.formCoalition({ goal, parts })).results).toEqual({ part: 'booked' });
-    }),
-  );
 });

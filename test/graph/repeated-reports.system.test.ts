@@ -1,4 +1,4 @@
-/** Programs that gave right results in 0.11.0, each beside a later change of beliefs and erasures. */
+/** Repeated reports, erasures, and handlers with `runOnce`, also beside partitions and upgrades. */
 import { expect, test } from 'vitest';
 import { createAgentKey, defineAgent, type RunningAgent, startAgents } from '../../index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';

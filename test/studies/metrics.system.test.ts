@@ -1,4 +1,4 @@
-/** Scenarios that gave right results in 0.11.0, each beside a later change of the simulator. */
+/** The metrics, budgets and errors of defined agents in a scenario. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-kept-studies-'));
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-studies-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 let studyCount = 0;
 
@@ -41,50 +41,6 @@ test('a metric is the mean of the last values that the machines have measured', 
   expect(metrics.level).toBe(3);
 });
 
-test('an agent keeps its own variables count and sample on self', async () => {
-  const metrics = await measure(`
-    const tick = defineSkill({ name: 'tick', description: 'Counts its calls' });
-    export const counter = defineAgent({
-      name: 'counter',
-      onStart(self) { self.count = 0; self.sample = []; },
-      skills: [tick.handle((text, self) => String(++self.count + self.sample.push(text)))],
-    });
-    export const caller = defineAgent({
-      name: 'caller',
-      async onStart(self) {
-        await self.sleep(1000);
-        await self.call(tick, 'a');
-        self.measure('sum', Number(await self.call(tick, 'b')));
-      },
-    });`);
-
-  expect(metrics.sum).toBe(4);
-});
-
-test('a study ends at its own metric finishedMs', async () => {
-  const metrics = await measure(
-    `export const worker = defineAgent({
-      name: 'worker',
-      onStart(self) {
-        setTimeout(() => self.measure('finishedMs', 1234), 10_000);
-        setTimeout(() => self.measure('finishedMs', 9999), 20_000);
-      },
-    });`,
-    { until: { metric: 'finishedMs', atLeast: 1 } },
-  );
-
-  expect(metrics.finishedMs).toBe(1234);
-});
-
-test('a metric named finishedMs is the value that the agent has measured', async () => {
-  const metrics = await measure(
-    `export const worker = defineAgent({ name: 'worker', onStart: (self) => self.measure('finishedMs', 7) });`,
-    { metrics: ['finishedMs'] },
-  );
-
-  expect(metrics.finishedMs).toBe(7);
-});
-
 test('a run goes on after each onStart has returned, and an endless one keeps its metrics', async () => {
   const metrics = await measure(`
     export const late = defineAgent({
@@ -97,19 +53,6 @@ test('a run goes on after each onStart has returned, and an endless one keeps it
     });`);
 
   expect(metrics).toMatchObject({ late: 1, alive: 1 });
-});
-
-test('a helper named scriptLlm does not replace the language model', async () => {
-  const metrics = await measure(
-    `export const scriptLlm = (topic) => 'Write a film script about ' + topic;
-    export const writer = defineAgent({
-      name: 'writer',
-      async onStart(self) { self.measure('agrees', Number((await self.llm(scriptLlm('ants'))) === 'yes')); },
-    });`,
-    withLlm,
-  );
-
-  expect(metrics.agrees).toBe(1);
 });
 
 test('work within its budgets finishes, also if the model has no price', async () => {

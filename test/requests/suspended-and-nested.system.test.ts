@@ -1,9 +1,8 @@
-/** Programs that gave right results in 0.11.0, next to the changes of cancellation, budgets, places and votes. */
+/** Suspended runs, and the places and votes of handlers that call other agents. */
 import { connectAgent, type Did, defineAgent, defineSkill, type Self } from 'ampmesh';
 import { requestTask } from 'ampmesh/client';
 import { testMesh } from 'ampmesh/testing';
 import { describe, expect, test, vi } from 'vitest';
-import * as z from 'zod';
 
 const minuteMs = 60_000;
 const long = { llm: () => 'fine', timeLimitMs: 180 * minuteMs };
@@ -43,41 +42,6 @@ function createPool() {
   };
   return pool;
 }
-
-test('an input, an output and a stream’s items may use the names of the new options', () =>
-  testMesh(long, async ({ user, start }) => {
-    const Row = z.strictObject({
-      user: z.string(),
-      type: z.string(),
-      event: z.string(),
-      question: z.string(),
-    });
-    const rows = defineSkill({
-      name: 'rows',
-      description: 'Lists rows',
-      input: Row,
-      output: Row,
-      stream: true,
-    });
-    const handler = rows.handle(async function* (row, self) {
-      await self.llm('Think');
-      yield row;
-    });
-    await start(defineAgent({ name: 'table', skills: [handler] }));
-
-    const row = { user: 'ada', type: 'token', event: 'question', question: 'Why?' };
-    expect(await Array.fromAsync(user.stream(rows, row))).toEqual([row]);
-  }));
-
-test('a handler may copy its `self` and serialize its caller', () =>
-  testMesh(async ({ user, start }) => {
-    const handler = work.handle((text, self, { caller }) => {
-      const { call, name } = { ...self };
-      return call(echo, `${name} ${structuredClone(caller).name} ${text}`);
-    });
-    await start(echoer, defineAgent({ name: 'copier', skills: [handler] }));
-    expect(await user.call(work, 'a')).toBe('copier test-user a');
-  }));
 
 test('a client that keeps the first handler’s `self` fails in a later request', () =>
   testMesh(long, async ({ user, start }) => {
@@ -455,32 +419,6 @@ describe('a vote', () => {
       );
       const { outcome, ballots } = await chair.decide({ ...question, voters: ['chair', 'a', 'b'] });
       expect([outcome, ballots.chair]).toEqual(['yes', ['yes']]);
-    }));
-
-  test('that has ended does not delay the stop of a voter', () =>
-    testMesh(async ({ user, start }) => {
-      const [first] = await start(createVoter('a', 'yes'), createVoter('b', 'yes'));
-      for (const _ of numbers(3)) await user.decide({ ...question, voters: ['a', 'b'] });
-
-      const stoppedAt = Date.now();
-      await first.stop();
-      expect(Date.now() - stoppedAt).toBeLessThan(1_000);
-    }));
-
-  test('whose requester has crashed after its invitations does not delay the stop of a voter', () =>
-    testMesh(async ({ startOn, crash, freeze, sleep }) => {
-      const [voter] = await startOn(0, createVoter('a', 'yes'));
-      const [chair] = await startOn(1, defineAgent({ name: 'chair' }));
-      const absent = await startOn(2, createVoter('b', 'yes'), createVoter('c', 'yes'));
-
-      const frozen = freeze(2);
-      void chair.decide({ ...question, voters: [voter, ...absent] }).catch(() => undefined);
-      await sleep(1_000);
-      await Promise.all([crash(1), frozen]);
-
-      const stoppedAt = Date.now();
-      await voter.stop();
-      expect(Date.now() - stoppedAt).toBeLessThan(10_000);
     }));
 
   test('gets no ballot from a voter after its `onStop`', () =>

@@ -1,4 +1,4 @@
-/** Faulty versions that 0.11.0 rolled back, although they had called an agent and succeeded once. */
+/** Faulty versions are rolled back, although they have called an agent and succeeded once. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-"""Programs that gave right results in 0.11.0, next to the changes of requests, spans and loops."""
+"""The traces, places, budgets and cancellation of requests that call other agents."""
 
 import asyncio
 import copy

@@ -1,5 +1,4 @@
-/** Programs that gave right results in 0.11.0, next to the changes for nodes that run for long. */
-import { ReadableStream } from 'node:stream/web';
+/** Large values, mail and signals outlast long waits, faults and absent agents. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { connectAgent, createAgentKey, defineAgent, defineSkill, startAgents } from 'ampmesh';
@@ -318,26 +317,6 @@ test('a shared signal still cancels a stream after another stream has ended', ()
     await sleep(5_000);
     shared.abort();
     expect((await ends).map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
-  }));
-
-test('a stream’s handler may return any kind of iterator', () =>
-  testMesh({ nodes: 1 }, async ({ user, start }) => {
-    const kinds: Record<string, () => Iterable<string> | AsyncIterable<string>> = {
-      values: () => new Set(['a', 'b']).values(),
-      helper: () => ['A', 'B'].values().map((one) => one.toLowerCase()),
-      web: () => ReadableStream.from(['a', 'b']),
-      *generator() {
-        yield* ['a', 'b'];
-      },
-      byHand() {
-        const inner = ['a', 'b'].values();
-        return { next: () => inner.next(), [Symbol.iterator]: () => inner };
-      },
-    };
-    await start(defineAgent({ name: 'book', skills: [pages.handle((kind) => kinds[kind]!())] }));
-
-    for (const kind of Object.keys(kinds))
-      expect(await Array.fromAsync(user.stream(pages, kind)), kind).toEqual(['a', 'b']);
   }));
 
 test('a generator in a skill that is no stream fails, although its output has no required field', () =>

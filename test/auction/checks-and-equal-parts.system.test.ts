@@ -1,4 +1,4 @@
-/** Programs with checks, and with bids for equal inputs, that gave right results in 0.11.0. */
+/** Checks whose LLM fails, and bids for parts with equal inputs. */
 import { describe, expect, test } from 'vitest';
 import { AmpError, defineAgent, defineSkill, type Self } from '../../index.ts';
 import { testMesh } from '../../testing/index.ts';

@@ -1,4 +1,4 @@
-"""Programs that gave right results in 0.11.0, each beside a later change of values, errors or exports."""
+"""Special values, recorded results, the errors of providers, and introspection of the exports."""
 
 import asyncio
 import inspect

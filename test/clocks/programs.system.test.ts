@@ -1,4 +1,4 @@
-/** Programs that gave right results in 0.11.0 although clocks were wrong, or jumped. */
+/** Programs on machines whose clocks are wrong, or jump. */
 import { expect, test } from 'vitest';
 import {
   type AgentDefinition,
@@ -22,7 +22,7 @@ interface Machines {
   jump(ms: number): void;
 }
 
-/** The test mesh of 0.11.0 cannot set clocks. Here, each node's clock is off by its skew. */
+/** Each node's clock is off by its skew. */
 function withClocks(skewsMs: readonly number[], play: (machines: Machines) => Promise<void>): Promise<void> {
   const init = { nodes: skewsMs.length, seed: 1, timeLimitMs: 100 * hourMs, peers: { skewsMs } };
 

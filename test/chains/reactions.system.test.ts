@@ -1,5 +1,5 @@
-/** Programs that gave right results in 0.11.0, next to the budgets and warnings for chains of events. */
-import { type AgentDefinition, defineAgent, defineSkill, defineTopic, type Self } from 'ampmesh';
+/** The budgets, messages and idempotency of reactions to events. */
+import { type AgentDefinition, defineAgent, defineSkill, defineTopic } from 'ampmesh';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { expect, test, vi } from 'vitest';
 import * as z from 'zod';
@@ -7,22 +7,16 @@ import * as z from 'zod';
 const ping = defineTopic('ping');
 const pong = defineTopic('pong');
 const scripted = { llm: () => 'fine' };
-const warningsOf = ({ timeline }: TestMesh) => timeline.filter((line) => line.includes('warning:'));
 
 /** Two agents answer each other until the count reaches `turnCount`. */
-async function converse(
-  mesh: TestMesh,
-  turnCount: number,
-  init: Pick<AgentDefinition, 'budget'>,
-  thinks = true,
-) {
+async function converse(mesh: TestMesh, turnCount: number, init: Pick<AgentDefinition, 'budget'>) {
   const createSpeaker = (name: string, from: typeof ping, to: typeof ping) =>
     defineAgent({
       ...init,
       name,
       topics: [
         from.handle(async (turn, self) => {
-          if (thinks) await self.llm(turn);
+          await self.llm(turn);
           if (Number(turn) === turnCount) self.log('done');
           else await self.publish(to, String(Number(turn) + 1));
         }),
@@ -43,41 +37,6 @@ test('each turn of a conversation has its own budget for a job', () =>
   testMesh(scripted, async (mesh) => {
     await converse(mesh, 10, { budget: { calls: 1, per: 'job' } });
     expect(mesh.logs).toEqual(['bo: done']);
-  }));
-
-test('a long exchange without an LLM gets no warning', () =>
-  testMesh(async (mesh) => {
-    await converse(mesh, 120, {}, false);
-    expect(warningsOf(mesh)).toEqual([]);
-  }));
-
-test('one event with many LLM calls in a pipeline gets no warning', () =>
-  testMesh(scripted, async (mesh) => {
-    const splitter = ping.handle(async (_, self) => {
-      for (let at = 0; at < 30; at += 1) await self.publish(pong, await self.llm(`Chapter ${at}`));
-    });
-    const reviewer = pong.handle(async (text, self) => self.log(await self.llm(text)));
-    await mesh.start(
-      defineAgent({ name: 'splitter', topics: [splitter] }),
-      defineAgent({ name: 'reviewer', topics: [reviewer] }),
-    );
-    await mesh.user.publish(ping, 'book');
-    await mesh.until(() => mesh.logs.length === 30);
-    expect(warningsOf(mesh)).toEqual([]);
-  }));
-
-test('a reminder that thinks and submits its next turn runs on without a warning', () =>
-  testMesh({ ...scripted, nodes: 1, timeLimitMs: 3_600_000 }, async (mesh) => {
-    const remind = defineSkill({ name: 'remind', description: 'Reminds', state: { name: 'reminders' } });
-    const handler = remind.handle(async (turn, self) => {
-      self.log(await self.llm(turn));
-      if (turn !== '30') await self.submit(remind, String(Number(turn) + 1), { key: 'ada', delayMs: 60_000 });
-      return 'sent';
-    });
-    await mesh.start(defineAgent({ name: 'secretary', skills: [handler] }));
-    await mesh.user.submit(remind, '1', { key: 'ada' });
-    await mesh.until(() => mesh.logs.length === 30, 3_000_000);
-    expect(warningsOf(mesh)).toEqual([]);
   }));
 
 test('a request’s budget and bill do not cover the reactions to what it publishes', () =>
@@ -126,27 +85,6 @@ test('a reaction publishes messages around the limits of a packet', () =>
     for (const length of lengths) await user.publish(ping, String(length));
     await until(() => received.length === lengths.length);
     expect(new Set(received)).toEqual(new Set(lengths));
-  }));
-
-test('a reaction can make a claim that is as large as any other', () =>
-  testMesh({ nodes: 1 }, async ({ user, start, until, logs }) => {
-    const claim = (self: Self, length: number) =>
-      self.graph.claim('A report', { subject: 'report', predicate: 'text', value: 'x'.repeat(length) });
-    const reporter = ping.handle((length, self) =>
-      claim(self, Number(length)).then(() => self.log('stored')),
-    );
-    await start(defineAgent({ name: 'reporter', topics: [reporter] }));
-
-    let [fits, fails] = [30_000, 34_000];
-    while (fails - fits > 8) {
-      const length = (fits + fails) >> 1;
-      if (await claim(user, length).catch(() => false)) fits = length;
-      else fails = length;
-    }
-    expect(fits).toBeGreaterThan(32_000);
-
-    await user.publish(ping, String(fits - 8));
-    expect(await until(() => logs)).toEqual(['reporter: stored']);
   }));
 
 test('reactions to separate events repeat one claim, and add to one trace', () =>

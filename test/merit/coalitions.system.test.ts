@@ -1,4 +1,4 @@
-/** Coalitions and calls that gave right results in 0.11.0, each beside a later change of ratings, checks or errors. */
+/** How ratings, checks, budgets and faults steer coalitions and calls. */
 import { expect, test } from 'vitest';
 import { AmpError, defineAgent, defineSkill, type RunningAgent, type Self } from '../../index.ts';
 import { testMesh } from '../../testing/index.ts';

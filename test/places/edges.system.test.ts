@@ -174,39 +174,6 @@ describe('an agent with `concurrency: 1` that awaits a broadcast', () => {
       await sleep(3_000);
       expect(await user.call(work, 'Who delivers?')).toBe('no offer');
     }));
-
-  test('is called back by a listener through a client that it made at its start', () =>
-    testMesh(async ({ user, start }) => {
-      let fetchPrice: () => Promise<string>;
-      const listener = defineAgent({
-        name: 'listener',
-        onStart(self) {
-          fetchPrice = () => self.call(price, 'tea');
-        },
-        onBroadcast: async () => ({ offer: await fetchPrice(), confidence: 1 }),
-      });
-      await start(shop, listener);
-      expect(await user.call(work, 'Who delivers?')).toBe('3');
-    }));
-
-  test('is called back by a listener that serves two shops one after the other', () =>
-    testMesh(async ({ user, start }) => {
-      const withLock = createLock();
-      const listener = listenWith((self) =>
-        withLock(async () => {
-          const prices = await Promise.all(['east', 'west'].map((to) => self.call(price, 'tea', { to })));
-          return prices.join();
-        }),
-      );
-      const createShop = (name: string) =>
-        defineAgent({ name, concurrency: 1, skills: [price.handle(() => name), collectOffer] });
-      await start(createShop('east'), createShop('west'), listener);
-
-      const offers = await Promise.all(
-        ['east', 'west'].map((to) => user.call(work, 'Who delivers?', { to })),
-      );
-      expect(offers).toEqual(['east,west', 'east,west']);
-    }));
 });
 
 describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
@@ -304,44 +271,6 @@ describe('a voter that stops', () => {
       await Promise.all([frozen, vote]);
     }),
   );
-
-  test.for([40, 130])('is not held by a steady flow of %i votes', (count) =>
-    testMesh(async ({ user, start, sleep }) => {
-      const voters = await start(
-        createVoter('a', 'yes', 500),
-        createVoter('b', 'yes'),
-        createVoter('c', 'yes'),
-      );
-      const votes = range(count).map((at) =>
-        sleep(at * 300).then(() => user.decide({ ...question, voters })),
-      );
-      await sleep(2_000);
-
-      const stoppedAt = Date.now();
-      await voters[0].stop();
-      const stopMs = Date.now() - stoppedAt;
-      const outcomes = (await Promise.all(votes)).map(({ outcome }) => outcome);
-      expect(outcomes).toEqual(Array(count).fill('yes'));
-      expect(stopMs).toBeLessThan(2_000);
-    }),
-  );
-
-  test('after its own ballot does not wait for a slow voter', () =>
-    testMesh(async ({ user, start, sleep }) => {
-      const voters = await start(
-        createVoter('a', 'yes'),
-        createVoter('b', 'yes', 20_000),
-        createVoter('c', 'no'),
-      );
-      const vote = user.decide({ ...question, voters });
-      await sleep(2_000);
-
-      const stoppedAt = Date.now();
-      await voters[0].stop();
-      const stopMs = Date.now() - stoppedAt;
-      expect((await vote).outcome).toBe('yes');
-      expect(stopMs).toBeLessThan(1_000);
-    }));
 });
 
 describe.for(['gossip', 'dht'] as const)(

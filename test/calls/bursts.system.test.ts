@@ -1,4 +1,4 @@
-/** Programs that gave right results in 0.11.0, each beside a later change for slow and broken lines. */
+/** The order and delivery of bursts and streams, on fast, slow and broken lines. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type AgentDefinition,
