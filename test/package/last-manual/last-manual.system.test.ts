@@ -33,7 +33,6 @@ type Findings = Record<string, string | undefined>;
 function expectOnlyListedBreaks(kind: Kind, findings: Findings, countMin: number): void {
   const broken = Object.entries(findings).filter(([, reason]) => reason !== undefined);
   const listed = deliberateBreaks[kind];
-  console.log('COUNT', kind, Object.keys(findings).length);
 
   expect({
     unlisted: Object.fromEntries(broken.filter(([name]) => !Object.hasOwn(listed, name))),
