@@ -10,6 +10,7 @@ import { listGuidePrograms } from '../../agents/guide-programs.ts';
 import { expectTypeScriptOutput, runPytest } from '../../agents/play-programs.ts';
 import { expectResultsOfWays } from '../../agents/play-ways.ts';
 import { fromRoot, useIntegrationMesh } from '../../integrations/integration-mesh.ts';
+import { isGate } from '../../tiers.ts';
 import { readFromRelease, unpackManual } from '../unpack-release.ts';
 import { deliberateBreaks, type Kind, lastRelease } from './breaks.ts';
 import { compareReference, createParser, findRefusal, listCommands, listMentions } from './commands.ts';
@@ -91,12 +92,19 @@ test('its TypeScript programs print what it shows, and its tests pass', async ()
 });
 
 test('its Python programs print what it shows, and its tests pass', async () => {
-  const programs = listGuidePrograms('py', folder);
+  // Each program starts a simulator process. The gate leaves out most, because it runs their twins in TypeScript.
+  const programs = listGuidePrograms('py', folder).filter(
+    ({ file }) => !isGate || file.startsWith('examples/teams/') || file in deliberateBreaks.python,
+  );
   const testFiles = namedFiles.filter((path) => /^test_.*\.py$/.test(basename(path)));
   const failures = await runPytest(programs, testFiles);
 
   const names = [...programs.map(({ file }) => file), ...testFiles.map((path) => basename(path))];
-  expectOnlyListedBreaks('python', Object.fromEntries(names.map((name) => [name, failures[name]])), 20);
+  expectOnlyListedBreaks(
+    'python',
+    Object.fromEntries(names.map((name) => [name, failures[name]])),
+    isGate ? 10 : 23,
+  );
 });
 
 test('the values and types that it names are exported', () => {
