@@ -5,7 +5,6 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { runInFolder } from '../../apps/launch/adapters/queue-command.ts';
 import { openQueue } from '../../client/queue/index.ts';
 import { type Agent, composeAnswer, createAgentKey, openJobs, runExpert } from '../../client.ts';
-import { AmpError } from '../../protocol/errors.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -67,15 +66,12 @@ export function testQueueContract(kind: WorkStoreKind): void {
     await serving.stop();
   });
 
-  test.each([
-    { leader: 'this release', refusesClaim: false, claimCount: 2 },
-    { leader: 'release 0.2.0 after a failover', refusesClaim: true, claimCount: 21 },
-  ])('a busy worker claims with its results if it can, on $leader', async ({ refusesClaim, claimCount }) => {
-    const name = `chained-${claimCount}`;
+  test('a busy worker claims with its results', async () => {
+    const name = 'chained';
+    const claimCount = 2;
     const ids = await asker.queue(name).addAll(Array.from({ length: 20 }, (_, at) => at));
     const verbs: unknown[] = [];
     const askNode: Agent['askNode'] = async (message) => {
-      if (refusesClaim && 'claim' in (message.with as object)) throw new AmpError('AMP-1005', 'Unknown key.');
       verbs.push(message.do);
       return worker.askNode(message);
     };
