@@ -47,7 +47,9 @@ export const overBudget = 'over-budget';
 export const deadlineReason = 'deadline';
 /** The failure reason of work with side effects that a restart interrupted. */
 export const unknownOutcomeReason =
-  'was interrupted by a restart. The outcome is unknown, so the task was not run again.';
+  'was interrupted by a restart. The outcome is unknown, so the task was not run again';
+/** Workers differ in whether they end a reason with a full stop. */
+export const isUnknownOutcome = (reason: unknown): boolean => String(reason).startsWith(unknownOutcomeReason);
 /** The notice of a worker that repeats a task after a restart. */
 export const repeatedTaskNotice = 'was interrupted by a restart, and runs the task again';
 /** Ends the text of an LLM that was stopped by its length limit or its budget. */

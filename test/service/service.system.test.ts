@@ -146,7 +146,7 @@ test('a broken agent file and a crashing command stop nothing else, and doctor r
     /FAULT +bad: \S+bad.yaml:1:(.|\n)*FAULT +gone: It keeps crashing.*no-such-program/,
   );
   await machine.run('search', 'vacation days');
-  machine.write('bad.yaml', agentFile('Writes poems'));
+  machine.write('bad.yaml', `can: Writes poems\nmodel: { url: ${model.url}, name: plausible }\n`);
   await machine.untilPart('bad', ({ state }) => state === 'running');
   for (const name of ['bad', 'gone']) await machine.run('remove', name);
   await untilHealthy();

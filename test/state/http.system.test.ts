@@ -103,6 +103,9 @@ beforeAll(async () => {
     await startAgents([shop], { connect, stateKey: await createAgentKey(), onWarning: () => undefined })
   )[0]!;
 
+  // A state without an audience refuses issued tokens.
+  for (const name of ['cart', 'drafts'])
+    await runCommand(mesh.nodes[0]!, 'queue', 'set', `@state.${name}`, '--open', '--operator');
   const created = await runCommand(
     mesh.nodes[0]!,
     ...'token create --name web --may ask,join,watch --until 1h --json'.split(' '),
