@@ -42,7 +42,9 @@ export async function prepareClusterDeployment(
   flags: { readonly json?: boolean },
 ) {
   const name = nameOf(cluster);
-  const publish = await prepareDeployment([agents!], { ...flags, name, label: name, replicas: 'all', env });
+  // As on hosts that have the folder, the agents start before their model servers do.
+  const options = { ...flags, name, label: name, replicas: 'all', env, skipsModels: true };
+  const publish = await prepareDeployment([agents!], options);
   return (reports: readonly HostHealth[]): Promise<readonly HostHealth[]> =>
     asDeployer({ json: true }, async (deployer) => {
       const { plan } = await publish(deployer);

@@ -9,6 +9,8 @@ import { listKnownStates, readKeyVersions } from './check-change.ts';
 export interface GuardFlags {
   readonly shareNames?: boolean;
   readonly force?: boolean;
+  /** The models need not answer yet. */
+  readonly skipsModels?: boolean;
 }
 
 interface GuardFacts {
@@ -20,11 +22,12 @@ interface GuardFacts {
   readonly stateKey: string;
 }
 
-export async function chooseGuards(facts: GuardFacts, { shareNames, force }: GuardFlags): Promise<Guards> {
+export async function chooseGuards(facts: GuardFacts, flags: GuardFlags): Promise<Guards> {
+  const { shareNames, force, skipsModels = force } = flags;
   return {
     takenNames: shareNames ? [] : [...listTakenNames(facts), ...(await listUndeployedSkills(facts))],
     storedStates: force ? [] : await listStoredStates(facts),
-    checksModels: force !== true,
+    checksModels: skipsModels !== true,
   };
 }
 

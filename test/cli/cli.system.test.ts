@@ -78,11 +78,11 @@ describe('ampmesh', () => {
     expect(JSON.parse(stdout)).toMatchObject({ error: { code: 'AMP-1503' } });
   });
 
-  test('the help lists nineteen commands, and all of them on request', async () => {
+  test('the help lists the main commands, and all of them on request', async () => {
     const list = async (...words: string[]) =>
       (await run(words)).stdout.split('Usage:')[1]!.match(/(?<=^ {2})[a-z]+/gm)!;
     const main = await list('--help');
-    expect(main).toHaveLength(19);
+    expect(main).toHaveLength(23);
     expect(main).toEqual(expect.arrayContaining(['graph', 'decisions', 'events']));
     expect(await list('help', '--all')).toEqual(
       expect.arrayContaining(

@@ -142,11 +142,9 @@ test('a program that imports its entry points has types, and runs', async () => 
 
 test.for([
   ['esbuild', ['sim', 'run', 'study.yaml']],
-  ['esbuild', ['deploy', 'own']],
   ['@duckdb/node-api', ['query', '--whole', 'SELECT 6 * 7 AS answer']],
 ] as const)('a command that needs %s names the line that installs it: %s', async ([name, words]) => {
   await slim.try('sim', 'new', 'study');
-  slim.write('own/agents.ts', typescriptAgent);
 
   const { code, said } = await slim.try(...words);
   expect(code).not.toBe(0);

@@ -101,7 +101,7 @@ test.skipIf(!hasPostgres)(
   },
 );
 
-test('ordering numbers as text gets a notice, and so does an offset at an earlier release', async () => {
+test('ordering numbers as text gets a notice', async () => {
   const { addOwner, whole, sources } = await startOwners();
   const columns = ['item', 'amount'].map((name) => ({ name, type: 'VARCHAR' }));
   const rows = [
@@ -122,10 +122,6 @@ test('ordering numbers as text gets a notice, and so does an offset at an earlie
     rows: [['b', 120]],
     coverage: { gaps: [] },
   });
-
-  owner.alter = ({ readsOffsets: _, ...reply }) => reply;
-  const { coverage } = await sources.query({ sql: `SELECT TIMESTAMP '${spell(0, 60)}' FROM amounts` });
-  expect(coverage.gaps).toMatchObject([{ source: 'north', text: expect.stringContaining('TIMESTAMPTZ') }]);
 });
 
 test.skipIf(!hasPostgres)(

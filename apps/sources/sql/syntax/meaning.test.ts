@@ -1,5 +1,9 @@
 /** What the syntax and the plan of a statement show about its times and its order. */
-import { afterAll, expect, test } from 'vitest';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { quoteText } from '../../../../protocol/sources/index.ts';
 import { openDatabase } from '../database.ts';
 import { listOrderedNames } from './ordered-names.ts';
 import { parseStatement, readRow } from './parser.ts';
@@ -33,6 +37,16 @@ test.each([
   "SELECT seen = strptime(@, '%Y-%m-%dT%H:%M:%S%z') FROM t",
 ])('%s holds for the instant', async (form) => {
   const { sql, notices } = await resolveOffsets(db, form.replaceAll('@', noon));
+  expect([await readRow(db, sql), notices]).toEqual([[true], []]);
+});
+
+test.each(['VIEW stored', 'TEMP VIEW passing'])('a %s of a file compares by the instant', async (view) => {
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'ampmesh-offsets-'));
+  onTestFinished(folder.remove);
+  const file = quoteText(join(folder.path, 't.parquet'));
+  await db.run(`COPY t TO ${file}; CREATE ${view} AS FROM read_parquet(${file})`);
+
+  const { sql, notices } = await resolveOffsets(db, `SELECT seen = ${noon} FROM ${view.split(' ').at(-1)}`);
   expect([await readRow(db, sql), notices]).toEqual([[true], []]);
 });
 

@@ -3,7 +3,7 @@
  * cast to that type drops an offset. The bound plan shows which constants get that cast, and those are rewritten in UTC.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { hasOffsetTime, isOffsetTime } from '../../../../protocol/sources/index.ts';
+import { hasOffsetTime, isOffsetTime, quoteName } from '../../../../protocol/sources/index.ts';
 import { readRow } from './parser.ts';
 import { argumentsOf, listAll, type Syntax } from './tree.ts';
 
@@ -30,6 +30,8 @@ interface Located extends Syntax {
 /** `zoned`: its type reads the offset, or the statement gives it a zone. `other`: it is no time. */
 type Use = 'time' | 'zoned' | 'other';
 
+type ViewRow = [isTemporary: boolean, schema: string, name: string, columns: [name: string, type: string][]];
+
 const zonelessType = /"(?:TIMESTAMP(?:_M?S|_SEC)?|DATETIME)"/i;
 const zonedType = /"(?:TIMESTAMPTZ|TIMESTAMP WITH TIME ZONE|TIMESTAMP_NS)"/i;
 /** As in `E'` and `$$`. */
@@ -50,7 +52,9 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
   if (!hasOffsetTime(sql)) return { sql, notices: [] };
 
   const parsed = await listNodes(db, 'json_serialize_sql($1::VARCHAR)', sql);
-  const bound = await listNodes(db, 'json_serialize_plan($1::VARCHAR, optimize := false)', sql);
+  const bound = await withEmptyViews(db, () =>
+    listNodes(db, 'json_serialize_plan($1::VARCHAR, optimize := false)', sql),
+  );
   const uses = findUses(parsed, bound);
   const castsComputedText = bound.some(
     (node) => isCastTo(zonelessType, node) && typeOf(operandOf(node)!).includes('"VARCHAR"'),
@@ -69,6 +73,26 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
   const notices = isUnsure ? [advice] : [];
   if (bound.some(ordersAsText)) notices.push(textAdvice);
   return { sql: bytes.toString(), notices };
+}
+
+/** DuckDB cannot serialize a plan that reads a file. So during `read`, each view has only its columns' types. */
+async function withEmptyViews<Value>(db: DuckDBConnection, read: () => Promise<Value>): Promise<Value> {
+  const views = await db.runAndReadAll(`
+    SELECT temporary, views.schema_name, view_name, list([column_name, data_type] ORDER BY column_index)
+    FROM duckdb_views() AS views JOIN duckdb_columns() ON table_oid = view_oid
+    WHERE NOT views.internal GROUP BY ALL`);
+
+  await db.run('BEGIN');
+  try {
+    for (const [isTemporary, schema, name, columns] of views.getRowsJS() as ViewRow[]) {
+      const view = `${isTemporary ? 'TEMP ' : ''}VIEW ${quoteName(schema)}.${quoteName(name)}`;
+      const nulls = columns.map(([column, type]) => `NULL::${type} AS ${quoteName(column)}`);
+      await db.run(`CREATE OR REPLACE ${view} AS SELECT ${nulls.join()}`);
+    }
+    return await read();
+  } finally {
+    await db.run('ROLLBACK');
+  }
 }
 
 function ordersAsText(node: Located): boolean {
