@@ -97,7 +97,7 @@ function describeNotice(event: LoggedEvent): readonly Sentence[] {
     case 'agent-joined':
       return [{ kind: 'routine', who: name, what: `attaches to ${node}` }];
     case 'agent-left':
-      return [{ kind: 'routine', who: name, what: `is gone from ${node}` }];
+      return [{ kind: 'routine', who: name, what: `disconnects from ${node}` }];
     case 'agent-woken':
       return [
         { kind: 'routine', who: name, what: 'hears it', detail: `similarity ${event.similarity} on ${node}` },

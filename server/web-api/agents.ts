@@ -155,11 +155,6 @@ export function showAgent(
       name: nameSkill(one),
       text: one.text,
       models: one.resources?.models ?? [],
-      record: peer.outcomes.book.reputationOf(
-        peer.outcomes.identityOf(one.agent as Did),
-        one.capability,
-        peer.nowMs(),
-      ),
     })),
     rankFactor: Math.min(1, ...dids.map((did) => peer.learning.rankFactorOf(did))),
     jobs: jobs

@@ -127,7 +127,11 @@ export function openPageIntegration(
     'GET /page/swarms/:id': (viewer, { params, query }) =>
       showSwarm(viewer, String(params.id), query.attempt),
     'GET /page/runs': (viewer) => listRuns(observability, viewer),
-    'GET /page/runs/:id': (viewer, { params }) => showRun(observability, viewer, String(params.id)),
+    // The bill is read apart, because it waits for every node that serves a model.
+    'GET /page/runs/:id': async (viewer, { params, query }) =>
+      query.bill === undefined
+        ? showRun(observability, viewer, String(params.id))
+        : { bill: await (await runsOf(observability, viewer)).bill(String(params.id)) },
     'GET /page/runs/:id/inputs': async (viewer, { params, query }) =>
       listInputs(await runsOf(observability, viewer), String(params.id), check(inputsQuery, query)),
     'GET /page/runs/:id/inputs/:number': async (viewer, { params }) =>

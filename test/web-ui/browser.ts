@@ -6,6 +6,7 @@ import axe from 'axe-core';
 import { chromium, type Page } from 'playwright-core';
 import { until } from '../harness/nodes.ts';
 import { reportMissing } from '../tiers.ts';
+import { inspectKeyboard } from './inspect-keyboard.ts';
 
 const executablePath = '/usr/bin/chromium';
 export const hasChromium = existsSync(executablePath);
@@ -49,14 +50,27 @@ export function watchFaults(page: Page, origin: string): string[] {
   return faults;
 }
 
-/** Like {@link inspectView}, in both themes, and with axe at both widths. */
+/** Like {@link inspectView}, in both themes, and with axe and the keyboard at both widths. */
 export async function inspectThemes(page: Page, name: string): Promise<readonly string[]> {
   const faults: string[] = [];
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     faults.push(...(await inspectView(page, `${name}-${colorScheme}`, { checksPhone: true })));
   }
+  for (const width of [390, 1280]) {
+    await resize(page, width);
+    faults.push(...(await inspectKeyboard(page)).map((fault) => `${name} at ${width}: ${fault}`));
+  }
   return faults;
+}
+
+async function resize(page: Page, width: number): Promise<void> {
+  await page.setViewportSize({ width, height: 900 });
+  await page.waitForFunction(() =>
+    [...document.querySelectorAll<SVGSVGElement>('.mesh')].every(
+      (svg) => Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2,
+    ),
+  );
 }
 
 /** Presses Tab until the element with this name has the focus, and then Enter. */
@@ -80,12 +94,7 @@ export async function inspectView(
   const faults: string[] = [];
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
   for (const width of folder === undefined ? [390, 1280] : [390, 768, 1280]) {
-    await page.setViewportSize({ width, height: 900 });
-    await page.waitForFunction(() =>
-      [...document.querySelectorAll<SVGSVGElement>('.mesh')].every(
-        (svg) => Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2,
-      ),
-    );
+    await resize(page, width);
     if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
       faults.push(`${name} overflows at ${width}`);
     if (folder !== undefined)
@@ -97,6 +106,7 @@ export async function inspectView(
     for (const { id, impact, nodes } of found)
       if (impact === 'serious' || impact === 'critical')
         faults.push(`${name} at ${width}: ${id}: ${nodes[0]?.html}`);
+      else console.log(`MINOR ${name} ${width}: ${id}: ${nodes[0]?.html.slice(0, 150)}`);
   }
   return faults;
 }

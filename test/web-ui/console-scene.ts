@@ -59,9 +59,13 @@ export async function startConsoleScene() {
   const running: RunningAgent[] = [];
   const stateKey = await createAgentKey();
 
-  function nodeOf({ home }: ServiceMachine, role: 'agent' | 'operator' = 'operator') {
+  function readNode({ home }: ServiceMachine) {
     const [file] = globSync(join(home, '.ampmesh/running/*.json'));
-    return accessOf(JSON.parse(readFileSync(file!, 'utf8')), role, undefined);
+    return JSON.parse(readFileSync(file!, 'utf8'));
+  }
+
+  function nodeOf(machine: ServiceMachine, role: 'agent' | 'operator' = 'operator') {
+    return accessOf(readNode(machine), role, undefined);
   }
 
   /** The node keeps its HTTP port through a restart, so that an open page finds it again. */
@@ -101,7 +105,7 @@ export async function startConsoleScene() {
 
   await up(office, 'office');
   /** The mesh is one empty machine until `grow` adds the others, the model and the agents. It returns an agent of `office`. */
-  return { office, gpu, lab, llm, world, nodeOf, run, grow, stop };
+  return { office, gpu, lab, llm, world, readNode, nodeOf, run, grow, stop };
 }
 
 function defineAgents(world: { isBroken: boolean; beforeTriage(): Promise<unknown> }) {
@@ -126,6 +130,7 @@ function defineAgents(world: { isBroken: boolean; beforeTriage(): Promise<unknow
   });
   const refunding = refund.handle(async (order, self) => {
     if (order === 'lost') throw new Error('The order is lost');
+    await self.llm(`Is ${order} refundable?`);
     const { isApproved } = await self.approval(`Refund ${order}?`);
     return isApproved ? 'Refunded' : 'No refund was paid';
   });
@@ -148,6 +153,15 @@ const subjects = [
   'I cannot sign in',
   'Please change my address',
 ];
+
+/** A CSV file of 300 orders, one for each past day, from the north and the south in turn. */
+export function writeOrders(): string {
+  const rows = Array.from({ length: 300 }, (_, at) => {
+    const createdAt = new Date(Date.now() - at * 86_400_000).toISOString();
+    return `${at % 2 === 0 ? 'north' : 'south'},${createdAt}`;
+  });
+  return ['region,created_at', ...rows].join('\n');
+}
 
 /** A CSV file in which every 17th ticket has no customer, and every 41st an attachment. Both fail while `isBroken`. */
 export function writeTickets(count: number): string {

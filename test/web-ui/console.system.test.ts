@@ -3,21 +3,22 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import type { RunSummary } from '../../apps/runs/index.ts';
 import { defineAgent, defineSkill, type RunningAgent } from '../../index.ts';
 import { moneyText } from '../../web/ui/parts/format.ts';
 import type { ServiceMachine } from '../service/service-machine.ts';
 import { hasChromium, inspectThemes, launchBrowser, tabTo, watchFaults } from './browser.ts';
-import { type ConsoleScene, markup, skills, startConsoleScene, writeTickets } from './console-scene.ts';
+import { compareWithCommands, parseLines, patience, readRows } from './compare-with-commands.ts';
+import {
+  type ConsoleScene,
+  markup,
+  skills,
+  startConsoleScene,
+  writeOrders,
+  writeTickets,
+} from './console-scene.ts';
 import { callRoute, linkOf } from './scene.ts';
 
 const probe = defineSkill({ name: 'probe', description: 'Measures soil moisture', readOnly: true });
-const patience = { timeout: 45_000, interval: 500 };
-const parseLines = (text: string) =>
-  text
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line));
 
 describe.runIf(hasChromium)('the console', () => {
   let scene: ConsoleScene;
@@ -32,9 +33,9 @@ describe.runIf(hasChromium)('the console', () => {
   const open = (place: string) => page.goto(`${page.url().split('#')[0]}#/${place}`);
   const inspect = async (name: string) => faults.push(...(await inspectThemes(page, `console-${name}`)));
 
-  async function readRows(name: string | RegExp): Promise<string[][]> {
-    const rows = await page.getByRole('region', { name }).locator('tbody tr').all();
-    return Promise.all(rows.map((row) => row.locator('td').allInnerTexts()));
+  async function download(): Promise<string> {
+    const [saved] = await Promise.all([page.waitForEvent('download'), press('Download CSV')]);
+    return readFileSync(await saved.path(), 'utf8');
   }
 
   async function signIn(machine: ServiceMachine): Promise<void> {
@@ -45,67 +46,6 @@ describe.runIf(hasChromium)('the console', () => {
     faults = watchFaults(page, node.httpUrl);
     await page.goto(await linkOf(node, 'olga'));
     await page.getByRole('heading', { name: 'Overview' }).waitFor();
-  }
-
-  /** The page must say what the commands say about runs, agents, costs and shares. */
-  async function compareWithCommands(machine: ServiceMachine): Promise<void> {
-    const runs: RunSummary[] = parseLines(await machine.run('run', 'list', '--json')).reverse();
-    await go('Runs');
-    await expect
-      .poll(
-        () =>
-          region('All runs')
-            .locator('tbody a')
-            .evaluateAll((all) => all.map((one) => decodeURIComponent((one as HTMLAnchorElement).hash))),
-        patience,
-      )
-      .toEqual(runs.map(({ id }) => `#/runs/${id}`));
-    await expect
-      .poll(
-        async () => (await readRows('All runs')).map(([, state, , , cost]) => [state!.toLowerCase(), cost]),
-        patience,
-      )
-      .toEqual(
-        runs.map(({ note, spent }) => [
-          expect.stringContaining(note.toLowerCase()),
-          spent?.cost ? moneyText(spent.cost) : '',
-        ]),
-      );
-
-    const agents: { name: string; capabilities: string[] }[] = JSON.parse(
-      await machine.run('agents', '--json'),
-    );
-    const names = new Set(agents.flatMap(({ name, capabilities }) => (capabilities.length > 0 ? name : [])));
-    await go('Agents');
-    await expect
-      .poll(async () => new Set((await readRows(/^\d+\sagents/)).map(([name]) => name)), patience)
-      .toEqual(names);
-
-    for (const [by, field] of Object.entries({ person: 'caller', agent: 'agent' })) {
-      const usage: Record<string, number>[] = JSON.parse(
-        await machine.run('models', 'usage', '--by', by, '--json'),
-      );
-      await open(`costs?by=${by}`);
-      await expect
-        .poll(
-          async () => (await readRows(`By ${by}`)).map(([name, calls, , cost]) => [name, calls, cost]).sort(),
-          patience,
-        )
-        .toEqual(
-          usage.map((row) => [row[field], row.calls!.toLocaleString('en'), moneyText(row.cost!)]).sort(),
-        );
-    }
-    const billed =
-      scene.llm.calls.reduce((sum, call) => sum + 3 * call.promptTokens + 15 * call.answerTokens, 0) / 1e6;
-    await page.locator('.figure', { hasText: 'Last 7 days' }).getByText(moneyText(billed)).waitFor();
-
-    const [model] = JSON.parse(await machine.run('models', '--json'));
-    const { passages } = JSON.parse(await machine.run('search', 'When is tea served?', '--json'));
-    await go('Shared');
-    await region('Models').getByText(`${model.name}on ${model.machine}`).waitFor();
-    await expect
-      .poll(() => region('Folders and other sources').locator('b').allInnerTexts(), patience)
-      .toEqual([passages[0].name]);
   }
 
   beforeAll(async () => {
@@ -215,6 +155,20 @@ describe.runIf(hasChromium)('the console', () => {
     await agent!.retire(0);
   });
 
+  test('a count over a table has all its rows, also in the download', async () => {
+    scene.office.write('notes/orders.csv', writeOrders());
+    await scene.office.untilOutput(/300/, 'query', 'SELECT count(*) FROM orders');
+
+    await go('Explore');
+    await link('SQL').click();
+    await page
+      .getByRole('textbox', { name: /SQL/ })
+      .fill('SELECT region, count(*) n FROM orders GROUP BY 1 ORDER BY 1');
+    await page.keyboard.press('Control+Enter');
+    await page.getByRole('row', { name: 'south 150' }).waitFor();
+    expect(await download()).toContain('north,150\r\nsouth,150');
+  });
+
   test('an agent on another machine shows its calls, parts and ballots, and is found by each skill', {
     timeout: 400_000,
   }, async () => {
@@ -227,7 +181,7 @@ describe.runIf(hasChromium)('the console', () => {
     for (const [skill, names] of Object.entries({ refund: ['billing'], probe: ['drone', 'rover'] })) {
       await page.getByLabel('Filter by name').fill(skill);
       await expect
-        .poll(async () => (await readRows(/^\d+\sagent/)).map(([name]) => name), patience)
+        .poll(async () => (await readRows(page, /^\d+\sagent/)).map(([name]) => name), patience)
         .toEqual(names);
     }
     await link('drone').first().click();
@@ -290,6 +244,39 @@ describe.runIf(hasChromium)('the console', () => {
     await inspect('failing-agent');
   });
 
+  test('Overview names a failed workflow and a coalition’s failed part, each with its error', async () => {
+    const flow = scene.office.write(
+      'pay.yaml',
+      'name: Pay\nsteps:\n  pay: { call: charge, input: card 7 }\n',
+    );
+    await scene.office.try('flow', 'run', flow);
+    await go('Overview');
+    const notices = region('Needs attention').getByRole('listitem');
+    await notices.filter({ hasText: /Workflow Pay.* has failed.*The bank has refused card 7/ }).waitFor();
+
+    const weigh = defineSkill({ name: 'weigh', description: 'Weighs the harvest', readOnly: true });
+    const weighing = weigh.handle(() => Promise.reject(new Error('The scale is broken')));
+    await scene.run(scene.gpu, [defineAgent({ name: 'scale', skills: [weighing] })]);
+    await expect(
+      grower.formCoalition({ goal: 'Sell', parts: { crop: weigh.with('wheat') } }),
+    ).rejects.toThrow();
+    await notices
+      .filter({ hasText: /scale is failing at weigh.*The scale is broken/ })
+      .getByRole('link')
+      .click();
+    await region('Recent work')
+      .getByText(/^part weigh crop/)
+      .first()
+      .waitFor();
+
+    // A node remembers 25 failures of a skill.
+    for (let count = 0; count < 8; count += 1) await expect(grower.call(skills.charge, '')).rejects.toThrow();
+    await open('agents/billing?failed=charge');
+    await region('Recent work')
+      .getByText(/^This list has 25 of 3\d\./)
+      .waitFor();
+  });
+
   test('Overview counts waiting runs of every kind, and a denial stays with its run', async () => {
     const flow = scene.office.write('buy.yaml', 'steps:\n  approve: { person: "Buy chairs?" }\n');
     const id = (await scene.office.run('flow', 'run', flow, '--detach')).trim();
@@ -310,6 +297,9 @@ describe.runIf(hasChromium)('the console', () => {
     expect(await refunded).toBe('No refund was paid');
     await region('Result').getByText('No refund was paid').waitFor();
     await page.getByText(/^Denied by .*olga/).waitFor();
+    await region('Bill by agent')
+      .getByRole('row', { name: /^billing 1 / })
+      .waitFor();
     await inspect('durable-call');
 
     await open(`flows/${id}`);
@@ -324,22 +314,11 @@ describe.runIf(hasChromium)('the console', () => {
     timeout: 300_000,
   }, async () => {
     const tickets = scene.office.write('tickets.csv', writeTickets(60));
-    await scene.office.try(
-      'call',
-      'triage',
-      '--each',
-      tickets,
-      '--name',
-      'night',
-      '--budget',
-      'cost=2',
-      '--out',
-      'first.csv',
-    );
+    const terms = ['--name', 'night', '--budget', 'cost=2', '--out', 'first.csv'];
+    await scene.office.try('call', 'triage', '--each', tickets, ...terms);
 
     await go('Overview');
     await link('Batch night has failures').waitFor();
-    await inspect('overview');
     await link('Batch night has failures').click();
     const { batch } = JSON.parse(await scene.office.run('run', 'show', 'night', '--json'));
     expect(batch.counts).toMatchObject({ done: 56, failed: 4 });
@@ -365,34 +344,40 @@ describe.runIf(hasChromium)('the console', () => {
     const callCount = scene.llm.calls.length;
     await press('Retry the failures');
     await page.getByRole('dialog').getByRole('button', { name: 'Retry the failures' }).dblclick();
-    await page.getByText('60 done', { exact: true }).waitFor();
+    await page.getByRole('status').getByText('60 done').waitFor();
+    await page.getByText(/ by \S+ · retried .* · then took/).waitFor();
+    await page.locator('main:focus').waitFor();
     expect(scene.llm.calls.length).toBe(callCount + 4 * 2);
 
-    const saved = page.waitForEvent('download');
-    await press('Download CSV');
     await scene.office.run('run', 'result', 'night', '--out', 'all.csv');
-    expect(readFileSync(await (await saved).path(), 'utf8')).toBe(
-      readFileSync(join(scene.office.home, 'all.csv'), 'utf8'),
-    );
+    expect(await download()).toBe(readFileSync(join(scene.office.home, 'all.csv'), 'utf8'));
   });
 
   test('a batch whose budget is spent is named, resumed with more, and cancelled', async () => {
-    await scene.office.try(
-      'call',
-      'triage',
-      '--each',
-      'tickets.csv',
-      '--name',
-      'thrifty',
-      '--budget',
-      'calls=4',
-      '--concurrency',
-      '1',
-    );
+    const terms = ['--name', 'thrifty', '--budget', 'calls=4', '--concurrency', '1'];
+    await scene.office.try('call', 'triage', '--each', 'tickets.csv', ...terms);
+    await go('Costs');
+    await region('Budgets').getByText('4 of 4 LLM calls').waitFor();
     await go('Overview');
     await link('Batch thrifty has paused').click();
+    await link('Waiting').click();
+    await expect
+      .poll(async () => (await readRows(page, 'Inputs'))[0]?.slice(0, 2), patience)
+      .toEqual(['3', 'Waiting']);
+
     await press('Resume');
-    await page.getByLabel('Total budget in LLM calls').fill('8');
+    await press('Back');
+    await page.locator('button:focus', { hasText: 'Resume' }).press('Enter');
+    const total = page.getByLabel('Total budget in LLM calls');
+    // 60 inputs take 120 calls.
+    expect(Number(await total.inputValue())).toBeGreaterThan(120);
+    await total.fill('4');
+    await page.keyboard.press('Enter');
+    const refusal = page.getByRole('dialog').getByText('The budget is a total');
+    await refusal.waitFor();
+    await inspect('resume');
+    expect(await refusal.isVisible()).toBe(true);
+    await total.fill('8');
     await page.keyboard.press('Enter');
     await page.getByText(/^Budget: 8 of 8/).waitFor();
 
@@ -418,7 +403,14 @@ describe.runIf(hasChromium)('the console', () => {
     const run = `/page/runs/${encodeURIComponent(batch.id)}`;
     const paths = [
       ...['/page/health', '/page/runs', '/page/agents/billing/work', '/page/agents/drone/work'],
-      ...[run, `${run}/inputs`, `${run}/inputs/17`, `${run}/results`, '/shared-models/usage?by=day,agent'],
+      ...[
+        run,
+        `${run}?bill`,
+        `${run}/inputs`,
+        `${run}/inputs/17`,
+        `${run}/results`,
+        '/shared-models/usage?by=day,agent',
+      ],
     ];
     const secrets = /The bank|no such customer|invoice|Water it|Refund order|"cost":0\.0/;
     const readAll = (who: typeof dana, all: string[]) =>
@@ -434,37 +426,31 @@ describe.runIf(hasChromium)('the console', () => {
 
     // Her calls use up her budget of $0.001.
     const call = { act: 'call', skill: 'draft', input: 'word '.repeat(40) };
-    await expect
-      .poll(async () => {
-        await callRoute(dana, '/page/skill-calls', call);
-        return (await callRoute(dana, '/page/agents/writer/work'))
-          .json()
-          .then(({ entries }) => entries.length);
-      }, patience)
-      .toBeGreaterThan(2);
+    async function readError(): Promise<string | undefined> {
+      const { id } = await (await callRoute(dana, '/page/skill-calls', call)).json();
+      const read = async () => (await callRoute(dana, `/page/skill-calls/${id}`)).json();
+      await expect.poll(async () => (await read()).state, patience).not.toBe('running');
+      return (await read()).error;
+    }
+    await expect.poll(readError, patience).toMatch(/^[^{]*budget[^{]*$/);
     await go('Costs');
     await region('Budgets').getByText('dana').waitFor();
     await region('By person').getByText('dana').last().waitFor();
-    await inspect('costs');
   });
 
   test('the pages say what the commands say on two machines, and after a restart', {
     timeout: 500_000,
   }, async () => {
-    await compareWithCommands(scene.office);
-    await go('Runs');
-    await inspect('runs');
-    await go('Agents');
-    await inspect('agents');
+    await compareWithCommands(page, scene, scene.office);
     await signIn(scene.lab);
-    await compareWithCommands(scene.lab);
+    await compareWithCommands(page, scene, scene.lab);
 
     await scene.lab.run('down');
     await page.getByText('The node does not answer. This page shows').waitFor();
     await scene.lab.run('up', '--detach');
     await scene.lab.untilOutput(/mini-4/, 'models');
     await scene.lab.untilOutput(/garden/, 'search', 'When is tea served?');
-    await compareWithCommands(scene.lab);
+    await compareWithCommands(page, scene, scene.lab);
 
     await go('Overview');
     await link('billing is failing at charge').click();
@@ -495,6 +481,17 @@ describe.runIf(hasChromium)('the console', () => {
     await expect
       .poll(async () => (await region('Newest claims').getByRole('link').allTextContents())[0], patience)
       .toBe('Sample 136 is dry');
-    await inspect('knowledge');
+  });
+
+  test('every page of the sidebar passes axe and works by keyboard', { timeout: 600_000 }, async () => {
+    const pages = page.getByRole('banner').getByRole('navigation', { name: /^(The mesh|Ask|More)$/ });
+    const names = await pages.locator('a > .grow').allTextContents();
+    expect(names).toHaveLength(12);
+    for (const name of names) {
+      await pages.getByRole('link', { name }).click();
+      await pages.locator('[aria-current=page]', { hasText: name }).waitFor();
+      await expect.poll(() => page.getByText('Loading…').count(), patience).toBe(0);
+      await inspect(name);
+    }
   });
 });

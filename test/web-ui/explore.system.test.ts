@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { awkwardLine, startRealFleet } from '../fleet/real-fleet.ts';
 import { isGate, tier } from '../tiers.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
 /** Views move the focus after they are painted. A key that is pressed sooner can reach the wrong element. */
@@ -46,10 +46,9 @@ async function openExplore() {
     press: (role: 'link' | 'button', name: string | RegExp) =>
       pressOn(page.getByRole(role, { name, exact: true }).first()),
     see: (text: string | RegExp) => page.getByText(text).first().waitFor(),
-    async inspect(name: string, colorScheme: 'light' | 'dark' = 'light') {
+    async inspect(name: string) {
       await expect.poll(() => page.getByText('Loading…').count()).toBe(0);
-      await page.emulateMedia({ colorScheme });
-      faults.push(...(await inspectView(page, `explore-${name}`)));
+      faults.push(...(await inspectThemes(page, `explore-${name}`)));
     },
   };
 }
@@ -92,7 +91,7 @@ test.skipIf(!hasChromium || isGate)(
     expect(await page.getByRole('list', { name: 'Lines by machine' }).textContent()).toMatch(/^web290web390/);
     await press('button', 'Fold');
     await see('web2, web3');
-    await inspect('folded', 'dark');
+    await inspect('folded');
     await press('button', 'Oldest first');
     await page.getByRole('list', { name: 'Kinds of line' }).waitFor({ state: 'detached' });
     await press('link', /ERROR/);
@@ -104,7 +103,7 @@ test.skipIf(!hasChromium || isGate)(
     await inspect('everywhere');
     await press('link', /use prices/);
     expect(await page.locator('.numbered .added').last().textContent()).toContain('basket.prices.sum');
-    await inspect('commit', 'dark');
+    await inspect('commit');
 
     // A colleague opens the same link, and then one to a log that is not shared with her.
     const made = await callRoute(laptop, '/tokens', {
@@ -144,7 +143,8 @@ test.skipIf(!hasChromium || isGate)(
     await press('link', 'New chat');
     await page.locator('textarea:focus').waitFor();
     await pressOn(page.getByTitle('Any time'));
-    await inspect('chat-picker');
+    // Tab would close this menu.
+    faults.push(...(await inspectView(page, 'explore-chat-picker', { checksPhone: true })));
     await press('button', 'Last 6 hours');
     await pressOn(page.getByTitle('All machines'));
     await pressOn(page.getByRole('checkbox', { name: 'web3' }), 'Space');
@@ -202,7 +202,7 @@ test.skipIf(!hasChromium)(
     expect(page.url()).not.toContain('since=');
     await press('link', 'Lines per hour and machine');
     await page.getByRole('img', { name: 'The result over time' }).waitFor();
-    await inspect('sql', 'dark');
+    await inspect('sql');
     await page.getByRole('checkbox', { name: /each source/ }).check();
     await page.getByRole('textbox', { name: /Merge/ }).fill('SELECT note FROM parts');
     await page

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { costText } from '../../web/ui/parts/format.ts';
 import { until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, price, question, type Scene, sales, startScene, teamClaim } from './scene.ts';
 
 type Attributes = readonly { key: string; value: Record<string, string | number> }[];
@@ -121,7 +121,7 @@ describe.runIf(hasChromium)('the web UI', () => {
     expect(await graph.textContent()).toMatch(
       /ada.*asks.*analyst.*report-writer.*builds on .*forecaster.*Led by/s,
     );
-    faults.push(...(await inspectView(page, 'answer')));
+    faults.push(...(await inspectThemes(page, 'answer')));
     await page.getByRole('slider').press('Home');
     await page.getByText('Finding a team').waitFor();
     await page.getByRole('slider').press('End');
@@ -131,7 +131,7 @@ describe.runIf(hasChromium)('the web UI', () => {
     expect(await region('History').textContent()).toMatch(
       /claims .*ledger[\s\S]*supports it[\s\S]*supports it/,
     );
-    faults.push(...(await inspectView(page, 'claim')));
+    faults.push(...(await inspectThemes(page, 'claim')));
     expect(faults).toEqual([]);
   });
 

@@ -18,7 +18,7 @@ import {
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { defineShop, order } from '../state/shop.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
 
 describe.runIf(hasChromium)('a person at the web UI', () => {
@@ -32,7 +32,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const go = (name: string) => page.getByRole('banner').getByRole('link', { name }).click();
   const goToJobs = () => go('Runs').then(() => page.getByRole('link', { name: 'Jobs at this node' }).click());
-  const inspect = async (name: string) => faults.push(...(await inspectView(page, name)));
+  const inspect = async (name: string) => faults.push(...(await inspectThemes(page, name)));
 
   beforeAll(async () => {
     scene = await startScene();

@@ -45,7 +45,7 @@ export function drawMesh(nodes: readonly ShownNode[], { agents, talk }: ShownAge
     para(
       '',
       small(
-        `Each dot is ${groups.length === 0 ? 'a node' : 'an agent'}: idle`,
+        `Each dot is ${groups.length === 0 ? 'a node' : 'a replica of an agent, with or without skills'}: idle`,
         span('shades'),
         'busy. ',
         dots.length <= namedMax && dots.some(({ isSquare }) => isSquare) && 'Square: a person. ',
@@ -89,7 +89,7 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
         !isUp && 'unreachable',
         isUp && isSuspect && 'suspected: it does not answer',
         isHere && 'this node',
-        agents.length > 0 && counted(own.length, 'agent'),
+        agents.length > 0 && counted(own.length, 'replica'),
       ]
         .filter(Boolean)
         .join(' · ');

@@ -47,7 +47,7 @@ export function Sidebar({ now, section, id, onHide, onSignOut }: SidebarProps) {
       'brand',
       icon('logo'),
       div(
-        'grow cut',
+        'grow',
         strong('ampmesh'),
         small(`${mesh === 'team' ? 'Your team' : `Team ${mesh}`}${isMonitor ? `, node ${node}` : ''}`),
       ),

@@ -41,7 +41,7 @@ button:disabled { opacity: .55; cursor: default }
 .side small { display: block; font-size: .75rem; line-height: 1.2 }
 .brand, .me { display: flex; align-items: center; gap: .55rem; padding: .3rem 0 .3rem .55rem }
 .brand > .icon { width: 1.5rem; height: 1.5rem; color: var(--brand) }
-.brand b { font-size: .95rem; font-weight: 600; letter-spacing: -.01em }
+.brand > .grow { min-width: 0; overflow-wrap: anywhere } .brand b { font-size: .95rem; font-weight: 600; letter-spacing: -.01em }
 .me { gap: 0; padding-left: .3rem; border-top: 1px solid var(--line); padding-top: .55rem }
 .avatar { display: grid; place-items: center; flex: none; width: 1.9rem; height: 1.9rem; margin-right: .55rem; border-radius: 50%; background: var(--brand); color: var(--paper); font-weight: 600; text-transform: uppercase }
 .side a { color: inherit; text-decoration: none; padding: .38rem .6rem; border-radius: .6rem; outline-offset: -2px }

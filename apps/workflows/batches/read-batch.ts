@@ -28,6 +28,8 @@ export interface BatchShown
   readonly pause?: (BatchPause & { readonly untilAt?: number | undefined }) | undefined;
   /** The estimated time until its last input ends. */
   readonly leftMs?: number | undefined;
+  /** The time of its latest retry. */
+  readonly retriedAt?: number | undefined;
 }
 
 export interface BatchInput extends StoredInput, Omit<InputRecord, 'serial' | 'round'> {
@@ -71,6 +73,7 @@ export async function showBatch(link: QueueLink, task: TaskShown): Promise<Batch
     ...progress,
     budget: wish.budget,
     pause: readPause(task),
+    retriedAt: task.notes?.find(({ about }) => about === 'retry')?.at,
     isCancelled: task.state === 'cancelled' || (wish.isCancelled && counts.done < order.count),
     perSecond: isRunning ? perSecond : undefined,
     leftMs: isRunning ? Math.round((1_000 * (counts.waiting + counts.running)) / perSecond) : undefined,

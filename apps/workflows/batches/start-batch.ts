@@ -131,7 +131,8 @@ async function signMandates(caller: UntypedCaller, contract: SkillContract): Pro
 }
 
 function describeOrder({ skill, environment, count }: BatchOrder): string {
-  return `${skill}${environment && `~${environment}`} for ${count} ${count === 1 ? 'input' : 'inputs'}`;
+  const inputs = `${count.toLocaleString('en')} ${count === 1 ? 'input' : 'inputs'}`;
+  return `${inputs} for the skill ${skill}${environment && `~${environment}`}`;
 }
 
 /** Returns the texts of the files. */

@@ -115,7 +115,6 @@ export interface ShownSkill {
 export interface AgentDetail {
   readonly skills: readonly (ShownSkill & {
     readonly models: readonly string[];
-    readonly record: { readonly mean: number; readonly weight: number; readonly raterCount: number };
   })[];
   /** Below 1 when its answers have drifted. */
   readonly rankFactor: number;

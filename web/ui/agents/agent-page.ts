@@ -9,7 +9,7 @@ import type {
   ShownNow,
 } from '../../../server/web-api/browser/api-types.ts';
 import { listJobs } from '../jobs-view.ts';
-import { counted, hasSpent, inPercent, numberText, spentText } from '../parts/format.ts';
+import { hasSpent, inPercent, numberText, spentText } from '../parts/format.ts';
 import { useNode } from '../parts/node-data.ts';
 import { pageHead } from '../parts/page-parts.ts';
 import { badge, card, div, failure, li, loading, para, small, span, ul } from '../parts/tags.ts';
@@ -93,16 +93,11 @@ export function AgentPage({ now, id, query }: AgentProps) {
   ];
 }
 
-function describeRecord(
-  { name, models, record }: AgentDetail['skills'][number],
-  counts: AgentWork['counts'],
-) {
+function describeRecord({ name, models }: AgentDetail['skills'][number], counts: AgentWork['counts']) {
   const own = counts?.filter(({ skill }) => skill === (name ?? 'tasks')) ?? [];
   const sum = (what: 'done' | 'failed') => own.reduce((total, one) => total + one[what], 0);
   return [
     own.length > 0 && `${numberText(sum('done'))} done, ${numberText(sum('failed'))} failed`,
-    record.raterCount > 0 &&
-      `rated ${inPercent(record.mean)} good by ${counted(record.raterCount, 'requester')}`,
     models.length > 0 && `with ${models.join(', ')}`,
   ]
     .filter(Boolean)

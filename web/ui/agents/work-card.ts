@@ -1,7 +1,7 @@
 /** An agent's latest calls, parts, tasks and ballots on all machines. */
 import { isFailed } from '../../../protocol/work/work-history.ts';
 import type { AgentWork, ShownNow } from '../../../server/web-api/browser/api-types.ts';
-import { durationText, momentText } from '../parts/format.ts';
+import { durationText, momentText, numberText } from '../parts/format.ts';
 import type { Loaded } from '../parts/node-data.ts';
 import { errorText, linkTabs } from '../parts/page-parts.ts';
 import { badge, card, div, failure, li, loading, pageLink, para, small, span, ul } from '../parts/tags.ts';
@@ -24,8 +24,12 @@ const withoutText =
 export function WorkCard({ now, work: { value, error }, skill, place }: WorkProps) {
   const all = value?.entries ?? [];
   const failures = all.filter((one) => isFailed(one) && (!skill || one.skill === skill));
-  const [shown, more] = useFirst(foldRepeats(skill === null ? all : failures), 6);
-  const whose = now.me.may.includes('operate') ? 'No work' : 'You see only your own calls. None';
+  const listed = skill === null ? all : failures;
+  const [shown, more] = useFirst(foldRepeats(listed), 6);
+  const seesAll = now.me.may.includes('operate');
+  const totalCount = (value?.counts ?? [])
+    .filter((one) => !skill || one.skill === skill)
+    .reduce((sum, { done, failed }) => sum + failed + (skill === null ? done : 0), 0);
 
   return card(
     'Recent work',
@@ -39,9 +43,16 @@ export function WorkCard({ now, work: { value, error }, skill, place }: WorkProp
         ],
       ]),
     value === undefined ? loading(error) : failure(error),
+    !seesAll && para('quiet', 'You see only your own calls.'),
+    seesAll &&
+      listed.length < totalCount &&
+      para(
+        'quiet',
+        `This list has ${listed.length} of ${numberText(totalCount)}. The older ones are only counted.`,
+      ),
     value &&
       shown.length === 0 &&
-      para('quiet', all.length > 0 ? 'No failures.' : `${whose} in the last seven days.`),
+      para('quiet', all.length > 0 ? 'No failures.' : 'No work in the last seven days.'),
     ul('list work', shown.map(drawEntries)),
     more,
     value?.gaps.map((gap) => para('notice warning', gap)),

@@ -57,7 +57,7 @@ button.cite:hover { background: var(--brand); color: var(--paper) }
 .chat-foot > .to-end { position: absolute; top: -3rem; left: calc(50% - 1rem); width: 2rem; background: var(--paper); border: 1px solid var(--line); border-radius: 50% }
 .hint { text-align: center; font-size: .82rem; padding: .35rem 0 .5rem }
 .composer { border: 1px solid var(--line); border-radius: 1.5rem; padding: .55rem .6rem .55rem; background: light-dark(#fff, #26272b); box-shadow: 0 4px 18px #0000000d }
-.composer:focus-within { border-color: color-mix(in srgb, var(--quiet) 60%, transparent) }
+.composer:has(textarea:focus) { outline: 1px solid var(--brand); outline-offset: -1px }
 .composer > .chips, .composer > .failed { padding: .2rem .5rem }
 .composer textarea { border: 0; outline: 0; background: none; resize: none; max-height: 35dvh; padding: .4rem .6rem .6rem; font-size: 16px }
 .bar { display: flex; align-items: center; gap: .25rem }

@@ -22,7 +22,7 @@ import {
   ul,
 } from '../parts/tags.ts';
 import { AtWidth, useFirst } from '../parts/widgets.ts';
-import { findTightest, runPlace, titleOf, useRuns } from '../runs/run-parts.ts';
+import { findTightest, isOpen, runPlace, titleOf, useRuns } from '../runs/run-parts.ts';
 import { type Budget, drawBudgetMeter, listBudgets, toDay, useUsage } from './budgets.ts';
 import { type DaySeries, drawDayChart } from './day-chart.ts';
 
@@ -104,7 +104,7 @@ export function CostsPage({ now, query }: { readonly now: ShownNow; readonly que
           ? !error && loading(undefined)
           : h(Breakdown, { key: by, rows: report.usage, by, unit, days, runs }),
       ),
-      h(BudgetsCard, { budgets: budgets.value && listBudgets(budgets.value) }),
+      h(BudgetsCard, { budgets: budgets.value && listBudgets(budgets.value), runs }),
     ),
   ];
 }
@@ -175,21 +175,30 @@ function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
   ];
 }
 
-function BudgetsCard({ budgets }: { readonly budgets: readonly Budget[] | undefined }) {
-  const [shown, more] = useFirst(budgets ?? [], 12);
-  const rows = shown.map((budget) =>
-    li(
-      '',
-      strong(budget.person ?? 'Everybody'),
-      ' ',
-      small(`at ${budget.server}`),
-      drawBudgetMeter(budget),
-      small(budget.text),
-    ),
+interface BudgetsProps {
+  readonly budgets: readonly Budget[] | undefined;
+  readonly runs: readonly ListedRun[];
+}
+
+function BudgetsCard({ budgets, runs }: BudgetsProps) {
+  const ofRuns = runs.filter(isOpen).flatMap((run) => {
+    const budget = findTightest(run.budget, run.spent);
+    return budget ? { ...budget, who: pageLink(runPlace(run.id), titleOf(run)), where: 'a batch' } : [];
+  });
+  const ofModels = (budgets ?? []).map((one) => ({
+    ...one,
+    who: one.person ?? 'Everybody',
+    where: `at ${one.server}`,
+  }));
+  const all = [...ofRuns, ...ofModels].sort((a, b) => b.share - a.share);
+  const [shown, more] = useFirst(all, 12);
+  const rows = shown.map((one) =>
+    li('', strong(one.who), ' ', small(one.where), drawBudgetMeter(one), small(one.text)),
   );
+
   return card(
     'Budgets',
-    budgets?.length === 0 && para('quiet', 'No shared model has a budget.'),
+    budgets && all.length === 0 && para('quiet', 'No shared model and no open batch has a budget.'),
     ul('list', rows),
     more,
   );

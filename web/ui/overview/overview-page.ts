@@ -83,7 +83,7 @@ export function OverviewPage({ now }: { readonly now: ShownNow }) {
         figure(
           'Agents online',
           known ? agents.filter(([, replicas]) => replicas.some(isOnline)).length : '–',
-          undefined,
+          'that offer skills',
           'agents',
         ),
         figure(

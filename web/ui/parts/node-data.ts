@@ -23,7 +23,7 @@ const paces = {
   usual: { everyMs: 3_000, after: 'action' },
   /** For searches and other costly reads. */
   slow: { everyMs: 30_000, after: 'action' },
-  /** For a stream, which brings its own news. */
+  /** For a stream, which brings its own news, and for data at rest. */
   stream: { everyMs: false, after: 'action' },
   /** Each listing is an entry in the access log of every owner. */
   shares: { everyMs: false, after: 'shares' },

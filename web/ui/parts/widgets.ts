@@ -47,11 +47,7 @@ export function ActForm({
         field.checked = kept![field.name] === field.value;
       else field.value = String(kept![field.name] ?? '');
     }
-    // When a submitted form disappears, move focus to the main content instead of losing it.
-    return () => {
-      if (form.contains(document.activeElement))
-        document.querySelector('main')?.focus({ preventScroll: true });
-    };
+    return () => passFocusOn(form);
   }, []);
   const onInput = () => draft !== '' && drafts.set(draft, Object.fromEntries(new FormData(ref.current!)));
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: string }>({});
@@ -96,6 +92,15 @@ export function ActForm({
   );
 }
 
+/** When an element disappears with the focus, the main content gets it. That is inert until a dialog has gone. */
+function passFocusOn(leaving: Element): void {
+  if (!leaving.contains(document.activeElement)) return;
+  queueMicrotask(() => {
+    if (document.activeElement === document.body)
+      document.querySelector('main')?.focus({ preventScroll: true });
+  });
+}
+
 /** Returns the label of a required field with only spaces, which a browser takes as filled in. */
 function findBlank(form: HTMLFormElement): string | undefined {
   const blank = [...form.querySelectorAll<HTMLInputElement>('[required]')].find(
@@ -114,13 +119,19 @@ interface ConfirmProps extends WithChildren {
 /** A button whose action needs a confirmation. The children say what it does. */
 export function ConfirmButton({ words, question, look, onConfirm, children }: ConfirmProps) {
   const [isOpen, setOpen] = useState(false);
+  const opener = useRef<HTMLButtonElement>(null);
+  useLayoutEffect(() => {
+    const element = opener.current!;
+    return () => (isOpen ? element.focus() : passFocusOn(element));
+  }, [isOpen]);
+
   const onClose = () => setOpen(false);
   const onSend = async (pressed: string, fields: FormData) => {
     if (pressed === 'confirm') await onConfirm(fields);
     onClose();
   };
   return [
-    button(words, () => setOpen(true), look),
+    tag('button')({ ref: opener, type: 'button', class: look, onClick: () => setOpen(true) }, words),
     isOpen &&
       h(
         Dialog,

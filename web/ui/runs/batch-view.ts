@@ -123,11 +123,14 @@ function InputsCard({ run, query }: BatchProps) {
   const state = query.get('state') ?? '';
   const after = Number(query.get('after') ?? 0);
   const place = runPlace(run.id);
-  const { value, error } = useNode<InputPage>(
-    `page/${place}/inputs?after=${after}${state && `&state=${encodeURIComponent(state)}`}`,
-  );
+  // A filter scans all inputs. So it is skipped if none fits, and repeated only while they change.
+  const counts: Readonly<Record<string, number>> = { ...run.batch.counts, failed: countFailed(run) };
+  const isEmpty = counts[state] === 0;
+  const path = `page/${place}/inputs?after=${after}${state && `&state=${encodeURIComponent(state)}`}`;
+  const pace = run.state !== 'running' ? 'stream' : state === '' ? 'live' : 'usual';
+  const { value, error } = useNode<InputPage>(isEmpty ? undefined : path, { pace });
 
-  const rows = value?.rows.map(({ number, state: own, input, result, ms, cost }) => [
+  const rows = (isEmpty ? [] : value?.rows)?.map(({ number, state: own, input, result, ms, cost }) => [
     pageLink(`${place}?input=${number}`, numberText(number)),
     stateBadge(own),
     input,

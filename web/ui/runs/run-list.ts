@@ -1,7 +1,7 @@
 /** Batches, durable calls, workflow runs, detached jobs and schedules in one list. */
 import type { RunSummary } from '../../../apps/runs/index.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
-import { durationText, momentText, shortly } from '../parts/format.ts';
+import { momentText, shortly } from '../parts/format.ts';
 import { command, emptyState, linkTabs, pageHead, useFilter } from '../parts/page-parts.ts';
 import { card, failure, loading, pageLink, para, rowsTable, small } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
@@ -43,7 +43,7 @@ export function RunList({ now, query }: { readonly now: ShownNow; readonly query
   const [shown, more] = useFirst(fitting ?? [], 25);
 
   const rows = shown.map((run) => {
-    const { id, kind, what, state, note, startedAt, endedAt = now.nowMs, spent, counts } = run;
+    const { id, kind, what, state, note, startedAt, endedAt, spent, counts } = run;
     return [
       [
         pageLink(runPlace(id), shortly(titleOf(run), 100)),
@@ -51,7 +51,7 @@ export function RunList({ now, query }: { readonly now: ShownNow; readonly query
       ],
       [stateBadge(state), counts && drawProgress(counts), note !== state && small(shortly(note, 140))],
       kind !== 'schedule' && momentText(startedAt),
-      kind !== 'schedule' && durationText(endedAt - startedAt),
+      endedAt !== undefined && momentText(endedAt),
       amountText(spent),
     ];
   });
@@ -71,7 +71,7 @@ export function RunList({ now, query }: { readonly now: ShownNow; readonly query
             command('ampmesh call SKILL --each rows.csv --budget cost=5'),
           ),
         runs.length > 0 && rows.length === 0 && para('quiet', 'No run matches.'),
-        rows.length > 0 && rowsTable(['Run', 'State', 'Started', 'Time', 'Cost'], rows),
+        rows.length > 0 && rowsTable(['Run', 'State', 'Started', 'Ended', 'Cost'], rows),
         more,
       ),
     !now.me.may.includes('operate') &&

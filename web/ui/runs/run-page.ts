@@ -1,16 +1,18 @@
 /** One run, with the actions that its state allows. */
 import { h } from 'preact';
+import { useEffect } from 'preact/hooks';
+import type { Bill } from '../../../protocol/models/bill.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import type { RunDetail } from '../../../server/web-api/browser/run-types.ts';
 import { durationText, momentText } from '../parts/format.ts';
 import { doAct } from '../parts/node-calls.ts';
-import { useNode } from '../parts/node-data.ts';
+import { readAgain, useNode } from '../parts/node-data.ts';
 import { errorText, pageHead, valueBlock } from '../parts/page-parts.ts';
 import { badge, card, failure, loading, para, span } from '../parts/tags.ts';
 import { ConfirmButton } from '../parts/widgets.ts';
 import { BatchActions, BatchView } from './batch-view.ts';
 import { InputPage } from './input-page.ts';
-import { amountText, isOpen, kindNames, runPlace, stateBadge, titleOf } from './run-parts.ts';
+import { amountText, drawBill, isOpen, kindNames, runPlace, stateBadge, titleOf } from './run-parts.ts';
 import { CallSteps, WorkflowSteps } from './run-steps.ts';
 
 interface RunProps {
@@ -31,6 +33,13 @@ export function RunPage({ now, id, query }: RunProps) {
   const { value: run, error } = useNode<RunDetail>(`page/${runPlace(id)}`, {
     pace: (shown) => (shown && isOpen(shown) ? 'live' : 'usual'),
   });
+  const hasOwnBill = run !== undefined && run.kind !== 'batch' && run.kind !== 'schedule';
+  const usage = useNode<{ bill?: Bill }>(hasOwnBill ? `page/${runPlace(id)}?bill` : undefined);
+  // The rows and the bill must not lag behind a new state.
+  useEffect(
+    () => run && (() => readAgain('action')),
+    [run?.state, run?.endedAt, run?.state !== 'running' && run?.note],
+  );
   if (run === undefined) return [pageHead('Run', { parent: ['runs', 'Runs'] }), loading(error)];
 
   const number = query.get('input');
@@ -38,19 +47,26 @@ export function RunPage({ now, id, query }: RunProps) {
 
   const { kind, what, state, note, startedAt, endedAt, spent } = run;
   const denial = 'decisions' in run && run.decisions.find(({ isApproved }) => !isApproved);
+  const retriedAt = run.kind === 'batch' ? run.batch.retriedAt : undefined;
   const facts = [
     kindNames[kind],
     titleOf(run) !== what && what,
-    run.payer !== undefined && `started by ${run.payer}`,
     kind !== 'schedule' && `started ${momentText(startedAt)}`,
-    endedAt !== undefined && `took ${durationText(endedAt - startedAt)}`,
+    run.payer !== undefined && `by ${run.payer}`,
+    retriedAt !== undefined && `retried ${momentText(retriedAt)}`,
+    endedAt !== undefined &&
+      `${retriedAt ? 'then ' : ''}took ${durationText(endedAt - (retriedAt ?? startedAt))}`,
     kind !== 'batch' && amountText(spent),
   ];
   return [
     pageHead(titleOf(run), {
       parent: ['runs', 'Runs'],
       facts: [
-        stateBadge(state),
+        span(
+          { role: 'status' },
+          stateBadge(state),
+          kind === 'batch' && !isOpen(run) && span('unseen', ` ${note}`),
+        ),
         denial && badge('warning', `Denied by ${denial.by}`),
         span('', facts.filter(Boolean).join(' · ')),
       ],
@@ -65,6 +81,8 @@ export function RunPage({ now, id, query }: RunProps) {
     run.kind !== 'batch' &&
       run.outputProblem &&
       para('quiet', `Its result is not shown. ${run.outputProblem}`),
+    drawBill(usage.value?.bill),
+    usage.error && para('quiet', `Its bill cannot be read. ${usage.error}`),
   ];
 }
 
