@@ -50,12 +50,14 @@ export function watchFaults(page: Page, origin: string): string[] {
   return faults;
 }
 
-/** Like {@link inspectView}, in both themes, and with axe and the keyboard at both widths. */
+/** Like {@link inspectView}, in both themes, and with every finding of axe and the keyboard at both widths. */
 export async function inspectThemes(page: Page, name: string): Promise<readonly string[]> {
   const faults: string[] = [];
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    faults.push(...(await inspectView(page, `${name}-${colorScheme}`, { checksPhone: true })));
+    faults.push(
+      ...(await inspectView(page, `${name}-${colorScheme}`, { checksPhone: true, isStrict: true })),
+    );
   }
   for (const width of [390, 1280]) {
     await resize(page, width);
@@ -88,7 +90,7 @@ export async function tabTo(page: Page, name: RegExp, key = 'Tab'): Promise<void
 export async function inspectView(
   page: Page,
   name: string,
-  { checksPhone = false } = {},
+  { checksPhone = false, isStrict = false } = {},
 ): Promise<readonly string[]> {
   const folder = process.env.PAGE_SHOTS;
   const faults: string[] = [];
@@ -104,9 +106,8 @@ export async function inspectView(
       "axe.run({ iframes: false, resultTypes: ['violations'] }).then((all) => all.violations)",
     );
     for (const { id, impact, nodes } of found)
-      if (impact === 'serious' || impact === 'critical')
+      if (isStrict || impact === 'serious' || impact === 'critical')
         faults.push(`${name} at ${width}: ${id}: ${nodes[0]?.html}`);
-      else console.log(`MINOR ${name} ${width}: ${id}: ${nodes[0]?.html.slice(0, 150)}`);
   }
   return faults;
 }

@@ -345,7 +345,7 @@ describe.runIf(hasChromium)('the console', () => {
     await press('Retry the failures');
     await page.getByRole('dialog').getByRole('button', { name: 'Retry the failures' }).dblclick();
     await page.getByRole('status').getByText('60 done').waitFor();
-    await page.getByText(/ by \S+ · retried .* · then took/).waitFor();
+    await page.getByText(/ · retried .* · then took/).waitFor();
     await page.locator('main:focus').waitFor();
     expect(scene.llm.calls.length).toBe(callCount + 4 * 2);
 
@@ -436,6 +436,11 @@ describe.runIf(hasChromium)('the console', () => {
     await go('Costs');
     await region('Budgets').getByText('dana').waitFor();
     await region('By person').getByText('dana').last().waitFor();
+
+    await callRoute(dana, '/page/skill-calls', { act: 'call', skill: 'refund', input: 'lost', key: 'eve' });
+    await go('Runs');
+    await link('refund for eve').click();
+    await page.getByText(/started \S+ by dana/).waitFor();
   });
 
   test('the pages say what the commands say on two machines, and after a restart', {
@@ -454,7 +459,7 @@ describe.runIf(hasChromium)('the console', () => {
 
     await go('Overview');
     await link('billing is failing at charge').click();
-    await region('Recent work').getByText('Its text is not available here').waitFor();
+    await region('Recent work').getByText('Its text is not available here').first().waitFor();
   });
 
   test('the chat’s box answers a skill’s question, both stay, and a restart is named', async () => {

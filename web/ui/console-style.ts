@@ -51,7 +51,7 @@ a.figure:hover { text-decoration: none; border-color: var(--brand) }
 @media (min-width: 68.01rem) { .split.even { grid-template-columns: 1fr 1fr } .split.even > * { min-width: 0 } .split.wide { grid-template-columns: minmax(0, 1fr) 19rem } }
 .side .apart { border-top: 1px solid var(--line); padding-top: .35rem }
 .side nav .icon { color: var(--quiet) } .side nav [aria-current=page] { font-weight: 600 } .side nav [aria-current=page] .icon { color: var(--brand) }
-.top-inbox { position: absolute; z-index: 3; top: .6rem; left: 2.9rem; text-decoration: none } .shell.open .top-inbox, .shell:has(.source-panel) .top-inbox { display: none }
+.top-inbox { position: absolute; z-index: 3; top: .6rem; left: 2.9rem; display: flex } .top-inbox a:hover { text-decoration: none } .shell.open .top-inbox, .shell:has(.source-panel) .top-inbox { display: none }
 .shell.closed:has(.top-inbox) .chat-head { padding-left: 6.8rem }
 @media (prefers-reduced-motion) { .meter > * { transition: none } }
 @media (max-width: 36rem) {

@@ -56,10 +56,13 @@ function Shell({ place }: { readonly place: string }) {
     button('Skip to the content', () => main.current?.focus(), 'skip'),
     iconButton('menu', 'Show the sidebar', () => setSideOpen(true), { class: 'tool show-side' }),
     now.waitingCount > 0 &&
-      tag('a')(
-        { class: 'tool top-inbox', href: '#/inbox', 'aria-label': `${now.waitingCount} waiting for you` },
-        icon('inbox'),
-        span('count', now.waitingCount),
+      tag('nav')(
+        { class: 'top-inbox', 'aria-label': 'Inbox' },
+        tag('a')(
+          { class: 'tool', href: '#/inbox', 'aria-label': `${now.waitingCount} waiting for you` },
+          icon('inbox'),
+          span('count', now.waitingCount),
+        ),
       ),
     h(Sidebar, { now, section, id, onHide, onSignOut }),
     div('shade'),

@@ -119,7 +119,7 @@ export function OverviewPage({ now }: { readonly now: ShownNow }) {
 
 function drawNotice({ level, what, todo, to, error }: Notice) {
   return li(
-    'alert',
+    { key: `${what}\n${to ?? todo}`, class: 'alert' },
     badge(level, level === 'fault' ? 'Fault' : 'Notice'),
     strong(to === undefined ? what : pageLink(to, what)),
     small(todo),

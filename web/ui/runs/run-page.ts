@@ -51,8 +51,7 @@ export function RunPage({ now, id, query }: RunProps) {
   const facts = [
     kindNames[kind],
     titleOf(run) !== what && what,
-    kind !== 'schedule' && `started ${momentText(startedAt)}`,
-    run.payer !== undefined && `by ${run.payer}`,
+    kind !== 'schedule' && `started ${momentText(startedAt)}${run.payer ? ` by ${run.payer}` : ''}`,
     retriedAt !== undefined && `retried ${momentText(retriedAt)}`,
     endedAt !== undefined &&
       `${retriedAt ? 'then ' : ''}took ${durationText(endedAt - (retriedAt ?? startedAt))}`,
@@ -63,7 +62,7 @@ export function RunPage({ now, id, query }: RunProps) {
       parent: ['runs', 'Runs'],
       facts: [
         span(
-          { role: 'status' },
+          { class: 'row', role: 'status' },
           stateBadge(state),
           kind === 'batch' && !isOpen(run) && span('unseen', ` ${note}`),
         ),
