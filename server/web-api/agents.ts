@@ -61,6 +61,7 @@ export function listAgents(observability: Observability, viewer: PageViewer): Sh
   return listAttached(observability, viewer).map((agent) => {
     const { did, name = did.slice(-8), node, isOnline, isRequester } = agent;
     const offers = listOffers(observability, agent);
+    const records = peer.capabilities.index.recordsOf(did, 'arrival').map(({ body }) => body);
     return {
       did,
       name,
@@ -69,9 +70,10 @@ export function listAgents(observability: Observability, viewer: PageViewer): Sh
       load: isOnline && peer.verdictOf(node) !== 'lost' ? (loadOfAgent(peer, did, node) ?? 0) : undefined,
       isPerson: offers.some(({ tags }) => tags?.includes('person')),
       isClient: isRequester === true || isOfNode(name),
-      isShare: peer.capabilities.index.recordsOf(did, 'arrival').some(({ body }) => isShare(body)),
+      isShare: records.some(isShare),
       skills: offers.map((one) => ({ name: nameSkill(one), text: cutText(one.text, listedCharsMax) })),
-      version: offers.find(({ version }) => version)?.version,
+      // An agent file has its version in its description, and not in its skill.
+      version: records.find(({ audience, version }) => audience === 'mesh' && version)?.version,
       spent: seesCosts ? peer.local.get(did)?.llmUse : undefined,
     };
   });

@@ -110,8 +110,8 @@ button.cite:hover { background: var(--brand); color: var(--paper) }
 @media (hover: none) { .on-hover { opacity: 1 } }
 @media (prefers-reduced-motion) { .shimmer, .pulse { animation: none } }
 @media (max-width: 68rem) {
-  .source-panel { width: 100%; border: 0 }
-  .chat:has(.source-panel) .conversation { position: absolute; inset: 0; visibility: hidden }
+  .source-panel { position: relative; width: 100%; border: 0 }
+  .chat:has(.source-panel) .conversation { position: absolute; inset: 0; visibility: hidden } .chat-head h1 { visibility: visible }
   .shell:has(.source-panel) .show-side { display: none }
 }
 @media (max-width: 36rem) {

@@ -31,8 +31,8 @@ export const exploreStyle = `${chartStyle}
 .chart .uplot { font-family: inherit }
 .chart .u-over { cursor: crosshair }
 .chart .u-select { background: color-mix(in srgb, var(--brand) 20%, transparent) }
-.chart .u-legend { font-size: .78rem; text-align: right }
-.chart .u-legend :is(th, td) { border: 0; min-width: 0; font-weight: 400; padding: .2rem }
+.chart .u-legend { font-size: .78rem; text-align: right; pointer-events: none }
+.chart .u-legend :is(th, td) { border: 0; min-width: 0; font-weight: 400; padding: .2rem; cursor: default }
 .chart .u-legend th::after { display: none }
 .bars, .records, .values { list-style: none; margin: 0; padding: 0 }
 .bars { display: grid; grid-template-columns: repeat(auto-fill, minmax(9rem, 1fr)); gap: .3rem .6rem; margin: .6rem 0 0; font-size: .82rem }
