@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import type { RunSummary } from '../../apps/runs/index.ts';
-import { moneyText } from '../../web/ui/parts/format.ts';
+import { moneyText, shortly } from '../../web/ui/parts/format.ts';
 import type { ServiceMachine } from '../service/service-machine.ts';
 import type { ConsoleScene } from './console-scene.ts';
 
@@ -37,7 +37,7 @@ export async function compareWithCommands(page: Page, scene: ConsoleScene, machi
     )
     .toEqual(
       runs.map(({ note, spent }) => [
-        expect.stringContaining(note.toLowerCase()),
+        expect.stringContaining(shortly(note, 140).toLowerCase()),
         spent?.cost ? moneyText(spent.cost) : '',
       ]),
     );
