@@ -160,6 +160,7 @@ describe.runIf(hasChromium)('the console', () => {
     await scene.office.untilOutput(/300/, 'query', 'SELECT count(*) FROM orders');
 
     await go('Explore');
+    await page.getByText('No logs are shared with you. The tab SQL').waitFor();
     await link('SQL').click();
     await page
       .getByRole('textbox', { name: /SQL/ })

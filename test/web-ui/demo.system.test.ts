@@ -36,6 +36,16 @@ test.skipIf(!hasChromium)('it opens on a mesh whose agents still run', { timeout
     'Nothing needs',
   );
 
+  if (process.env.WRITE_SCREENSHOTS) {
+    await page
+      .getByRole('link', { name: /^Why does checkout/ })
+      .first()
+      .click();
+    await page.getByText('Found through sw-7').waitFor();
+    await page.setViewportSize({ width: 1100, height: 755 });
+    await page.screenshot({ path: join(import.meta.dirname, '../../docs/incident.png') });
+  }
+
   await page.getByRole('link', { name: 'Agents', exact: true }).click();
   await page.getByRole('row', { name: /^responder Online.*2\sreplicas/ }).waitFor();
   expect(await page.getByRole('main').textContent()).not.toMatch(/http-agents|Away/);

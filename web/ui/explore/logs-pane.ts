@@ -38,6 +38,10 @@ export function LogsPane({ view, scope }: PaneProps) {
   const steps = useMemo(() => totals.value && chooseSteps(totals.value, scope), [totals.value]);
   const counts = useSources('query', steps && countByTime(view, scope, steps.stepMs));
   const [machines, moreMachines] = useFirst(totals.value?.rows ?? [], 12);
+  // A query of logs is refused if the sources have only tables.
+  const catalogue = useSources('catalogue', totals.error === undefined ? undefined : {});
+  if (catalogue.value?.entries.every(({ logs }) => logs.length === 0))
+    return para('quiet', 'No logs are shared with you. The tab SQL has the shared tables.');
   if (totals.value === undefined) return div('card', loading(totals.error));
 
   const total = totals.value.rows.reduce((sum, row) => sum + Number(row[1]), 0);
