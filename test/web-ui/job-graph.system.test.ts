@@ -6,7 +6,7 @@ import { type Agent, connectAgent, createAgentKey, serveModel } from '../../clie
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { startSourceMesh, time } from '../sources/source-mesh.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
 const markup = '<img src=x onerror=alert(1)>';
@@ -92,7 +92,7 @@ test.runIf(hasChromium)(
     await graph.getByText('Disputed by logistics').waitFor();
     expect(await belowBridge.textContent()).toContain('Disputes “Mill House');
     await page.unrouteAll({ behavior: 'wait' });
-    faults.push(...(await inspectView(page, 'pooled', { checksPhone: true })));
+    faults.push(...(await inspectThemes(page, 'pooled')));
     expect(faults).toEqual([]);
   },
 );
@@ -122,5 +122,5 @@ test.runIf(hasChromium)('without an LLM, the page has the chain of records and t
   await page.getByRole('region', { name: 'The answer', exact: true }).getByText('Checked:').waitFor();
   expect(await graph.textContent()).not.toContain('Missing');
   expect(timeline).toMatch(/drops large frames.*got no reply/s);
-  expect([...faults, ...(await inspectView(page, 'records', { checksPhone: true }))]).toEqual([]);
+  expect([...faults, ...(await inspectThemes(page, 'records'))]).toEqual([]);
 });

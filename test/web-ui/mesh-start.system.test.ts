@@ -6,7 +6,7 @@ import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../ind
 import { openIntegrations } from '../../server/integrations.ts';
 import { verifyVote } from '../../server/verify-vote.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, launchBrowser, watchFaults } from './browser.ts';
 import { linkOf } from './scene.ts';
 
 const probe = defineSkill({ name: 'probe', description: 'Measures soil moisture', readOnly: true });
@@ -38,12 +38,12 @@ test.skipIf(!hasChromium)(
     await page.getByRole('link', { name: 'Timeline', exact: true }).click();
     await page.getByRole('link', { name: 'dry', exact: true }).waitFor();
     await page.locator('.dot', { hasText: 'drone' }).waitFor();
-    faults.push(...(await inspectView(page, 'mesh-start', { checksPhone: true })));
+    faults.push(...(await inspectThemes(page, 'mesh-start')));
 
     await page.getByRole('link', { name: 'Runs' }).click();
     await page.getByRole('link', { name: 'Jobs at this node' }).click();
     await page.getByRole('link', { name: 'grower calls for bids: Survey the farm' }).waitFor();
-    faults.push(...(await inspectView(page, 'mesh-jobs')));
+    faults.push(...(await inspectThemes(page, 'mesh-jobs')));
     await page.getByRole('link', { name: 'grower calls a vote: Sow <b>rye</b>?' }).click();
     const saved = page.waitForEvent('download');
     await page.getByRole('button', { name: 'Download the certificate' }).click();

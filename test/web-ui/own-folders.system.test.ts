@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
-import { hasChromium, inspectView, launchBrowser } from './browser.ts';
+import { hasChromium, inspectThemes, launchBrowser } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
 test('the owner of a machine adds and removes a folder, and an issued token cannot', async () => {
@@ -46,7 +46,7 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   const preview = await page.getByRole('region', { name: 'Preview' }).textContent();
   expect(preview).toContain('password (masked)');
   expect(preview).not.toContain('tulip42x');
-  expect(await inspectView(page, 'explore-preview')).toEqual([]);
+  expect(await inspectThemes(page, 'explore-preview')).toEqual([]);
   expect(await call(owner)).toEqual({ folders: [] });
 
   await call(owner, { add, share: 'files', mask: ['users.name'] });

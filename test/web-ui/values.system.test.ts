@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openGraph } from '../../client/define/shared-state.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
+import { hasChromium, inspectThemes, launchBrowser, watchFaults } from './browser.ts';
 import { linkOf } from './scene.ts';
 
 const ignore = () => undefined;
@@ -38,7 +38,7 @@ test.skipIf(!hasChromium)(
       .poll(() => readRow(1), { timeout: 90_000 })
       .toEqual(['updb · stateRivals: slow', 'Leads, but is not confirmed', 'north, south', 'critic', since]);
     expect((await readRow(0))[0]).toContain('html: <img src=x><b>hall</b> · note');
-    faults.push(...(await inspectView(page, 'memory-values', { checksPhone: true })));
+    faults.push(...(await inspectThemes(page, 'memory-values')));
 
     await critic.set('db', 'state', 'down');
     await page
