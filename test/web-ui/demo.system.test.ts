@@ -42,7 +42,7 @@ test.skipIf(!hasChromium)('it opens on a mesh whose agents still run', { timeout
       .first()
       .click();
     await page.getByText('Found through sw-7', { exact: true }).waitFor();
-    await page.setViewportSize({ width: 1100, height: 755 });
+    await page.setViewportSize({ width: 1100, height: 845 });
     await page.screenshot({ path: join(import.meta.dirname, '../../docs/incident.png') });
   }
 
