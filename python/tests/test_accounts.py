@@ -1,4 +1,4 @@
-"""Budgets and bills at the requester. docs/reference/scopes.md has the rules."""
+"""Budgets and bills at the requester. docs/reference/calls.md has the rules."""
 
 import asyncio
 from contextlib import suppress

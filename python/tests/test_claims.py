@@ -1,4 +1,4 @@
-"""Repeated claims and reports, in virtual time. docs/reference/beliefs.md has the rules."""
+"""Repeated claims and reports, in virtual time. docs/reference/graph.md has the rules."""
 
 import asyncio
 import time

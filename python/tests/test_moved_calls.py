@@ -1,4 +1,4 @@
-"""How a caller follows a worker's suggestion. docs/reference/places.md has the rules."""
+"""How a caller follows a worker's suggestion. docs/reference/calls.md has the rules."""
 
 import asyncio
 from contextlib import nullcontext

@@ -1,4 +1,4 @@
-"""Which waiting work a busy replica passes on. docs/reference/places.md has the rules."""
+"""Which waiting work a busy replica passes on. docs/reference/calls.md has the rules."""
 
 import asyncio
 import math

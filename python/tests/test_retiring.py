@@ -1,4 +1,4 @@
-"""What happens to the tasks of a replica that is busy or retires. docs/reference/places.md has the rules."""
+"""What happens to the tasks of a replica that is busy or retires. docs/reference/calls.md has the rules."""
 
 import asyncio
 import time

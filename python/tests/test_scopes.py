@@ -1,4 +1,4 @@
-"""A handler's side of an account. docs/reference/scopes.md has the rules."""
+"""A handler's side of an account. docs/reference/calls.md has the rules."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""What ends a reply once its requester has enough. docs/reference/scopes.md has the rules."""
+"""What ends a reply once its requester has enough. docs/reference/calls.md has the rules."""
 
 import asyncio
 import math

@@ -23,7 +23,7 @@ const descriptions: Descriptions = {
   'knowledge.unmask': 'Fields that are not masked as credentials, each as `name` or `table.column`.',
   'knowledge.keepLogDays': 'How long the access log is kept. The default is 90.',
   'knowledge.converters':
-    'Commands by file extension that read those files. See [converters](file-formats.md#converters).',
+    'Commands by file extension that read those files. See [converters](sources.md#converters).',
   'knowledge.summary': "What the agent publishes about the folder's topics (see below the table).",
   'knowledge.embeddings':
     'An OpenAI-compatible server that computes the embeddings, instead of a local model. It receives every passage and query.',
@@ -51,7 +51,8 @@ const descriptions: Descriptions = {
   'model.images': 'Whether the model accepts images.',
   'model.silence':
     'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds. A long prompt extends the wait for the first output.',
-  'model.timeout': 'Maximum duration of one LLM call, in seconds.',
+  'model.timeout':
+    'Maximum duration of one LLM call, in seconds. The default is 900, and more for a long prompt.',
   'model.price':
     'The price of one million input tokens (`in`) and of one million output tokens (`out`), such as `{ in: 0.15, out: 0.60 }`.',
   'model.upTo':

@@ -49,7 +49,7 @@ const common: Descriptions = {
   tries:
     'Maximum number of attempts for each task of the step. A `team` step ignores it. The default is 3 attempts, or 1 attempt if the step has a side effect.',
   timeout:
-    'Time limit for each task of the step. The default is `10m`, or `24h` for a `team` step. An approval step (type `person`) has no default limit.',
+    'Time limit for each attempt at a task of the step. The default is `10m`, or `24h` for a `team` step. An approval step (type `person`) has no default limit.',
 };
 
 const steps: Readonly<Record<StepKind, Descriptions>> = {
@@ -82,7 +82,7 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
     chat: 'The topic that the agents discuss.',
     among: 'A name and a capability for each participant, such as `{ critic: Criticises ideas }`.',
     speaker:
-      'How the [next speaker](../workflows.md#step-types) is chosen. By default, the participant that has been silent longest speaks next.',
+      'Who speaks next: the participant that has been silent longest (`turn`), the closest capability (`relevance`), the most eager participant (`hand`), or the choice of the agent in `by` (`model`, `moderator`).',
     by: 'The agent that chooses the next speaker. This field applies only with `speaker: model` or `speaker: moderator`.',
     until:
       'With `until: agreement`, the chat ends when all participants agree. The step fails if the chat runs out of rounds or time before they agree.',

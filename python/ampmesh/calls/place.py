@@ -1,4 +1,4 @@
-"""The permission to run one handler. docs/reference/places.md has the rules."""
+"""The permission to run one handler. docs/reference/calls.md has the rules."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-/** The places that an idle replica offers, as `docs/reference/places.md` describes them. */
+/** The places that an idle replica offers, as `docs/reference/calls.md` describes them. */
 import { expect, test } from 'vitest';
 import type { IncomingCall } from '../../../client/calls/index.ts';
 import { Vacancies } from '../../../client/calls/vacancies.ts';

@@ -1,4 +1,4 @@
-/** Checks a run against the promises of docs/reference/scopes.md. Each exception here is one of that page. */
+/** Checks a run against the promises of docs/reference/calls.md. Each exception here is one of that page. */
 import { checkFailures } from './check-failures.ts';
 import { checkRequests } from './check-requests.ts';
 import type { Step } from './draw-program.ts';
