@@ -6,6 +6,7 @@ import axe from 'axe-core';
 import { chromium, type Page } from 'playwright-core';
 import { until } from '../harness/nodes.ts';
 import { reportMissing } from '../tiers.ts';
+import { inspectKeyboard } from './inspect-keyboard.ts';
 
 const executablePath = '/usr/bin/chromium';
 export const hasChromium = existsSync(executablePath);
@@ -49,14 +50,29 @@ export function watchFaults(page: Page, origin: string): string[] {
   return faults;
 }
 
-/** Like {@link inspectView}, in both themes, and with axe at both widths. */
+/** Like {@link inspectView}, in both themes, and with every finding of axe and the keyboard at both widths. */
 export async function inspectThemes(page: Page, name: string): Promise<readonly string[]> {
   const faults: string[] = [];
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    faults.push(...(await inspectView(page, `${name}-${colorScheme}`, { checksPhone: true })));
+    faults.push(
+      ...(await inspectView(page, `${name}-${colorScheme}`, { checksPhone: true, isStrict: true })),
+    );
+  }
+  for (const width of [390, 1280]) {
+    await resize(page, width);
+    faults.push(...(await inspectKeyboard(page)).map((fault) => `${name} at ${width}: ${fault}`));
   }
   return faults;
+}
+
+async function resize(page: Page, width: number): Promise<void> {
+  await page.setViewportSize({ width, height: 900 });
+  await page.waitForFunction(() =>
+    [...document.querySelectorAll<SVGSVGElement>('.mesh')].every(
+      (svg) => Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2,
+    ),
+  );
 }
 
 /** Presses Tab until the element with this name has the focus, and then Enter. */
@@ -74,18 +90,13 @@ export async function tabTo(page: Page, name: RegExp, key = 'Tab'): Promise<void
 export async function inspectView(
   page: Page,
   name: string,
-  { checksPhone = false } = {},
+  { checksPhone = false, isStrict = false } = {},
 ): Promise<readonly string[]> {
   const folder = process.env.PAGE_SHOTS;
   const faults: string[] = [];
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
   for (const width of folder === undefined ? [390, 1280] : [390, 768, 1280]) {
-    await page.setViewportSize({ width, height: 900 });
-    await page.waitForFunction(() =>
-      [...document.querySelectorAll<SVGSVGElement>('.mesh')].every(
-        (svg) => Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2,
-      ),
-    );
+    await resize(page, width);
     if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
       faults.push(`${name} overflows at ${width}`);
     if (folder !== undefined)
@@ -95,7 +106,7 @@ export async function inspectView(
       "axe.run({ iframes: false, resultTypes: ['violations'] }).then((all) => all.violations)",
     );
     for (const { id, impact, nodes } of found)
-      if (impact === 'serious' || impact === 'critical')
+      if (isStrict || impact === 'serious' || impact === 'critical')
         faults.push(`${name} at ${width}: ${id}: ${nodes[0]?.html}`);
   }
   return faults;
