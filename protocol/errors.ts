@@ -31,6 +31,11 @@ export class AmpError extends Error {
   }
 }
 
+/** Whether the error is an `AmpError` whose code has this name in the table. */
+export function isErrorNamed(error: unknown, name: (typeof errorTable)[ErrorCode]['name']): boolean {
+  return error instanceof AmpError && errorTable[error.code]?.name === name;
+}
+
 /** A vote takes no files, so the usual advice for AMP-1002 does not help. `python/ampmesh/protocol/well_formed.py` has it too. */
 const adviceOnLongVote =
   'Keep the question and its options short, and let the voters get long material by calling a skill.';

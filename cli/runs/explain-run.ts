@@ -3,7 +3,7 @@ import { openRuns, type RunShown, type Runs } from '../../apps/runs/index.ts';
 import type { CallHistory } from '../../apps/workflows/index.ts';
 import { type QueueInit, QueueLink } from '../../client/queue/index.ts';
 import type { Agent } from '../../client.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeSpent } from '../../protocol/models/thinking.ts';
 import { isStateQueue } from '../../protocol/queue/requests.ts';
@@ -48,7 +48,9 @@ export function explainRun(id: string, flags: Flags, unknown: AmpError): Promise
       if (task !== undefined) return printTask(task, flags);
     }
     const what = `${unknown.what} The keepers have no such run or task, or its history has expired.`;
-    throw unknown.code === 'AMP-1403' ? new AmpError(unknown.code, what, unknown.facts) : unknown;
+    throw isErrorNamed(unknown, 'unknown-reference')
+      ? new AmpError(unknown.code, what, unknown.facts)
+      : unknown;
   });
 }
 

@@ -6,7 +6,7 @@ import { encodeValue } from '../../client/calls/index.ts';
 import { fromText } from '../../client/define/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import type { Agent } from '../../client.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { fetchResult, followJob } from '../commands/jobs.ts';
@@ -117,7 +117,7 @@ async function readCall(runs: Runs, id: string) {
     const run = await runs.show(id, ['call']);
     return run.kind === 'call' && run.call.steps.length > 0 ? run.call : undefined;
   } catch (error) {
-    if (error instanceof AmpError && error.code === 'AMP-2002') return undefined;
+    if (isErrorNamed(error, 'no-such-task')) return undefined;
     throw error;
   }
 }

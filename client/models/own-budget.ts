@@ -8,7 +8,7 @@ import {
   settleIn,
   type Tally,
 } from '../../protocol/budget/tally.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { type Agent, makeId, reasonOf, sleep } from '../connection/index.ts';
 import { QueueLink } from '../queue/index.ts';
 import type { BudgetPeriod } from './agent-budget.ts';
@@ -151,7 +151,8 @@ export class OwnBudget {
     try {
       return (await this.#link.call<HoldAnswer>('spend', { ...request, period, known: spent })).items[0];
     } catch (error) {
-      if (!(error instanceof AmpError && error.code === 'AMP-1005' && error.facts.path === 'do')) throw error;
+      if (!(error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do'))
+        throw error;
 
       this.#init.onProblem(
         `Until the keepers run 0.13.0, each replica of ${this.#agent.name} has the whole budget.`,

@@ -1,7 +1,7 @@
 /** `work.handOn`: a nested task, which the other agent may refuse. The result returns along the chain of handoffs. */
 import type { Did } from '../../protocol/brand.ts';
 import { amountMax } from '../../protocol/budget/amount.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { findPathFault } from '../../protocol/handoff/index.ts';
 import { toBudget, toSpending } from '../../protocol/work/index.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
@@ -50,7 +50,7 @@ export async function handOn(
     work.spend({ tokens: amountMax, moneyMicros: amountMax });
     throw describe('over-budget');
   } catch (error) {
-    throw error instanceof AmpError && error.code === 'AMP-1408' ? describe('no-answer') : error;
+    throw isErrorNamed(error, 'task-not-delivered') ? describe('no-answer') : error;
   } finally {
     unwatch();
   }

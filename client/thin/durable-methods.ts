@@ -1,6 +1,6 @@
 /** The methods of a durable run. The library's journal records them, as it does for a TypeScript handler. */
 import * as z from 'zod';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { readScope } from '../define/index.ts';
 import { toFrameError } from './frame-errors.ts';
 import { type Method, type MethodContext, method } from './method.ts';
@@ -36,7 +36,7 @@ function awaitFirst(calls: Racers, lost: AbortSignal, { callMethod }: MethodCont
       (value) => ({ winner, value }),
       (error: unknown) => {
         // A mistake in the race itself is no outcome of a call.
-        if (error instanceof AmpError && error.code === 'AMP-1502') throw error;
+        if (isErrorNamed(error, 'bad-usage')) throw error;
         return { winner, error: toFrameError(error) };
       },
     ),

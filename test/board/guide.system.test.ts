@@ -8,7 +8,7 @@ import { readGuide } from '../cli/guides.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { openSharedVenv } from '../python/venv.ts';
-import { hasChromium, inspectView, launchBrowser, watchFaults } from '../web-ui/browser.ts';
+import { hasChromium, inspectThemes, launchBrowser, watchFaults } from '../web-ui/browser.ts';
 import { startMcpClient } from './mcp-client.ts';
 import { createRepository, runGit } from './repositories.ts';
 
@@ -103,7 +103,7 @@ test('a person and a Python agent hand in tasks, and the web UI shows the board'
   expect(await page.locator('main').textContent()).toMatch(
     /Held \(2\)[\s\S]*Blocked \(1\)[\s\S]*Landed \(1\)/,
   );
-  expect([...faults, ...(await inspectView(page, 'board'))]).toEqual([]);
+  expect([...faults, ...(await inspectThemes(page, 'board'))]).toEqual([]);
 });
 
 test('headless workers and the merge queue finish the board', async () => {

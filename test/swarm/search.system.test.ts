@@ -13,7 +13,7 @@ import { until } from '../harness/nodes.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { isLong } from '../tiers.ts';
-import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
+import { hasChromium, inspectThemes, launchBrowser } from '../web-ui/browser.ts';
 import { linkOf } from '../web-ui/scene.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
@@ -187,7 +187,7 @@ test.runIf(isLong)(
     expect(await page.locator('pre').first().textContent()).toContain('+9');
     expect(await page.locator('main').textContent()).toContain('Latest idea');
     expect(await page.locator('main').textContent()).toContain('<b>Done</b>');
-    expect(await inspectView(page, 'swarm')).toEqual([]);
+    expect(await inspectThemes(page, 'swarm')).toEqual([]);
   },
 );
 

@@ -11,7 +11,7 @@ import {
 import type { QueuedTask, QueueWorker } from '../../../client/queue/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { findExcess } from '../../../protocol/budget/spending.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { qualify } from '../../../protocol/identity/environment.ts';
 import { nothingSpent } from '../../../protocol/models/thinking.ts';
 import { batchStage, flowsQueue, type TaskPayload } from '../../../protocol/queue/requests.ts';
@@ -70,7 +70,7 @@ async function carryBatch(link: QueueLink, task: BatchTask, connect: Connect): P
     return await attempt.carry(connect);
   } catch (error) {
     // A leader of release 0.12.0 knows no records.
-    if (error instanceof AmpError && error.code === 'AMP-1005') task.giveBack(15_000);
+    if (isErrorNamed(error, 'schema')) task.giveBack(15_000);
     throw error;
   } finally {
     clearInterval(timer);

@@ -15,7 +15,7 @@ import {
 import type { QueueInit } from '../../../client/queue/index.ts';
 import type { Spending } from '../../../protocol/budget/spending.ts';
 import { utf8, utf8Length } from '../../../protocol/bytes.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { environmentOf } from '../../../protocol/identity/environment.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
@@ -190,8 +190,8 @@ async function requireRecords(link: QueueLink, id: string): Promise<void> {
     await link.call('history', { id, count: 1, isBrief: true });
   } catch (error) {
     if (!(error instanceof AmpError)) throw error;
-    if (error.code === 'AMP-2002') return;
-    if (error.code !== 'AMP-1005') throw error;
+    if (isErrorNamed(error, 'no-such-task')) return;
+    if (!isErrorNamed(error, 'schema')) throw error;
     throw new AmpError(
       'AMP-1009',
       'This node or the keepers cannot run a batch.',

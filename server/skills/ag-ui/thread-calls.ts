@@ -2,7 +2,7 @@
 import type { CallInit, SkillContract, UntypedCaller } from '../../../client/define/index.ts';
 import { utf8Length } from '../../../protocol/bytes.ts';
 import { toRunId } from '../../../protocol/calls/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import type { TurnCall, TurnListeners } from './turn.ts';
 import { digestOf, type TurnRecord } from './turn-log.ts';
@@ -92,9 +92,9 @@ export class ThreadCalls {
           } catch (error) {
             if (isCancelled || listeners.signal.aborted || !(error instanceof AmpError)) throw error;
 
-            const isEdited = error.code === 'AMP-2004';
+            const isEdited = isErrorNamed(error, 'wrong-task-state');
             const hadFailed =
-              status !== undefined && (status.hasEnded || wasStopped) && error.code !== 'AMP-2001';
+              status !== undefined && (status.hasEnded || wasStopped) && !isErrorNamed(error, 'no-majority');
             if (!isEdited && !hadFailed) throw error;
             if (isEdited) await this.cancel({ message, attempt });
           }
@@ -130,9 +130,8 @@ export class ThreadCalls {
       await this.#terms.caller.cancel(this.#terms.skill, this.#idOf(attempt));
       return true;
     } catch (error) {
-      const code = error instanceof AmpError && error.code;
-      const hasEnded = code === 'AMP-2004';
-      if (hasEnded || code === 'AMP-2002') return hasEnded;
+      const hasEnded = isErrorNamed(error, 'wrong-task-state');
+      if (hasEnded || isErrorNamed(error, 'no-such-task')) return hasEnded;
       throw error;
     }
   }

@@ -1,7 +1,7 @@
 /** Decides whose memory a request uses. */
 import type { Agent } from '../../../../client/connection/index.ts';
 import { identify, identifyByNodes, readOwnIdentity } from '../../../../client/internal.ts';
-import { AmpError } from '../../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../../protocol/errors.ts';
 import { type Identity, isSamePerson, isTrustedMachine } from '../../../../protocol/privacy/index.ts';
 import type { CallContext } from '../call-context.ts';
 
@@ -32,7 +32,7 @@ export async function findScope(
     return chooseScope(requester!, own!.identity);
   } catch (error) {
     // A simulated node has no tokens, so each of its agents stands for a person.
-    if (error instanceof AmpError && error.code === 'AMP-1005') return asker;
+    if (isErrorNamed(error, 'schema')) return asker;
     throw error;
   }
 }
