@@ -34,6 +34,7 @@ async function read(name: string, content: string, isTyped: boolean, init: ReadI
 
 test.each([
   ['a.csv', 'zip,unitPrice\n01067,1.5\n', [{ zip: '01067', unitPrice: 1.5 }]],
+  ['a.csv', 'zip,unitPrice,isGift\n,1.5,\n', [{ zip: '', unitPrice: 1.5 }]],
   [
     'a.csv',
     'ZIP;Unit price;Is gift\r\n01067;1.234,5;yes\r\n;;\r\n10115;2;\r\n',

@@ -78,6 +78,7 @@ test.each([
 });
 
 test('a failed step keeps its name and data, and the steps before it are undone in reverse', async () => {
+  const ids: Record<string, string> = {};
   const undone: Frame[] = [];
   const { run } = await serve(
     { ...skillOf('trip'), errors: ['Full'] },
@@ -85,7 +86,8 @@ test('a failed step keeps its name and data, and the steps before it are undone 
       async trip(_, { call }) {
         for (const name of ['flight', 'car', 'hotel']) await call('step', { name, input: 7, undo: true });
       },
-      onStep({ name }) {
+      onStep({ name, id }) {
+        ids[name] = id;
         if (name === 'hotel') throw Object.assign(new Error('no room'), { name: 'Full', data: { left: 0 } });
         return `${name} booked`;
       },
@@ -96,7 +98,7 @@ test('a failed step keeps its name and data, and the steps before it are undone 
   await expect(run()).rejects.toMatchObject({ facts: { name: 'Full', data: { left: 0 } } });
   expect(undone).toMatchObject([
     { name: 'car', input: 7, result: 'car booked', skill: 'trip', key: 'ada' },
-    { name: 'flight', result: 'flight booked' },
+    { name: 'flight', result: 'flight booked', stepId: ids.flight },
   ]);
 });
 
@@ -173,6 +175,12 @@ test('a thin agent adds, serves and awaits tasks, and `isFinal` ends their tries
     ['news', 1],
     ['bad', 1],
   ]);
+});
+
+test('adding the same id again creates no second task', async () => {
+  const { call } = await thin({ name: 'clerk' });
+  const add = () => call('queue.add', { queue: 'orders', value: 1, id: 'order-1' });
+  expect([await add(), await add()]).toEqual(['order-1', 'order-1']);
 });
 
 test('`stop` waits for a running task', async () => {
