@@ -88,7 +88,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     before: [
       `mkdir node_modules && ln -s ${fromRoot('.')} node_modules/ampmesh && ln -s ${fromRoot('node_modules/zod')} node_modules/`,
-      'ampmesh up && ampmesh add ollama --only qwen3 && ampmesh deploy allow --yes',
+      'ampmesh up && ampmesh add ollama --only qwen3 && ampmesh deploy allow',
     ],
     typed: { 'deploy --environment': 'deploy classify.ts --environment' },
     waits: { "ampmesh call classify '": 'ampmesh models | grep qwen3' },
@@ -211,7 +211,8 @@ export const guides: Readonly<Record<string, Guide>> = {
   },
   'reference/python': {
     before: [`cp -r ${fromRoot('python')} python`],
-    skipped: /^pip install|^apt-get/,
+    skipped: /\.whl|git\+/,
+    typed: { 'pip install': 'python3 -m venv .venv && .venv/bin/pip install' },
     shows: ['Successfully installed ampmesh'],
   },
   'reference/assistants#call-the-mesh-over-a2a': {
@@ -232,7 +233,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['ERROR shop returns errors', 'web7 became ready'],
   },
   assistants: {
-    typed: { 'mcp install': 'mcp install claude --yes' },
+    typed: { 'mcp install': 'mcp install claude --yes', 'invite --person': 'invite --yes --person' },
     shows: ['It may be woken by all', 'as assistant-notes'],
   },
   'semantic-search': {

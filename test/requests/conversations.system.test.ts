@@ -48,7 +48,9 @@ async function serve(text: string, self: Self, { signal, partial }: SkillWork): 
 
 beforeAll(async () => {
   await scene.start(1, ['web']);
-  await nodes.start(agent('desk', [skill('plain').handle(serve), keyed('kept').handle(serve)]));
+  await nodes.start(
+    agent('desk', [skill('plain').handle(serve), keyed('kept', { usersFrom: ['web'] }).handle(serve)]),
+  );
 });
 
 class Chat {

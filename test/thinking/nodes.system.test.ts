@@ -79,7 +79,6 @@ test("an agent's budget survives its restart", async () => {
   await first.stop();
 
   const second = await startOn(scene, 0, saver);
-  await second.llm('Tea?');
   await expect(second.llm('Tea?')).rejects.toMatchObject({ code: 'AMP-2102' });
 });
 
