@@ -25,7 +25,7 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   land: ['--test', 'true', '--once'],
   discover: ['paints'],
   search: ['paints'],
-  share: [join(mesh.folder, 'shared')],
+  share: [join(mesh.folder, 'shared'), '--open'],
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],
   'agent improve': [join(mesh.folder, 'agent.yaml'), '--cases', evalCases, '--dry-run'],
