@@ -312,6 +312,8 @@ export const guides: Readonly<Record<string, Guide>> = {
       'sed -i "s|^model: auto|model: { url: $OLLAMA_HOST/v1, name: qwen3 }|" examples/team/*.yaml',
       'ampmesh agent run writer.yaml',
     ],
+    // `test/intent/trip.system.test.ts` has the agents for it.
+    skipped: /Find a flight/,
     shows: ['Scripted answer', 'Scripted answer', 'Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
   },
   agents: {
@@ -369,6 +371,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'invoice.pdf': writePdf(['The total of this invoice is 731.40 EUR.']),
       'notes/acme.md': contract,
       'Documents/leave.md': leave,
+      'Documents/drafts/plan.md': 'A draft.',
       'contracts/contracts/douro.pdf': writePdf([
         'The notice period of the supplier Douro Works is one month.',
       ]),

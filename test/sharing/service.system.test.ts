@@ -51,7 +51,7 @@ test('added servers work, show their health, and keep the key out of the state f
   });
   // The working part stays as it is.
   await expect(addTickets('--reads', 'statsu')).rejects.toThrow(/statsu/);
-  await machine.untilOutput(/reader.*800,000 tokens left today for you/, 'models');
+  await machine.untilOutput(/reader.*900,000 tokens left today for all/, 'models');
   await machine.untilOutput(/leave\.md/, 'search', 'vacation days');
   await machine.untilOutput(/zq4711/, 'tools', 'call', 'tickets/status');
   await machine.untilOutput(/tool status.*a call by /, 'agent', 'audit', 'tickets');
