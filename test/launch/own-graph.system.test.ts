@@ -89,6 +89,8 @@ test('Python is refused beside agents that disagree, and `ampmesh tools call` is
   });
   scene.atEnd(() => own!.stop(0));
 
-  expect(await run([python, 'draft.py'], { AMPMESH_ENVIRONMENT: 'staging' })).toContain('AMP-1229');
+  expect(
+    await run([python, 'draft.py'], { AMPMESH_ENVIRONMENT: 'staging', AMPMESH_GRAPH: 'common' }),
+  ).toContain('AMP-1229');
   expect(await run(ampmesh('tools', 'call', 'ping', '--environment', 'staging'))).toContain('pong');
 });
