@@ -28,7 +28,7 @@ const staysUp: readonly (readonly [command: RegExp, ready: RegExp])[] = [
   [/ampmesh share|run (legal|examples)/, /shares \d+ passages? from/],
   [/agent serve/, /started \w/],
   [/agent run/, /joined/],
-  [/agent dev .*shop/, /Running shop/],
+  [/agent dev .*shop/, /Running .*shop/],
   [/many\.ts/, /"outliers","did"/],
   [/queue serve/, /shout/],
   [/flow run/, /waits for a person/],

@@ -85,6 +85,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     files: {
       'tickets.csv': 'id,text,priority\n1,The printer is down,2\n2,"I paid twice, and want it back",1\n',
       'package.json': '{"name":"support","type":"module"}',
+      '.deployignore': 'home/\nbin/\ndeploy/\nexamples/\n',
     },
     before: [
       `mkdir node_modules && ln -s ${fromRoot('.')} node_modules/ampmesh && ln -s ${fromRoot('node_modules/zod')} node_modules/`,

@@ -80,7 +80,7 @@ export const createMachines = (folder: string) =>
 export async function startQuestionMesh(
   machines: ReadonlyMap<string, ServiceMachine>,
   central: Pick<DuckDBConnection, 'run'>,
-  asker = machines.get('office')!,
+  { asker = machines.get('office')!, inviteFlags = ['--trusted'] } = {},
 ) {
   const office = machines.get('office')!;
   await central.run(createTables);
@@ -97,7 +97,7 @@ export async function startQuestionMesh(
           `COPY (${sql} WHERE machine = '${name}') TO '${data}/${file}' (FORMAT csv, HEADER false, QUOTE '')`,
         );
 
-    const link = machine === office ? [] : [(await office.run('invite', '--trusted', name)).trim()];
+    const link = machine === office ? [] : [(await office.run('invite', ...inviteFlags, name)).trim()];
     await machine.run('up', ...link, '--name', name, ...(await ownPortFlags()));
     await machine.run('add', 'data');
   }
