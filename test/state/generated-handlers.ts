@@ -42,6 +42,7 @@ export const defineHelper = (effect: NoteEffect) =>
 export const actions: Readonly<Record<string, Action>> = {
   step: act,
   call: (self, label) => self.call(check, label),
+  map: (self, label) => self.map(check, [label]),
   keyed: (self, label) => self.call(count, label, { key: label }),
   submit: async (self, label) => typeof (await self.submit(count, label, { key: label })),
   stream: (self, label) => Array.fromAsync(self.stream(spell, label)),

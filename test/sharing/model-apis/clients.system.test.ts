@@ -95,7 +95,8 @@ const outputs: Step[] = [
   { tool: { name: 'exec', input: 'ls -l' } },
   { isReasoning: true, text, tool },
 ];
-const refusals: Step[] = [{}, { status: 400 }, { status: 429, retryAfter: 60 }, { status: 529 }];
+/** A rate limit is not passed on, but pauses the server. */
+const refusals: Step[] = [{}, { status: 400 }, { status: 529 }];
 const inBothForms = (steps: Step[]) =>
   [true, false].flatMap((stream) => steps.map((step) => [step, stream] as const));
 const faults = [
@@ -219,22 +220,15 @@ describe.each(clients.slice(1))('encrypted reasoning in $name', (client) => {
     async (way) => {
       const model = pairs.pop()!;
       allow([model]);
-      const takers = script(
-        step,
-        { status: 429, retryAfter: 0.05 },
-        step,
-        { status: 429, retryAfter: 60 },
-        { status: 500 },
-        step,
-      );
+      const takers = script(step, { status: 429, retryAfter: 0.05 }, step, { status: 500 }, step);
       const takeTurn = converse(client, way === 'routed' ? 'ampmesh:auto' : model);
       await takeTurn();
 
       allow([unused.pop()!, model]);
       await takeTurn();
-      for (const status of [429, 500]) await expect(takeTurn()).rejects.toMatchObject({ status });
+      await expect(takeTurn()).rejects.toMatchObject({ status: 500 });
       await takeTurn();
-      expect(takers).toEqual(Array(6).fill(takers[0]));
+      expect(takers).toEqual(Array(5).fill(takers[0]));
     },
   );
 
