@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { identify } from '@libp2p/identify';
 import { memory } from '@libp2p/memory';
 import { noise } from '@libp2p/noise';
 import { yamux } from '@libp2p/yamux';
@@ -286,7 +285,6 @@ describe('direct messages', () => {
       transports: [memory()],
       connectionEncrypters: [noise()],
       streamMuxers: [yamux()],
-      services: { identify: identify() },
     });
     cleanups.push(() => rogue.stop());
     const stream = await rogue.dialProtocol(multiaddr(addressOf(a)), '/amp/test/direct/1');
