@@ -126,6 +126,7 @@ test('each bad entry of an archive is named with its reason, and the others are 
       /^fake.docx is damaged/,
       /^photo.png is an image/,
       /^inner.zip\/deep.zip is nested/,
+      /^inner.zip\/b.txt .*encoding is an uncertain guess/,
       /^many.zip .*1000 entries/,
       /^declared.zip .*128 MiB/,
       /^bomb.zip\/a.txt .*128 MiB/,

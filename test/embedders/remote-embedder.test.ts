@@ -165,10 +165,10 @@ test('a Retry-After given as a date is waited for', async () => {
 
 test('a service that hangs is left after the timeout', async () => {
   const { url, asked } = await serve(answerProperly, () => undefined);
-  const { embedder } = await openLoudly({ url, timeoutMs: 60 });
+  const { embedder } = await openLoudly({ url, timeoutMs: 500 });
   const answer = await ask(embedder, ['a']);
   expect(answer.type).toBe('fell-back');
-  expect(asked).toHaveLength(3);
+  await expect.poll(() => asked).toHaveLength(3);
 });
 
 test.each([

@@ -20,6 +20,7 @@ import { fromRoot } from '../integrations/integration-mesh.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { installPacked } from './install-packed.ts';
+import { expectSurveyAndBatch } from './survey-and-batch.ts';
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-slim-'));
@@ -100,6 +101,9 @@ test('it hosts a deployed agent of each language, which the full machine finds a
   expect((await full.try('tools', 'call', 'shout', '{"text":"a"}')).said).toContain('takes plain text');
   await full.untilOutput(/crier/, 'discover', 'write this text in capitals');
 });
+
+test('it runs the README’s program and a batch', () =>
+  expectSurveyAndBatch(slim, (...words) => slim.run(...words)));
 
 test('it shares and searches documents, and serves the web UI', async () => {
   const names = ['finance/sales-2026.xlsx', 'finance/bank.eml', 'legal/amendment-brindlemoor.docx'];

@@ -6,6 +6,7 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readProjectVersion } from '../../node/package-info.ts';
+import { expectSurveyAndBatch } from '../package/survey-and-batch.ts';
 import { ownPortFlags } from '../service/service-machine.ts';
 import { isLong } from '../tiers.ts';
 import {
@@ -96,7 +97,9 @@ test('the Python tutorial gives the results that the page shows', { timeout }, a
   }
 });
 
-test('the service shares a folder, and answers a query and a search', { timeout }, async () => {
+test('the service answers a query and a search, and runs the README’s program and a batch', {
+  timeout,
+}, async () => {
   shell.machine.write('office/sales.csv', 'item,count\nrake,1200\nhoe,34\n');
   shell.machine.write('office/leave.md', 'Employees get thirty days of paid vacation each year.');
   shell.machine.write('office/parking.md', 'Cars belong behind the barn.');
@@ -112,6 +115,8 @@ test('the service shares a folder, and answers a query and a search', { timeout 
   if (isLong) expect(await retry('ampmesh status --json | grep minilm')).toContain('minilm');
   const question = isLong ? 'how long may staff go on holiday' : 'paid vacation';
   expect(await retry(`ampmesh search "${question}" --limit 1`)).toContain('leave.md');
+
+  await expectSurveyAndBatch(shell.machine, (...words) => shell.type(`ampmesh ${words.join(' ')}`));
 });
 
 /** Prints the CPU time of a command. As a subreaper, it also counts the processes that end after their parent. */

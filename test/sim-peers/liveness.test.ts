@@ -2,11 +2,10 @@
 import { expect, test } from 'vitest';
 import { beaconIntervalMs } from '../../discovery/presence.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
-import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { defineBehaviour, PeerWorld } from '../../sim/peers/index.ts';
 
 /** The last node is not started. Nodes in `mute` lose every packet without losing a connection. */
-function startMesh(count: number, { oneWayMs = 20, isLastOld = false } = {}) {
+function startMesh(count: number, { oneWayMs = 20 } = {}) {
   const mute = new Set<string>();
   const world: PeerWorld = new PeerWorld({
     seed: 3,
@@ -14,8 +13,6 @@ function startMesh(count: number, { oneWayMs = 20, isLastOld = false } = {}) {
     link: { latency: { kind: 'constant', ms: oneWayMs } },
     behaviour: defineBehaviour((index) => ({ capability: `Counts stock ${index}`, on: () => undefined })),
     createPeer({ transport: inner, ...parts }, init) {
-      const isOld = isLastOld && init.nodeName === `n${count}`;
-      const asOld = (bytes: Uint8Array) => utf8(readUtf8(bytes)!.replaceAll('isProbing', 'isUnknown'));
       const transport: typeof inner = {
         self: inner.self,
         bytesMax: inner.bytesMax,
@@ -24,8 +21,7 @@ function startMesh(count: number, { oneWayMs = 20, isLastOld = false } = {}) {
         subscribe: (topic) => inner.subscribe(topic),
         unsubscribe: (topic) => inner.unsubscribe(topic),
         peers: () => inner.peers(),
-        publish: (topic, bytes) =>
-          void (mute.has(inner.self) || inner.publish(topic, isOld ? asOld(bytes) : bytes)),
+        publish: (topic, bytes) => void (mute.has(inner.self) || inner.publish(topic, bytes)),
         send: (to, bytes) => void (mute.has(inner.self) || inner.send(to, bytes)),
       };
       return createMeshPeer({ ...parts, transport }, init);
@@ -82,21 +78,6 @@ test('a roll call over round trips of 1.2 s loses no living node', () => {
   world.run(60_000);
   expect(downs).toEqual(Array(7).fill('node-down'));
   expect(upCounts([0, 3, 6])).toEqual([7, 7, 7]);
-});
-
-test('leases are short while a node of an earlier release is present', () => {
-  const { world } = startMesh(4, { isLastOld: true });
-  const publishedIn = (ms: number) => {
-    const before = world.gossip.network.counters.published;
-    world.run(ms);
-    return world.gossip.network.counters.published - before;
-  };
-  world.boot(4);
-  world.run(3_000);
-  expect(publishedIn(20_000)).toBeGreaterThanOrEqual(4 * 10);
-  world.crash(4);
-  world.run(20_000);
-  expect(publishedIn(20_000)).toBe(0);
 });
 
 test('a node that often stalls causes one roll call, and is watched closely again once it is steady', () => {

@@ -73,9 +73,13 @@ test.each(vote.voters)("the provider's connection for %s closes when the vote en
 
 test("an agent's budget survives its restart", async () => {
   server.onCall = reply;
-  const saver = defineAgent({ name: 'saver', budget: { cost: 0.03, per: 'ever' } });
+  const saver = defineAgent({ name: 'saver', budget: { cost: 0.3, per: 'ever' } });
   const first = await startOn(scene, 0, saver);
-  await first.llm('Tea?');
+  let answerCount = 0;
+  await expect(async () => {
+    for (; answerCount <= 15; answerCount++) await first.llm('Tea?');
+  }).rejects.toMatchObject({ code: 'AMP-2102' });
+  expect(answerCount).toBeGreaterThan(0);
   await first.stop();
 
   const second = await startOn(scene, 0, saver);

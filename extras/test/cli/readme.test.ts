@@ -65,7 +65,8 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
     .filter((line) => line !== 'npm test'),
 );
 /** Some blocks need the service on several machines, so `test/package/readme.ts` runs them. */
-const needsService = /^(ampmesh up|ampmesh add|ampmesh query|ampmesh deploy|ampmesh mcp|export OPENAI_)/;
+const needsService =
+  /^(ampmesh up|ampmesh add|ampmesh call|ampmesh query|ampmesh deploy|ampmesh mcp|export OPENAI_)/;
 const blocks = allBlocks.filter(([first]) => !needsService.test(first!));
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 
