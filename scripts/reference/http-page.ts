@@ -23,8 +23,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /metrics': '[Prometheus metrics](../operating.md#monitoring).',
   'GET /resources':
     "The resources in the node's setting `has`, such as GPU memory. The response also shows the running and waiting LLM calls.",
-  'GET /quotas':
-    'The clients that have reached a [quota](limits.md#quotas) since the node started.',
+  'GET /quotas': 'The clients that have reached a [quota](limits.md#quotas) since the node started.',
   'HEAD /blobs/:sha256':
     'Check whether the node stores the file with this hash. After an interrupted upload, the response header `x-amp-partial-bytes` says how many bytes have arrived.',
   'GET /blobs/:sha256':
