@@ -171,12 +171,12 @@ test('the record of agents without an LLM names their skills, and holds no words
   inTeamWorld({ ...quick, roles: {}, reply: replyOf([]) }, async ({ ask, world }) => {
     const connect = async () => ({ nodes: [addressOfPlace(0)], key: await createAgentKey() });
     const skills = [
-      defineSkill({ name: 'add', description: 'Adds two numbers', readOnly: true }).handle(() => '1000'),
+      defineSkill({ name: 'add', description: question(0), llm: 'allow' }).handle(() => '1000'),
     ];
     const [adder] = await startAgents([defineAgent({ name: 'adder', skills })], { connect });
     await pass(1_000);
     await ask('What is the secret number plus 1000?', { only: [adder!.agent.did] });
-    await ask('Add the numbers 1 and 1000');
+    await ask(question(1));
     await pass(100);
     world.crash(0);
     const rows = world.places[0]!.disk.open().scan('discovery/playbook', '', '', 10);

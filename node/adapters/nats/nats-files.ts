@@ -27,6 +27,7 @@ export class NatsFiles {
   readonly #putAtMs = new Map<string, number>();
   /** The size of the uploads that are running. */
   #uploadingBytes = 0;
+  #creating: Promise<ObjectStore> | undefined;
   readonly stream: string;
 
   constructor(blobs: BlobStore, name: string) {
@@ -48,7 +49,7 @@ export class NatsFiles {
     try {
       const { config, state } = (known && (await this.#reserve(session, known.info))) ?? {};
       if ((state?.bytes ?? 0) + bytes > orInfinity(config?.max_bytes)) throw new Error(noStorageForFile);
-      const files = known?.files ?? (await this.#create(session, await findLog()));
+      const files = known?.files ?? (await this.#createOnce(session, findLog));
       // Half of the limit leaves a margin for the protocol's overhead on leaf connections.
       const max_chunk_size = Math.min(chunkBytesMax, session.connection.info!.max_payload >> 1);
       const content = Readable.toWeb(this.#blobs.read(sha256)) as ReadableStream<Uint8Array>;
@@ -89,6 +90,16 @@ export class NatsFiles {
   async #open({ manager, fileClient }: NatsSession) {
     const info = await findStream(manager, this.stream);
     return info && { info, files: await new Objm(fileClient).open(this.#name, false) };
+  }
+
+  /** A cluster may never answer a second request for a stream that it is still creating. */
+  #createOnce(session: NatsSession, findLog: () => Promise<StreamInfo>): Promise<ObjectStore> {
+    this.#creating ??= findLog()
+      .then((log) => this.#create(session, log))
+      .finally(() => {
+        this.#creating = undefined;
+      });
+    return this.#creating;
   }
 
   #create({ manager, fileClient }: NatsSession, log: StreamInfo): Promise<ObjectStore> {
