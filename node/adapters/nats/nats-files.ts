@@ -89,10 +89,11 @@ export class NatsFiles {
 
   async #open({ manager, fileClient }: NatsSession) {
     const info = await findStream(manager, this.stream);
+    // A cluster lists a new stream before it has a leader, and until then drops requests to it.
+    await this.#creating;
     return info && { info, files: await new Objm(fileClient).open(this.#name, false) };
   }
 
-  /** A cluster may never answer a second request for a stream that it is still creating. */
   #createOnce(session: NatsSession, findLog: () => Promise<StreamInfo>): Promise<ObjectStore> {
     this.#creating ??= findLog()
       .then((log) => this.#create(session, log))
