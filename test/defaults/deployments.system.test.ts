@@ -58,6 +58,8 @@ test('older code is refused once a key is migrated, also after a removal', async
 
   expect(await deployCart(2)).toMatchObject({ code: 0 });
   expect(await deployCart(1)).toMatchObject({ code: 0 });
+  // This key is listed first, and stays at version 1.
+  await office.run('tools', 'call', 'put', 'tea', '--key', 'ada');
   expect(await deployCart(2)).toMatchObject({ code: 0 });
   expect(await put()).toBe('1\n');
   expect(await deployCart(1)).toMatchObject(refusal);

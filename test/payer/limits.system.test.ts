@@ -104,6 +104,10 @@ describe('a limit of tokens', () => {
     });
   });
 
+  test('lets the model client have a last answer that fits into what is left', async () => {
+    expect(await requesters.TypeScript('spend-by-client', 500, '90')).toBe('ok');
+  });
+
   test('holds for the model client, and fails its handler', async () => {
     spentTokens = 0;
     await expect(requesters.TypeScript('spend-by-client', 3_000, '90\n5000')).rejects.toThrow(

@@ -8,7 +8,7 @@ test('a resumed coalition neither awards nor judges an accepted item again', () 
     const accepted = Promise.withResolvers<void>();
     const resumed = Promise.withResolvers<string>();
     const service = serveWork(worker, {
-      consider: ({ skills }) => ({ skills }),
+      consider: ({ skills }) => ({ skills: [...skills] }),
       work: ({ content }) => (content === 'quick' ? 'done' : resumed.promise),
     });
 
