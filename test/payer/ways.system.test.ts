@@ -75,6 +75,7 @@ const kinds: Readonly<Record<string, (name: string) => Promise<() => unknown>>> 
 
 let provider: HeldServer;
 let users: RunningAgent[];
+let desk: RunningAgent;
 let worker: Worker;
 let orderCount = 0;
 
@@ -90,7 +91,7 @@ beforeAll(async () => {
     await ways[way]!(self, worker, text);
     return 'served';
   });
-  await scene.startAgent(0, { name: 'desk', skills: [handler] });
+  desk = await scene.startAgent(0, { name: 'desk', skills: [handler] });
   await scene.startPython(0, 'desk');
   users = await Promise.all(
     people.map((name) => scene.startAgent(1, { name }, { token: scene.tokens[name] })),
@@ -114,11 +115,11 @@ function readLogged(): Record<string, number> {
   );
 }
 
-async function expectOwnBills(desk: string, way: string): Promise<void> {
+async function expectOwnBills(skill: string, way: string): Promise<void> {
   const before = readLogged();
   const order = (name: string) =>
     `${way}: ${worker.name}: ${description} for ${name} ${++orderCount}: ${worker.did}`;
-  await Promise.all(users.map((user, at) => user.call(deskOf(desk), order(people[at]!))));
+  await Promise.all(users.map((user, at) => user.call(deskOf(skill), order(people[at]!))));
 
   await expect.poll(async () => [await readBilled()]).toEqual([readLogged()]);
   for (const name of people) expect(readLogged()[name]).toBeGreaterThan(before[name] ?? 0);
@@ -127,11 +128,8 @@ async function expectOwnBills(desk: string, way: string): Promise<void> {
 describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
   const name = `${kind}-poet`;
   const hasHandlers = kind === 'typescript' || kind === 'python';
-  const isTaken = (way: string) => {
-    // All workers have one description, so a later call by it may still find the worker before.
-    if (way === 'a call by description') return kind === 'typescript';
-    return hasHandlers || !(way in handlerWays || (way === 'a ballot' && kind === 'thin'));
-  };
+  const isTaken = (way: string) =>
+    hasHandlers || !(way in handlerWays || (way === 'a ballot' && kind === 'thin'));
   let stopWorker: () => unknown;
 
   beforeAll(async () => {
@@ -140,7 +138,13 @@ describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
     const [found] = await users[0]!.find(name);
     worker = { did: found!.did, name, skill: skillOf(name) };
   });
-  afterAll(async () => void (await stopWorker()));
+  afterAll(async () => {
+    await stopWorker();
+    // All workers have one description, so the desk must not find this one any more.
+    await until(async () =>
+      (await desk.agent.discover(description))[0]!.hits.every(({ agent }) => agent !== worker.did),
+    );
+  });
 
   test.each(Object.keys(ways).filter(isTaken))('bills each payer of %s', (way) =>
     expectOwnBills('desk', way),
