@@ -60,7 +60,8 @@ test('added servers work, show their health, and keep the key out of the state f
     'ask',
     'How many vacation days does an employee have?',
   );
-  await machine.untilOutput(/llm.*\d+ tokens left today/, 'models', 'usage');
+  await machine.untilOutput(/llm on /, 'models', 'usage');
+  expect((await machine.try('models', 'usage')).said).toMatch(/with 89\d,\d+ tokens left today/);
   expect(model.calls[0]!.authorization).toBe('Bearer sk-zq7-provider');
   expect(readFileSync(join(machine.home, '.ampmesh/service.yaml'), 'utf8')).not.toContain('sk-zq7');
   await model.stop();
