@@ -31,6 +31,7 @@ test('added servers work, show their health, and keep the key out of the state f
     'reader',
     '--key',
     'env:PROVIDER_KEY',
+    '--local',
     '--budget',
     'tokens=900000',
   );

@@ -75,7 +75,7 @@ export interface DrawnAgent {
   readonly budget: number | undefined;
   /** It writes no `concurrency`. */
   readonly hasDefaultLimit?: boolean;
-  /** It has `boundSelf`, or in Python uses `task.scope()`. */
+  /** It wraps its queued jobs in `work.scope`, or in Python in `task.scope()`. */
   readonly isScoped?: boolean;
   readonly isThin?: boolean;
 }

@@ -67,7 +67,9 @@ export class RequestSteps {
     const shared = this.#shared[kind];
     const inTurn = shared.get(frame.self.signal) ?? (kind === 'queue' ? openQueue() : openLock());
     shared.set(frame.self.signal, inTurn);
-    if (isScoped || kind === 'lock') return `${step.op}(${await inTurn(child)})`;
+    if (kind === 'lock') return `${step.op}(${await inTurn(child)})`;
+    // A thin agent's calls name their handler themselves.
+    if (isScoped) return `queue(${await inTurn(() => frame.work?.scope?.(child) ?? child())})`;
 
     action.mayLoseRequest = true;
     await inTurn(() => within(Promise.allSettled([child()]), strayMsMax).then(() => ''));
