@@ -119,9 +119,9 @@ async def test_a_shared_task_on_a_spent_budget_is_named_with_its_cure(
 
 
 @pytest.mark.mesh(nodes=1)
-@pytest.mark.parametrize(("has_scope", "count", "unknown"), [(True, 2, []), (False, 5, ["worker"])])
-async def test_llm_calls_from_a_thread_pool_are_limited_or_listed_as_unknown(
-    mesh: Mesh, caplog: pytest.LogCaptureFixture, has_scope: bool, count: int, unknown: list[str]
+@pytest.mark.parametrize(("has_scope", "count"), [(True, 2), (False, 0)])
+async def test_llm_calls_from_a_thread_pool_are_limited_or_refused(
+    mesh: Mesh, caplog: pytest.LogCaptureFixture, has_scope: bool, count: int
 ) -> None:
     worker = Agent("worker")
     prompts: list[str] = []
@@ -142,7 +142,7 @@ async def test_llm_calls_from_a_thread_pool_are_limited_or_listed_as_unknown(
     mesh.llm = lambda prompt: prompts.append(prompt) or {"text": "yes", "tokens": 10}
     await mesh.start(worker)
     await end_of(mesh.user.call(front, "", budget={"calls": 2}, on_usage=bills.append))
-    assert (len(prompts), bills[0].unknown, "task.scope()" in caplog.text) == (count, unknown, not has_scope)
+    assert (len(prompts), bills[0].unknown, "task.scope()" in caplog.text) == (count, [], not has_scope)
 
 
 async def test_steps_behind_a_shared_task_are_recorded_for_their_own_key(mesh: Mesh) -> None:
