@@ -140,7 +140,7 @@ describe.each(Object.keys(kinds))('a worker of the kind %s', (kind) => {
   });
   afterAll(async () => {
     await stopWorker();
-    // All workers have one description, so the desk must not find this one any more.
+    // The next worker has the same description, so wait until a search no longer finds the stopped one.
     await until(async () =>
       (await desk.agent.discover(description))[0]!.hits.every(({ agent }) => agent !== worker.did),
     );

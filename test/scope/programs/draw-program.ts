@@ -75,7 +75,7 @@ export interface DrawnAgent {
   readonly budget: number | undefined;
   /** It writes no `concurrency`. */
   readonly hasDefaultLimit?: boolean;
-  /** It wraps its queued jobs in `work.scope`, or in Python in `task.scope()`. */
+  /** The agent ties each queued job to its request, with `work.scope` or Python's `task.scope()`. */
   readonly isScoped?: boolean;
   readonly isThin?: boolean;
 }

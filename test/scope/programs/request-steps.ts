@@ -68,7 +68,7 @@ export class RequestSteps {
     const inTurn = shared.get(frame.self.signal) ?? (kind === 'queue' ? openQueue() : openLock());
     shared.set(frame.self.signal, inTurn);
     if (kind === 'lock') return `${step.op}(${await inTurn(child)})`;
-    // A thin agent's calls name their handler themselves.
+    // A thin agent needs no `work.scope`, because each of its calls names the handler that makes it.
     if (isScoped) return `queue(${await inTurn(() => frame.work?.scope?.(child) ?? child())})`;
 
     action.mayLoseRequest = true;
