@@ -17,13 +17,13 @@ const isolated = [
   // They need libraries and caches that nothing has used yet.
   'node/adapters/libp2p-patches/upstream.test.ts',
   'node/adapters/libp2p-transport.test.ts',
-  'test/documents/faithful-reading.test.ts',
+  'test/apps/documents/faithful-reading.test.ts',
   // They run commands inside the test's process.
   'test/cli/screen.test.ts',
-  'test/graph/memory-cli.test.ts',
+  'test/crdt/graph/memory-cli.test.ts',
   // Playwright makes `closeSync` read the clock, which later simulations would refuse.
   'extras/test/agents/saas-page.test.ts',
-  'test/integrations/page-and-graph.test.ts',
+  'test/server/integrations/page-and-graph.test.ts',
   // It measures the heap.
   'test/crdt/mutants.test.ts',
 ];

@@ -7,9 +7,9 @@ import { readProjectVersion } from '../node/package-info.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/formatting/suggest.ts';
 import { commandGroups, commandModules, mainCommands } from './commands/index.ts';
-import { exitCodeOf, exitCodes, findClockProblem, reportError } from './exit.ts';
-import { joinRepeatedLists } from './repeated-lists.ts';
-import { block, note } from './screen.ts';
+import { joinRepeatedLists } from './flags/repeated-lists.ts';
+import { exitCodeOf, exitCodes, findClockProblem, reportError } from './terminal/exit.ts';
+import { block, note } from './terminal/screen.ts';
 
 const helpWords = ['help', '--help', '-h'];
 const versionWords = ['--version', '-V'];

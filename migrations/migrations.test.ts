@@ -5,7 +5,7 @@ import { publicKeyOfInvitation } from '../node/adapters/invitation-protocol.ts';
 import { openSqliteStore } from '../node/adapters/sqlite-store.ts';
 import { toNodeVariables } from '../server/service/node-settings.ts';
 import { resolveSettings } from '../server/settings.ts';
-import { makeFolder } from '../test/sources/local-share.ts';
+import { makeFolder } from '../test/apps/sources/local-share.ts';
 import { migrateNodeRows } from './node-rows.ts';
 
 test('the rows of earlier releases are rewritten once, and current rows stay', () => {

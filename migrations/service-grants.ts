@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { folderOfAgent } from '../apps/host/agent-home.ts';
-import { readAudienceFile } from '../apps/host/release/stored-rule.ts';
+import { readAudienceFile } from '../apps/masking/stored-rule.ts';
 import { homeFolder } from '../node/local/home-folder.ts';
 import {
   type InheritedGrants,

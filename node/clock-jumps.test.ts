@@ -1,7 +1,7 @@
 import { afterAll, afterEach, expect, it } from 'vitest';
 import { connectAgent, createAgentKey } from '../client.ts';
-import { untilReal as until } from '../test/contracts/world.ts';
 import { nodesInProcess } from '../test/harness/nodes.ts';
+import { untilReal as until } from '../test/protocol/ports/world.ts';
 import type { RunningNode } from './start-node.ts';
 
 const hourMs = 3_600_000;

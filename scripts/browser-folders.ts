@@ -9,6 +9,7 @@ export const browserFolders = [
   'apps/sources/follow',
   'apps/jobs',
   'apps/runs',
+  'apps/batches',
   'apps/workflows',
   'apps/llm/agent',
   'apps/swarm/client',

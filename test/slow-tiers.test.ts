@@ -2,9 +2,9 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { plantedBugs as consensusBugs } from './consensus/planted-bugs.ts';
-import { guards } from './privacy/guards.ts';
-import { plantedBugs as peerBugs } from './sim-peers/planted-bugs.ts';
+import { guards } from './apps/privacy/guards.ts';
+import { plantedBugs as consensusBugs } from './protocol/consensus/planted-bugs.ts';
+import { plantedBugs as peerBugs } from './sim/peers/planted-bugs.ts';
 import { longFiles } from './tier-lists.ts';
 
 const root = join(import.meta.dirname, '..');

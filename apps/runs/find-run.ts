@@ -5,8 +5,8 @@ import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import { batchStage, flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
+import { showBatch } from '../batches/read-batch.ts';
 import { openJobs } from '../jobs/detached/index.ts';
-import { showBatch } from '../workflows/batches/read-batch.ts';
 import {
   type CallHistory,
   listRecentCalls,

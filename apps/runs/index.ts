@@ -1,6 +1,6 @@
 /**
  * One view of all stored work: batches, durable calls, workflow runs and detached jobs. The command line, the HTTP
- * routes and the web UI all read it. `../workflows/batches/README.md` explains how a batch runs.
+ * routes and the web UI all read it. `../batches/README.md` explains how a batch runs.
  *
  * @example
  *   const runs = openRuns(agent);
@@ -8,10 +8,10 @@
  *   await runs.follow(id);
  *   for await (const { input, output } of runs.results(id)) console.log(input, output);
  */
-export type { BatchComparison } from '../workflows/batches/compare-batches.ts';
-export type { BatchInput, BatchShown, ListInputsInit } from '../workflows/batches/read-batch.ts';
-export { batchShape, checkCount, type StartBatchInit } from '../workflows/batches/start-batch.ts';
-export { batchLimits, type InputState, inputStates } from '../workflows/batches/stored-batch.ts';
+export type { BatchComparison } from '../batches/compare-batches.ts';
+export type { BatchInput, BatchShown, ListInputsInit } from '../batches/read-batch.ts';
+export { batchShape, checkCount, type StartBatchInit } from '../batches/start-batch.ts';
+export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
 export { openRuns, type RetryRunInit, type Runs, type RunsInit } from './open-runs.ts';
 export { type RunKind, type RunShown, type RunState, type RunSummary, runKinds } from './summarize-run.ts';
 export { toResultLine, toResultsCsv } from './write-results.ts';

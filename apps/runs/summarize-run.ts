@@ -3,9 +3,9 @@ import { describeTaskState, showMoment } from '../../client/internal.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { CallShown, TaskRecord, TaskSchedule, TaskShown } from '../../protocol/queue/task-record.ts';
+import { type BatchShown, readPause } from '../batches/read-batch.ts';
+import { type BatchProgress, inputStates, readWish } from '../batches/stored-batch.ts';
 import type { DetachedProgress } from '../jobs/detached/index.ts';
-import { type BatchShown, readPause } from '../workflows/batches/read-batch.ts';
-import { type BatchProgress, inputStates, readWish } from '../workflows/batches/stored-batch.ts';
 import {
   type CallHistory,
   describeCall,

@@ -1,6 +1,6 @@
 /** The results of a batch as JSON Lines or as CSV. Each has one row for each input, in their order. */
 import { stringifyCsv } from '../../protocol/formatting/csv.ts';
-import type { BatchInput } from '../workflows/batches/read-batch.ts';
+import type { BatchInput } from '../batches/read-batch.ts';
 
 /** Without it, Excel reads UTF-8 as a legacy encoding. */
 const byteOrderMark = '\uFEFF';

@@ -3,7 +3,7 @@
  * `sql/` mask its lines and rows before they evaluate anything.
  */
 import type { Column, Gap, TimeWindow } from '../../protocol/sources/index.ts';
-import type { MaskInit } from '../host/release/credentials.ts';
+import type { MaskInit } from '../masking/credentials.ts';
 import type { OpenText } from './kinds/log/open-text.ts';
 import type { TimeSettings } from './kinds/log/timestamps.ts';
 import type { RowSelection } from './kinds/row-selection.ts';

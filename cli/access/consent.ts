@@ -5,7 +5,7 @@ import { formatLevels } from '../../apps/sources/consent/formats.ts';
 import { prepareConsent } from '../../server/service/record-consent.ts';
 import { hasService } from '../../server/service/service-client.ts';
 import { readServiceState } from '../../server/service/service-file.ts';
-import { print } from '../screen.ts';
+import { print } from '../terminal/screen.ts';
 import { describePending } from './describe-pending.ts';
 
 const newFormats =

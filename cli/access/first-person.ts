@@ -1,10 +1,10 @@
 /** What a mesh has shared while it had no people becomes readable for the first one. */
 import { AmpError } from '../../protocol/errors.ts';
 import { hasPeople } from '../../server/service/open-shares.ts';
-import { confirm } from '../confirm.ts';
-import { findNodes } from '../find-nodes.ts';
-import type { OperatorFlags } from '../operator-calls.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import type { OperatorFlags } from '../connect/operator-calls.ts';
 import { mayAsk } from '../service/review-share.ts';
+import { confirm } from '../terminal/confirm.ts';
 import { listOpenShares } from './show.ts';
 
 /** @throws AmpError AMP-1502 unless the mesh has people already, has no open share, or the user agrees */

@@ -1,9 +1,9 @@
 /** `ampmesh access hosted`: admits hosted models and assistants once, for all private sources. */
 import type { AccessFacts } from '../../node/access/access-facts.ts';
 import type { PeopleChanged } from '../../node/operator/people-admin.ts';
-import { resolveMachines } from '../check-names.ts';
-import { callAsOperator, type OperatorFlags, printUnheard } from '../operator-calls.ts';
-import { json, print } from '../screen.ts';
+import { callAsOperator, type OperatorFlags, printUnheard } from '../connect/operator-calls.ts';
+import { resolveMachines } from '../flags/check-names.ts';
+import { json, print } from '../terminal/screen.ts';
 
 export async function admitHosted(
   given: readonly string[],

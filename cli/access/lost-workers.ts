@@ -4,8 +4,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { QueueStats } from '../../protocol/queue/task-record.ts';
+import type { OperatorFlags } from '../connect/operator-calls.ts';
 import { asPerson } from '../jobs/as-person.ts';
-import type { OperatorFlags } from '../operator-calls.ts';
 
 /** A machine can be tightened while the queues are down. */
 export async function findLostWorkers(

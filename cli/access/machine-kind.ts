@@ -1,7 +1,7 @@
 /** A machine joins as the kind that its inviter names, and never as trusted by default. */
 import { AmpError } from '../../protocol/errors.ts';
-import { askLine } from '../confirm.ts';
 import { mayAsk } from '../service/review-share.ts';
+import { askLine } from '../terminal/confirm.ts';
 
 const kinds = {
   person: "a colleague's machine, which uses only what is shared with that person",

@@ -1,6 +1,6 @@
 /** What a command would change, so that the expectations can be tested first. */
 import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
-import { toRealPath } from '../../apps/host/release/exit.ts';
+import { toRealPath } from '../../apps/masking/exit.ts';
 import type { AccessState } from '../../server/access/expectations.ts';
 import type { ListedResource } from '../../server/access/list-resources.ts';
 import type { FolderSettings } from '../../server/service/parts/folder-part.ts';

@@ -4,7 +4,7 @@ import type { MeshChanged, MeshMember, ShownInvitation } from '../../node/operat
 import { AmpError } from '../../protocol/errors.ts';
 import { selectMachines } from '../../protocol/machines/index.ts';
 import { serverLabelsSchema } from '../../protocol/privacy/index.ts';
-import { callAsOperator, type OperatorFlags } from '../operator-calls.ts';
+import { callAsOperator, type OperatorFlags } from '../connect/operator-calls.ts';
 
 export const serverSight =
   'It still sees the questions that it is asked, the names of members, and what agents announce, such as the topics of open folders.';

@@ -20,11 +20,11 @@ import {
   describeSubject,
   permissionColumns,
 } from '../../server/web-api/browser/access-rows.ts';
-import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { callAsOperator, type OperatorFlags } from '../connect/operator-calls.ts';
 import { asPerson } from '../jobs/as-person.ts';
-import { callAsOperator, type OperatorFlags } from '../operator-calls.ts';
-import { json, note, print, table } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 const isOwnNode = (flags: OperatorFlags) => findNodes(flags, 'operator')[0]!.keyFile !== undefined;
 

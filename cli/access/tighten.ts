@@ -7,9 +7,9 @@ import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { inheritedGrantsFile } from '../../server/service/inherited-grants.ts';
 import { askService } from '../../server/service/service-client.ts';
-import { confirm } from '../confirm.ts';
-import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
-import { json, note, print } from '../screen.ts';
+import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../connect/operator-calls.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import { listWideGrants } from './grants/index.ts';
 import { findLostWorkers } from './lost-workers.ts';
 import {

@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { importAgents } from '../../apps/llm/agent-file/import-agents.ts';
 import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import { readSetFlags } from '../workflows/read-flow-file.ts';
 import { chooseModel, type ModelFlags, openPrompt } from './new-agent.ts';
 

@@ -11,8 +11,8 @@ import {
 } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { checkModel, type Finding } from '../../apps/llm/providers/check-model.ts';
 import { checkToolLoop } from '../../apps/llm/providers/check-tool-loop.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 const toolFields = ['tools', 'code', 'search', 'mesh', 'divide', 'memory'] as const;
 

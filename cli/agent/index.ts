@@ -2,9 +2,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { pauseFileOf } from '../../apps/host/agent-home.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { print } from '../screen.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import { collect } from '../sim/grid-flags.ts';
+import { print } from '../terminal/screen.ts';
 
 export function addCareCommands(agent: Command): void {
   const add = (usage: string, summary: string, ...examples: readonly string[]) =>

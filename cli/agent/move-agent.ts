@@ -11,7 +11,7 @@ import { listModels, readAgentFile, readSaved } from '../../apps/llm/agent-file/
 import { fromStore, readAgentKey } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
-import { command, print } from '../screen.ts';
+import { command, print } from '../terminal/screen.ts';
 import { findKeptAgent } from './find-agent.ts';
 
 const format = 'ampmesh-agent/1';

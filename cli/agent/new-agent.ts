@@ -6,7 +6,7 @@ import { agentNameForm } from '../../apps/llm/agent-file/agent-fields.ts';
 import { readAgentFile, readModelKey } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { listServedModels } from '../../apps/llm/providers/open-model.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { command, note, print } from '../screen.ts';
+import { command, note, print } from '../terminal/screen.ts';
 
 export interface ModelFlags {
   readonly url?: string;

@@ -1,7 +1,7 @@
 /** The flags of `ampmesh agent serve`. */
 import { type Command, Option } from 'commander';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { note } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { note } from '../terminal/screen.ts';
 
 interface ServeFlags extends NodeChoice {
   readonly propose?: boolean;

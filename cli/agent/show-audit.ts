@@ -15,7 +15,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { createCheckingKeys } from '../../server/verify-vote.ts';
-import { json, note, print, table } from '../screen.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { findKeptAgent } from './find-agent.ts';
 
 interface UsageFlags {
@@ -104,7 +104,7 @@ const hasRunHere = (said: string) =>
 
 /** A deployed agent's own logs end with each replica. The ledgers of the shared models have the calls of all. */
 async function showSharedUsage(agent: string, flags: UsageFlags): Promise<void> {
-  const { readModelUsage, showModelUsage } = await import('../model-usage.ts');
+  const { readModelUsage, showModelUsage } = await import('../inspect/model-usage.ts');
   const terms = { agent, since: '2000', by: ledgerGroups[flags.by] };
   const isKnown =
     listLocalNodes().length > 0 && (await readModelUsage({}, { ...terms, by: 'agent' })).usage.length > 0;

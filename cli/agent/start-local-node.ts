@@ -13,8 +13,8 @@ import { commandArguments } from '../../node/local/own-command.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { LocalNode } from '../../protocol/machines/local-node.ts';
 import { hasService } from '../../server/service/service-client.ts';
-import { describeMissingNode, waitForStartingNode } from '../find-nodes.ts';
-import { note, print } from '../screen.ts';
+import { describeMissingNode, waitForStartingNode } from '../connect/find-nodes.ts';
+import { note, print } from '../terminal/screen.ts';
 
 interface LocalNodeInit {
   readonly logFile: string;

@@ -10,7 +10,7 @@ import {
 } from '../../apps/jobs/cache/index.ts';
 import { type Jobs, type StartJobInit, storeJobResult } from '../../apps/jobs/detached/index.ts';
 import { type Agent, type AskInit, createAgentKey } from '../../client.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import { describeRemembered, noteAsked, openOwnAnswers, type RecallChoice } from './cached-ask.ts';
 
 /** The state when a job started, needed to cache its answer later. */

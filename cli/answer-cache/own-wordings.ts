@@ -1,7 +1,7 @@
 /** Question aliases that the user declared with `--same-as`. Each expires after 30 days without use. */
 import { hash } from 'node:crypto';
 import { AmpError } from '../../protocol/errors.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
 
 const bucket = 'wording-1';

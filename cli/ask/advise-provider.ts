@@ -2,9 +2,9 @@
 import { reasonOf } from '../../client/connection/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
 import { rankChatModels } from '../../protocol/models/shared-models.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { suggestProvider } from '../hosted-providers.ts';
-import { note } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { suggestProvider } from '../service/hosted-providers.ts';
+import { note } from '../terminal/screen.ts';
 
 /** Prints the command that shares a provider's LLM, if its key is set and the mesh shares no LLM with this user. */
 export async function adviseProvider(choice: NodeChoice): Promise<void> {

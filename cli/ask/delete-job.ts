@@ -5,9 +5,9 @@ import { countOf } from '../../protocol/formatting/count-of.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { forgetFeedback } from '../answer-cache/own-feedback.ts';
-import { type AgentFlags, asAgent } from '../as-agent.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print } from '../screen.ts';
+import { type AgentFlags, asAgent } from '../connect/as-agent.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 export async function deleteJob(id: string | undefined, flags: AgentFlags): Promise<void> {
   const found = findAsked(id);

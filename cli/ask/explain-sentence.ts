@@ -2,7 +2,7 @@
 import { wordSimilarity } from '../../protocol/attention/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { block, json, print } from '../screen.ts';
+import { block, json, print } from '../terminal/screen.ts';
 import { describeFacts, listRelated } from './describe-facts.ts';
 import { type EarlierJob, readEarlierJob } from './earlier-job.ts';
 

@@ -1,8 +1,8 @@
 /** Who answers the questions of a job's skills, and whether that person may also approve their calls. */
 import type { AskInit } from '../../apps/jobs/job/index.ts';
 import { request } from '../../node/local/node-client.ts';
-import { openTerminalQuestions } from '../ask-in-terminal.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { openTerminalQuestions } from '../terminal/ask-in-terminal.ts';
 
 /** Returns `undefined` without a terminal and without `--answer`. */
 export async function findPerson(

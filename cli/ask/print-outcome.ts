@@ -3,11 +3,11 @@ import { isPassagesOnly } from '../../apps/jobs/answer/index.ts';
 import { describeMissing } from '../../client/connection/index.ts';
 import { describeLacks, judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
-import { exitCodes } from '../exit.ts';
-import type { AskOutcome } from '../run-ask.ts';
-import { block, json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 import { describeSpending } from './budget.ts';
 import { summariseJob } from './job-summary.ts';
+import type { AskOutcome } from './run-ask.ts';
 import { showMarkdown } from './show-markdown.ts';
 
 export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolean): void {

@@ -17,9 +17,9 @@ import { describePartial, isWorkDone } from '../../protocol/job/verdict.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { Chat, ChatHead, ChatQuestion, ChatTurn } from '../../server/web-api/browser/chat-types.ts';
 import type { ChatAct } from '../../server/web-api/chat/chats.ts';
-import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { block, json, live, note, print, table } from '../screen.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, live, note, print, table } from '../terminal/screen.ts';
 import { showMarkdown } from './show-markdown.ts';
 
 type Files = Omit<ChatTurn['files'][number], 'mediaType'>[];

@@ -4,7 +4,7 @@ import stringWidth from 'string-width';
 import wrapAnsi from 'wrap-ansi';
 import { inlineText } from '../../apps/jobs/answer/index.ts';
 import { printable } from '../../client.ts';
-import { fitTable } from '../table.ts';
+import { fitTable } from '../terminal/table.ts';
 
 export interface Screen {
   readonly isTTY?: boolean;

@@ -13,7 +13,7 @@ import type { Spending } from '../../apps/jobs/job/index.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { describeAmounts, listBudgetWarnings } from '../ask/budget.ts';
-import { block, type Line } from '../screen.ts';
+import { block, type Line } from '../terminal/screen.ts';
 
 export const unguardedTitle =
   'Skipped tests go unnoticed in these checks, because no tests were counted at the start';

@@ -24,7 +24,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { parseBudget } from '../ask/budget.ts';
 import { type PersonFlags, readWhole } from '../jobs/as-person.ts';
-import { block, json, note, print } from '../screen.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 import { describePlan, lastLines } from './describe-build.ts';
 import type { SandboxFlags } from './sandbox-flags.ts';
 

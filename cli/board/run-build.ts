@@ -17,11 +17,11 @@ import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/y
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { exitCodes } from '../exit.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
-import { command, json, note, print } from '../screen.ts';
 import { readSavedSearch, saveSearch } from '../swarm/saved-search.ts';
 import { checkSearchFlags, type SearchFlags } from '../swarm/search-flags.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, json, note, print } from '../terminal/screen.ts';
 import { describeReport } from './describe-build.ts';
 import { type BuildFlags, planBuild, readCount, type Terminal } from './plan-build.ts';
 import { readSandboxFlags } from './sandbox-flags.ts';

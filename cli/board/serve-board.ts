@@ -12,7 +12,7 @@ import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { connectWorker, ensureNode, findMachineName } from '../jobs/connect-worker.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 
 export interface ServeBoardFlags extends PersonFlags {
   readonly acp?: string;

@@ -6,7 +6,7 @@ import { hasPeople } from '../../server/service/open-shares.ts';
 import { isShare } from '../../server/service/part-kinds.ts';
 import type { Profile } from '../../server/service/profile/read-profile.ts';
 import { askForKind } from '../access/machine-kind.ts';
-import { findNodes } from '../find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 
 type Kind = Pick<ClusterPlan, 'serveOnly' | 'keepsMembers'>;

@@ -20,7 +20,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { findServiceManager } from '../../server/service/autostart.ts';
 import { listProfileParts } from '../../server/service/profile/applied-profiles.ts';
 import { askService, awaitService, listServiceFaults } from '../../server/service/service-client.ts';
-import { json, note, print } from '../screen.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import {
   describeLostHost,
   type HostHealth,

@@ -7,7 +7,7 @@ import { asDeployer, toName } from '../deploy/as-deployer.ts';
 import { prepareDeployment } from '../deploy/deploy-project.ts';
 import { awaitRollout } from '../deploy/follow-rollout.ts';
 import { issuePass } from '../deploy/manage-hosts.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
 
 /** Names the cluster's pass, and the deployment of its `--agents`. */

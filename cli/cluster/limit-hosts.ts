@@ -4,7 +4,7 @@ import { listLabels } from '../../server/service/profile/plan-profile.ts';
 import type { Profile } from '../../server/service/profile/read-profile.ts';
 import { describeOpenInvitations, makeServers } from '../access/serve-only.ts';
 import { describeWeakSpots } from '../access/tighten.ts';
-import { callAsOperator } from '../operator-calls.ts';
+import { callAsOperator } from '../connect/operator-calls.ts';
 import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
 
 /** Silences the note that names the node. */

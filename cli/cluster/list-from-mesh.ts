@@ -1,6 +1,6 @@
 /** The hosts of a cluster as every operator node knows them, without the plan and without ssh. */
 import type { MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
-import { callAsOperator } from '../operator-calls.ts';
+import { callAsOperator } from '../connect/operator-calls.ts';
 import type { HostHealth } from './cluster-plan.ts';
 
 export const labelOfInvitation = (cluster: string) => `cluster ${cluster}`;

@@ -1,6 +1,6 @@
 /** `cluster up` on a reinstalled host: removes the node that it had before. */
 import type { MeshMember, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
-import { callAsOperator } from '../operator-calls.ts';
+import { callAsOperator } from '../connect/operator-calls.ts';
 import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
 
 /** Silences the note that names the node. */

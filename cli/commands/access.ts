@@ -10,7 +10,7 @@ import {
   writeAudienceFile,
 } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
-import { listSharedFolders } from '../../apps/host/release/registry.ts';
+import { listSharedFolders } from '../../apps/masking/registry.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
@@ -29,12 +29,12 @@ import { admitHosted } from '../access/hosted.ts';
 import { planAudience } from '../access/planned-changes.ts';
 import { refuseBreakingChange, show, test } from '../access/show.ts';
 import { tighten } from '../access/tighten.ts';
-import { describeUnknownNames, resolveMachines } from '../check-names.ts';
-import type { NodeChoice } from '../find-nodes.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { callAsOperator, showMinute, withOperatorFlags } from '../connect/operator-calls.ts';
+import { describeUnknownNames, resolveMachines } from '../flags/check-names.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import { readSpanMs, readWhole } from '../jobs/as-person.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { callAsOperator, showMinute, withOperatorFlags } from '../operator-calls.ts';
-import { json, note, print, table } from '../screen.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 interface LogFlags extends NodeChoice {
   readonly since?: string;

@@ -17,10 +17,10 @@ import { definesAgents } from '../agent/dev/source-files.ts';
 import { addCareCommands } from '../agent/index.ts';
 import { addServeFolderCommand } from '../agent/serve-folder-command.ts';
 import { startOwnNode } from '../agent/start-local-node.ts';
-import { exitCodes } from '../exit.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { json, note, noteService, print, progressBar } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, noteService, print, progressBar } from '../terminal/screen.ts';
 
 interface RunFlags extends RuleFlags {
   readonly node?: string;

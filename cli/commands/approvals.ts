@@ -7,11 +7,11 @@ import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { Envelope } from '../../protocol/messages.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { findNodes } from '../find-nodes.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import { hasKeepers } from '../jobs/has-keepers.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { block, json, note, print } from '../screen.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 import type { ListedApproval } from '../workflows/flow-approvals.ts';
 
 interface ApprovalFlags extends NodeChoice {

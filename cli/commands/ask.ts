@@ -20,16 +20,16 @@ import { continueFrom } from '../ask/earlier-job.ts';
 import { findPerson } from '../ask/find-person.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { exitCodeOfJob, isRemembered, printOutcome } from '../ask/print-outcome.ts';
-import { createEncodingOption, readEncodingFlag } from '../encoding-flag.ts';
-import { exitCodes, reportError } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
-import { groupFlags } from '../group-flags.ts';
+import { runAsk } from '../ask/run-ask.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
+import { createEncodingOption, readEncodingFlag } from '../flags/encoding-flag.ts';
+import { groupFlags } from '../flags/group-flags.ts';
+import { onFlag } from '../flags/on-flag.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { splitLabels } from '../labels/split-labels.ts';
-import { onFlag } from '../on-flag.ts';
-import { openPersonKey } from '../person-key.ts';
-import { runAsk } from '../run-ask.ts';
-import { note } from '../screen.ts';
+import { exitCodes, reportError } from '../terminal/exit.ts';
+import { note } from '../terminal/screen.ts';
 
 interface AskFlags {
   readonly attach?: readonly string[];

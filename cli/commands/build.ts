@@ -3,9 +3,9 @@
 import type { Command } from 'commander';
 import type { BuildFlags } from '../board/plan-build.ts';
 import { addSandboxFlags } from '../board/sandbox-flags.ts';
-import { confirm } from '../confirm.ts';
 import { addPersonCommand } from '../jobs/as-person.ts';
 import { addSearchFlags } from '../swarm/search-flags.ts';
+import { confirm } from '../terminal/confirm.ts';
 
 const collect = (one: string, all: string[] = []) => [...all, one];
 

@@ -2,12 +2,12 @@
 import type { Command } from 'commander';
 import type { CallToolInit } from '../../client/tools/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { SkillFlags } from '../call-skill.ts';
-import { exitCodes } from '../exit.ts';
-import { addNodeFlags } from '../node-flags.ts';
+import { withAgent } from '../connect/with-agent.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import type { BatchFlags } from '../runs/call-each.ts';
-import { block, json, note, print } from '../screen.ts';
-import { withAgent } from '../with-agent.ts';
+import type { SkillFlags } from '../runs/call-skill.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 
 const examples = `Examples:
   ampmesh call classify '{"text": "The printer is down"}'
@@ -87,7 +87,7 @@ async function callOnce(id: string, text: string | undefined, flags: SkillFlags)
     !id.includes('/') ||
     (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined
   )
-    return (await import('../call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
+    return (await import('../runs/call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
 
   const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
   if (typeof input !== 'object' || input === null || Array.isArray(input))
@@ -105,7 +105,7 @@ async function callOnce(id: string, text: string | undefined, flags: SkillFlags)
           note(message ?? `${progress}${total === undefined ? '' : ` of ${total}`}`),
       });
 
-    const onQuestion = (await import('../ask-in-terminal.ts')).openTerminalQuestions(flags.answer);
+    const onQuestion = (await import('../terminal/ask-in-terminal.ts')).openTerminalQuestions(flags.answer);
     const result = onQuestion
       ? await (await import('../../client/define/index.ts')).whileListening(
           agent,

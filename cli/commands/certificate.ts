@@ -8,8 +8,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { decodeDid } from '../../protocol/identity/did.ts';
 import { type VerifiedCertificate, verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { createCheckingKeys } from '../../server/verify-vote.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 /** The maximum size of a certificate file. */
 const fileBytesMax = 1024 * 1024;

@@ -1,8 +1,8 @@
 /** `ampmesh chat`: the web UI's conversations, in the terminal. */
 import type { Command } from 'commander';
 import { parseVote } from '../../protocol/job/ask-options.ts';
-import { findNodes } from '../find-nodes.ts';
-import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { type OperatorFlags, withOperatorFlags } from '../connect/operator-calls.ts';
 
 interface ChatFlags extends OperatorFlags {
   readonly continue?: boolean;

@@ -1,6 +1,6 @@
 /** `ampmesh completion bash|zsh`: prints a script that completes commands and flags without starting Node. */
 import { Argument, type Command } from 'commander';
-import { print } from '../screen.ts';
+import { print } from '../terminal/screen.ts';
 
 export function addCompletionCommand(program: Command): void {
   program

@@ -4,8 +4,8 @@
 import type { Command } from 'commander';
 import { settleNode } from '../../server/joined-mesh.ts';
 import { settingNames, settings, toFlag, toVariable } from '../../server/settings.ts';
-import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
-import { json, print, table } from '../screen.ts';
+import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../connect/operator-calls.ts';
+import { json, print, table } from '../terminal/screen.ts';
 
 export function addConfigCommand(program: Command): void {
   const config = program.command('config').summary('show or reload the settings');

@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseDurationMs } from '../../protocol/formatting/duration.ts';
-import { rules } from '../conformance/rules.ts';
-import type { ConformanceReport } from '../conformance/run-conformance.ts';
-import { exitCodes } from '../exit.ts';
-import { block, json, note, print } from '../screen.ts';
+import { rules } from '../../testing/conformance/rules.ts';
+import type { ConformanceReport } from '../../testing/conformance/run-conformance.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 
 interface Flags {
   readonly request?: string;
@@ -57,7 +57,7 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   if (timeoutMs < 1_000 || timeoutMs > timeoutMsMax)
     throw new AmpError('AMP-1502', `--timeout must be a time from 1s to 1h, not "${flags.timeout}".`);
   const skill = await readSkill(flags);
-  const { runConformance } = await import('../conformance/run-conformance.ts');
+  const { runConformance } = await import('../../testing/conformance/run-conformance.ts');
   const interrupt = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt.abort());
   try {

@@ -15,11 +15,11 @@ import type { Did } from '../../protocol/brand.ts';
 import { tiers } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { findNodes } from '../find-nodes.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
-import { json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 interface AskFlags extends NodeChoice {
   readonly option: readonly string[];

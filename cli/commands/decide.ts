@@ -5,10 +5,10 @@ import { readView } from '../../node/local/node-client.ts';
 import type { DecisionOutcome, VoterChoice } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { findNodes } from '../find-nodes.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { json, note, print, table } from '../screen.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { addDecideAskCommand } from './decide-ask.ts';
 
 interface DecisionFlags extends NodeChoice {

@@ -3,11 +3,11 @@
 import { basename, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { addFolderFlags, type FolderFlags, readFolderFlags } from '../folder-flags.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { openPersonKey } from '../person-key.ts';
-import { print } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
+import { addFolderFlags, type FolderFlags, readFolderFlags } from '../flags/folder-flags.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
+import { print } from '../terminal/screen.ts';
 
 export function addDocumentCommands(program: Command): void {
   addFolderFlags(addNodeFlags(program.command('share')))
@@ -42,7 +42,7 @@ async function share(given: string, flags: FolderFlags & NodeChoice): Promise<vo
     basename(folder)
       .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
       .slice(0, 56) || 'documents';
-  const readers = await (await import('../check-names.ts')).resolveMachines(flags.readers, flags);
+  const readers = await (await import('../flags/check-names.ts')).resolveMachines(flags.readers, flags);
   const { share = 'passages', ...options } = await readFolderFlags({ ...flags, readers }, folder);
   if (options.with === undefined && !flags.open) await refuseNewOpenShare(flags.name ?? name, folder, flags);
   const knowledge = { folder, share, ...options } as const;

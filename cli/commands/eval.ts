@@ -12,8 +12,8 @@ import { oneLine } from '../../protocol/models/fence.ts';
 import { listOwnerFolders, readCases } from '../eval/cases.ts';
 import { openRecording } from '../eval/recorded-model.ts';
 import { plotEval, runEval, type StrategySummary, summariseEval } from '../eval/run-eval.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print, table } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 interface EvalFlags {
   readonly model?: string;

@@ -13,10 +13,10 @@ import type { Agent } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
-import { exitCodes } from '../exit.ts';
 import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
-import { command, json, note, print, table } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, json, note, print, table } from '../terminal/screen.ts';
 import {
   checkFlowFile,
   type FlowFlags,

@@ -2,13 +2,13 @@
 import type { Command } from 'commander';
 import { findLinks } from '../../apps/documents/client/index.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
-import { asAgent } from '../as-agent.ts';
-import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../find-nodes.ts';
+import { asAgent } from '../connect/as-agent.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import { readWhole } from '../jobs/as-person.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { openPersonKey } from '../person-key.ts';
-import { json, note, print, table } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 interface LinksFlags extends NodeChoice {
   readonly owner?: string;

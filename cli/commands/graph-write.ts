@@ -12,10 +12,10 @@ import {
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseDurationMs } from '../../protocol/formatting/duration.ts';
-import { asAgent, findNamed } from '../as-agent.ts';
-import { exitCodes } from '../exit.ts';
-import { openPersonKey } from '../person-key.ts';
-import { json, note, print } from '../screen.ts';
+import { asAgent, findNamed } from '../connect/as-agent.ts';
+import { openPersonKey } from '../connect/person-key.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import { addMemoryFlags, type MemoryFlags, shortEntity } from './memory-access.ts';
 
 interface Flags extends MemoryFlags {

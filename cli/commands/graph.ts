@@ -7,15 +7,15 @@ import type { EntityStatus } from '../../crdt/graph/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseDurationMs } from '../../protocol/formatting/duration.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
-import { exitCodes } from '../exit.ts';
 import {
   type ExportedEntity,
   type ExportedGraph,
   toGraphml,
   toTurtle,
   toYjsUpdate,
-} from '../graph-export.ts';
-import { file, json, note, print, printBytes, table } from '../screen.ts';
+} from '../inspect/graph-export.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { file, json, note, print, printBytes, table } from '../terminal/screen.ts';
 import { addGraphEditing } from './graph-edit.ts';
 import { addGraphLinks } from './graph-links.ts';
 import { addGraphValues } from './graph-values.ts';

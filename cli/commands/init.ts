@@ -10,7 +10,7 @@ import { createAgentKey } from '../../client/connection/index.ts';
 import { openNodeKey } from '../../node/local/node-key.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
-import { command, json, print } from '../screen.ts';
+import { command, json, print } from '../terminal/screen.ts';
 
 interface InitFlags {
   readonly mesh: string;

@@ -13,10 +13,10 @@ import { fetchAndCache } from '../answer-cache/detached-answers.ts';
 import { describeAmounts } from '../ask/budget.ts';
 import { deliver } from '../ask/deliver.ts';
 import { exitCodeOfJob, printOutcome } from '../ask/print-outcome.ts';
-import { exitCodes } from '../exit.ts';
 import { addPersonCommand, asPerson, type PersonFlags, readWhole } from '../jobs/as-person.ts';
 import { describeTaskState, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
-import { command, json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, json, note, print } from '../terminal/screen.ts';
 
 interface JobsFlags extends PersonFlags {
   readonly out: string;

@@ -9,12 +9,12 @@ import { openSandbox } from '../../apps/build/sandbox/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { addSandboxFlags, readSandboxFlags, type SandboxFlags } from '../board/sandbox-flags.ts';
-import { exitCodes } from '../exit.ts';
+import { openPersonKey } from '../connect/person-key.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs } from '../jobs/as-person.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
 import { watchQueueRequests } from '../jobs/queue-notices.ts';
-import { openPersonKey } from '../person-key.ts';
-import { json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 interface LandFlags extends PersonFlags, SandboxFlags {
   readonly test: string;

@@ -35,8 +35,8 @@ import type { Keys } from '../../protocol/ports.ts';
 import { type Attachment, attachmentSignature, type Members } from '../../protocol/records.ts';
 import { checkSignature } from '../../protocol/signing/signing.ts';
 import { membersBucket } from '../../protocol/space/space-machine.ts';
-import { exitCodes } from '../exit.ts';
-import { json, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, print } from '../terminal/screen.ts';
 
 interface LogFlags {
   readonly data: string;

@@ -11,7 +11,7 @@ import type { NamedMachine, PeopleChanged } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { environmentFile, serviceFile } from '../../server/service/service-client.ts';
-import { restoreDeployKeys } from '../backup-deploy-keys.ts';
+import { restoreDeployKeys } from '../backup/backup-deploy-keys.ts';
 import {
   type BackupList,
   readBackupList,
@@ -21,18 +21,18 @@ import {
   savedServiceFile,
   serviceFolder,
   writeBackup,
-} from '../backup-folder.ts';
-import { findBackupSource } from '../backup-source.ts';
-import { exitCodes } from '../exit.ts';
+} from '../backup/backup-folder.ts';
+import { findBackupSource } from '../backup/backup-source.ts';
 import {
   callAsOperator,
   describeUnerased,
   type OperatorFlags,
   showMinute,
   withOperatorFlags,
-} from '../operator-calls.ts';
-import { findJoinFacts, printSecret } from '../own-node.ts';
-import { command, json, note, print } from '../screen.ts';
+} from '../connect/operator-calls.ts';
+import { findJoinFacts, printSecret } from '../connect/own-node.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, json, note, print } from '../terminal/screen.ts';
 import { showSize } from './doctor.ts';
 
 export function addMaintenanceCommands(program: Command): void {

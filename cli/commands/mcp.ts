@@ -1,7 +1,7 @@
 /** `ampmesh mcp`: offers the mesh to an assistant as MCP tools. */
 import { Argument, type Command, Option } from 'commander';
 import type { McpFlags } from '../mcp/stdio.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 
 export function addMcpCommand(program: Command): void {
   const mcp = program

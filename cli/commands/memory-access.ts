@@ -6,10 +6,10 @@ import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { ownGraphOf, parseEnvironment } from '../../protocol/identity/environment.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { findNodes } from '../find-nodes.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { note } from '../screen.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
+import { note } from '../terminal/screen.ts';
 
 export interface MemoryFlags extends NodeChoice {
   readonly space: string;

@@ -7,8 +7,8 @@ import {
   printUnheard,
   showMinute,
   withOperatorFlags,
-} from '../operator-calls.ts';
-import { json, print, table } from '../screen.ts';
+} from '../connect/operator-calls.ts';
+import { json, print, table } from '../terminal/screen.ts';
 import { addOperatorCommands } from './operators.ts';
 import { readEnd } from './token.ts';
 

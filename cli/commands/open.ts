@@ -1,8 +1,8 @@
 /** `ampmesh open`: prints a link to the node's web UI. */
 import type { Command } from 'commander';
-import { findNodes } from '../find-nodes.ts';
-import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
-import { json, note, print } from '../screen.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../connect/operator-calls.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 export function addOpenCommand(program: Command): void {
   withOperatorFlags(program.command('open'))

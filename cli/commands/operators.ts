@@ -7,8 +7,13 @@ import { toBase64Url } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type OperatorRecord, operatorDomain } from '../../protocol/identity/operator-record.ts';
 import { signingBytes } from '../../protocol/signing/canonical.ts';
-import { callAsOperator, type OperatorFlags, printUnheard, withOperatorFlags } from '../operator-calls.ts';
-import { json, print, table } from '../screen.ts';
+import {
+  callAsOperator,
+  type OperatorFlags,
+  printUnheard,
+  withOperatorFlags,
+} from '../connect/operator-calls.ts';
+import { json, print, table } from '../terminal/screen.ts';
 
 export function addOperatorCommands(mesh: Command): void {
   const operators = mesh

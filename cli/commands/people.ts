@@ -6,7 +6,6 @@ import { isDid } from '../../protocol/identity/did.ts';
 import { admitFirstPerson } from '../access/first-person.ts';
 import { planGroup } from '../access/planned-changes.ts';
 import { refuseBreakingChange } from '../access/show.ts';
-import { exitCodes } from '../exit.ts';
 import {
   callAsOperator,
   describeUnerased,
@@ -14,8 +13,9 @@ import {
   printUnheard,
   showMachine,
   withOperatorFlags,
-} from '../operator-calls.ts';
-import { json, print, table } from '../screen.ts';
+} from '../connect/operator-calls.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, print, table } from '../terminal/screen.ts';
 import { createToken } from './token.ts';
 
 interface AddFlags extends OperatorFlags {

@@ -6,10 +6,16 @@ import { countOf } from '../../protocol/formatting/count-of.ts';
 import { stringifyCsv } from '../../protocol/formatting/csv.ts';
 import type { QueryResult, SourceQuery } from '../../protocol/sources/index.ts';
 import { describeWindow, hasBound, readWindow } from '../../protocol/sources/window.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { onFlag } from '../on-flag.ts';
-import { block, json, note, print, table } from '../screen.ts';
-import { readScope, reportCoverage, runOperation, type SourceFlags, silenceFlag } from '../source-flags.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
+import { onFlag } from '../flags/on-flag.ts';
+import {
+  readScope,
+  reportCoverage,
+  runOperation,
+  type SourceFlags,
+  silenceFlag,
+} from '../sources/source-flags.ts';
+import { block, json, note, print, table } from '../terminal/screen.ts';
 
 interface QueryFlags extends SourceFlags, Pick<SourceQuery, 'whole' | 'explain' | 'merge' | 'contains'> {
   readonly csv?: boolean;

@@ -8,8 +8,8 @@ import { countOf } from '../../protocol/formatting/count-of.ts';
 import { isStateQueue, scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { describePartRule, type RuleFlags, readRuleFlags } from '../access/rule-flags.ts';
-import { describeUnknownNames } from '../check-names.ts';
-import { createEncodingOption } from '../encoding-flag.ts';
+import { describeUnknownNames } from '../flags/check-names.ts';
+import { createEncodingOption } from '../flags/encoding-flag.ts';
 import { addTasks } from '../jobs/add-tasks.ts';
 import {
   addPersonCommand,
@@ -33,7 +33,7 @@ import {
   showMoment,
 } from '../jobs/show-task.ts';
 import { addKeyCommands, listStateKeys } from '../jobs/state-keys.ts';
-import { json, note, print, table } from '../screen.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { noteAvoided, printProblems } from './status.ts';
 
 interface QueueFlags

@@ -1,8 +1,13 @@
 /** `ampmesh quotas`: lists the clients that exceeded a quota of the node. */
 import type { Command } from 'commander';
 import type { QuotaHit } from '../../node/quotas/index.ts';
-import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } from '../operator-calls.ts';
-import { json, note, print, table } from '../screen.ts';
+import {
+  callAsOperator,
+  type OperatorFlags,
+  showMinute,
+  withOperatorFlags,
+} from '../connect/operator-calls.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 export function addQuotasCommand(program: Command): void {
   withOperatorFlags(program.command('quotas'))

@@ -11,15 +11,15 @@ import type { SkillRecord } from '../../protocol/selection/index.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { addFeedback } from '../answer-cache/own-feedback.ts';
-import { type AgentFlags, asAgent, findMembers } from '../as-agent.ts';
+import { type AgentFlags, asAgent, findMembers } from '../connect/as-agent.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { callAsOperator } from '../connect/operator-calls.ts';
 import { readCases } from '../eval/cases.ts';
 import { judgeTrial, scoreCase } from '../eval/trial.ts';
 import type { TrialFlags } from '../eval/trial-of-all.ts';
-import { findNodes } from '../find-nodes.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import { splitLabels } from '../labels/split-labels.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { callAsOperator } from '../operator-calls.ts';
-import { json, note, print } from '../screen.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 export function addRateCommands(program: Command): void {
   addNodeFlags(

@@ -4,9 +4,9 @@ import { basename } from 'node:path';
 import type { Command } from 'commander';
 import { citePassage, fileBytesMax, tooLargeReason } from '../../apps/documents/client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { exitCodes } from '../exit.ts';
-import { createConvertOption, readConverters } from '../folder-flags.ts';
-import { block, json, note, print } from '../screen.ts';
+import { createConvertOption, readConverters } from '../flags/folder-flags.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 
 interface ReadFlags {
   readonly convert?: readonly string[];

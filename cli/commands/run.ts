@@ -1,6 +1,6 @@
 /** `ampmesh run`: stored work of every kind. */
 import type { Command } from 'commander';
-import { addNodeFlags } from '../node-flags.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 
 const load = () => import('../runs/run-commands.ts');
 

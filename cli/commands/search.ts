@@ -6,13 +6,13 @@ import { readLocalView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { askService } from '../../server/service/service-client.ts';
 import type { ShownSearch } from '../../server/web-api/search.ts';
-import { exitCodes } from '../exit.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { onFlag } from '../on-flag.ts';
-import { block, json, note, print } from '../screen.ts';
-import type { LineFlags } from '../search-lines.ts';
-import { silenceFlag } from '../source-flags.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
+import { onFlag } from '../flags/on-flag.ts';
+import type { LineFlags } from '../sources/search-lines.ts';
+import { silenceFlag } from '../sources/source-flags.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 
 interface SearchFlags extends NodeChoice, LineFlags {
   readonly follow: boolean;
@@ -79,7 +79,7 @@ async function search(words: readonly string[], flags: SearchFlags, command: Com
   ) {
     const given = (name: 'limit' | 'timeout') =>
       command.getOptionValueSource(name) === 'default' ? undefined : flags[name];
-    const { searchLines } = await import('../search-lines.ts');
+    const { searchLines } = await import('../sources/search-lines.ts');
     return searchLines(text, { ...flags, limit: given('limit'), timeout: given('timeout') });
   }
 
@@ -134,7 +134,7 @@ async function searchAsAgent(text: string, flags: SearchFlags): Promise<ShownSea
   const [{ searchSources }, { showSearch }, { asAgent }, { readSpanMs, readWhole }] = await Promise.all([
     import('../../apps/sources/client/index.ts'),
     import('../../server/web-api/search.ts'),
-    import('../as-agent.ts'),
+    import('../connect/as-agent.ts'),
     import('../jobs/as-person.ts'),
   ]);
   const init = {
@@ -142,6 +142,7 @@ async function searchAsAgent(text: string, flags: SearchFlags): Promise<ShownSea
     timeoutMs: readSpanMs('--timeout', flags.timeout),
     ...readScope(flags),
   };
-  const key = flags.asMe === true ? await (await import('../person-key.ts')).openPersonKey() : undefined;
+  const key =
+    flags.asMe === true ? await (await import('../connect/person-key.ts')).openPersonKey() : undefined;
   return asAgent(flags, key, async (agent) => showSearch(await searchSources(agent, text, init)));
 }

@@ -4,11 +4,11 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { hostFolder } from '../../node/local/home-folder.ts';
 import { hasService } from '../../server/service/service-client.ts';
-import { addFolderFlags } from '../folder-flags.ts';
-import { groupFlags } from '../group-flags.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { note } from '../screen.ts';
-import { addModelFlags, addServerFlags, addToolFlags } from '../share-flags.ts';
+import { addFolderFlags } from '../flags/folder-flags.ts';
+import { groupFlags } from '../flags/group-flags.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
+import { addModelFlags, addServerFlags, addToolFlags } from '../flags/share-flags.ts';
+import { note } from '../terminal/screen.ts';
 
 const collect = (value: string, before: readonly string[]) => [...before, value];
 const envFlag = [

@@ -7,12 +7,10 @@ import { readView } from '../../node/local/node-client.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { describeLeft } from '../../protocol/models/model-budgets.ts';
 import { rankChatModels, type SharedModel } from '../../protocol/models/shared-models.ts';
-import { exitCodes } from '../exit.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { suggestProvider } from '../hosted-providers.ts';
-import { addNodeFlags } from '../node-flags.ts';
-import { withOperatorFlags } from '../operator-calls.ts';
-import { json, note, print, table } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { withOperatorFlags } from '../connect/operator-calls.ts';
+import { withAgent } from '../connect/with-agent.ts';
+import { addNodeFlags } from '../flags/node-flags.ts';
 import {
   addModelFlags,
   addServerFlags,
@@ -20,8 +18,10 @@ import {
   readModelShare,
   readToolShare,
   type ShareFlags,
-} from '../share-flags.ts';
-import { withAgent } from '../with-agent.ts';
+} from '../flags/share-flags.ts';
+import { suggestProvider } from '../service/hosted-providers.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { addCallCommand } from './call.ts';
 
 type ForegroundFlags = NodeChoice & ShareFlags & { readonly name?: string };
@@ -56,7 +56,7 @@ export function addSharingCommands(program: Command): void {
     .option('--person <name>', 'only what this person has paid for')
     .option('--agent <name>', 'only the calls of this agent')
     .option('--run <id>', 'only the calls of this run')
-    .action(async (flags) => (await import('../model-usage.ts')).showModelUsage(flags));
+    .action(async (flags) => (await import('../inspect/model-usage.ts')).showModelUsage(flags));
   addModelFlags(addForegroundFlags(models.command('share')))
     .argument('<server>', 'ollama, lmstudio, llama.cpp, vllm, or the URL of an OpenAI-compatible server')
     .summary('share a model server until Ctrl-C; "ampmesh add" keeps it shared')

@@ -21,9 +21,7 @@ import type { RunnerInit } from '../../sim/scenario/runner.ts';
 import type { ScenarioFile } from '../../sim/scenario/scenario-file.ts';
 import { describePoint } from '../../sim/scenario/summary.ts';
 import { parseSeeds } from '../../sim/scenario/sweep.ts';
-import { exitCodes } from '../exit.ts';
 import { loadExtraCommand } from '../extra-command.ts';
-import { json, note, print, progress } from '../screen.ts';
 import { type AblateFlags, listVariants } from '../sim/ablate.ts';
 import { addAuthoring } from '../sim/authoring.ts';
 import { addCalibrate } from '../sim/calibrate.ts';
@@ -35,6 +33,8 @@ import { addResults } from '../sim/results.ts';
 import { refuseWithLive, runLive } from '../sim/run-live.ts';
 import { prepareRecordings } from '../sim/watch/serve-film.ts';
 import { addSimWatch } from '../sim/watch/watch.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, progress } from '../terminal/screen.ts';
 
 interface RunFlags extends AblateFlags {
   readonly set: readonly string[];

@@ -4,8 +4,13 @@
  */
 import { Argument, type Command } from 'commander';
 import type { ShownSpace, SpaceChanged } from '../../node/operator/index.ts';
-import { callAsOperator, type OperatorFlags, printUnheard, withOperatorFlags } from '../operator-calls.ts';
-import { block, json, print, table } from '../screen.ts';
+import {
+  callAsOperator,
+  type OperatorFlags,
+  printUnheard,
+  withOperatorFlags,
+} from '../connect/operator-calls.ts';
+import { block, json, print, table } from '../terminal/screen.ts';
 
 export function addSpaceCommand(program: Command): void {
   const space = program

@@ -31,15 +31,15 @@ import {
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { openWhenFree } from '../../server/mcp/assistant-home.ts';
-import { createEncodingOption } from '../encoding-flag.ts';
-import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
+import { createEncodingOption } from '../flags/encoding-flag.ts';
 import { readTaskText } from '../jobs/add-tasks.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { ensureNode } from '../jobs/connect-worker.ts';
 import { watchQueueRequests } from '../jobs/queue-notices.ts';
-import { openPersonKey } from '../person-key.ts';
-import { block, json, note, print, table } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print, table } from '../terminal/screen.ts';
 
 interface TaskFlags
   extends PersonFlags,

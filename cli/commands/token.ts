@@ -8,15 +8,15 @@ import { AmpError } from '../../protocol/errors.ts';
 import { parseDurationMs } from '../../protocol/formatting/duration.ts';
 import { isAgentNamed } from '../../protocol/identity/agent-name.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
-import { exitCodes } from '../exit.ts';
 import {
   callAsOperator,
   type OperatorFlags,
   printUnheard,
   showMinute,
   withOperatorFlags,
-} from '../operator-calls.ts';
-import { json, note, print, table } from '../screen.ts';
+} from '../connect/operator-calls.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 interface TokenFlags extends OperatorFlags {
   readonly name: string;

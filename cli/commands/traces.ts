@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { openMemory } from '../../client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { asAgent } from '../as-agent.ts';
+import { asAgent } from '../connect/as-agent.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
-import { json, note, print, table } from '../screen.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { addMemoryFlags, askSpace, type MemoryFlags } from './memory-access.ts';
 
 interface LeaveFlags extends MemoryFlags {

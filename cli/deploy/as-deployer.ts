@@ -9,9 +9,9 @@ import { openSurvey, type Surveyor } from '../../apps/deploy/survey.ts';
 import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
 import { watchQueueRequests } from '../jobs/queue-notices.ts';
-import { openPersonKey } from '../person-key.ts';
 
 export interface Deployer {
   readonly agent: Agent;

@@ -12,9 +12,9 @@ import {
 } from '../../apps/deploy/survey.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { describeEnvironment } from '../agent/dev/choose-environment.ts';
-import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { json, note, print } from '../screen.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import type { Deployer } from './as-deployer.ts';
 import { noteStateVersions } from './check-change.ts';
 import { describeReplica } from './show-deployments.ts';

@@ -14,9 +14,9 @@ import { addPart, listParts, type PartStatus, removePart } from '../../server/se
 import { passFileOf } from '../../server/service/parts/deployer-part.ts';
 import { askService } from '../../server/service/service-client.ts';
 import { defaultOwner } from '../../server/service/supervisor.ts';
-import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { command, json, note, print } from '../screen.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, json, note, print } from '../terminal/screen.ts';
 import { asDeployer, checkName, type Deployer, toName } from './as-deployer.ts';
 
 /** Returns the link of the pass with this name, which is created if it is new. */

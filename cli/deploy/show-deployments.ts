@@ -8,10 +8,10 @@ import { reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ModelUsage, UsageReport } from '../../protocol/models/usage-report.ts';
 import { nameSkill, sumWork } from '../../protocol/work/work-report.ts';
-import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../find-nodes.ts';
-import { listUsageGaps, readModelUsage } from '../model-usage.ts';
-import { json, note, print, table } from '../screen.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
+import { listUsageGaps, readModelUsage } from '../inspect/model-usage.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { asDeployer } from './as-deployer.ts';
 import { describeStrandedTasks } from './stranded-tasks.ts';
 

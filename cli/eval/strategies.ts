@@ -18,8 +18,8 @@ import {
 } from '../../client.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { readAttachFlag } from '../attach.ts';
-import { note } from '../screen.ts';
+import { readAttachFlag } from '../ask/attach.ts';
+import { note } from '../terminal/screen.ts';
 import { startOwnNode } from './own-node.ts';
 
 export interface Strategy {

@@ -9,7 +9,7 @@ import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { environmentOf } from '../../protocol/identity/environment.ts';
-import { readAttachFlag } from '../attach.ts';
+import { readAttachFlag } from '../ask/attach.ts';
 
 /** The share of the case's checks that the answer passes; 0 without a whole answer. The mesh learns it too. */
 export async function scoreCase(

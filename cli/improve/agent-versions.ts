@@ -4,10 +4,10 @@ import { basename, dirname } from 'node:path';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import { readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { confirm } from '../confirm.ts';
 import { replaceFile } from '../edit-file.ts';
-import { exitCodes } from '../exit.ts';
-import { block, note, print } from '../screen.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, note, print } from '../terminal/screen.ts';
 
 export const restartAdvice = 'A running agent uses it after a restart.';
 

@@ -6,8 +6,8 @@ import { isAgentNamed } from '../../protocol/identity/agent-name.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { Chat, ChatHead } from '../../server/web-api/browser/chat-types.ts';
 import { clipFeedback, type Feedback, listOwnFeedback } from '../answer-cache/own-feedback.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { note } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { note } from '../terminal/screen.ts';
 import { type CaseSplit, normalizeQuestion } from './split-cases.ts';
 
 /** With the cases, about as much as a context window of 8,192 tokens holds. */

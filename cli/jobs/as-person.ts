@@ -5,11 +5,11 @@ import type { QueueInit } from '../../client/queue/index.ts';
 import { followAddress } from '../../node/local/local-nodes.ts';
 import { durationUnitsMs } from '../../protocol/formatting/duration.ts';
 import { qualify } from '../../protocol/identity/environment.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { openPersonKey } from '../person-key.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
 import { watchQueueRequests } from './queue-notices.ts';
 
-export { readSpanMs, readWhole } from '../number-flags.ts';
+export { readSpanMs, readWhole } from '../flags/number-flags.ts';
 
 export interface PersonFlags extends NodeChoice {
   readonly json?: boolean;

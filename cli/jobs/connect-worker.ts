@@ -3,8 +3,8 @@ import { hostname } from 'node:os';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import { followAddress, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { startLastingNode } from '../agent/start-local-node.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { note, noteService } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { note, noteService } from '../terminal/screen.ts';
 
 /** Starts a node unless one is running or named, as `ampmesh mcp` does. */
 export async function ensureNode(flags: NodeChoice): Promise<void> {

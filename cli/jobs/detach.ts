@@ -7,9 +7,9 @@ import { AmpError } from '../../protocol/errors.ts';
 import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { RecallChoice } from '../answer-cache/cached-ask.ts';
 import { startWithCache } from '../answer-cache/detached-answers.ts';
-import { findMembers } from '../as-agent.ts';
-import { readAttachFlag } from '../attach.ts';
-import { command, json, note, print } from '../screen.ts';
+import { readAttachFlag } from '../ask/attach.ts';
+import { findMembers } from '../connect/as-agent.ts';
+import { command, json, note, print } from '../terminal/screen.ts';
 import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
 
 export async function detachJob(

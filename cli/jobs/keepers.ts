@@ -7,10 +7,10 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { KeeperShown } from '../../protocol/queue/task-record.ts';
 import { type WorkStoreKind, workStoreKinds } from '../../protocol/raft/index.ts';
 import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
-import { confirm } from '../confirm.ts';
-import { exitCodes } from '../exit.ts';
-import { callAsOperator } from '../operator-calls.ts';
-import { json, note, print, table } from '../screen.ts';
+import { callAsOperator } from '../connect/operator-calls.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { addPersonCommand, asPerson, type PersonFlags } from './as-person.ts';
 
 interface KeeperFlags extends PersonFlags {

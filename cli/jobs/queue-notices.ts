@@ -2,7 +2,7 @@
 import type { QueueInit, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { adviseOnFullStore, type QueueStats } from '../../protocol/queue/task-record.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 
 /** Heuristic: longer than a Raft election, and much shorter than a command's timeout. */
 const slowMs = 5_000;

@@ -6,7 +6,7 @@ import { checkStartable } from '../../apps/launch/adapters/command-worker.ts';
 import { runInFolder } from '../../apps/launch/adapters/queue-command.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ServeBoardFlags } from '../board/serve-board.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import { readSpanMs, readWhole } from './as-person.ts';
 import { connectWorker } from './connect-worker.ts';
 import { readQueueName } from './queue-name.ts';

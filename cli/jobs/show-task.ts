@@ -4,7 +4,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { isStateQueue, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
-import { json, print, table } from '../screen.ts';
+import { json, print, table } from '../terminal/screen.ts';
 import { type PersonFlags, showSpan } from './as-person.ts';
 
 export { describeTaskState, showMoment };

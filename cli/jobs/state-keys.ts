@@ -10,8 +10,8 @@ import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
 import { stateQueuePrefix } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, KeyShown } from '../../protocol/queue/task-record.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print, table } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { addPersonCommand, asPerson, type PersonFlags } from './as-person.ts';
 import { checkQueueExists } from './queue-results.ts';
 

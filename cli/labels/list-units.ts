@@ -6,7 +6,7 @@ import { type AttachedFile, mediaTypeOfName } from '../../apps/documents/files/a
 import { AmpError } from '../../protocol/errors.ts';
 import type { ItemKind } from '../../protocol/job/messages.ts';
 import { decodeText } from '../../protocol/text/index.ts';
-import { readAttachFlag } from '../attach.ts';
+import { readAttachFlag } from '../ask/attach.ts';
 import { isTableName, readItemRows } from './read-rows.ts';
 
 /** The name and the value of each column of a table's row. */

@@ -13,13 +13,13 @@ import {
   writeLabels,
 } from '../../protocol/job/labels.ts';
 import { forgetLastAsked } from '../answer-cache/cached-ask.ts';
-import { findMembers } from '../as-agent.ts';
 import { describeAmounts } from '../ask/budget.ts';
 import { keepEarlier } from '../ask/earlier-result.ts';
 import { withFolderLock } from '../ask/lock-folder.ts';
-import { exitCodes } from '../exit.ts';
-import type { AskCommandInit } from '../run-ask.ts';
-import { json, note, print, table } from '../screen.ts';
+import type { AskCommandInit } from '../ask/run-ask.ts';
+import { findMembers } from '../connect/as-agent.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 import { labelUnits } from './label-units.ts';
 import { appendInputColumns, listUnits, type Unit } from './list-units.ts';
 import { openProgressFile } from './progress-file.ts';

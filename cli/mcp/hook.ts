@@ -18,8 +18,8 @@ import {
   type Reminder,
   toMessage,
 } from '../../server/assistants/reminders.ts';
-import { findNodes } from '../find-nodes.ts';
-import { json, print } from '../screen.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { json, print } from '../terminal/screen.ts';
 import type { McpFlags } from './stdio.ts';
 import { findWaitingWork, type WaitingWork } from './waiting-work.ts';
 

@@ -12,10 +12,10 @@ import { memoryCopiesFolder } from '../../server/assistants/notes/memory-files.t
 import { notesFolder, notesPart, readNotesAudience } from '../../server/assistants/notes/note-folders.ts';
 import { askService, hasService } from '../../server/service/service-client.ts';
 import { readServiceState } from '../../server/service/service-file.ts';
-import { describeUnknownNames } from '../check-names.ts';
-import { confirm } from '../confirm.ts';
-import { exitCodes } from '../exit.ts';
-import { note, print } from '../screen.ts';
+import { describeUnknownNames } from '../flags/check-names.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { note, print } from '../terminal/screen.ts';
 
 type Audience = readonly string[] | undefined;
 

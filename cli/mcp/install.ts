@@ -9,10 +9,10 @@ import { readConsent } from '../../server/assistants/consent.ts';
 import { registryFolder } from '../../server/assistants/hook-socket.ts';
 import { readingTools } from '../../server/mcp/short-list.ts';
 import { readRuleFlags } from '../access/rule-flags.ts';
-import { confirm } from '../confirm.ts';
 import { readEditable } from '../edit-file.ts';
-import { exitCodes } from '../exit.ts';
-import { command, note, print } from '../screen.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, note, print } from '../terminal/screen.ts';
 import {
   type AssistantSettings,
   assistantSettings,

@@ -22,9 +22,9 @@ import { openAssistantHome } from '../../server/mcp/assistant-home.ts';
 import { describeWaiting, originOf } from '../../server/mcp/describe.ts';
 import { type AssistantDisk, createAssistantServer } from '../../server/mcp/server.ts';
 import { startLastingNode } from '../agent/start-local-node.ts';
-import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { openPersonKey } from '../person-key.ts';
-import { note } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
+import { openPersonKey } from '../connect/person-key.ts';
+import { note } from '../terminal/screen.ts';
 import { isAnsweredByNotes, openPeer } from './open-peer.ts';
 import { publishWaitingWork } from './waiting-work.ts';
 

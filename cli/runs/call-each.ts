@@ -7,7 +7,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { parseEnvironment } from '../../protocol/identity/environment.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
-import { command, json, note, print } from '../screen.ts';
+import { command, json, note, print } from '../terminal/screen.ts';
 import { checkOutFile, followBatch, writeResults } from './follow-batch.ts';
 import { readInputFile, toInputs } from './read-inputs.ts';
 

@@ -12,7 +12,7 @@ import { printJob } from '../commands/jobs.ts';
 import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
 import { printTask, showMoment } from '../jobs/show-task.ts';
 import { listStateKeys } from '../jobs/state-keys.ts';
-import { block, command, json, print, table } from '../screen.ts';
+import { block, command, json, print, table } from '../terminal/screen.ts';
 import { describeFlowEntry, flowMargin, printFlow } from '../workflows/show-flow.ts';
 import { adviseOnBatch } from './follow-batch.ts';
 import { describeBill, printBatch, printFacts } from './show-batch.ts';

@@ -12,9 +12,9 @@ import {
 } from '../../apps/runs/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeSpent } from '../../protocol/models/thinking.ts';
-import { exitCodes } from '../exit.ts';
 import { showSpan } from '../jobs/as-person.ts';
-import { command, flushOutput, json, note, print, progress } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { command, flushOutput, json, note, print, progress } from '../terminal/screen.ts';
 import { describeErrors, describeForfeit } from './show-batch.ts';
 
 export type ShownBatch = RunShown & { readonly kind: 'batch' };

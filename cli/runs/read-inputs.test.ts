@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import * as z from 'zod';
-import { openInputCheck } from '../../apps/workflows/batches/check-inputs.ts';
-import { toJsonSchema } from '../../client/define/schema.ts';
+import { openInputCheck } from '../../apps/batches/check-inputs.ts';
+import { toJsonSchema } from '../../client/define/skills/schema.ts';
 import { type ReadInputsInit, readInputFile, toInputs } from './read-inputs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-inputs-'));

@@ -8,7 +8,7 @@ import type { JsonSchema, SkillContract } from '../../client/define/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readCsvField } from '../../protocol/formatting/csv.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
-import { readEncodingFlag } from '../encoding-flag.ts';
+import { readEncodingFlag } from '../flags/encoding-flag.ts';
 import { readTaskText } from '../jobs/add-tasks.ts';
 import { isTableName, readItemRows } from '../labels/read-rows.ts';
 

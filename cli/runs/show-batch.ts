@@ -7,7 +7,7 @@ import { describeSpent, nothingSpent } from '../../protocol/models/thinking.ts';
 import { describeAmounts } from '../ask/budget.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
-import { block, type Line, print, table } from '../screen.ts';
+import { block, type Line, print, table } from '../terminal/screen.ts';
 
 type ShownBatch = RunShown & { readonly kind: 'batch' };
 

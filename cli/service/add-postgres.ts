@@ -5,7 +5,7 @@ import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
-import { toMaskInit } from '../../apps/host/release/masker/fields.ts';
+import { toMaskInit } from '../../apps/masking/masker/fields.ts';
 import { databaseNameOf, openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
 import { describeNarrowing, readCatalogue } from '../../apps/sources/kinds/postgres/read-catalogue.ts';
 import type { Server } from '../../apps/sources/kinds/postgres/session.ts';
@@ -22,8 +22,8 @@ import { previewAdded, recordAdded } from '../../server/service/record-consent.t
 import { hasService } from '../../server/service/service-client.ts';
 import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
 import { readDailyFlag } from '../access/rule-flags.ts';
-import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
-import { note } from '../screen.ts';
+import { type FolderFlags, readFolderFlags } from '../flags/folder-flags.ts';
+import { note } from '../terminal/screen.ts';
 import { listGiven, refuseFlag } from './add-server.ts';
 import {
   askForChoices,

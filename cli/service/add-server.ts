@@ -14,8 +14,8 @@ import {
   resolveStatePath,
 } from '../../server/service/service-file.ts';
 import { type RuleFlags, readDailyFlag } from '../access/rule-flags.ts';
-import { note } from '../screen.ts';
-import { readModelShare, readToolShare, type ShareFlags } from '../share-flags.ts';
+import { readModelShare, readToolShare, type ShareFlags } from '../flags/share-flags.ts';
+import { note } from '../terminal/screen.ts';
 
 const commonFlags = ['name', 'with', 'key', 'only', 'env', 'json'];
 const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'window', 'local'];

@@ -20,10 +20,10 @@ import {
 import { serviceFile } from '../../server/service/service-client.ts';
 import { readServiceState } from '../../server/service/service-file.ts';
 import { readDailyFlag } from '../access/rule-flags.ts';
-import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
+import { type FolderFlags, readFolderFlags } from '../flags/folder-flags.ts';
+import { readToolShare, type ShareFlags } from '../flags/share-flags.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
-import { note } from '../screen.ts';
-import { readToolShare, type ShareFlags } from '../share-flags.ts';
+import { note } from '../terminal/screen.ts';
 import { listGiven, refuseFlag } from './add-server.ts';
 import { noFiles, type ReviewFlags, showPreview } from './review-share.ts';
 

@@ -22,11 +22,11 @@ import { planFolder } from '../access/planned-changes.ts';
 import { describePartRule, readDailyFlag, readRuleFlags } from '../access/rule-flags.ts';
 import { refuseBreakingChange } from '../access/show.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
-import { describeUnknownNames, resolveMachines, resolveSelf } from '../check-names.ts';
-import { exitCodes } from '../exit.ts';
-import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
-import { json, note, print } from '../screen.ts';
-import { isModelServer } from '../share-flags.ts';
+import { describeUnknownNames, resolveMachines, resolveSelf } from '../flags/check-names.ts';
+import { type FolderFlags, readFolderFlags } from '../flags/folder-flags.ts';
+import { isModelServer } from '../flags/share-flags.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
 import { awaitProvider } from './await-provider.ts';
 import {

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchModels } from '../../client/models/index.ts';
 import { askService } from '../../server/service/service-client.ts';
-import { findNodes } from '../find-nodes.ts';
-import { note } from '../screen.ts';
+import { findNodes } from '../connect/find-nodes.ts';
+import { note } from '../terminal/screen.ts';
 
 /** The node sends no event for a new model, so it is polled. */
 const pollMs = 100;

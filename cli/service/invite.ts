@@ -9,10 +9,10 @@ import { askForKind } from '../access/machine-kind.ts';
 import { readServerLabels, serverSight } from '../access/serve-only.ts';
 import { describeWeakSpots } from '../access/tighten.ts';
 import { readEnd } from '../commands/token.ts';
-import { askLine } from '../confirm.ts';
-import { callAsOperator, type OperatorFlags, showMinute } from '../operator-calls.ts';
-import { findJoinFacts, printSecret } from '../own-node.ts';
-import { json, note, print, table } from '../screen.ts';
+import { callAsOperator, type OperatorFlags, showMinute } from '../connect/operator-calls.ts';
+import { findJoinFacts, printSecret } from '../connect/own-node.ts';
+import { askLine } from '../terminal/confirm.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 interface InviteFlags extends OperatorFlags {
   readonly person?: string;

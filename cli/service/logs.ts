@@ -7,7 +7,7 @@ import { askService, logFile } from '../../server/service/service-client.ts';
 import { readServiceState, reservedNames } from '../../server/service/service-file.ts';
 import { previousLogFile } from '../../server/service/service-log.ts';
 import { hasDeployHosts } from '../deploy/has-hosts.ts';
-import { note, print } from '../screen.ts';
+import { note, print } from '../terminal/screen.ts';
 import { chooseLines } from './choose-lines.ts';
 
 const pollMs = 250;

@@ -1,7 +1,7 @@
 /** Lets an owner look before sharing: the preview of `add --dry-run`, and the questions of `add` in a terminal. */
 import { tableName } from '../../apps/documents/client/file-schemas.ts';
-import { tableOfFile } from '../../apps/host/release/mask-file.ts';
-import { normalizeField } from '../../apps/host/release/masker/fields.ts';
+import { tableOfFile } from '../../apps/masking/mask-file.ts';
+import { normalizeField } from '../../apps/masking/masker/fields.ts';
 import type { RecordsPreview, TablePreview } from '../../apps/sources/serve/preview-share.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
@@ -9,8 +9,8 @@ import { printableLine } from '../../protocol/formatting/printable.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import type { SharePreview } from '../../server/service/preview-folder.ts';
 import { describePending } from '../access/describe-pending.ts';
-import { askLine } from '../confirm.ts';
-import { json, note, print, table } from '../screen.ts';
+import { askLine } from '../terminal/confirm.ts';
+import { json, note, print, table } from '../terminal/screen.ts';
 
 export interface ReviewFlags {
   readonly tables?: string | undefined;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { AmpError } from '../../protocol/errors.ts';
 import { environmentFile } from '../../server/service/service-client.ts';
 import { readServiceVariables, saveServiceVariables } from '../../server/service/service-file.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 
 /** @throws AmpError AMP-1502 for a variable that is neither set nor saved */
 export async function saveVariables(names: readonly string[]): Promise<void> {

@@ -18,8 +18,8 @@ import { hostMarkFile } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeNode } from '../../protocol/machines/local-node.ts';
 import { isInstalledRelease, removeReleases } from '../cluster/install/installed-releases.ts';
-import { confirm } from '../confirm.ts';
-import { print } from '../screen.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { print } from '../terminal/screen.ts';
 import { retireAndStop } from './retire.ts';
 
 /** `AMPMESH_HOME` may be a folder with other files, so only these are deleted. */

@@ -8,8 +8,8 @@ import { openScenario } from '../../sim/scenario/built-in.ts';
 import { type GossipScenario, gossipModel, planGossip } from '../../sim/scenario/gossip-model.ts';
 import { resolveScenario } from '../../sim/scenario/scenario-file.ts';
 import type { Point } from '../../sim/scenario/sweep.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print, progress } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print, progress } from '../terminal/screen.ts';
 
 interface CalibrateFlags {
   readonly nodes?: string;

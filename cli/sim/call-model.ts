@@ -13,7 +13,7 @@ import { openFileTools } from '../../apps/llm/tools/file-tools.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { meshModelPrefix } from '../../protocol/models/shared-models.ts';
 import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
-import { note, progress } from '../screen.ts';
+import { note, progress } from '../terminal/screen.ts';
 
 type OpenedModel = Pick<ModelOption, 'call' | 'price'>;
 

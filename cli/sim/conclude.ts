@@ -20,8 +20,8 @@ import {
   type Summary,
   withReleasedNames,
 } from '../../sim/scenario/summary.ts';
-import { exitCodes } from '../exit.ts';
-import { block, json, note, print, shellWord } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, json, note, print, shellWord } from '../terminal/screen.ts';
 import { renderAblation } from './ablate.ts';
 
 /** Maximum number of failures shown. */

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { RunEvent } from '../../sim/scenario/model.ts';
 import { eventsFileOf } from '../../sim/scenario/run-store.ts';
 import type { RunTask } from '../../sim/scenario/run-task.ts';
-import { note, print } from '../screen.ts';
-import { createTimeline } from '../timeline.ts';
+import { createTimeline } from '../inspect/timeline.ts';
+import { note, print } from '../terminal/screen.ts';
 
 export function printTimeline(folder: string, task: RunTask): void {
   const path = join(folder, 'runs', eventsFileOf(task));

@@ -10,7 +10,7 @@ import { compareLevels } from '../../sim/scenario/contrasts.ts';
 import { keepEarlierResults } from '../../sim/scenario/earlier-results.ts';
 import { writeResults } from '../../sim/scenario/experiment.ts';
 import { openResults, readRecord } from '../../sim/scenario/results-folder.ts';
-import { json, note, print } from '../screen.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import { conclude } from './conclude.ts';
 import { prepareRecordings } from './watch/serve-film.ts';
 

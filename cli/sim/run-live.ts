@@ -19,8 +19,8 @@ import { type DescribedFigure, findMeasured } from '../../sim/scenario/samples.t
 import { resolveScenario, type ScenarioFile, type Threshold } from '../../sim/scenario/scenario-file.ts';
 import { describePoint, describeThreshold, summarise } from '../../sim/scenario/summary.ts';
 import { type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
-import { exitCodes } from '../exit.ts';
-import { json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import { noteProgress, planLive, untilInterrupted } from './calibrate.ts';
 import { createModelCaller } from './call-model.ts';
 import { short } from './conclude.ts';

@@ -12,7 +12,7 @@ import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { describeAmounts } from '../ask/budget.ts';
 import { section } from '../board/describe-build.ts';
-import type { Line } from '../screen.ts';
+import type { Line } from '../terminal/screen.ts';
 
 export type SearchReport = ReturnType<typeof summariseSearch> & {
   readonly branch?: string;

@@ -11,7 +11,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readCount } from '../board/plan-build.ts';
 import { readSandboxFlags } from '../board/sandbox-flags.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import { readTimeoutMs, type SearchFlags } from './search-flags.ts';
 
 export type Machine = Awaited<ReturnType<typeof openMachine>>;

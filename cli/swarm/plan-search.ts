@@ -21,7 +21,7 @@ import { oneLine } from '../../protocol/models/fence.ts';
 import { describeAmounts, listBudgetWarnings, parseBudget } from '../ask/budget.ts';
 import { lastLines, section } from '../board/describe-build.ts';
 import { chooseProtected, type Terminal } from '../board/plan-build.ts';
-import { block, json, note, print } from '../screen.ts';
+import { block, json, note, print } from '../terminal/screen.ts';
 import { showScore } from './describe-search.ts';
 import type { Machine } from './open-machine.ts';
 import { readLimits, readMinGain, readTimeoutMs, type SearchFlags } from './search-flags.ts';

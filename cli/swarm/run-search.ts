@@ -20,9 +20,9 @@ import { AmpError } from '../../protocol/errors.ts';
 import { originOf } from '../../protocol/machines/local-node.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import type { Terminal } from '../board/plan-build.ts';
-import { exitCodes } from '../exit.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
-import { json, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { json, note, print } from '../terminal/screen.ts';
 import {
   describeSearch,
   listFailingWorkers,

@@ -19,13 +19,13 @@ import {
   type WrittenRules,
 } from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { readAttachFlag } from '../attach.ts';
-import { confirm } from '../confirm.ts';
-import { exitCodes } from '../exit.ts';
+import { readAttachFlag } from '../ask/attach.ts';
+import { openPersonKey } from '../connect/person-key.ts';
 import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
-import { openPersonKey } from '../person-key.ts';
-import { block, command, json, note, print, table } from '../screen.ts';
+import { confirm } from '../terminal/confirm.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, command, json, note, print, table } from '../terminal/screen.ts';
 import { deliverFlow, followFlow } from './follow-flow.ts';
 import { readMethods } from './methods.ts';
 import { listPastRuns } from './past-runs.ts';

@@ -6,7 +6,7 @@ import { openFlows } from '../../apps/workflows/index.ts';
 import { runEach } from '../../client/define/index.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { NodeChoice } from '../find-nodes.ts';
+import type { NodeChoice } from '../connect/find-nodes.ts';
 import { asPerson } from '../jobs/as-person.ts';
 
 export type ListedApproval = PendingApproval & { readonly run?: string };

@@ -19,9 +19,9 @@ import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { exitCodes } from '../exit.ts';
 import { showSpan } from '../jobs/as-person.ts';
-import { block, command, json, type Line, note, print } from '../screen.ts';
+import { exitCodes } from '../terminal/exit.ts';
+import { block, command, json, type Line, note, print } from '../terminal/screen.ts';
 import { recordRun } from './past-runs.ts';
 import { describeFlowCost, describeFlowEntry, describeFlowQuestion, flowMargin } from './show-flow.ts';
 

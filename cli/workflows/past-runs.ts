@@ -10,7 +10,7 @@ import { checkFlow, type FlowShown, type FlowStep, type WrittenFlow } from '../.
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { readLine } from '../../protocol/raft/index.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 
 const pastRunForm = z.object({
   format: z.literal(1),

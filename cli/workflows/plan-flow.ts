@@ -27,7 +27,7 @@ import { countOf } from '../../protocol/formatting/count-of.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { isDid } from '../../protocol/identity/did.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { note } from '../screen.ts';
+import { note } from '../terminal/screen.ts';
 import { type Expansion, expandGoal } from './expand-goal.ts';
 import type { Method, MethodSteps } from './methods.ts';
 import type { PastRun } from './past-runs.ts';

@@ -4,7 +4,7 @@ import { checkFlow, type FlowShown } from '../../apps/workflows/index.ts';
 import { FlowJournal } from '../../apps/workflows/running/flow-journal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { showMoment } from '../jobs/show-task.ts';
-import { json, print } from '../screen.ts';
+import { json, print } from '../terminal/screen.ts';
 import { describeFlowEntry, printFlow, printFlowStep, tableOfSteps } from './show-flow.ts';
 
 export interface ShowFlags {

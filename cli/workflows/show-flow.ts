@@ -12,7 +12,7 @@ import { printableLine } from '../../protocol/formatting/printable.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { isDid } from '../../protocol/identity/did.ts';
 import { showMoment } from '../jobs/show-task.ts';
-import { block, command, json, type Line, print, table } from '../screen.ts';
+import { block, command, json, type Line, print, table } from '../terminal/screen.ts';
 
 /** The prefix of each line that an agent wrote. */
 export const flowMargin = '  │ ';

@@ -1,8 +1,8 @@
 /** `ampmesh bench <name>`: runs a benchmark and reports whether its targets are met. */
 import Table from 'cli-table3';
 import { type Command, Option } from 'commander';
-import { exitCodes } from '../../cli/exit.ts';
-import { block, json, note, print } from '../../cli/screen.ts';
+import { exitCodes } from '../../cli/terminal/exit.ts';
+import { block, json, note, print } from '../../cli/terminal/screen.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';

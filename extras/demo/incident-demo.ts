@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
 import type { summariseJob } from '../../cli/ask/job-summary.ts';
 import { showMarkdown } from '../../cli/ask/show-markdown.ts';
-import { block, json, print } from '../../cli/screen.ts';
+import { block, json, print } from '../../cli/terminal/screen.ts';
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import { commandFile } from '../../node/local/own-command.ts';
 import { readPackageInfo } from '../../node/package-info.ts';

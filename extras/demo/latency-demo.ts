@@ -1,7 +1,7 @@
 /** `ampmesh demo latency`: the incident job twice, with its certificates kept. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { block, json, print, shellWord } from '../../cli/screen.ts';
+import { block, json, print, shellWord } from '../../cli/terminal/screen.ts';
 import { type LatencyReport, startLatencyJob } from './latency-job.ts';
 
 export interface LatencyDemoInit {

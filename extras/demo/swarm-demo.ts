@@ -12,9 +12,9 @@ import {
   shortestTour,
   startSwarm,
 } from '../../apps/swarm/client/index.ts';
-import { exitCodes } from '../../cli/exit.ts';
-import { json, type Line, print } from '../../cli/screen.ts';
 import { describeSearch, showProgress, summariseSearch } from '../../cli/swarm/describe-search.ts';
+import { exitCodes } from '../../cli/terminal/exit.ts';
+import { json, type Line, print } from '../../cli/terminal/screen.ts';
 import { type Agent, connectAgent, createAgentKey, sleep } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { type DemoMesh, startDemoMesh } from './demo-mesh.ts';

@@ -6,10 +6,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { medianOf } from '../../analysis/statistics.ts';
 import { openPostgresShare } from '../../apps/sources/kinds/postgres/postgres-share.ts';
 import { openExit } from '../../apps/sources/serve/open-exit.ts';
+import { askExit, makeFolder } from '../../test/apps/sources/local-share.ts';
+import { startPostgres } from '../../test/apps/sources/postgres-server.ts';
+import { ownPortFlags, ServiceMachine } from '../../test/harness/service-machine.ts';
 import { unpackRelease } from '../../test/package/unpack-release.ts';
-import { ownPortFlags, ServiceMachine } from '../../test/service/service-machine.ts';
-import { askExit, makeFolder } from '../../test/sources/local-share.ts';
-import { startPostgres } from '../../test/sources/postgres-server.ts';
 import { atSources, merge, writeLine } from '../bench/sources/queries.ts';
 
 const timeoutMs = 1_800_000;

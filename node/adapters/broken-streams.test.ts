@@ -3,7 +3,7 @@ import { afterEach, expect, it } from 'vitest';
 import { utf8 } from '../../protocol/bytes.ts';
 import type { TransportEvent } from '../../protocol/ports.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';
-import { untilReal as until } from '../../test/contracts/world.ts';
+import { untilReal as until } from '../../test/protocol/ports/world.ts';
 import { createDirectLanes } from './direct-lanes.ts';
 import { createLibp2pTransport, createSecureRng, createSystemClock, type Libp2pTransport } from './index.ts';
 

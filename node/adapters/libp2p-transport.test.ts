@@ -11,7 +11,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import type { GossipVerdict, Store, TransportEvent } from '../../protocol/ports.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';
-import { untilReal as until } from '../../test/contracts/world.ts';
+import { untilReal as until } from '../../test/protocol/ports/world.ts';
 import {
   createLibp2pTransport,
   createSecureRng,

@@ -1,7 +1,7 @@
 /** This release, and the oldest one that may share a mesh with it. An older node is refused when it connects. */
 import { AmpError } from '../errors.ts';
 
-/** The version in package.json; `test/cluster/upgrade.test.ts` keeps the two equal. */
+/** The version in package.json; `test/node/cluster/upgrade.test.ts` keeps the two equal. */
 export const release = '0.13.0';
 
 /** States the release in a `join` and a `welcome`. It is a feature, because a `join` may have no unknown field. */

@@ -1,4 +1,4 @@
-"""Beliefs after partitions and crashes. `test/graph/belief-faults.test.ts` has the same cases."""
+"""Beliefs after partitions and crashes. `test/crdt/graph/belief-faults.test.ts` has the same cases."""
 
 import asyncio
 import json
@@ -12,7 +12,7 @@ from ampmesh import Agent, AmpError, BeliefChange
 from ampmesh.testing import Mesh
 
 pytestmark = pytest.mark.mesh(nodes=3, seed=1)
-CASES = json.loads((Path(__file__).parents[2] / "test/graph/repeat-cases.json").read_text(encoding="utf-8"))
+CASES = json.loads((Path(__file__).parents[2] / "test/crdt/graph/repeat-cases.json").read_text(encoding="utf-8"))
 ROOMS = [f"room{at}" for at in range(12)]
 
 

@@ -1,4 +1,4 @@
-"""Beliefs, and writes that outlast a move. `test/graph/beliefs.test.ts` replays the same cases."""
+"""Beliefs, and writes that outlast a move. `test/crdt/graph/beliefs.test.ts` replays the same cases."""
 
 import asyncio
 import json
@@ -38,7 +38,7 @@ async def play_case(mesh: Mesh, agents: dict[str, Agent], steps: str, subject: s
 
 
 async def test_each_case_gives_its_belief(mesh: Mesh) -> None:
-    cases = json.loads((ROOT / "test/graph/belief-cases.json").read_text(encoding="utf-8"))
+    cases = json.loads((ROOT / "test/crdt/graph/belief-cases.json").read_text(encoding="utf-8"))
     agents = {name: Agent(name) for name in "abcd"}
     await mesh.start(*agents.values())
 

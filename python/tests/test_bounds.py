@@ -1,4 +1,4 @@
-"""Waiting and showing cost no more than the work, as in test/requests/bounds.test.ts."""
+"""Waiting and showing cost no more than the work, as in test/client/requests/bounds.test.ts."""
 
 import asyncio
 from typing import Any

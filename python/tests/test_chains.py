@@ -1,4 +1,4 @@
-"""Loops of reactions, in virtual time. test/chains has the same cases for TypeScript."""
+"""Loops of reactions, in virtual time. test/client/chains has the same cases for TypeScript."""
 
 import asyncio
 import itertools
@@ -16,7 +16,7 @@ from ampmesh import Agent, AmpError, Skill, State, Topic
 from ampmesh.protocol.chain import Chain, begin_chain, parse_chain, read_chain, write_chain
 from ampmesh.testing import Mesh
 
-TEXTS = json.loads((Path(__file__).parents[2] / "test/chains/texts.json").read_text(encoding="utf-8"))
+TEXTS = json.loads((Path(__file__).parents[2] / "test/client/chains/texts.json").read_text(encoding="utf-8"))
 KINDS = ["topic", "claim", "belief", "trace", "submit", "task"]
 SEEDS = range(int(os.environ.get("AMPMESH_TEST_SEEDS", len(KINDS))))
 BEGIN = Skill("begin", "Wakes the first member")

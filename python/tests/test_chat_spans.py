@@ -1,4 +1,4 @@
-"""The spans of a framework's model calls, and their replay, as in test/causes/chat-spans.system.test.ts."""
+"""The spans of a framework's model calls, and their replay, as in test/client/tracing/chat-spans.system.test.ts."""
 
 import json
 import random

@@ -1,4 +1,4 @@
-"""`test/auction/pass-rates.test.ts` and `test/merit/careful-workers.system.test.ts` replay the same tables."""
+"""`test/client/auction/pass-rates.test.ts` and `test/discovery/reputation/careful-workers.system.test.ts` replay the same tables."""
 
 import asyncio
 import json

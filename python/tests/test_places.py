@@ -1,4 +1,4 @@
-"""Where and when work runs, in virtual time. `test/places/` has the same cases for TypeScript."""
+"""Where and when work runs, in virtual time. `test/client/load-balancing/` has the same cases for TypeScript."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""No private text reaches a span. test/causes/private-texts.system.test.ts describes the cases."""
+"""No private text reaches a span. test/client/tracing/private-texts.system.test.ts describes the cases."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,4 +1,4 @@
-"""The cases that test/thinking/rules/model-apis.test.ts replays too."""
+"""The cases that test/client/llm/rules/model-apis.test.ts replays too."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What only Python has of users and questions. `test/requests/table` has the cases of both clients."""
+"""What only Python has of users and questions. `test/client/requests/table` has the cases of both clients."""
 
 import asyncio
 from typing import Any, Literal

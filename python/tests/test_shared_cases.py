@@ -1,4 +1,4 @@
-"""Replays the tables in test/shared-cases/. The TypeScript tests beside them explain their fields."""
+"""Replays the tables in test/python/shared-cases/. The TypeScript tests beside them explain their fields."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""What the spans of a team of three levels show about each of its faults, as in test/causes/spans.system.test.ts."""
+"""What the spans of a team of three levels show about each of its faults, as in test/client/tracing/spans.system.test.ts."""
 
 import asyncio
 import logging

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { code, renderPage, renderTable } from './markdown.ts';
 
-const source = ['types.ts', 'coalition-types.ts', 'vote-types.ts', 'request/types.ts']
+const source = ['types.ts', 'auction/coalition-types.ts', 'votes/vote-types.ts', 'request/types.ts']
   .map((file) => readFileSync(new URL(`../../client/define/${file}`, import.meta.url), 'utf8'))
   .join('\n');
 

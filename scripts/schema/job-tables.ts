@@ -1,9 +1,9 @@
 /** The tables of the section "Jobs" in `docs/reference/protocol.md`, from the schemas and from the conformance kit's rules. */
 import * as z from 'zod';
-import { rules } from '../../cli/conformance/rules.ts';
 import { evidenceSchema, ownBidSchema } from '../../protocol/job/brief.ts';
 import { jobMessageSchema, offerMarksSchema, spendingSchema } from '../../protocol/job/messages.ts';
 import { credentialSchema } from '../../protocol/privacy/identity.ts';
+import { rules } from '../../testing/conformance/rules.ts';
 
 type Schema = z.core.JSONSchema.JSONSchema;
 

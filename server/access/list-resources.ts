@@ -1,7 +1,7 @@
 /** Everything that has a rule on this machine or in the mesh's queues, read from where those rules are enforced. */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { listPaths, type RegisteredShare, readRegistry } from '../../apps/host/release/registry.ts';
+import { listPaths, type RegisteredShare, readRegistry } from '../../apps/masking/registry.ts';
 import { type Agent, readAgentKey } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import type { AccessFacts, RunningPart } from '../../node/access/index.ts';

@@ -3,8 +3,8 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { findBoard } from '../../apps/build/board/index.ts';
 import { tryGit } from '../../apps/build/git/index.ts';
-import { nameInside } from '../../apps/host/release/exclusions.ts';
-import { listEnclosing, openExit, type Receivers } from '../../apps/host/release/exit.ts';
+import { nameInside } from '../../apps/masking/exclusions.ts';
+import { listEnclosing, openExit, type Receivers } from '../../apps/masking/exit.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 
 export interface Workspace {

@@ -12,8 +12,8 @@ import {
   searchToolDescription,
   withFilter,
 } from '../../apps/documents/client/index.ts';
-import { maskCredentials } from '../../apps/host/release/credentials.ts';
 import { type DescribedOperation, meshOperations } from '../../apps/llm/tools/mesh-operations.ts';
+import { maskCredentials } from '../../apps/masking/credentials.ts';
 import { sourceTools } from '../../apps/sources/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';

@@ -3,7 +3,7 @@
 import { hasAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
-import { readAudienceFile } from '../../apps/host/release/stored-rule.ts';
+import { readAudienceFile } from '../../apps/masking/stored-rule.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes, type NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';

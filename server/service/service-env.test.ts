@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { makeFolder } from '../../test/sources/local-share.ts';
+import { makeFolder } from '../../test/apps/sources/local-share.ts';
 import { environmentFile } from './service-client.ts';
 import { readServiceEnvFile, readServiceVariables, saveServiceVariables } from './service-file.ts';
 

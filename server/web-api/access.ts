@@ -2,7 +2,7 @@
 
 import type { DocumentAccess } from '../../apps/documents/client/index.ts';
 import { readAccess } from '../../apps/documents/host/access-log.ts';
-import { listSharedFolders } from '../../apps/host/release/registry.ts';
+import { listSharedFolders } from '../../apps/masking/registry.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import type { AccessFacts } from '../../node/access/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';

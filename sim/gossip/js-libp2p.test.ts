@@ -1,4 +1,4 @@
-/** What js-libp2p does beyond the specification, in the model. Whether it truly does: `test/sim-live/`. */
+/** What js-libp2p does beyond the specification, in the model. Whether it truly does: `test/sim/live/`. */
 import { expect, test } from 'vitest';
 import { RandomStream } from '../clock/random.ts';
 import { EventScheduler } from '../clock/scheduler.ts';

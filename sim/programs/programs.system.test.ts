@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { answerPlausibly } from '../../test/models/plausible-model.ts';
+import { answerPlausibly } from '../../test/harness/plausible-model.ts';
 import type { CallModel } from '../llm/index.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { openScenario } from '../scenario/built-in.ts';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { readLifeMs } from '../../cli/commands/graph-write.ts';
 import { openMemory } from '../../client.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
-import { runCommand } from '../permissions/scene.ts';
+import { runCommand } from '../node/permissions/scene.ts';
 
 const mesh = nodesInProcess();
 const graph = (...words: string[]) => runCommand(mesh.nodes[0]!, 'graph', ...words);

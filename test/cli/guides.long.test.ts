@@ -11,9 +11,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { bin } from '../harness/command.ts';
-import { fromRoot } from '../integrations/integration-mesh.ts';
-import { type ModelServer, startModelServer } from '../models/model-server.ts';
-import type { ToolPrompt } from '../models/plausible-model.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
+import { type ModelServer, startModelServer } from '../harness/model-server.ts';
+import type { ToolPrompt } from '../harness/plausible-model.ts';
 import { type Guide, guides, ollama, readGuide } from './guides.ts';
 
 /** Commands that keep running, each with the output after which the reader goes on in another terminal. */

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { fromRoot } from '../integrations/integration-mesh.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
 import { guides, readGuide, testedElsewhere } from './guides.ts';
 
 test('every guide that prints a command has a test that runs it', () => {

@@ -1,7 +1,7 @@
 /** What each guide needs so that its commands run, and what they must print. `guides.long.test.ts` runs them. */
 import { readFileSync } from 'node:fs';
-import { writePdf } from '../documents/sample-files.ts';
-import { fromRoot } from '../integrations/integration-mesh.ts';
+import { writePdf } from '../apps/documents/sample-files.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
 
 export interface Guide {
   /** Files that the guide takes for granted. YAML blocks that begin with `# name.yaml` are written too. */
@@ -51,32 +51,32 @@ const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)
 
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
-  debug: 'test/causes/export.system.test.ts',
+  debug: 'test/client/tracing/export.system.test.ts',
   'operating#choose-a-package': 'test/package/slim.system.test.ts',
-  frameworks: 'test/requests/desk.long.test.ts',
-  compatibility: 'test/calls/stored-values.test.ts',
-  teams: 'test/scope/guide-crash.system.test.ts',
-  tutorial: 'test/timeline/tutorials.system.test.ts',
-  'tutorial-data': 'test/timeline/tutorials.system.test.ts',
+  frameworks: 'test/client/requests/desk.long.test.ts',
+  compatibility: 'test/client/calls/stored-values.test.ts',
+  teams: 'test/client/scope/guide-crash.system.test.ts',
+  tutorial: 'test/cli/timeline/tutorials.system.test.ts',
+  'tutorial-data': 'test/cli/timeline/tutorials.system.test.ts',
   'tutorial-python': 'test/python/pip-install.system.test.ts',
-  choose: 'test/agents/guide-programs.system.test.ts',
-  checks: 'test/merit/nodes.system.test.ts',
-  'any-language': 'test/thin/examples.system.test.ts',
-  votes: 'test/votes/upgrade.system.test.ts',
-  memory: 'test/graph/memory-cli.test.ts',
-  swarm: 'test/swarm/search.system.test.ts',
-  'build#the-task-board': 'test/board/guide.system.test.ts',
-  build: 'test/build/guide.system.test.ts',
-  'write-agents': 'test/agents/dev.system.test.ts',
+  choose: 'test/client/agents/guide-programs.system.test.ts',
+  checks: 'test/discovery/reputation/nodes.system.test.ts',
+  'any-language': 'test/client/thin/examples.system.test.ts',
+  votes: 'test/node/decisions/upgrade.system.test.ts',
+  memory: 'test/crdt/graph/memory-cli.test.ts',
+  swarm: 'test/apps/swarm/search.system.test.ts',
+  'build#the-task-board': 'test/apps/board/guide.system.test.ts',
+  build: 'test/apps/build/guide.system.test.ts',
+  'write-agents': 'test/client/agents/dev.system.test.ts',
   concepts: 'extras/test/cli/readme.test.ts',
-  cluster: 'test/cluster/launch.system.test.ts',
-  deploy: 'test/deploy/deploy.system.test.ts',
-  'deploy#replicas': 'test/launch/replicas.long.test.ts',
-  access: 'test/access/team.system.test.ts',
-  durable: 'test/state/data.system.test.ts',
-  'private-folders': 'test/privacy/restricted-team.system.test.ts',
-  query: 'test/sources/query-guide.system.test.ts',
-  sources: 'test/sources/commands.system.test.ts',
+  cluster: 'test/node/cluster/launch.system.test.ts',
+  deploy: 'test/apps/deploy/deploy.system.test.ts',
+  'deploy#replicas': 'test/apps/launch/replicas.long.test.ts',
+  access: 'test/node/access/team.system.test.ts',
+  durable: 'test/client/durable-runs/data.system.test.ts',
+  'private-folders': 'test/apps/privacy/restricted-team.system.test.ts',
+  query: 'test/apps/sources/query-guide.system.test.ts',
+  sources: 'test/apps/sources/commands.system.test.ts',
 };
 
 /** By page, or as `page#heading` for a part that has a setup of its own. */
@@ -145,7 +145,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     files: {
       'notes/acme.md': contract,
       ...pay,
-      '@acme/tickets-mcp': `#!/bin/sh\nexec node ${fromRoot('test/sharing/ticket-server.ts')} tickets.log\n`,
+      '@acme/tickets-mcp': `#!/bin/sh\nexec node ${fromRoot('test/node/model-sharing/ticket-server.ts')} tickets.log\n`,
     },
     before: [
       'ampmesh up',
@@ -275,7 +275,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'ampmesh queue add refunds 58',
       'openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out fullchain.pem -subj /CN=localhost -addext subjectAltName=DNS:localhost',
     ],
-    // A mesh that still has its quorum refuses to recover. `test/cluster/administration.system.test.ts` loses one.
+    // A mesh that still has its quorum refuses to recover. `test/node/cluster/administration.system.test.ts` loses one.
     skipped: /--recover$/,
     typed: {
       'recover ampmesh-recovery.key': 'recover ampmesh-recovery.key --node beta',
@@ -313,7 +313,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'sed -i "s|^model: auto|model: { url: $OLLAMA_HOST/v1, name: qwen3 }|" examples/team/*.yaml',
       'ampmesh agent run writer.yaml',
     ],
-    // `test/intent/trip.system.test.ts` has the agents for it.
+    // `test/apps/skill-choice/trip.system.test.ts` has the agents for it.
     skipped: /Find a flight/,
     shows: ['Scripted answer', 'Scripted answer', 'Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
   },

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { findNodes } from '../../cli/find-nodes.ts';
+import { findNodes } from '../../cli/connect/find-nodes.ts';
 import { followAddress, publishLocalNode } from '../../node/local/local-nodes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-local-'));

@@ -1,7 +1,7 @@
 /** Commands on a node that cannot reach the rest of its mesh. */
 import { beforeAll, expect, test } from 'vitest';
+import { ampmesh, useIntegrationMesh } from '../harness/integration-mesh.ts';
 import { until } from '../harness/nodes.ts';
-import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 
 const { mesh, launch, envFor } = useIntegrationMesh();
 const start = (...words: string[]) => launch([...ampmesh, ...words], envFor(mesh.nodes[1]!));

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import xterm from '@xterm/headless';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createNodeLog } from '../../cli/log.ts';
+import { createTimeline } from '../../cli/inspect/timeline.ts';
 import { main } from '../../cli/main.ts';
-import { note, shellWord } from '../../cli/screen.ts';
-import { createTimeline } from '../../cli/timeline.ts';
+import { createNodeLog } from '../../cli/terminal/log.ts';
+import { note, shellWord } from '../../cli/terminal/screen.ts';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { closeDecision, decisionDomains, hashDecision } from '../../protocol/decisions/index.ts';
 import { signObject } from '../../protocol/signing/signing.ts';
@@ -187,7 +187,7 @@ test("a job's timeline and the node's log have a line of their own for each name
 });
 
 test('through a pipe each event is one line of the log, and a name in it cannot end or hide that', () => {
-  const log = new URL('../../cli/log.ts', import.meta.url).href;
+  const log = new URL('../../cli/terminal/log.ts', import.meta.url).href;
   const script = `const { createNodeLog } = await import(${JSON.stringify(log)});
     const log = createNodeLog('info', 'n');
     for (const name of ${JSON.stringify(hostile)}) log.event({ kind: 'agent-joined', seq: 1, atMs: 1, node: 'n', name });`;

@@ -1,6 +1,6 @@
 /** The table of rated skills in `ampmesh status` and `ampmesh agents`. */
 import { expect, test, vi } from 'vitest';
-import { printSkillRecords } from '../../cli/skill-records.ts';
+import { printSkillRecords } from '../../cli/inspect/skill-records.ts';
 
 const record = {
   kind: 'skill',

@@ -65,7 +65,7 @@ async function startCoder(name: string) {
   mkdirSync(repo);
   git('init -qb main');
   commit('old.txt');
-  const program = `"${process.execPath}" "${join(import.meta.dirname, '../integrations/stand-in-coder.ts')}"`;
+  const program = `"${process.execPath}" "${join(import.meta.dirname, '../server/integrations/stand-in-coder.ts')}"`;
   await startAgent(name, `Changes code in ${name}`, '--acp', program, '--repo', repo);
   return { commit, head: () => git('rev-parse HEAD').slice(0, 7) };
 }

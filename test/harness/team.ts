@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ModelServer, type ModelServerInit, startModelServer } from '../models/model-server.ts';
-import { citeAll, ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+import { type ModelServer, type ModelServerInit, startModelServer } from './model-server.ts';
+import { citeAll, ownPortFlags, ServiceMachine } from './service-machine.ts';
 
 export interface Person {
   readonly name: string;

@@ -17,7 +17,7 @@ async function listBundled(names: string): Promise<string[]> {
 test('a plain agent’s browser bundle has no application code', async () => {
   const isApplication = (path: string) => /^apps\/|node_modules\/(marked|n2words|croner)\//.test(path);
   const plain = await listBundled('connectAgent, defineAgent, defineSkill, startAgents');
-  expect(plain).toContain('client/define/define-agent.ts');
+  expect(plain).toContain('client/define/agent/define-agent.ts');
   expect(plain.filter(isApplication)).toEqual([]);
   expect((await listBundled('ask')).some(isApplication)).toBe(true);
 });

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, ask, composeAnswer, type JobResult, rateAnswer, reportTeam } from '../../client.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
 import { bin } from '../harness/command.ts';
+import { type ModelServer, startModelServer } from '../harness/model-server.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
-import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { unpackRelease } from './unpack-release.ts';
 
 const mesh = nodesAsProcesses();

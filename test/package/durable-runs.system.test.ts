@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../index.ts';
 import { openIntegrations } from '../../server/integrations.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
-import { fromRoot } from '../integrations/integration-mesh.ts';
-import { runCommand } from '../permissions/scene.ts';
+import { runCommand } from '../node/permissions/scene.ts';
 import { startDurableWorker } from './start-durable-worker.ts';
 import { unpackRelease } from './unpack-release.ts';
 

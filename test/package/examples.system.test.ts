@@ -9,8 +9,8 @@ import { connectAgent } from '../../client.ts';
 import { type NodeProcess, readFirstLine } from '../../node/local/spawn-node.ts';
 import { openLlm } from '../../server/index.ts';
 import { bin, spawnNode } from '../harness/command.ts';
+import { type ModelServer, startModelServer } from '../harness/model-server.ts';
 import { until } from '../harness/nodes.ts';
-import { type ModelServer, startModelServer } from '../models/model-server.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-examples-'));
 const example = (name: string) => join(import.meta.dirname, '../../examples', name);

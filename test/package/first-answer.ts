@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { type ProviderName, startProvider } from '../providers/loopback-providers.ts';
-import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+import { type ProviderName, startProvider } from '../apps/providers/loopback-providers.ts';
+import { ownPortFlags, ServiceMachine } from '../harness/service-machine.ts';
 import { isGate } from '../tiers.ts';
 
 /** The scripted model reads seven annexes for this, which do not fit into 8,192 tokens. */

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import * as current from '../../client.ts';
 import { oldestRelease } from '../../protocol/connections/releases.ts';
-import { runCommand } from '../graph/real-disks.ts';
+import { runCommand } from '../crdt/graph/real-disks.ts';
 import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { openSharedVenv } from '../python/venv.ts';
 import { importClient, unpackRelease } from './unpack-release.ts';

@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { sentenceModels } from '../../node/adapters/embedders/sentence-model.ts';
-import { drawPdf, drawText } from '../documents/sample-files.ts';
-import { startModelServer } from '../models/model-server.ts';
-import { callLine } from '../models/obedient-model.ts';
-import { ServiceMachine } from '../service/service-machine.ts';
+import { drawPdf, drawText } from '../apps/documents/sample-files.ts';
+import { startModelServer } from '../harness/model-server.ts';
+import { callLine } from '../harness/obedient-model.ts';
+import { ServiceMachine } from '../harness/service-machine.ts';
 
 const company = join(import.meta.dirname, '../../examples/company');
 

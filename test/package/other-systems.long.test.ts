@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { fromRoot } from '../integrations/integration-mesh.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
 import { reportMissing } from '../tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-systems-'));

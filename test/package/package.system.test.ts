@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DuckDBConnection } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { whyNoHosts } from '../cluster/hosts/network.ts';
+import { whyNoHosts } from '../node/cluster/hosts/network.ts';
 import { isGate, isLong } from '../tiers.ts';
 import { expectFirstAnswers } from './first-answer.ts';
 import { installPacked } from './install-packed.ts';

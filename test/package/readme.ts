@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { type Lan, setAddress, TestNetwork } from '../cluster/hosts/network.ts';
-import { ServiceMachine } from '../service/service-machine.ts';
+import { ServiceMachine } from '../harness/service-machine.ts';
+import { type Lan, setAddress, TestNetwork } from '../node/cluster/hosts/network.ts';
 import { isGate } from '../tiers.ts';
 
 /** @param installed the folder of the package */

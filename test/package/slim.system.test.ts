@@ -16,9 +16,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { placeLibraries } from '../../cli/cluster/install/pack-release.ts';
 import { optionalLibraries } from '../../node/optional-libraries.ts';
-import { fromRoot } from '../integrations/integration-mesh.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
+import { ownPortFlags, ServiceMachine } from '../harness/service-machine.ts';
 import { openSharedVenv } from '../python/venv.ts';
-import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { installPacked } from './install-packed.ts';
 import { expectSurveyAndBatch } from './survey-and-batch.ts';
 

@@ -1,8 +1,8 @@
 /** Runs the README's program, and a batch of its skill, on a machine whose service is up. */
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { fromRoot } from '../integrations/integration-mesh.ts';
-import type { ServiceMachine } from '../service/service-machine.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
+import type { ServiceMachine } from '../harness/service-machine.ts';
 
 /** @param ampmesh runs the installed command in the machine's home, and returns its output */
 export async function expectSurveyAndBatch(

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
 import type * as client from '../../client.ts';
-import { fromRoot } from '../integrations/integration-mesh.ts';
+import { makeFolder } from '../apps/sources/local-share.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
 import { openSharedVenv } from '../python/venv.ts';
-import { makeFolder } from '../sources/local-share.ts';
 
 /** It covers the restart of a node on a busy machine. */
 const timeoutMs = 120_000;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
-import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+import { ownPortFlags, ServiceMachine } from '../harness/service-machine.ts';
 import { unpackRelease } from './unpack-release.ts';
 
 const evaluate = async (cwd: string, code: string) =>

@@ -5,7 +5,7 @@ import { createAgentKey } from '../../client.ts';
 import { spawnNats } from '../../node/local/spawn-nats.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
-import { listStores, untilBalanced, untilRedundant } from '../work/stores.ts';
+import { listStores, untilBalanced, untilRedundant } from '../node/queues/stores.ts';
 import { unpackRelease } from './unpack-release.ts';
 
 const values = Array.from({ length: 600 }, (_, at) => at);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { JobResult } from '../../client.ts';
 import type { Quality } from '../../protocol/selection/index.ts';
-import { runCommand } from '../graph/real-disks.ts';
+import { runCommand } from '../crdt/graph/real-disks.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { importClient, unpackRelease } from './unpack-release.ts';

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
 import { startShop } from '../../examples/on-call/practice/shop.ts';
-import { readDisk } from '../access/read-disk.ts';
-import { type MockWindow, openMockWindow, untilText } from '../assistants/mock-window.ts';
-import { pitfall, projectOf } from '../assistants/two-machines.ts';
+import type { ServiceMachine } from '../harness/service-machine.ts';
 import { type Person, startTeam, type Team, teamFacts } from '../harness/team.ts';
-import type { ServiceMachine } from '../service/service-machine.ts';
+import { readDisk } from '../node/access/read-disk.ts';
+import { type MockWindow, openMockWindow, untilText } from '../server/assistants/mock-window.ts';
+import { pitfall, projectOf } from '../server/assistants/two-machines.ts';
 import { isGate } from '../tiers.ts';
 
 const { handbook, payroll } = teamFacts;

@@ -12,9 +12,9 @@ import {
   requestTask,
   startAgents,
 } from '../../client.ts';
-import { writeGuideFiles } from '../agents/guide.ts';
+import { writeGuideFiles } from '../client/agents/guide.ts';
+import { ampmesh, useIntegrationMesh } from '../harness/integration-mesh.ts';
 import { until } from '../harness/nodes.ts';
-import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { isGate, isLong } from '../tiers.ts';
 import { copySource, openSharedVenv } from './venv.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { offerForAsks, serveWork } from '../../client.ts';
-import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../harness/integration-mesh.ts';
 import { installWheel } from './venv.ts';
 
 const { mesh, launch, envFor, serve, carryJobs } = useIntegrationMesh();

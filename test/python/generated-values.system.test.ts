@@ -1,6 +1,6 @@
 /** Runs `generated_values.py`, which needs numpy and pandas. */
 import { beforeAll, expect, test } from 'vitest';
-import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { ampmesh, fromRoot, useIntegrationMesh } from '../harness/integration-mesh.ts';
 import { installWheel } from './venv.ts';
 
 const { mesh, launch } = useIntegrationMesh();

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
-import { makeFolder } from '../sources/local-share.ts';
+import { makeFolder } from '../apps/sources/local-share.ts';
+import { ampmesh, fromRoot } from '../harness/integration-mesh.ts';
 import { installWheel } from './venv.ts';
 
 const frameworks = [

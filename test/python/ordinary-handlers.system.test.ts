@@ -6,10 +6,10 @@ import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defineAgent, defineSkill, type Self } from '../../client.ts';
+import { startOn } from '../client/llm/trio.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
-import { useScene } from '../sharing/scene.ts';
-import { startOn } from '../thinking/trio.ts';
+import { useScene } from '../node/model-sharing/scene.ts';
 import { openSharedVenv } from './venv.ts';
 
 const scene = useScene();

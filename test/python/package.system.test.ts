@@ -2,8 +2,8 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client.ts';
+import { fromRoot, isLong, untilAble, useIntegrationMesh } from '../harness/integration-mesh.ts';
 import { until } from '../harness/nodes.ts';
-import { fromRoot, isLong, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { openSharedVenv } from './venv.ts';
 
 const { python } = await openSharedVenv();

@@ -6,16 +6,16 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readProjectVersion } from '../../node/package-info.ts';
-import { expectSurveyAndBatch } from '../package/survey-and-batch.ts';
-import { ownPortFlags } from '../service/service-machine.ts';
-import { isLong } from '../tiers.ts';
 import {
   listAbsentLines,
   openShell,
   readTutorial,
   root,
   timesAndScores,
-} from '../timeline/tutorial-shell.ts';
+} from '../cli/timeline/tutorial-shell.ts';
+import { ownPortFlags } from '../harness/service-machine.ts';
+import { expectSurveyAndBatch } from '../package/survey-and-batch.ts';
+import { isLong } from '../tiers.ts';
 
 const timeout = 1_200_000;
 const version = readProjectVersion();

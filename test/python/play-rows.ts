@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ampmesh } from '../integrations/integration-mesh.ts';
+import { ampmesh } from '../harness/integration-mesh.ts';
 import { openSharedVenv } from './venv.ts';
 
 interface PlayedRow {

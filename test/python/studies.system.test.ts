@@ -10,7 +10,7 @@ import { type PeersScenario, runPeers } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
-import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
+import { ampmesh, fromRoot } from '../harness/integration-mesh.ts';
 import { openSharedVenv } from './venv.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-python-studies-'));

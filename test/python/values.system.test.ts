@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client.ts';
-import { fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { fromRoot, untilAble, useIntegrationMesh } from '../harness/integration-mesh.ts';
 import { readFirstSeed } from '../tiers.ts';
 import { openSharedVenv } from './venv.ts';
 

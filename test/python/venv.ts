@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { fromRoot } from '../integrations/integration-mesh.ts';
+import { fromRoot } from '../harness/integration-mesh.ts';
 
 export async function createVenv(folder: string, interpreter = 'python3') {
   const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: folder });

@@ -2,12 +2,12 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { ampmesh, fromRoot } from '../integrations/integration-mesh.ts';
-import { makeFolder } from '../sources/local-share.ts';
+import { makeFolder } from '../apps/sources/local-share.ts';
+import { ampmesh, fromRoot } from '../harness/integration-mesh.ts';
 import { isGate } from '../tiers.ts';
 import { openSharedVenv } from './venv.ts';
 
-/** One case for each way in which work moves or lends its place. `test/places/` runs the whole file. */
+/** One case for each way in which work moves or lends its place. `test/client/load-balancing/` runs the whole file. */
 const placesInGate = [
   'test_ids_and_terms_are_those_of_typescript',
   'test_added_replicas_take_waiting_calls',

@@ -2,8 +2,8 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { startChatTeam } from '../integrations/chat-team.ts';
-import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../harness/integration-mesh.ts';
+import { startChatTeam } from '../server/integrations/chat-team.ts';
 import { isGate } from '../tiers.ts';
 import { installWheel } from './venv.ts';
 

@@ -13,8 +13,8 @@ import {
   type ContractTransport,
   describeTransportContract,
   type TransportWorld,
-} from '../contracts/transport-contract.ts';
-import { untilVirtual } from '../contracts/world.ts';
+} from '../protocol/ports/transport-contract.ts';
+import { untilVirtual } from '../protocol/ports/world.ts';
 
 const nodeName = (index: number) => `did:key:z6MkNode${String(index).padStart(5, '0')}` as NodeId;
 

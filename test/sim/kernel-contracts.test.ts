@@ -4,8 +4,8 @@ import { SimKernel } from '../../sim/clock/kernel.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { KademliaWorld } from '../../sim/kademlia/kademlia-directory.ts';
 import { createLinkModel } from '../../sim/network/link-model.ts';
-import { describeDirectoryContract, validateContractRecord } from '../contracts/directory-contract.ts';
-import { untilVirtual } from '../contracts/world.ts';
+import { describeDirectoryContract, validateContractRecord } from '../protocol/ports/directory-contract.ts';
+import { untilVirtual } from '../protocol/ports/world.ts';
 
 describeDirectoryContract('modelled Kademlia', async (count) => {
   const kernel = new SimKernel();

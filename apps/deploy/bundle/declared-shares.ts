@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
-import type { DeclaredShare } from '../../host/release/exit.ts';
+import type { DeclaredShare } from '../../masking/exit.ts';
 
 /** A larger YAML file is data. */
 const agentFileBytesMax = 4 * 2 ** 20;

@@ -1,7 +1,7 @@
 /** A bundle cannot hold a link, so it gets a copy of the link's target. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { nameInside } from '../../host/release/exclusions.ts';
+import { nameInside } from '../../masking/exclusions.ts';
 import { isSafePath } from './archive.ts';
 import { checkLimits, type Listing } from './list-files.ts';
 import { findOmission, leaveOut, refuseProject } from './omitted.ts';

@@ -4,9 +4,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
 import { type IgnoreFile, isIgnored, readOuterIgnores } from '../../documents/host/list-folder.ts';
-import { nameInside } from '../../host/release/exclusions.ts';
-import { listEnclosing } from '../../host/release/exit.ts';
-import { compilePatterns, readNamedPaths } from '../../host/release/withheld.ts';
+import { nameInside } from '../../masking/exclusions.ts';
+import { listEnclosing } from '../../masking/exit.ts';
+import { compilePatterns, readNamedPaths } from '../../masking/withheld.ts';
 
 export interface IgnoreRules {
   readonly deployFiles: readonly (IgnoreFile & { isNamed(path: string): boolean })[];

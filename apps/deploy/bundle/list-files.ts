@@ -1,7 +1,7 @@
 /** Lists the files of a project that may belong in its bundle, and names all others. It reads only ignore files. */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { openExit } from '../../host/release/exit.ts';
+import { openExit } from '../../masking/exit.ts';
 import { bundleLimits } from './archive.ts';
 import { findIgnorer, type IgnoreRules, isKeptByGit, isNamed, readIgnoreRules } from './ignore-rules.ts';
 import { lockFiles } from './locks/managers.ts';

@@ -1,6 +1,6 @@
 /** What a bundle leaves out, and how the user is told. */
 import { AmpError } from '../../../protocol/errors.ts';
-import type { Withholding } from '../../host/release/withheld.ts';
+import type { Withholding } from '../../masking/withheld.ts';
 
 export interface Omission {
   readonly rule: Withholding['rule'] | 'ignored' | 'generated' | 'env-file' | 'workspace';

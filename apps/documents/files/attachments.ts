@@ -5,7 +5,7 @@ import { basename, dirname, extname, join, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
-import type { Withheld } from '../../host/release/withheld.ts';
+import type { Withheld } from '../../masking/withheld.ts';
 import { listFolder } from '../host/list-folder.ts';
 import { releaseDocuments } from './release-documents.ts';
 

@@ -2,8 +2,8 @@
 import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { type Release, type ReleaseInit, releaseFiles } from '../../host/release/release-files.ts';
-import type { Withholding } from '../../host/release/withheld.ts';
+import { type Release, type ReleaseInit, releaseFiles } from '../../masking/release-files.ts';
+import type { Withholding } from '../../masking/withheld.ts';
 import { fileBytesMax } from '../client/attachment-reader.ts';
 
 const packedName = /\.(?:pdf|doc[xm]|xls[xmb]|ppt[xm]|od[tsp]|epub)$/i;

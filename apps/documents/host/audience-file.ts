@@ -9,7 +9,7 @@ import {
   audienceListSchema,
   readAudienceFile,
   ruleSchema,
-} from '../../host/release/stored-rule.ts';
+} from '../../masking/stored-rule.ts';
 import { describeRule } from '../client/index.ts';
 
 export { audienceListSchema, readAudienceFile };

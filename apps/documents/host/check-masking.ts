@@ -1,6 +1,6 @@
 /** Finds the files of a stored index that other rules have masked, so that only those are read again. */
-import { credentialMask, type MaskInit, maskerVersion } from '../../host/release/credentials.ts';
-import { findInFile, findInGrid, findSecretCells } from '../../host/release/mask-file.ts';
+import { credentialMask, type MaskInit, maskerVersion } from '../../masking/credentials.ts';
+import { findInFile, findInGrid, findSecretCells } from '../../masking/mask-file.ts';
 import type { PassageIndex } from './passage-index.ts';
 
 /** The index's digest reveals what an earlier release has added after a downgrade. */

@@ -1,5 +1,5 @@
 /** Tells an owner what a share has masked, and how to share it after all. */
-import { credentialMask } from '../../host/release/credentials.ts';
+import { credentialMask } from '../../masking/credentials.ts';
 import { listSome } from './extract/extracted.ts';
 
 const namedFilesMax = 3;

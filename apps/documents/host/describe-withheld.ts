@@ -1,5 +1,5 @@
 /** Tells an owner what a share leaves out, and how to share it after all. */
-import type { Withheld } from '../../host/release/withheld.ts';
+import type { Withheld } from '../../masking/withheld.ts';
 
 const nameIt = " --exclude '!PATH' shares it.";
 const advice: Partial<Record<Withheld['rule'], string>> = {

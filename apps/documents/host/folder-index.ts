@@ -7,7 +7,7 @@ import { reasonOf } from '../../../client/internal.ts';
 import { quantizeDense } from '../../../discovery/internal.ts';
 import { importEarlierIndex, isStillValid } from '../../../migrations/documents-index.ts';
 import { folderOfAgents } from '../../host/agent-home.ts';
-import { readNamedPaths } from '../../host/release/withheld.ts';
+import { readNamedPaths } from '../../masking/withheld.ts';
 import {
   type Extracted,
   type ScoredExcerpt,

@@ -2,10 +2,10 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { unlessDiskFull, writePrivateFile } from '../../../node/internal.ts';
-import { saveSample } from '../../host/release/file-sample.ts';
+import { saveSample } from '../../masking/file-sample.ts';
 import type { Listing } from './list-folder.ts';
 
-export { hasCommonName, hasSameFiles, markFileOf } from '../../host/release/file-sample.ts';
+export { hasCommonName, hasSameFiles, markFileOf } from '../../masking/file-sample.ts';
 
 /**
  * Returns why the folder is not available, if so. A mount point without its drive is an empty folder too, but another

@@ -4,10 +4,10 @@ import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpat
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
-import { listEnclosing, openExit, type SendingShare, toRealPath } from '../../host/release/exit.ts';
-import { isNodeFolder } from '../../host/release/own-files.ts';
-import { hasLogName, toCurrentLog } from '../../host/release/rotations.ts';
-import type { Withheld } from '../../host/release/withheld.ts';
+import { listEnclosing, openExit, type SendingShare, toRealPath } from '../../masking/exit.ts';
+import { isNodeFolder } from '../../masking/own-files.ts';
+import { hasLogName, toCurrentLog } from '../../masking/rotations.ts';
+import type { Withheld } from '../../masking/withheld.ts';
 import type { UnreadFile } from '../client/index.ts';
 
 export interface ListedFile {

@@ -1,8 +1,8 @@
 /** Finds this machine's private folders, so that a new or moved share gets the right audience. */
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
-import { listEnclosing, toRealPath } from '../../host/release/exit.ts';
-import { findHolders, markFileOf } from '../../host/release/file-sample.ts';
-import { listPaths, listPlaces, type RegisteredShare, readRegistry } from '../../host/release/registry.ts';
+import { listEnclosing, toRealPath } from '../../masking/exit.ts';
+import { findHolders, markFileOf } from '../../masking/file-sample.ts';
+import { listPaths, listPlaces, type RegisteredShare, readRegistry } from '../../masking/registry.ts';
 import { type Listing, listFolder } from './list-folder.ts';
 
 const listPrivateShares = () => readRegistry().filter(({ rule }) => rule.audience !== undefined);

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { startModelServer } from '../../../test/models/model-server.ts';
+import { startModelServer } from '../../../test/harness/model-server.ts';
 import { checkModel } from './check-model.ts';
 
 async function check(name: string, toolFields: readonly string[]) {

@@ -11,7 +11,7 @@ import {
   type ModelServer,
   startModelServer,
   verboseLength,
-} from '../../../test/models/model-server.ts';
+} from '../../../test/harness/model-server.ts';
 import { findTrouble, openModel } from './open-model.ts';
 
 let server: ModelServer;

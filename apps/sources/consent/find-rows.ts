@@ -1,6 +1,6 @@
 /** Recognises exported rows in a text. No mask applies to them, and their columns may have any name or none. */
 import { hash } from 'node:crypto';
-import { normalizeField } from '../../host/release/masker/fields.ts';
+import { normalizeField } from '../../masking/masker/fields.ts';
 
 /** The normalised column names of a table that has a mask. */
 export interface Header {

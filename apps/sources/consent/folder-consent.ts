@@ -1,7 +1,7 @@
 /** Applies a share's consent to the files of its folder, as they are at this moment. */
-import type { MaskInit } from '../../host/release/credentials.ts';
-import { normalizeField } from '../../host/release/masker/fields.ts';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
+import { normalizeField } from '../../masking/masker/fields.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import { readStamp } from '../kinds/read-file.ts';
 import type { Choices, Consent, ConsentFile, SeenTable } from './consent-file.ts';
 import type { Header } from './find-rows.ts';

@@ -1,7 +1,7 @@
 /** An upgrade never widens a share: a format that a release has learnt to read waits for the owner's consent. */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { backupName, withoutRotation } from '../../host/release/rotations.ts';
+import { backupName, withoutRotation } from '../../masking/rotations.ts';
 
 /** Each is the minor version of a release. The formats of `first` need only their inclusions. */
 export const formatLevels = { first: 7, wholeHistory: 8, current: 9 } as const;

@@ -1,7 +1,7 @@
 /** Compares the tables of a share with those that its owner saw. A mask is a name, so it protects only what keeps its name. */
 import { isDeepStrictEqual } from 'node:util';
 import { tableName } from '../../documents/client/file-schemas.ts';
-import { isUnmasked, type MaskInit, normalizeField } from '../../host/release/masker/fields.ts';
+import { isUnmasked, type MaskInit, normalizeField } from '../../masking/masker/fields.ts';
 import type { Choices, Consent, SeenTable } from './consent-file.ts';
 import { formatLevels } from './formats.ts';
 

@@ -1,5 +1,5 @@
 /** What an owner's consent would release, and how much of it the masks cover. */
-import type { MaskInit } from '../../host/release/credentials.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
 import type { Choices } from './consent-file.ts';
 import {
   type ColumnName,

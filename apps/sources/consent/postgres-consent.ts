@@ -1,5 +1,5 @@
 /** Applies a share's consent to the tables of a PostgreSQL database. */
-import type { MaskInit } from '../../host/release/credentials.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
 import { type Relation, selectCatalogue } from '../kinds/postgres/read-catalogue.ts';
 import { readLineage, toSqlName } from '../kinds/postgres/read-lineage.ts';
 import { openSession, type Server } from '../kinds/postgres/session.ts';

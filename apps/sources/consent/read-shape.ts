@@ -3,8 +3,8 @@
 import { lstatSync } from 'node:fs';
 import { decodeText } from '../../../protocol/text/index.ts';
 import { tableName } from '../../documents/client/index.ts';
-import { tableOfFile } from '../../host/release/mask-file.ts';
-import { hasLogName } from '../../host/release/rotations.ts';
+import { tableOfFile } from '../../masking/mask-file.ts';
+import { hasLogName } from '../../masking/rotations.ts';
 import { openText } from '../kinds/log/open-text.ts';
 import { readWhole } from '../kinds/read-file.ts';
 import { readSchema } from '../kinds/sqlite/read-schema.ts';

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { OperationRequest, SourceRequest } from '../../../protocol/sources/index.ts';
 import { matchesFilter } from '../../documents/client/index.ts';
-import { normalizeField } from '../../host/release/masker/fields.ts';
+import { normalizeField } from '../../masking/masker/fields.ts';
 import type { Listing } from '../serve/open-exit.ts';
 import { toWaitingGaps } from './describe-waiting.ts';
 import type { Review } from './folder-consent.ts';

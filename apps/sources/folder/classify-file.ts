@@ -4,7 +4,7 @@ import { basename, extname } from 'node:path';
 import { fileBytesMax } from '../../documents/client/attachment-reader.ts';
 import { isPlainText } from '../../documents/host/extract/is-plain-text.ts';
 import { isTranscript } from '../../documents/host/extract/read-transcript.ts';
-import { hasLogName, packedName, withoutRotation } from '../../host/release/rotations.ts';
+import { hasLogName, packedName, withoutRotation } from '../../masking/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { type OpenText, openText } from '../kinds/log/open-text.ts';
 import { chooseLogFormat, timedShareMin } from '../kinds/log/read-log.ts';

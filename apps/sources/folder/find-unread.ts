@@ -6,7 +6,7 @@ import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Gap } from '../../../protocol/sources/index.ts';
 import { matchesFilter, type UnreadFile } from '../../documents/client/index.ts';
 import { type ListedFile, type Listing, unlistedReasons } from '../../documents/host/list-folder.ts';
-import { hasLogName, packedName, toCurrentLog } from '../../host/release/rotations.ts';
+import { hasLogName, packedName, toCurrentLog } from '../../masking/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import { openText } from '../kinds/log/open-text.ts';
 import type { ClassifiedFile } from './classify-file.ts';

@@ -7,7 +7,7 @@ import { tableName } from '../../documents/client/index.ts';
 import type { Converters } from '../../documents/host/extract/extracted.ts';
 import { isPlainText } from '../../documents/host/extract/is-plain-text.ts';
 import { type ListedFile, listFolder, type ShareRules } from '../../documents/host/list-folder.ts';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { parquetName } from '../kinds/table/index.ts';
 import type { Listing } from '../serve/open-exit.ts';

@@ -19,8 +19,8 @@ import {
 } from '../../documents/client/index.ts';
 import { watchMasked } from '../../documents/host/describe-masked.ts';
 import type { ListedFile, Listing } from '../../documents/host/list-folder.ts';
-import { maskCredentials } from '../../host/release/credentials.ts';
-import { hasLogName } from '../../host/release/rotations.ts';
+import { maskCredentials } from '../../masking/credentials.ts';
+import { hasLogName } from '../../masking/rotations.ts';
 import { toWaitingGaps } from '../consent/describe-waiting.ts';
 import { type FolderConsentInit, listWaitingNames, openFolderConsent } from '../consent/folder-consent.ts';
 import type { ReadableFile } from '../consent/formats.ts';

@@ -1,6 +1,6 @@
 /** Gives the passages of code their exact lines. The index drops blank lines, and may cut inside a line. */
 import type { Excerpt } from '../../documents/client/index.ts';
-import type { MaskInit } from '../../host/release/credentials.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
 import type { Input } from '../kinds/index.ts';
 import { withLines } from '../scan/open-lines.ts';
 

@@ -11,9 +11,9 @@ import {
   originalBytesMax,
 } from '../../documents/client/index.ts';
 import type { FolderIndex } from '../../documents/host/folder-index.ts';
-import type { MaskInit } from '../../host/release/credentials.ts';
-import { checkContent } from '../../host/release/release-files.ts';
-import { readNamedPaths } from '../../host/release/withheld.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
+import { checkContent } from '../../masking/release-files.ts';
+import { readNamedPaths } from '../../masking/withheld.ts';
 import { openText } from '../kinds/log/open-text.ts';
 import { queryFile } from '../sql/query-file.ts';
 import type { FolderRecords } from './folder-records.ts';

@@ -1,4 +1,4 @@
-/** One row for each kind of source. `source.ts` has their interface, and `test/sources/contract.system.test.ts` their tests. */
+/** One row for each kind of source. `source.ts` has their interface, and `test/apps/sources/contract.system.test.ts` their tests. */
 
 import type { SourceKind } from '../source.ts';
 import { entriesKind, outputKind, outputTableKind } from './command/index.ts';

@@ -10,8 +10,8 @@ import {
   type TableDescription,
   toCoverage,
 } from '../../../protocol/sources/index.ts';
-import { maskFile } from '../../host/release/mask-file.ts';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { maskFile } from '../../masking/mask-file.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readTimes, sampleLines } from '../kinds/log/read-log.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import type { Gap } from '../../../protocol/sources/index.ts';
-import { packedName } from '../../host/release/rotations.ts';
+import { packedName } from '../../masking/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
 import { findOrigin } from './log-origins.ts';

@@ -9,7 +9,7 @@ import {
   type SourceRecord,
   toCoverage,
 } from '../../../protocol/sources/index.ts';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { clip } from './clip.ts';
 import { openCursor, type Position, sealCursor } from './follow-cursor.ts';

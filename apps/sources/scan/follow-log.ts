@@ -1,8 +1,8 @@
 /** Reads what was written to a share's logs since a follower's positions, through any rotation. */
 
 import type { Gap, SourceRecord } from '../../../protocol/sources/index.ts';
-import type { MaskInit } from '../../host/release/credentials.ts';
-import { packedName, withoutRotation } from '../../host/release/rotations.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
+import { packedName, withoutRotation } from '../../masking/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
 import { noteLookalikes, noteUncompared } from './find-copies.ts';

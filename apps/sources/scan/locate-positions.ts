@@ -1,7 +1,7 @@
 /** Finds a follower's positions again in the files of a share. Content decides, because rotation can give a file any name. */
 import { lstatSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import type { Input } from '../kinds/index.ts';
 import { readTimes } from '../kinds/log/read-log.ts';
 import { findCopies } from './find-copies.ts';

@@ -1,6 +1,6 @@
 /** What a file's name and place say about the log that it comes from. */
 import { basename, dirname, join } from 'node:path/posix';
-import { packedName, toCurrentLog, withoutRotation } from '../../host/release/rotations.ts';
+import { packedName, toCurrentLog, withoutRotation } from '../../masking/rotations.ts';
 
 /** What a rotation, a backup or an editor appends. */
 const addedEnding = /(?:\.\d+|[-_.]\d{4}-?\d\d-?\d\d[-_\dT]*|\.(?:bak|backup|old|orig|save)|~)$/i;

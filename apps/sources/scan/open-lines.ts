@@ -1,6 +1,6 @@
 /** The decoded and masked lines of any input, in blocks. Queries, following and citations all read lines through this. */
-import { type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
-import { maskFile } from '../../host/release/mask-file.ts';
+import { type MaskInit, maskCredentials } from '../../masking/credentials.ts';
+import { maskFile } from '../../masking/mask-file.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { cutBetweenMessages, isContainerLog } from '../kinds/log/container-lines.ts';
 import { decodeLines, type OpenText } from '../kinds/log/open-text.ts';

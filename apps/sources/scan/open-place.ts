@@ -5,7 +5,7 @@ import {
   type SourceRecord,
   toCoverage,
 } from '../../../protocol/sources/index.ts';
-import { maskCredentials } from '../../host/release/credentials.ts';
+import { maskCredentials } from '../../masking/credentials.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { countLines } from '../kinds/log/read-log.ts';
 import { clip } from './clip.ts';

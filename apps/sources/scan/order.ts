@@ -1,6 +1,6 @@
 /** What an operation gets in the thread or process that runs it. */
 import type { Gap } from '../../../protocol/sources/index.ts';
-import type { MaskInit } from '../../host/release/credentials.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 
 export interface Order<Request> extends MaskInit {

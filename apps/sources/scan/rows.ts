@@ -7,8 +7,8 @@ import {
   type SourceRecord,
   type TimeWindow,
 } from '../../../protocol/sources/index.ts';
-import { credentialMask, type MaskInit } from '../../host/release/credentials.ts';
-import { tableOfFile } from '../../host/release/mask-file.ts';
+import { credentialMask, type MaskInit } from '../../masking/credentials.ts';
+import { tableOfFile } from '../../masking/mask-file.ts';
 import { chooseTimeFormat, type TimeFormat, type TimeSettings } from '../kinds/log/timestamps.ts';
 import type { Entry } from './scan.ts';
 

@@ -8,8 +8,8 @@ import {
   type SourceRequest,
   type TimeWindow,
 } from '../../../protocol/sources/index.ts';
-import { maskRows } from '../../host/release/mask-rows.ts';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { maskRows } from '../../masking/mask-rows.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { readLog } from '../kinds/log/read-log.ts';
 import type { Table } from '../source.ts';

@@ -1,7 +1,7 @@
 /** What passes between the readers of record files and the collectors that answer a request. */
 
 import type { Severity, SourceRecord, TimeWindow } from '../../../protocol/sources/index.ts';
-import type { MaskInit } from '../../host/release/credentials.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
 
 /** One log record, row or commit. Its credentials are not masked yet. */
 export interface Entry

@@ -8,7 +8,7 @@ import {
   sourceReplySchema,
   sourceRequestSchema,
 } from '../../../protocol/sources/index.ts';
-import { maskCredentials } from '../../host/release/credentials.ts';
+import { maskCredentials } from '../../masking/credentials.ts';
 import type { Input } from '../kinds/index.ts';
 import { openScanner } from '../scan/open-scanner.ts';
 import { openExit } from './open-exit.ts';

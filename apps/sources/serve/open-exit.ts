@@ -17,8 +17,8 @@ import {
 } from '../../../protocol/sources/index.ts';
 import { matchesFilter, type RecordScope } from '../../documents/client/index.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
-import type { MaskInit } from '../../host/release/credentials.ts';
-import { toMaskInit } from '../../host/release/masker/fields.ts';
+import type { MaskInit } from '../../masking/credentials.ts';
+import { toMaskInit } from '../../masking/masker/fields.ts';
 import type { Input } from '../kinds/index.ts';
 import { openCursor } from '../scan/follow-cursor.ts';
 import { openScanner, type Scanner } from '../scan/open-scanner.ts';

@@ -12,7 +12,7 @@ import {
   quoteText,
   type Rows,
 } from '../../../protocol/sources/index.ts';
-import { credentialMask } from '../../host/release/credentials.ts';
+import { credentialMask } from '../../masking/credentials.ts';
 import { type Exit, openExit, type Share } from './open-exit.ts';
 
 export interface TablePreview {

@@ -11,7 +11,7 @@ import {
   type SourceRequest,
   toCoverage,
 } from '../../../protocol/sources/index.ts';
-import { credentialMask, type MaskInit, maskCredentials } from '../../host/release/credentials.ts';
+import { credentialMask, type MaskInit, maskCredentials } from '../../masking/credentials.ts';
 import { clip } from '../scan/clip.ts';
 import { createWordMatcher } from '../scan/collectors/collect-match.ts';
 import { unmaskFor } from '../scan/rows.ts';

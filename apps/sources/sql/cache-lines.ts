@@ -6,7 +6,7 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { type Gap, hasBound } from '../../../protocol/sources/index.ts';
-import { packedName } from '../../host/release/rotations.ts';
+import { packedName } from '../../masking/rotations.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { decodeLines } from '../kinds/log/open-text.ts';
 import { readStamp } from '../kinds/read-file.ts';

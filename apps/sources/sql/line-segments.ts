@@ -3,7 +3,7 @@
 import { closeSync, openSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteText, type TimeWindow } from '../../../protocol/sources/index.ts';
-import { credentialMask } from '../../host/release/credentials.ts';
+import { credentialMask } from '../../masking/credentials.ts';
 import { type Input, kindOf } from '../kinds/index.ts';
 import { bitOf, fields, requestColumns } from '../kinds/log/requests/fields.ts';
 import { fieldsDirective } from '../kinds/log/requests/named-fields.ts';

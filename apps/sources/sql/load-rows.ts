@@ -10,8 +10,8 @@ import {
   quoteName,
   type TimeWindow,
 } from '../../../protocol/sources/index.ts';
-import { credentialMask } from '../../host/release/credentials.ts';
-import { maskRows } from '../../host/release/mask-rows.ts';
+import { credentialMask } from '../../masking/credentials.ts';
+import { maskRows } from '../../masking/mask-rows.ts';
 import { toWaitingGaps } from '../consent/describe-waiting.ts';
 import type { NamedTable } from '../scan/list-tables.ts';
 import { describeUntimed } from '../scan/rows.ts';

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { joinWindows, quoteText } from '../../../protocol/sources/index.ts';
-import { withoutRotation } from '../../host/release/rotations.ts';
+import { withoutRotation } from '../../masking/rotations.ts';
 import { listNames } from '../client/describe-coverage.ts';
 import type { Input } from '../kinds/index.ts';
 import { findRange } from '../kinds/log/find-range.ts';

@@ -2,7 +2,7 @@
  * The grants that an upgrade has kept, although a new mesh would not have them. `ampmesh doctor` lists them, and
  * `ampmesh access tighten` narrows them. To add a kind, write a function that finds them, and add it to `finders`.
  */
-import type { OperatorFlags } from '../../operator-calls.ts';
+import type { OperatorFlags } from '../../connect/operator-calls.ts';
 import { findOpenMesh } from './open-mesh.ts';
 import { findOpenStates } from './open-states.ts';
 import { findPartGrants } from './part-grants.ts';

@@ -3,9 +3,9 @@ import { dirname } from 'node:path';
 import { listLocalNodes } from '../../../node/local/local-nodes.ts';
 import type { MeshChanged, MeshMembers } from '../../../node/operator/index.ts';
 import { isInheritedOpen } from '../../../server/open-mesh.ts';
-import { findNodes } from '../../find-nodes.ts';
-import { callAsOperator, type OperatorFlags, showMachine } from '../../operator-calls.ts';
-import { note } from '../../screen.ts';
+import { findNodes } from '../../connect/find-nodes.ts';
+import { callAsOperator, type OperatorFlags, showMachine } from '../../connect/operator-calls.ts';
+import { note } from '../../terminal/screen.ts';
 import type { WideGrant } from './wide-grant.ts';
 
 /** Only an operator node can close a mesh, so only that one lists it. */

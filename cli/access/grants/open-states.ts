@@ -3,8 +3,8 @@ import { QueueLink } from '../../../client/queue/index.ts';
 import type { MeshMembers } from '../../../node/operator/index.ts';
 import { isStateQueue, stateQueuePrefix } from '../../../protocol/queue/requests.ts';
 import type { QueueStats } from '../../../protocol/queue/task-record.ts';
+import { callAsOperator, type OperatorFlags } from '../../connect/operator-calls.ts';
 import { asPerson } from '../../jobs/as-person.ts';
-import { callAsOperator, type OperatorFlags } from '../../operator-calls.ts';
 import type { WideGrant } from './wide-grant.ts';
 
 const timeoutMs = 5_000;

@@ -16,8 +16,8 @@ import {
   readServiceState,
   setPartFields,
 } from '../../../server/service/service-file.ts';
-import { findNodes } from '../../find-nodes.ts';
-import type { OperatorFlags } from '../../operator-calls.ts';
+import { findNodes } from '../../connect/find-nodes.ts';
+import type { OperatorFlags } from '../../connect/operator-calls.ts';
 import type { WideGrant } from './wide-grant.ts';
 
 export async function findPartGrants(flags: OperatorFlags): Promise<readonly WideGrant[]> {

@@ -1,9 +1,9 @@
 /** Prints the timeline of the agents' node while `ampmesh agent dev` runs. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type NodeAccess, relocateNode } from '../../../node/local/local-nodes.ts';
-import { followEvents } from '../../follow-events.ts';
-import { note } from '../../screen.ts';
-import { createTimeline } from '../../timeline.ts';
+import { followEvents } from '../../inspect/follow-events.ts';
+import { createTimeline } from '../../inspect/timeline.ts';
+import { note } from '../../terminal/screen.ts';
 
 const reconnectMs = 2_000;
 

@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path';
 import type { Language } from '../../../apps/launch/host/host-protocol.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { command, print } from '../../screen.ts';
+import { command, print } from '../../terminal/screen.ts';
 import { writeAssistantNotes } from './assistant-notes.ts';
 import { buildWheel, listPythonPins, readClientTarball } from './client-packages.ts';
 

@@ -12,9 +12,9 @@ import { listLocalNodes, type NodeAccess } from '../../../node/local/local-nodes
 import { AmpError } from '../../../protocol/errors.ts';
 import { parseEnvironment, parseGraphChoice } from '../../../protocol/identity/environment.ts';
 import { readProjectStateKey } from '../../../server/service/part-secrets.ts';
-import { exitCodes } from '../../exit.ts';
-import { findNodes, type NodeChoice } from '../../find-nodes.ts';
-import { block, note, print } from '../../screen.ts';
+import { findNodes, type NodeChoice } from '../../connect/find-nodes.ts';
+import { exitCodes } from '../../terminal/exit.ts';
+import { block, note, print } from '../../terminal/screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
 import { type ActivityFlags, isActivityShown } from './choose-activity.ts';
 import { describeEnvironment, findTwin, ownEnvironment } from './choose-environment.ts';

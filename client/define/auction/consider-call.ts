@@ -10,8 +10,8 @@ import type { TeamContent } from '../../connection/index.ts';
 import type { WorkAnswer } from '../../patterns/index.ts';
 import { whileWanted } from '../../thinking/index.ts';
 import { modestCost, type WorkCall } from '../../work/index.ts';
-import { fromContent } from '../call-by-mail.ts';
-import type { SkillRunner } from '../run-skill.ts';
+import { fromContent } from '../calling/call-by-mail.ts';
+import type { SkillRunner } from '../serving/run-skill.ts';
 import type { Self } from '../types.ts';
 import type { MakeBids } from './make-bids.ts';
 

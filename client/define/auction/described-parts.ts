@@ -2,8 +2,8 @@
 import { idempotentTag } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { findAgents } from '../../connection/index.ts';
-import { type Caller, requireOpenSkill } from '../call-skills.ts';
-import type { SkillReplica } from '../directory.ts';
+import { type Caller, requireOpenSkill } from '../calling/call-skills.ts';
+import type { SkillReplica } from '../calling/directory.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { SkillInit } from '../types.ts';
 

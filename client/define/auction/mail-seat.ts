@@ -14,8 +14,8 @@ import type { Draft } from '../../../protocol/messages.ts';
 import { readWork, writeInvite, writeReview } from '../../../protocol/work/index.ts';
 import { failureOf } from '../../calls/index.ts';
 import { type Delivered, makeId, waitFor } from '../../connection/index.ts';
-import { fromContent, toContent } from '../call-by-mail.ts';
-import type { SkillReplica } from '../directory.ts';
+import { fromContent, toContent } from '../calling/call-by-mail.ts';
+import type { SkillReplica } from '../calling/directory.ts';
 import { type Auction, headOf } from './auction.ts';
 import type { OpenPart } from './open-part.ts';
 

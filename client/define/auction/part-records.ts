@@ -2,12 +2,12 @@
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { nothingSpent, type Spent } from '../../../protocol/models/thinking.ts';
 import { makeId } from '../../connection/index.ts';
-import type { RefusedResult } from '../coalition-types.ts';
-import type { RunningStep } from '../handler-scope.ts';
+import type { RunningStep } from '../handlers/handler-scope.ts';
 import { InnerRecords } from '../journal/inner-records.ts';
 import { deriveId } from '../keyed/texts.ts';
 import type { OpenAccount } from '../llm/open-account.ts';
-import type { Author } from '../receipts.ts';
+import type { Author } from '../ratings/receipts.ts';
+import type { RefusedResult } from './coalition-types.ts';
 import type { OpenPart } from './open-part.ts';
 
 export interface PartOutput {

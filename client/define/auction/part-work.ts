@@ -4,7 +4,7 @@ import type { TextConsent } from '../../calls/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import { expectSpace, type JoinedSpace, type Work } from '../../patterns/index.ts';
 import { formInside } from '../lower/index.ts';
-import type { SkillRunner } from '../run-skill.ts';
+import type { SkillRunner } from '../serving/run-skill.ts';
 
 interface PartTerms {
   readonly coalition: string;

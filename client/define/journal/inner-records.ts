@@ -1,6 +1,6 @@
 /** What a step stores while it is under way, so that a later attempt continues it. `inner_records.py` does the same. */
 import { startOfInnerIds } from '../../../protocol/calls/index.ts';
-import type { RunningStep } from '../handler-scope.ts';
+import type { RunningStep } from '../handlers/handler-scope.ts';
 import { deriveId, toText } from '../keyed/texts.ts';
 
 type Name = readonly (string | number)[];

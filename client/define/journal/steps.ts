@@ -3,11 +3,11 @@
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { parseFrame } from '../../calls/index.ts';
 import { hasAmbientScope } from '../../scope/index.ts';
-import { runInScope, type Scope } from '../handler-scope.ts';
+import { fail } from '../agent/options.ts';
+import { pullItems, StreamLeft } from '../calling/pull-items.ts';
+import { runInScope, type Scope } from '../handlers/handler-scope.ts';
 import { toText } from '../keyed/texts.ts';
-import { fail } from '../options.ts';
-import { pullItems, StreamLeft } from '../pull-items.ts';
-import { describeHead, relayResponse } from '../relay-response.ts';
+import { describeHead, relayResponse } from '../llm/relay-response.ts';
 import type { StepInit, StepWork } from '../types.ts';
 import type { Journal } from './journal.ts';
 import type { Step, StepRequest } from './journal-types.ts';

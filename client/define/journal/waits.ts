@@ -5,10 +5,10 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
 import { type Agent, readSteadyTime, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
-import type { Scope } from '../handler-scope.ts';
+import { fail } from '../agent/options.ts';
+import type { Scope } from '../handlers/handler-scope.ts';
+import { waitIn } from '../handlers/wait-in.ts';
 import { deriveId } from '../keyed/texts.ts';
-import { fail } from '../options.ts';
-import { waitIn } from '../wait-in.ts';
 import type { Journal } from './journal.ts';
 import type { Step } from './journal-types.ts';
 

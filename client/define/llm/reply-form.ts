@@ -1,7 +1,7 @@
 /** Asks an LLM for one of some choices or for a value of a schema, and checks its reply. */
 import { toReplyType } from '../../../protocol/models/reply-type.ts';
-import { fail } from '../options.ts';
-import { parse, type Schema, toJsonSchema } from '../schema.ts';
+import { fail } from '../agent/options.ts';
+import { parse, type Schema, toJsonSchema } from '../skills/schema.ts';
 import type { LlmChoice } from './llm-types.ts';
 
 export interface ReplyForm {

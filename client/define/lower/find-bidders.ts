@@ -2,7 +2,7 @@
 import type { Did } from '../../../protocol/brand.ts';
 import { type Agent, discoverAll } from '../../connection/index.ts';
 import { fitMin } from '../../work/index.ts';
-import type { SkillReplica } from '../directory.ts';
+import type { SkillReplica } from '../calling/directory.ts';
 
 export interface FoundBidders {
   readonly workers: readonly SkillReplica[];

@@ -5,14 +5,14 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type Agent, makeId, within } from '../../connection/index.ts';
 import { askUp } from '../../request/index.ts';
 import { signalIn } from '../../scope/index.ts';
-import { type HandlerRequest, readScope, type Scope } from '../handler-scope.ts';
+import { checkOptions, milliseconds } from '../agent/options.ts';
+import { type HandlerRequest, readScope, type Scope } from '../handlers/handler-scope.ts';
+import { waitIn } from '../handlers/wait-in.ts';
 import type { Journal } from '../journal/journal.ts';
 import { askDurably } from '../journal/waits.ts';
 import { deriveId } from '../keyed/texts.ts';
 import { llmShape } from '../llm/open-llm.ts';
-import { checkOptions, milliseconds } from '../options.ts';
-import { parse, toJsonSchema } from '../schema.ts';
-import { waitIn } from '../wait-in.ts';
+import { parse, toJsonSchema } from '../skills/schema.ts';
 import { type RequestReader, readRequest } from './read-request.ts';
 import type { AskUserInit, RequestOptions } from './types.ts';
 

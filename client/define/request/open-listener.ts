@@ -14,8 +14,8 @@ import {
   type UserQuestion,
 } from '../../request/index.ts';
 import { deadlineIn } from '../../scope/index.ts';
-import { runInScope, type Scope } from '../handler-scope.ts';
-import { aFunction, fail } from '../options.ts';
+import { aFunction, fail } from '../agent/options.ts';
+import { runInScope, type Scope } from '../handlers/handler-scope.ts';
 import type { RequestOptions } from './types.ts';
 
 export const requestShape = {

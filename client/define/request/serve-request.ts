@@ -4,7 +4,7 @@ import { CallRefusal } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import type { Work } from '../../patterns/index.ts';
 import { findPassFault, keyOfUser, RunReporter } from '../../request/index.ts';
-import type { HandlerRequest } from '../handler-scope.ts';
+import type { HandlerRequest } from '../handlers/handler-scope.ts';
 import type { Journal } from '../journal/journal.ts';
 
 /** Returns the verified user. @throws CallRefusal */

@@ -1,6 +1,6 @@
 /** The options with which a caller names its end user and listens to nested work. */
 import type { RunEvent, UserQuestion } from '../../request/index.ts';
-import type { Schema } from '../schema.ts';
+import type { Schema } from '../skills/schema.ts';
 
 export interface RequestOptions {
   /** An opaque id of the end user, for all nested calls and parts. Skills with `usersFrom` read it. */

@@ -4,7 +4,7 @@
  */
 import type { TextConsent } from '../../calls/index.ts';
 import { hasAmbientScope } from '../../scope/index.ts';
-import { readScope, type Scope } from '../handler-scope.ts';
+import { readScope, type Scope } from '../handlers/handler-scope.ts';
 
 export function readConsent(scope: Scope | undefined): TextConsent | undefined {
   if (scope?.consent === undefined) return undefined;

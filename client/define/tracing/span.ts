@@ -7,7 +7,7 @@ import { parseJson } from '../../../protocol/models/apis/index.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { CallRefusal, type TextConsent } from '../../calls/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
-import { showOutput } from '../show-output.ts';
+import { showOutput } from '../skills/show-output.ts';
 import {
   type Attributes,
   findActiveSpan,

@@ -1,6 +1,6 @@
 /** The span of a wait for other work, such as a call or a vote. */
 import type { TextConsent } from '../../calls/index.ts';
-import type { Scope } from '../handler-scope.ts';
+import type { Scope } from '../handlers/handler-scope.ts';
 import { hasSdk } from './sdk.ts';
 import { findParent, Span } from './span.ts';
 

@@ -1,9 +1,9 @@
 /** How many lines of public data the masker changes, and its CPU time against parsing the same log. */
 import { readFileSync } from 'node:fs';
 import { listFolder } from '../../../apps/documents/host/list-folder.ts';
-import { maskCredentials } from '../../../apps/host/release/credentials.ts';
-import { maskFile } from '../../../apps/host/release/mask-file.ts';
-import { note } from '../../../cli/screen.ts';
+import { maskCredentials } from '../../../apps/masking/credentials.ts';
+import { maskFile } from '../../../apps/masking/mask-file.ts';
+import { note } from '../../../cli/terminal/screen.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { atMost, type BenchReport, describeMachine } from '../report.ts';
 

@@ -2,8 +2,8 @@
 
 import { availableParallelism } from 'node:os';
 import { type Command, Option } from 'commander';
-import { exitCodes } from '../../../cli/exit.ts';
-import { block, json, print } from '../../../cli/screen.ts';
+import { exitCodes } from '../../../cli/terminal/exit.ts';
+import { block, json, print } from '../../../cli/terminal/screen.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 
 /** Adds the command that reproduces published results and compares them with their sources. */

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createModelCaller } from '../../../cli/sim/call-model.ts';
 import { openScenario } from '../../../sim/scenario/built-in.ts';
 import { runExperiment } from '../../../sim/scenario/experiment.ts';
-import { type ModelServer, startModelServer } from '../../../test/models/model-server.ts';
+import { type ModelServer, startModelServer } from '../../../test/harness/model-server.ts';
 import { isLong } from '../../../test/tiers.ts';
 
 const personas = isLong ? 50 : 5;

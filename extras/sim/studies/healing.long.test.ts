@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ServiceMachine } from '../../../test/service/service-machine.ts';
+import { ServiceMachine } from '../../../test/harness/service-machine.ts';
 
 test('the copied study repairs a fault although a specialist lies', async () => {
   const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-healing-')));

@@ -1,6 +1,6 @@
 /** "Book travel to NYC" on real nodes: team formation, choice of coordinator, and volunteering for unassigned work. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createTimeline } from '../../../cli/timeline.ts';
+import { createTimeline } from '../../../cli/inspect/timeline.ts';
 import { connectSpace, type Expert, type JobResult, runExpert, type Space } from '../../../client.ts';
 import { readView } from '../../../node/local/node-client.ts';
 import type { MeshEvent } from '../../../node/runtime/core/events.ts';

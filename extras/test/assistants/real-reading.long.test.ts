@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { isolate } from '../../../test/assistants/real/isolate.ts';
-import { installAgents } from '../../../test/board/real-agents.ts';
+import { installAgents } from '../../../test/apps/board/real-agents.ts';
 import { bin } from '../../../test/harness/command.ts';
+import { isolate } from '../../../test/server/assistants/real/isolate.ts';
 
 test('sandboxed Codex reads the sources without an approval, and Claude Code with one for each tool', async () => {
   const path = installAgents(['@anthropic-ai/claude-code@2.1.358', '@openai/codex@0.177.4']);

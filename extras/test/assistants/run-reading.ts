@@ -5,10 +5,10 @@ import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { products } from '../../../test/assistants/real/products.ts';
-import { startSteppedModel } from '../../../test/assistants/real/stepped-model.ts';
-import { projectOf } from '../../../test/assistants/two-machines.ts';
-import { ownPortFlags, ServiceMachine } from '../../../test/service/service-machine.ts';
+import { ownPortFlags, ServiceMachine } from '../../../test/harness/service-machine.ts';
+import { products } from '../../../test/server/assistants/real/products.ts';
+import { startSteppedModel } from '../../../test/server/assistants/real/stepped-model.ts';
+import { projectOf } from '../../../test/server/assistants/two-machines.ts';
 import { startLog, writeInventory, writeNotes, writeRepository } from '../../demo/incident-files.ts';
 
 assert.deepEqual(

@@ -1,6 +1,6 @@
 /** Answers without an LLM keep their facts beside sources that only look alike. */
 import { expect, test } from 'vitest';
-import { startSourceMesh } from '../../../test/sources/source-mesh.ts';
+import { startSourceMesh } from '../../../test/apps/sources/source-mesh.ts';
 import { readQuestions } from './precision/questions.ts';
 import { scoreAnswer } from './precision/score-answer.ts';
 import { writeWorld } from './precision/write-world.ts';

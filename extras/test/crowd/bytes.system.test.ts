@@ -1,7 +1,7 @@
 /** What each mechanism sends to the agents, in virtual time. The steps themselves fail if they leave anybody out. */
 import { expect, test } from 'vitest';
 import { sleep } from '../../../client/connection/index.ts';
-import { withCountedMesh } from '../../../test/crowds/count-bytes.ts';
+import { withCountedMesh } from '../../../test/node/broadcasts/count-bytes.ts';
 import { createCrowd } from './steps.ts';
 
 function countPerAgent(count: number) {

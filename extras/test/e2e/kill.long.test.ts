@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runAsk } from '../../../cli/run-ask.ts';
+import { runAsk } from '../../../cli/ask/run-ask.ts';
 import { type DemoMesh, startDemoMesh } from '../../demo/demo-mesh.ts';
 
 const sales = fileURLToPath(new URL('../../../examples/data/sales.csv', import.meta.url));

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { composeAnswer } from '../../../client.ts';
-import { isLongRun, openWorkshop } from '../../../test/models/workshop.ts';
+import { isLongRun, openWorkshop } from '../../../test/apps/llm/workshop.ts';
 import { teams } from '../../agents/catalog.ts';
 import { decodeContribution } from '../../agents/wire.ts';
 import type { GivenFile } from '../../agents/work/index.ts';

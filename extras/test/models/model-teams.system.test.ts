@@ -3,7 +3,7 @@
  * at once. The long tier gives the models their full times (`npm run test:long -- models`).
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { type Manner, verboseLength } from '../../../test/models/model-server.ts';
+import { type Manner, verboseLength } from '../../../test/harness/model-server.ts';
 import { isLong } from '../../../test/tiers.ts';
 import { type AskEnd, type ModelTeams, startModelTeams } from './model-teams.ts';
 

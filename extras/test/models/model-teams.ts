@@ -11,7 +11,7 @@ import {
   type ModelCall,
   type ModelServerInit,
   startModelServer,
-} from '../../../test/models/model-server.ts';
+} from '../../../test/harness/model-server.ts';
 import { startMesh } from '../agents/mesh.ts';
 
 export interface ModelTeamsInit extends ModelServerInit {

@@ -65,7 +65,7 @@ describe('API latency increased tenfold', () => {
     expectReAward(report);
   });
 
-  // `test/consensus/undecided.test.ts` covers this outcome in the quick tier.
+  // `test/protocol/consensus/undecided.test.ts` covers this outcome in the quick tier.
   test.runIf(isLong)(
     'with a voter killed during the ballot it ends in a signed `undecided`, and a person decides',
     async () => {

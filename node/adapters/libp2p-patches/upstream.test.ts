@@ -7,7 +7,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys';
 import { TopicValidatorResult } from '@libp2p/gossipsub';
 import type { Connection, Stream } from '@libp2p/interface';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { untilReal as until } from '../../../test/contracts/world.ts';
+import { untilReal as until } from '../../../test/protocol/ports/world.ts';
 import {
   connectStockNodes,
   makePeerId,

@@ -1,4 +1,4 @@
-"""Holds a vote again if an instance is lost. It is the counterpart of client/define/lost-voters.ts."""
+"""Holds a vote again if an instance is lost. It is the counterpart of client/define/votes/lost-voters.ts."""
 
 import asyncio
 from collections import Counter

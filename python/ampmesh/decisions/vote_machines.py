@@ -1,4 +1,4 @@
-"""Spreads voters over machines, and says what a vote tolerates. See client/define/vote-machines.ts."""
+"""Spreads voters over machines, and says what a vote tolerates. See client/define/votes/vote-machines.ts."""
 
 from collections import Counter
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""The space of one round of a vote, for voters that need an invitation. See client/define/vote-space.ts."""
+"""The space of one round of a vote, for voters that need an invitation. See client/define/votes/vote-space.ts."""
 
 import asyncio
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Gives a call with a `budget` or `on_usage` an account of its own, as client/define/bill-call.ts does."""
+"""Gives a call with a `budget` or `on_usage` an account of its own, as client/define/calling/bill-call.ts does."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping

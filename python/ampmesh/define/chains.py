@@ -1,4 +1,4 @@
-"""Passes a handler's chain on to the events that it causes, as client/define/chains.ts does."""
+"""Passes a handler's chain on to the events that it causes, as client/define/events/chains.ts does."""
 
 import itertools
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Runs the handlers that are no skills in their scopes, as client/define/run-handler.ts does."""
+"""Runs the handlers that are no skills in their scopes, as client/define/handlers/run-handler.ts does."""
 
 import asyncio
 import math

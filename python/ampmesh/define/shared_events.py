@@ -1,6 +1,6 @@
 """Runs each event on one replica of an agent with `run_once`, while the others keep it until it is confirmed.
 
-client/define/shared-events.ts explains the rules and the limits.
+client/define/events/shared-events.ts explains the rules and the limits.
 """
 
 import asyncio

@@ -1,6 +1,6 @@
 """Shares the subjects of `on_belief` among the replicas of an agent with `run_once`, also while they fail and return.
 
-`client/define/subject-turns.ts` does the same, and gives the reasons.
+`client/define/graph/subject-turns.ts` does the same, and gives the reasons.
 """
 
 import math

@@ -48,7 +48,7 @@ def suggest(given: str, known: Iterable[str]) -> str:
 
 
 def activity(agent: str, line: str, *, is_detail: bool = False, caller: str | None = None) -> None:
-    """A line for `ampmesh agent dev`. client/define/activity.ts explains the facts by which it chooses lines."""
+    """A line for `ampmesh agent dev`. client/define/agent/activity.ts explains the facts by which it chooses lines."""
     facts: Message = {"isDetail": is_detail} if caller is None else {"caller": caller}
     log.debug("%s", line, extra={"agent": agent, "facts": facts})
 

@@ -1,6 +1,6 @@
 /** Unasked lines about notes. A hint has only the note's id, so that a peer's text arrives as a tool result. */
 import { stripVTControlCharacters } from 'node:util';
-import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import { maskCredentials } from '../../../apps/masking/credentials.ts';
 import type { CommandResult } from '../adapters/adapter.ts';
 import { sharesLessons } from '../consent.ts';
 import { markTold, type Session } from '../sessions.ts';

@@ -1,7 +1,7 @@
 /** Keeps masked copies of an assistant's own memory files for one project in the shared folder of notes. */
 import { existsSync, globSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import { maskCredentials } from '../../../apps/masking/credentials.ts';
 import { writePrivateFile } from '../../../node/local/private-file.ts';
 import type { Adapter } from '../adapters/adapter.ts';
 import type { Consent } from '../consent.ts';

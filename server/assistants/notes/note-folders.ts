@@ -7,7 +7,7 @@ import { describePassages } from '../../../apps/documents/host/extract/split-pas
 import { PassageIndex } from '../../../apps/documents/host/passage-index.ts';
 import { searchPassages } from '../../../apps/documents/host/search/search-passages.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
-import { readAudienceFile } from '../../../apps/host/release/stored-rule.ts';
+import { readAudienceFile } from '../../../apps/masking/stored-rule.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
 import type { Label } from '../../../protocol/privacy/index.ts';
 

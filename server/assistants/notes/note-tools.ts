@@ -1,7 +1,7 @@
 /** The MCP tools for team memory. They need the assistant's disk, so only `ampmesh mcp` on stdio offers them. */
 import * as z from 'zod';
 import { goodScore } from '../../../apps/documents/client/passage.ts';
-import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import { maskCredentials } from '../../../apps/masking/credentials.ts';
 import { openMemory } from '../../../client/graph/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText } from '../../../protocol/models/fence.ts';

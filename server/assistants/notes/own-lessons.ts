@@ -1,7 +1,7 @@
 /** The lessons that one assistant has written: where each may go, and its withdrawal when it no longer holds. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { readLabel } from '../../../apps/documents/client/index.ts';
-import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import { maskCredentials } from '../../../apps/masking/credentials.ts';
 import type { AgentStore } from '../../../client/connection/index.ts';
 import { writePrivateFile } from '../../../node/local/private-file.ts';
 import { AmpError } from '../../../protocol/errors.ts';

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
-import { maskCredentials } from '../../../apps/host/release/credentials.ts';
+import { maskCredentials } from '../../../apps/masking/credentials.ts';
 import { readAgentKey } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { trimOldest } from '../sessions.ts';

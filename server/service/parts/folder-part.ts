@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
-import { toMaskInit } from '../../../apps/host/release/masker/fields.ts';
+import { toMaskInit } from '../../../apps/masking/masker/fields.ts';
 import { inclusions } from '../../../apps/sources/folder/inclusions.ts';
 import {
   compileLogFormat,

@@ -1,7 +1,7 @@
 /** Chosen tables and views of a PostgreSQL database as a source. */
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
-import { toMaskInit } from '../../../apps/host/release/masker/fields.ts';
+import { toMaskInit } from '../../../apps/masking/masker/fields.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';

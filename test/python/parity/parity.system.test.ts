@@ -67,7 +67,7 @@ test('each method of a thin agent has a row', () => {
     'emit',
     'endThought',
     'partial',
-    // The tests `durable` and `resume` in test/thin/ cover these.
+    // The tests `durable` and `resume` in test/client/thin/ cover these.
     ...Object.keys(methods).filter((name) => name === 'race' || name.startsWith('queue.')),
     ...rows.flatMap(({ uses }) => uses),
     ...Object.values(withoutRow).flat(),

@@ -2,8 +2,13 @@
 import { defineAgent, type ProgramContext, startAgents } from 'ampmesh/client';
 import { sleep } from '../../../client/connection/index.ts';
 import { limits } from '../../../protocol/limits.ts';
-import { joinInProgram } from '../../thin/in-program.ts';
-import { type Frame, type HandlerContext, NodeError, type ThinHandlers } from '../../thin/thin-client.ts';
+import { joinInProgram } from '../../client/thin/in-program.ts';
+import {
+  type Frame,
+  type HandlerContext,
+  NodeError,
+  type ThinHandlers,
+} from '../../client/thin/thin-client.ts';
 import { lead as leadInTypeScript } from './player.ts';
 import type { Row } from './rows.ts';
 

@@ -1,7 +1,7 @@
 /** Finds the npm, pnpm or uv workspace of a project, and the part of it that the project needs. */
 import { posix } from 'node:path';
-import { nameInside } from '../../../host/release/exclusions.ts';
-import { listEnclosing } from '../../../host/release/exit.ts';
+import { nameInside } from '../../../masking/exclusions.ts';
+import { listEnclosing } from '../../../masking/exit.ts';
 import { type Ecosystem, ecosystems, findLock, hasDependencies } from './managers.ts';
 import {
   folderOf,

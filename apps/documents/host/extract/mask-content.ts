@@ -4,8 +4,8 @@ import {
   findCredentials,
   type MaskInit,
   maskEach,
-} from '../../../host/release/credentials.ts';
-import { findInGrid, findSecretCells } from '../../../host/release/mask-file.ts';
+} from '../../../masking/credentials.ts';
+import { findInGrid, findSecretCells } from '../../../masking/mask-file.ts';
 import type { Block, Content, TextBlock } from './extracted.ts';
 
 const listParts = (block: Block) => ('rows' in block ? [...block.header, ...block.rows] : [block]);

@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { basename, extname } from 'node:path';
 import iconv from 'iconv-lite';
 import { decodeText } from '../../../../protocol/text/index.ts';
-import { checkName } from '../../../host/release/withheld.ts';
+import { checkName } from '../../../masking/withheld.ts';
 import type { Excerpt, Extracted, UnreadFile } from '../../client/index.ts';
 import { sheetLibrary } from '../../files/spreadsheet.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';

@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
-import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
+import { credentialMask, type MaskInit } from '../../../masking/credentials.ts';
 import { type QueryRequest, tableName } from '../../client/file-schemas.ts';
 import { applyEncoding } from '../../files/table/decode.ts';
 import { createConverter } from './convert-column.ts';

@@ -1,6 +1,6 @@
 /** SQL can reshape a value, and a table's notes quote cells. So a table is masked before its layout is read. */
-import { findCredentials, type MaskInit, maskEach } from '../../../host/release/credentials.ts';
-import { maskFile, maskSheet } from '../../../host/release/mask-file.ts';
+import { findCredentials, type MaskInit, maskEach } from '../../../masking/credentials.ts';
+import { maskFile, maskSheet } from '../../../masking/mask-file.ts';
 import { decodeText } from '../../files/table/decode.ts';
 import { chooseTable, type OpenTable, openTable, readSheets } from './open-table.ts';
 

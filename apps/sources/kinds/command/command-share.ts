@@ -12,8 +12,8 @@ import {
   showTime,
 } from '../../../../protocol/sources/index.ts';
 import { matchesFilter, type RecordScope } from '../../../documents/client/index.ts';
-import type { MaskInit } from '../../../host/release/credentials.ts';
-import { maskFile } from '../../../host/release/mask-file.ts';
+import type { MaskInit } from '../../../masking/credentials.ts';
+import { maskFile } from '../../../masking/mask-file.ts';
 import { compareSnapshots } from '../../scan/collectors/compare-snapshots.ts';
 import type { Scanner } from '../../scan/open-scanner.ts';
 import type { Found } from '../../scan/scan-inputs.ts';

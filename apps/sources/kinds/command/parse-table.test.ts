@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { maskRows } from '../../../host/release/mask-rows.ts';
+import { maskRows } from '../../../masking/mask-rows.ts';
 import { parseTable } from './parse-table.ts';
 import { tableSettingsSchema } from './table-settings.ts';
 

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { laterHistory, selectFirstFormat } from '../../../../migrations/share-consent.ts';
 import { type Gap, hasWhole } from '../../../../protocol/sources/index.ts';
-import { openExit, type SendingShare } from '../../../host/release/exit.ts';
+import { openExit, type SendingShare } from '../../../masking/exit.ts';
 import { toWaitingGaps } from '../../consent/describe-waiting.ts';
 import type { FolderConsentInit } from '../../consent/folder-consent.ts';
 import { formatLevels } from '../../consent/formats.ts';

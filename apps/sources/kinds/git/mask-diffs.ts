@@ -1,8 +1,8 @@
 /** A diff lacks the context by which a key or a column is recognised. So its lines come from the masked versions. */
 
-import { credentialMask, type MaskInit } from '../../../host/release/credentials.ts';
-import { maskFile, tableOfFile } from '../../../host/release/mask-file.ts';
-import { normalizeField } from '../../../host/release/masker/fields.ts';
+import { credentialMask, type MaskInit } from '../../../masking/credentials.ts';
+import { maskFile, tableOfFile } from '../../../masking/mask-file.ts';
+import { normalizeField } from '../../../masking/masker/fields.ts';
 import { isRow, proseName } from '../../consent/find-rows.ts';
 import { readBlobs } from './read-blobs.ts';
 import type { ChangedLine, Diff } from './read-diffs.ts';

@@ -4,7 +4,7 @@ import { showTime } from '../../../../protocol/sources/index.ts';
 import { fileBytesMax } from '../../../documents/client/attachment-reader.ts';
 import { isPlainText } from '../../../documents/host/extract/is-plain-text.ts';
 import { isTranscript } from '../../../documents/host/extract/read-transcript.ts';
-import { maskFile } from '../../../host/release/mask-file.ts';
+import { maskFile } from '../../../masking/mask-file.ts';
 import type { Scan } from '../../scan/scan.ts';
 import { readWhole } from '../read-file.ts';
 import { placeOf } from './commit-entries.ts';

@@ -1,7 +1,7 @@
 /** A log file, which is read in place. */
 
 import { failureMark, hasPart } from '../../../../protocol/sources/index.ts';
-import { withoutRotation } from '../../../host/release/rotations.ts';
+import { withoutRotation } from '../../../masking/rotations.ts';
 import type { Entry, Scan } from '../../scan/scan.ts';
 import type { FileInput, SourceKind } from '../../source.ts';
 import { openText } from './open-text.ts';

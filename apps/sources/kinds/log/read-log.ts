@@ -1,8 +1,8 @@
 /** Reads a log in place, without an index. A stack trace stays with the line that it follows. */
 import { hasBound, joinWindows, type TimeWindow } from '../../../../protocol/sources/index.ts';
-import { credentialMask } from '../../../host/release/credentials.ts';
-import { createNeedleFinder } from '../../../host/release/masker/find-needles.ts';
-import { findPrivateKeys } from '../../../host/release/masker/private-keys.ts';
+import { credentialMask } from '../../../masking/credentials.ts';
+import { createNeedleFinder } from '../../../masking/masker/find-needles.ts';
+import { findPrivateKeys } from '../../../masking/masker/private-keys.ts';
 import type { Scan } from '../../scan/scan.ts';
 import { yieldTurn } from '../../scan/turns.ts';
 import type { SourceInput } from '../../source.ts';

@@ -1,7 +1,7 @@
 /** Fetches the columns and the rows that a query needs, as one snapshot. */
 import { hash } from 'node:crypto';
 import { hasBound, quoteName } from '../../../../protocol/sources/index.ts';
-import { createCellJudge, findSettingColumns } from '../../../host/release/masker/secret-cells.ts';
+import { createCellJudge, findSettingColumns } from '../../../masking/masker/secret-cells.ts';
 import { chooseTimeColumns, describeUntimed } from '../../scan/rows.ts';
 import type { OpenTable, TableHints } from '../../source.ts';
 import { describeConversions, describeUuidSpellings, isUtc, selectCell, toType } from './column-types.ts';

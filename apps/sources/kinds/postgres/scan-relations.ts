@@ -1,6 +1,6 @@
 /** Lets the server find the rows for a lookup, a match or a comparison. A large table is read only through its indexes. */
 import { hasBound, quoteName } from '../../../../protocol/sources/index.ts';
-import { maskRows } from '../../../host/release/mask-rows.ts';
+import { maskRows } from '../../../masking/mask-rows.ts';
 import {
   chooseTimeColumns,
   describeRow,

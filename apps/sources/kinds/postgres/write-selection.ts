@@ -1,6 +1,6 @@
 /** Lets the server filter, order and limit. Its statement has only the catalogue's names, and bound values. */
 import { quoteName } from '../../../../protocol/sources/index.ts';
-import { createCellJudge, type TableNames } from '../../../host/release/masker/secret-cells.ts';
+import { createCellJudge, type TableNames } from '../../../masking/masker/secret-cells.ts';
 import type { Comparison, RowSelection } from '../row-selection.ts';
 import { uuidForm } from './column-types.ts';
 import type { RelationColumn } from './read-catalogue.ts';

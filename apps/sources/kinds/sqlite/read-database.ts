@@ -1,6 +1,6 @@
 /** Turns the rows of a SQLite file into entries. */
 import { hasBound } from '../../../../protocol/sources/index.ts';
-import { maskRows } from '../../../host/release/mask-rows.ts';
+import { maskRows } from '../../../masking/mask-rows.ts';
 import {
   describeRow,
   findTimeColumns,

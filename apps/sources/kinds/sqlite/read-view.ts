@@ -4,8 +4,8 @@
  */
 import { DatabaseSync } from 'node:sqlite';
 import { quoteName } from '../../../../protocol/sources/index.ts';
-import type { MaskInit } from '../../../host/release/credentials.ts';
-import { maskRows } from '../../../host/release/mask-rows.ts';
+import type { MaskInit } from '../../../masking/credentials.ts';
+import { maskRows } from '../../../masking/mask-rows.ts';
 import type { TableGap } from '../../source.ts';
 import { listIndexed, readSqlite, type SqliteCell, type SqliteTable } from './read-sqlite.ts';
 import { createDatabaseVisitor } from './visit-database.ts';

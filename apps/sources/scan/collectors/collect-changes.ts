@@ -1,7 +1,7 @@
 /** Collects what is different in a window from the time before it. */
 
 import type { SourceRecord, TimeWindow } from '../../../../protocol/sources/index.ts';
-import { withoutRotation } from '../../../host/release/rotations.ts';
+import { withoutRotation } from '../../../masking/rotations.ts';
 import { type Collector, toRecord } from '../scan.ts';
 import { TemplateComparison } from './compare-templates.ts';
 import { ValueComparison } from './compare-values.ts';

@@ -3,7 +3,7 @@
 import { isInWindow, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { weightOf } from '../../../../protocol/text/common-words.ts';
 import { stem } from '../../../../protocol/text/stem.ts';
-import { blankCredentials, type MaskInit } from '../../../host/release/credentials.ts';
+import { blankCredentials, type MaskInit } from '../../../masking/credentials.ts';
 import { unmaskFor } from '../rows.ts';
 import { type Collector, type Entry, extendSpan, type Span, toMatchedText, toRecord } from '../scan.ts';
 

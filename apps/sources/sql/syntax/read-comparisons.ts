@@ -1,7 +1,7 @@
 /** Reads a condition as comparisons of one column with constants, if every database must agree on their meaning. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Column, hasMask } from '../../../../protocol/sources/index.ts';
-import { maskCredentials } from '../../../host/release/credentials.ts';
+import { maskCredentials } from '../../../masking/credentials.ts';
 import type { Comparison } from '../../kinds/row-selection.ts';
 import { printExpression, readRow } from './parser.ts';
 import { resolveOffsets } from './resolve-offsets.ts';

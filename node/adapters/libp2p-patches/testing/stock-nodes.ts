@@ -10,7 +10,7 @@ import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
 import { createLibp2p } from 'libp2p';
 import { onTestFinished } from 'vitest';
-import { untilReal as until } from '../../../../test/contracts/world.ts';
+import { untilReal as until } from '../../../../test/protocol/ports/world.ts';
 import { createBoundedDatastore } from '../../bounded-datastore.ts';
 import type { GossipStreams } from '../gossip-streams.ts';
 

@@ -1,4 +1,4 @@
-"""A skill's contract for a caller that has only its name. `client/define/skill-contracts.ts` does the same."""
+"""A skill's contract for a caller that has only its name. `client/define/skills/skill-contracts.ts` does the same."""
 
 import re
 import time

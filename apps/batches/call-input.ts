@@ -1,0 +1,89 @@
+/** Makes the call for one input of a batch. */
+import type { Agent } from '../../client/connection/index.ts';
+import {
+  type Account,
+  encodeValue,
+  type SkillContract,
+  startSpan,
+  type UntypedCaller,
+} from '../../client/internal.ts';
+import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { toLimitedId, writeAccount } from '../../protocol/models/thinking.ts';
+import type { BatchOrder, StoredInput } from './stored-batch.ts';
+
+/** What the calls of one batch share. */
+export interface BatchCaller {
+  readonly id: string;
+  readonly owner: Did;
+  readonly order: BatchOrder;
+  readonly agent: Agent;
+  readonly caller: UntypedCaller;
+  readonly skill: SkillContract;
+  readonly signal: AbortSignal;
+}
+
+interface InputCall extends StoredInput {
+  readonly number: number;
+  /** An earlier call has ended without success. */
+  readonly isRetry: boolean;
+  readonly account: Account;
+  /** Called when a stored call begins a long wait. */
+  readonly onWaiting: () => void;
+}
+
+/** As for the steps of a workflow. */
+const timeoutMsDefault = 600_000;
+
+/** `output` is JSON text. The account is open to a stored call at once, because that may still run for a lost runner. */
+export function callInput(
+  batch: BatchCaller,
+  { number, input, key, isRetry, account, onWaiting }: InputCall,
+) {
+  const { id, owner, order, agent, caller, skill, signal } = batch;
+  // The run's key keeps apart the batches that have had the same name.
+  const name = `${id}/${agent.did.slice(-6)}/${number}`;
+  const keyed = skill.state && { key: key ?? name, idempotencyKey: name, onWaiting };
+  const call = keyed && caller.idOf(skill, keyed.key, name);
+
+  const accountId = call === undefined ? account.id : toLimitedId(call);
+  if (call !== undefined) account.openAs(accountId);
+  const traceparent = startSpan(undefined).trace;
+  const tracestate = writeAccount({ ...account.address, id: accountId });
+
+  async function run(): Promise<string> {
+    if (call !== undefined && isRetry) await retryStoredCall(batch, call);
+
+    const items: unknown[] = [];
+    const init = {
+      signal,
+      traceparent,
+      tracestate,
+      onRestart: () => items.splice(0),
+      ...keyed,
+      ...(order.timeoutMs !== undefined && { timeoutMs: order.timeoutMs }),
+    };
+    const output = await caller.call(skill, input, init, {
+      timeoutMsDefault,
+      // The run's agent has the token of the node that runs it, which must not stand in for the owner.
+      isAnonymous: true,
+      inBatch: { id, owner },
+      keepsAccount: account.address.isLimited === true,
+      onItem: skill.stream ? (item: unknown) => items.push(item) : undefined,
+    });
+    const { value } = await encodeValue('The output', skill.stream ? items : output);
+    return JSON.stringify(value ?? null);
+  }
+
+  return { call, traceId: traceparent.split('-')[1], output: run() };
+}
+
+/** The stored call would only repeat its failure. A retry keeps its finished steps. */
+async function retryStoredCall({ agent, caller, skill }: BatchCaller, call: string): Promise<void> {
+  try {
+    await agent.queue(caller.queueOf(skill)).retry(call);
+  } catch (error) {
+    // It was never stored, still runs, or has succeeded.
+    if (!(error instanceof AmpError && ['AMP-2002', 'AMP-2004'].includes(error.code))) throw error;
+  }
+}

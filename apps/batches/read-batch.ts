@@ -1,0 +1,123 @@
+/** Reads a stored batch: its state, its inputs with their results, and how it differs from another. */
+import type { Agent } from '../../client/connection/index.ts';
+import type { QueueLink } from '../../client/internal.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
+import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
+import { BatchTally } from './batch-tally.ts';
+import {
+  applyRound,
+  type BatchOrder,
+  type BatchPause,
+  type BatchProgress,
+  type InputRecord,
+  type InputState,
+  openInputs,
+  type ReadRecord,
+  readRecords,
+  readWish,
+  type StoredInput,
+  stepOf,
+} from './stored-batch.ts';
+
+export interface BatchShown
+  extends Omit<BatchOrder, 'format' | 'budget' | 'mandates'>,
+    Omit<BatchProgress, 'round' | 'pause'> {
+  /** The limits in force, after any retry. */
+  readonly budget: Spending;
+  /** `untilAt` is absent if only the owner can end the pause. */
+  readonly pause?: (BatchPause & { readonly untilAt?: number | undefined }) | undefined;
+  /** The estimated time until its last input ends. */
+  readonly leftMs?: number | undefined;
+  /** The time of its latest retry. */
+  readonly retriedAt?: number | undefined;
+}
+
+export interface BatchInput extends StoredInput, Omit<InputRecord, 'serial' | 'round'> {
+  /** Counts from 1. */
+  readonly number: number;
+  readonly output?: unknown;
+}
+
+export interface ListInputsInit {
+  /** Begins with the input after this number. */
+  readonly after?: number | undefined;
+  /** Lists only the inputs in these states. */
+  readonly states?: readonly InputState[] | undefined;
+}
+
+/** A pause holds only until the owner has answered it, or a runner has the batch again. */
+export function readPause({ state, dueAt, notes = [], progress }: TaskRecord): BatchShown['pause'] {
+  const { pause, round } = (progress ?? {}) as Partial<BatchProgress>;
+  const wish = readWish(notes, {});
+  if (pause === undefined || wish.round !== round || wish.isCancelled) return undefined;
+  if (state === 'working') return pause.cause === 'worker' ? pause : undefined;
+  return state === 'waiting'
+    ? { ...pause, untilAt: pause.cause === 'budget' ? undefined : dueAt }
+    : undefined;
+}
+
+export async function showBatch(link: QueueLink, task: TaskShown): Promise<BatchShown> {
+  const { format: _format, mandates: _mandates, ...order } = await link.unpack<BatchOrder>(task.input);
+  const wish = readWish(task.notes ?? [], order);
+  const told = task.progress as BatchProgress | undefined;
+  // A runner that was stopped from outside has left no last report, and a retry changes the counts.
+  const isCurrent = told?.round === wish.round && task.state !== 'cancelled' && task.state !== 'dead';
+  const { round: _round, ...progress } = isCurrent
+    ? told
+    : { ...told, ...(await countRecords(link, task, order.count, wish.round)) };
+
+  const { counts, perSecond } = progress;
+  const isRunning = task.state === 'working' && perSecond !== undefined && perSecond > 0;
+  return {
+    ...order,
+    ...progress,
+    budget: wish.budget,
+    pause: readPause(task),
+    retriedAt: task.notes?.find(({ about }) => about === 'retry')?.at,
+    isCancelled: task.state === 'cancelled' || (wish.isCancelled && counts.done < order.count),
+    perSecond: isRunning ? perSecond : undefined,
+    leftMs: isRunning ? Math.round((1_000 * (counts.waiting + counts.running)) / perSecond) : undefined,
+  };
+}
+
+async function countRecords(link: QueueLink, { id }: TaskRecord, count: number, round: number) {
+  const tally = new BatchTally(count);
+  for await (const { number, record } of readRecords(link, { id, isBrief: true }))
+    tally.set(number, applyRound(record, round), record.bill);
+  return { ...tally.summarize(), round };
+}
+
+/** Lists the inputs in their order. It reads only as far as the caller does. */
+export async function* listInputs(
+  agent: Agent,
+  link: QueueLink,
+  task: TaskShown,
+  { after = 0, states }: ListInputsInit = {},
+): AsyncGenerator<BatchInput> {
+  const order = await link.unpack<BatchOrder>(task.input);
+  const { round } = readWish(task.notes ?? [], order);
+  const readInput = openInputs(agent, task.input.files ?? []);
+  const hasWaiting = states?.includes('waiting') ?? true;
+  let next = after + 1;
+
+  /** An input that has not begun has no record. */
+  async function* listUntil(end: number): AsyncGenerator<BatchInput> {
+    for (; hasWaiting && next < end; next += 1)
+      yield { number: next, ...(await readInput(next)), state: 'waiting', tries: 0 };
+  }
+
+  async function toInput({ number, readOutput }: ReadRecord, record: InputRecord): Promise<BatchInput> {
+    const { serial: _serial, round: _round, state, ...facts } = record;
+    return { number, ...(await readInput(number)), state, output: await readOutput(), ...facts };
+  }
+
+  const terms = { id: task.id, after: stepOf(after), ...(states && !hasWaiting && { states: [...states] }) };
+  for await (const read of readRecords(link, terms)) {
+    yield* listUntil(read.number);
+    next = read.number + 1;
+
+    const record = applyRound(read.record, round);
+    if (states?.includes(record.state) ?? true) yield await toInput(read, record);
+  }
+  yield* listUntil(order.count + 1);
+}

@@ -1,0 +1,223 @@
+/** Checks a batch and stores it, or its schedule. */
+import * as z from 'zod';
+import type { Agent } from '../../client/connection/index.ts';
+import {
+  checkOptions,
+  encodeValue,
+  makeId,
+  openUntypedCaller,
+  QueueLink,
+  type SkillContract,
+  signMandate,
+  tagOf,
+  type UntypedCaller,
+} from '../../client/internal.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
+import type { Spending } from '../../protocol/budget/spending.ts';
+import { utf8, utf8Length } from '../../protocol/bytes.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
+import { environmentOf } from '../../protocol/identity/environment.ts';
+import { limits } from '../../protocol/limits.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { batchStage, flowsQueue, queueLimits } from '../../protocol/queue/requests.ts';
+import { openInputCheck } from './check-inputs.ts';
+import { type BatchOrder, batchFormat, batchLimits, batchOrderForm } from './stored-batch.ts';
+
+export interface StartBatchInit {
+  /** It belongs to its owner. Starting the same batch under the same name again starts nothing. @default a random one */
+  readonly name?: string | undefined;
+  /** For all LLM calls of the batch. A spent budget pauses it. */
+  readonly budget?: Spending | undefined;
+  /** The inputs that run at once. @default 16 */
+  readonly concurrency?: number | undefined;
+  /** For a skill with a state: the key of each input. @default a new key for each */
+  readonly keys?: readonly string[] | undefined;
+  /** For each input: values that appear in its result, such as a row's id. The skill does not get them. */
+  readonly kept?: readonly Readonly<Record<string, string>>[] | undefined;
+  /** For each input. @default 600,000, not counting long waits */
+  readonly timeoutMs?: number | undefined;
+  /** Starts a new batch at each of these times, unless the previous one has not ended. It needs `name`, and the permission "operate". */
+  readonly cron?: string | undefined;
+  /** @default 'UTC' */
+  readonly timezone?: string | undefined;
+  /** Names an input in an error. @default its number */
+  readonly nameInput?: ((at: number) => string) | undefined;
+}
+
+/** The bad inputs that one error names. */
+const problemsMax = 5;
+
+const { budget, concurrency, timeoutMs } = batchOrderForm.shape;
+export const batchShape = {
+  name: z
+    .string()
+    .regex(/^[\w.-]{1,40}$/, 'expected up to 40 letters, digits and ".", "_", "-"')
+    .optional(),
+  budget,
+  concurrency: concurrency.optional(),
+  keys: z.array(z.string()).optional(),
+  kept: z.array(z.record(z.string(), z.string())).optional(),
+  timeoutMs,
+  cron: z.string().optional(),
+  timezone: z.string().optional(),
+};
+
+/** As many as a worker runs by default. */
+const concurrencyDefault = 16;
+
+/** The id of a batch, or of its schedule. Two people can both have a batch "night". */
+export const idOfBatch = (name: string, owner: string) => `${name}:${owner.slice(-8)}`;
+
+function refuse(what: string, todo?: string): never {
+  throw new AmpError('AMP-1502', `${what} Nothing was started.`, {}, undefined, todo);
+}
+
+/** Returns the id of the batch or the schedule. @throws AmpError AMP-1502 for a bad input, AMP-2004 if the name has other inputs */
+export async function startBatch(
+  agent: Agent,
+  queueInit: QueueInit,
+  skill: string | SkillContract,
+  inputs: readonly unknown[],
+  { nameInput = (at) => `Input ${at + 1}`, ...init }: StartBatchInit,
+): Promise<string> {
+  checkOptions('A batch', init, batchShape);
+  checkCount(inputs.length);
+  if (init.cron !== undefined && init.name === undefined) refuse('A batch with `cron` needs a `name`.');
+
+  const caller = openUntypedCaller(agent, { hint: () => undefined });
+  const contract = typeof skill === 'string' ? await caller.find(skill) : skill;
+  const texts = await writeInputs(contract, inputs, init, nameInput);
+  const link = new QueueLink(agent, flowsQueue, queueInit);
+  const id = idOfBatch(init.name ?? makeId().slice(-8), (queueInit.owner ?? agent).did);
+  await requireRecords(link, id);
+
+  const files: FileReference[] = [];
+  for (const text of texts) files.push(await agent.blobs.put('inputs.json', 'application/json', utf8(text)));
+  const order: BatchOrder = {
+    format: batchFormat,
+    skill: contract.name,
+    environment: environmentOf(agent.name),
+    count: inputs.length,
+    concurrency: init.concurrency ?? concurrencyDefault,
+    budget: init.budget,
+    timeoutMs: init.timeoutMs,
+    mandates: await signMandates(caller, contract),
+  };
+  const task = { stage: batchStage, label: describeOrder(order), ...(await link.pack(order, files)) };
+
+  if (init.cron === undefined) await addOnce(link, id, order, task);
+  else
+    await link.call('schedule', {
+      name: id,
+      cron: init.cron,
+      timezone: init.timezone,
+      overlap: 'skip',
+      task,
+    });
+  return id;
+}
+
+export function checkCount(count: number): void {
+  if (count === 0) refuse('There are no inputs.');
+  if (count > batchLimits.inputsMax)
+    refuse(`A batch has at most ${batchLimits.inputsMax.toLocaleString('en')} inputs.`, 'Split them.');
+}
+
+async function signMandates(caller: UntypedCaller, contract: SkillContract): Promise<BatchOrder['mandates']> {
+  const { agent } = caller;
+  const skill = await signMandate(agent, tagOf(contract.name, environmentOf(agent.name)));
+  const state = contract.state && (await signMandate(agent, caller.queueOf(contract)));
+  return skill && { skill, state };
+}
+
+function describeOrder({ skill, environment, count }: BatchOrder): string {
+  const inputs = `${count.toLocaleString('en')} ${count === 1 ? 'input' : 'inputs'}`;
+  return `${inputs} for the skill ${skill}${environment && `~${environment}`}`;
+}
+
+/** Returns the texts of the files. */
+async function writeInputs(
+  skill: SkillContract,
+  inputs: readonly unknown[],
+  { keys, kept }: StartBatchInit,
+  nameInput: (at: number) => string,
+): Promise<readonly string[]> {
+  if (keys !== undefined && skill.state === undefined)
+    refuse(`The skill ${skill.name} has no state, so it takes no key.`);
+  if (keys !== undefined && keys.length !== inputs.length) refuse('`keys` must have one key for each input.');
+  if (kept !== undefined && kept.length !== inputs.length)
+    refuse('`kept` must have one item for each input.');
+
+  const findProblem = openInputCheck(skill.schemas.input);
+  const problems: string[] = [];
+  const files: string[][] = [];
+  let bytes = 0;
+
+  for (const [at, given] of inputs.entries()) {
+    const { value: input } = await encodeValue(nameInput(at), given);
+    const key = keys?.[at];
+    const problem = findProblem(input);
+    if (problem !== undefined)
+      problems.push(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
+    if (problems.length === problemsMax) break;
+    if (
+      key !== undefined &&
+      (key === '' || !key.isWellFormed() || utf8Length(key) > queueLimits.stateKeyBytesMax)
+    )
+      refuse(`${nameInput(at)} needs a key of 1 to ${queueLimits.stateKeyBytesMax} bytes.`);
+
+    const text = JSON.stringify({ input, key, kept: kept?.[at] });
+    if (at % batchLimits.inputsOfFile === 0) files.push([]);
+    files.at(-1)!.push(text);
+    bytes += utf8Length(text);
+    if (bytes > batchLimits.bytesMax)
+      refuse(`The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB.`, 'Split them.');
+  }
+  if (problems.length > 0) refuse(problems.join(' '));
+
+  const texts = files.map((items) => `[${items.join(',')}]`);
+  if (texts.some((text) => utf8Length(text) > limits.longBytesMax))
+    refuse(
+      `${batchLimits.inputsOfFile} inputs in a row are larger than ${limits.longBytesMax / 2 ** 20} MiB.`,
+      'Split them.',
+    );
+  return texts;
+}
+
+/** A node or a leader of release 0.12.0 refuses a request for records. */
+async function requireRecords(link: QueueLink, id: string): Promise<void> {
+  try {
+    await link.call('history', { id, count: 1, isBrief: true });
+  } catch (error) {
+    if (!(error instanceof AmpError)) throw error;
+    if (isErrorNamed(error, 'no-such-task')) return;
+    if (!isErrorNamed(error, 'schema')) throw error;
+    throw new AmpError(
+      'AMP-1009',
+      'This node or the keepers cannot run a batch.',
+      {},
+      error,
+      'Upgrade them.',
+    );
+  }
+}
+
+/** The queue keeps the first task of an id, and ignores later ones. */
+async function addOnce(
+  link: QueueLink,
+  id: string,
+  order: BatchOrder,
+  task: { readonly files?: readonly FileReference[] | undefined },
+): Promise<void> {
+  const { items } = await link.call<{ isNew: boolean }>('add', { tasks: [{ id, ...task } as never] });
+  if (items[0]!.isNew) return;
+
+  const { input } = (await link.call<{ input: typeof task }>('show', { id })).items[0]!;
+  const stored = await link.unpack<BatchOrder>(input as never);
+  const identify = ({ skill, environment }: BatchOrder, { files = [] }: typeof task) =>
+    [skill, environment, ...files.map(({ sha256 }) => sha256)].join();
+  if (identify(stored, input) === identify(order, task)) return;
+
+  const what = `The batch ${id} has another skill, environment or inputs. Nothing was started.`;
+  throw new AmpError('AMP-2004', what, { id }, undefined, 'Give this one another name.');
+}

@@ -1,0 +1,180 @@
+/**
+ * How a batch is stored. It is one task of `@flows`. The task's files hold the inputs, each input that has begun has one
+ * record, and the owner's latest note says whether the batch is cancelled or retried.
+ */
+import * as z from 'zod';
+import type { Agent } from '../../client/connection/index.ts';
+import type { QueueLink } from '../../client/internal.ts';
+import { readSpending, type Spending } from '../../protocol/budget/spending.ts';
+import { readUtf8 } from '../../protocol/bytes.ts';
+import { parseJsonExactly, parseJsonObject } from '../../protocol/json.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import type { Bill } from '../../protocol/models/bill.ts';
+import type { Spent } from '../../protocol/models/thinking.ts';
+import { credentialSchema } from '../../protocol/privacy/index.ts';
+import type { QueueWith, TaskPayload } from '../../protocol/queue/requests.ts';
+import type { TaskNote } from '../../protocol/queue/task-record.ts';
+
+/** Workflows have format 1. */
+export const batchFormat = 2;
+
+export const batchLimits = {
+  inputsMax: 100_000,
+  /** The inputs of one file. A runner holds one file in memory, and a task has at most 256. */
+  inputsOfFile: 500,
+  bytesMax: 256 * 2 ** 20,
+  concurrencyMax: 1_000,
+} as const;
+
+const limit = z.number().positive().optional();
+
+export const batchOrderForm = z.object({
+  format: z.literal(batchFormat),
+  skill: z.string(),
+  environment: z.string(),
+  count: z.int().min(1).max(batchLimits.inputsMax),
+  concurrency: z.int().min(1).max(batchLimits.concurrencyMax),
+  budget: z.strictObject({ calls: limit, tokens: limit, cost: limit }).optional(),
+  timeoutMs: z.int().positive().optional(),
+  /** With these, an audience sees the batch's owner. */
+  mandates: z.object({ skill: credentialSchema, state: credentialSchema.optional() }).optional(),
+});
+export type BatchOrder = Omit<z.infer<typeof batchOrderForm>, 'budget'> & {
+  readonly budget?: Spending | undefined;
+};
+
+/** An item of a file of inputs. */
+export interface StoredInput {
+  readonly input: unknown;
+  readonly key?: string | undefined;
+  /** Values that appear in the input's result. The skill does not get them. */
+  readonly kept?: Readonly<Record<string, string>> | undefined;
+}
+
+/** `unknown`: its call has begun and has no outcome, so it may have acted. */
+export const inputStates = ['waiting', 'running', 'done', 'failed', 'unknown'] as const;
+export type InputState = (typeof inputStates)[number];
+
+export interface InputRecord {
+  readonly state: InputState;
+  /** Increases with each record of the input. */
+  readonly serial: number;
+  /** The `round` in which it was written. */
+  readonly round: number;
+  /** The calls that have ended. */
+  readonly tries: number;
+  readonly error?: string | undefined;
+  readonly traceId?: string | undefined;
+  /** For a skill with a state: the id of the stored call. */
+  readonly call?: string | undefined;
+  readonly ms?: number | undefined;
+  /** Of all its tries. */
+  readonly bill?: Bill | undefined;
+}
+
+export interface BatchCheckpoint {
+  /** Every runner uses this key, so that stored calls find their accounts again. */
+  readonly key: string;
+  /** The most that has been spent. */
+  readonly ceiling: Spent;
+}
+
+export interface BatchPause {
+  /** `budget`: its own. `model`: that of a shared model. `worker`: no agent takes its calls. `failures`: many in a row. */
+  readonly cause: 'budget' | 'model' | 'worker' | 'failures';
+  readonly reason: string;
+  /** The number of pauses with this cause in a row. */
+  readonly count: number;
+}
+
+export interface ErrorGroup {
+  readonly error: string;
+  readonly count: number;
+  /** The lowest number of an input with this error. */
+  readonly first: number;
+}
+
+/** The progress of the task. */
+export interface BatchProgress {
+  readonly round: number;
+  readonly counts: Readonly<Record<InputState, number>>;
+  readonly bill?: Bill | undefined;
+  /** The part of the budget that lost runners may have spent beyond the bill. */
+  readonly forfeited?: Spending | undefined;
+  /** The most frequent errors. */
+  readonly errors: readonly ErrorGroup[];
+  readonly perSecond?: number | undefined;
+  readonly pause?: BatchPause | undefined;
+  readonly isCancelled?: boolean | undefined;
+}
+
+/** What the owner has asked for last. */
+export interface BatchWish {
+  /** Increases with each retry. The inputs that have failed in an earlier round are called again. */
+  readonly round: number;
+  readonly isCancelled: boolean;
+  readonly budget: Spending;
+}
+
+export function readWish(notes: readonly TaskNote[], order: Pick<BatchOrder, 'budget'>): BatchWish {
+  const retry = notes.find(({ about }) => about === 'retry');
+  const cancel = notes.find(({ about }) => about === 'cancel');
+  const stated = retry?.text ? parseJsonObject(retry.text) : undefined;
+  const round = retry?.number ?? 0;
+  return {
+    round,
+    isCancelled: (cancel?.number ?? 0) > round,
+    budget: stated?.ok ? readSpending(stated.value) : (order.budget ?? {}),
+  };
+}
+
+export const hasFailed = ({ state }: Pick<InputRecord, 'state'>) => state === 'failed' || state === 'unknown';
+
+/** A retry writes no record, so a failure of an earlier round stands for a waiting input. */
+export function applyRound(record: InputRecord, round: number): InputRecord {
+  return hasFailed(record) && record.round < round ? { ...record, state: 'waiting' } : record;
+}
+
+/** Inputs count from 1. Their records sort in that order. */
+export const stepOf = (number: number) => String(number).padStart(6, '0');
+
+/** The output is JSON text. A long one is a file. */
+export async function packRecord(
+  link: QueueLink,
+  record: InputRecord,
+  output?: string,
+): Promise<TaskPayload> {
+  const { value, long } = await link.pack(output);
+  const defined = Object.entries({ ...record, output: value }).filter(([, field]) => field !== undefined);
+  return { value: Object.fromEntries(defined), long };
+}
+
+export interface ReadRecord {
+  readonly number: number;
+  readonly record: InputRecord;
+  readOutput(): Promise<unknown>;
+}
+
+export async function* readRecords(link: QueueLink, terms: QueueWith<'history'>): AsyncGenerator<ReadRecord> {
+  for await (const { step, value, long } of link.page<TaskPayload & { step: string }>('history', terms)) {
+    const { output, ...record } = value as InputRecord & { readonly output?: string };
+
+    async function readOutput(): Promise<unknown> {
+      const text = await link.unpack<string | undefined>({ value: output, long });
+      return text === undefined ? undefined : parseJsonExactly(text);
+    }
+    yield { number: Number(step), record, readOutput };
+  }
+}
+
+/** Returns a function that reads an input by its number. It keeps the latest file. */
+export function openInputs(agent: Agent, files: readonly FileReference[]) {
+  let latest: { readonly at: number; readonly inputs: Promise<readonly StoredInput[]> } | undefined;
+  const load = async (at: number) => parseJsonExactly(readUtf8(await agent.blobs.get(files[at]!))!) as never;
+
+  return async (number: number): Promise<StoredInput> => {
+    const at = Math.floor((number - 1) / batchLimits.inputsOfFile);
+    if (latest?.at !== at) latest = { at, inputs: load(at) };
+    return (await latest.inputs)[(number - 1) % batchLimits.inputsOfFile]!;
+  };
+}

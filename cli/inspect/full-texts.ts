@@ -1,0 +1,43 @@
+/** Fetches full message texts from the nodes' threads and spaces, because event logs store only an excerpt. */
+import { readableText } from '../../client.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Envelope } from '../../protocol/messages.ts';
+
+/** The maximum number of ids per request to a node. */
+const askedMax = 64;
+
+/** Texts by message; those that no node keeps any more are left out. */
+export async function readFullTexts(
+  nodes: readonly NodeAccess[],
+  ids: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  const texts = new Map<string, string>();
+  for (const node of nodes) {
+    const missing = [...new Set(ids)].filter((id) => !texts.has(id));
+    for (let at = 0; at < missing.length; at += askedMax) {
+      const asked = missing.slice(at, at + askedMax).join(',');
+      for (const message of await readMessages(node, asked)) texts.set(message.id, textOf(message));
+    }
+  }
+  return texts;
+}
+
+/**
+ * Fetches full messages from a node. It returns none if the node is unreachable or too old; the caller then shows
+ * excerpts.
+ */
+async function readMessages(node: NodeAccess, ids: string): Promise<readonly Envelope[]> {
+  try {
+    return await readView<Envelope[]>(node, `/messages?ids=${ids}`);
+  } catch (error) {
+    if (error instanceof AmpError && error.code === 'AMP-1503') return [];
+    throw error;
+  }
+}
+
+function textOf(message: Envelope): string {
+  const said = 'content' in message ? message.content : 'query' in message ? message.query : '';
+  return said === undefined ? '' : readableText(said as string | Readonly<Record<string, unknown>>);
+}

@@ -1,4 +1,0 @@
-/** Every operation of docs/reference/agent-kinds.md, on the common host with three replicas. */
-import { testOperations } from '../integrations/kinds/test-operations.ts';
-
-testOperations({ replicaCount: 3 });
