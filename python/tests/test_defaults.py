@@ -1,4 +1,4 @@
-"""A program that sets no option gets the right result. test/package/defaults has the same cases for TypeScript."""
+"""A program that sets no option gets the right result. test/server/safe-defaults has the same cases for TypeScript."""
 
 import asyncio
 import json
@@ -11,7 +11,7 @@ from ampmesh import Agent, AmpError, Skill, State, Task, Topic
 from ampmesh.protocol.environment import qualify_queue
 from ampmesh.testing import Mesh
 
-QUEUE_NAMES = Path(__file__).parents[2] / "test/package/defaults/queue-names.json"
+QUEUE_NAMES = Path(__file__).parents[2] / "test/client/agents/queue-names.json"
 in_mesh = pytest.mark.mesh(nodes=1, seed=1, timeout=100_000)
 ORDERS: Topic[str] = Topic("orders")
 ORDER: Skill[str, str] = Skill("order", "Handles an order", state=State("order"))

@@ -11,10 +11,10 @@ import { unpackRelease } from '../../package/unpack-release.ts';
 function copyToRelease(): string {
   const root = makeFolder({ 'package.json': '{ "type": "module" }' });
   unpackRelease('0.8.0', join(root, 'release'));
-  cpSync(import.meta.dirname, join(root, 'test/node/liveness'), { recursive: true });
-  for (const folder of ['client', 'testing', 'test/node/roster', 'node_modules'])
+  cpSync(import.meta.dirname, join(root, 'test/liveness'), { recursive: true });
+  for (const folder of ['client', 'testing', 'test/fleet', 'node_modules'])
     symlinkSync(join(root, 'release', folder), join(root, folder));
-  return join(root, 'test/node/liveness');
+  return join(root, 'test/liveness');
 }
 
 async function compare(figure: string, roundCount = 1): Promise<number> {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
-import { callSkill, chatSource, probeSource } from '../../package/defaults/setup.ts';
+import { callSkill, chatSource, probeSource } from '../safe-defaults/setup.ts';
 
 const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-backup-')));
 const home = join(machine.home, '.ampmesh');

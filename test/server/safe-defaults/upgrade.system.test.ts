@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { bin } from '../../harness/command.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
-import { unpackRelease } from '../unpack-release.ts';
+import { unpackRelease } from '../../package/unpack-release.ts';
 import { askModel, callNode, callSkill, chatSource, probeSource, startPaidProvider } from './setup.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-upgrade-'));

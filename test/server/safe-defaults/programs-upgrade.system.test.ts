@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { bin } from '../../harness/command.ts';
 import { type ModelServer, startModelServer } from '../../harness/model-server.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
-import { unpackRelease } from '../unpack-release.ts';
+import { unpackRelease } from '../../package/unpack-release.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-defaults-upgrade-'));
 const office = new ServiceMachine(join(folder, 'office'));
