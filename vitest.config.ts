@@ -31,8 +31,9 @@ const isolated = [
 const missing = [...isolated, ...slowFiles, ...longFiles, ...gateFiles].filter(
   (path) => !existsSync(join(import.meta.dirname, path)),
 );
-if (hasTier && missing.length > 0)
+if (hasTier && missing.length > 0) {
   throw new Error(`vitest.config.ts or a list in test/ names missing files: ${missing.join(', ')}`);
+}
 
 const filesOf = {
   quick: {

@@ -43,7 +43,7 @@ const yamlCases = z
         ...labelling,
       })
       .refine(
-        (one) => one.expect.length + one.avoid.length + one.answers.length > 0,
+        (example) => example.expect.length + example.avoid.length + example.answers.length > 0,
         'needs `expect` or `avoid`',
       ),
   )
@@ -79,18 +79,19 @@ export function parseCases(
   }
   try {
     const content = read(file);
-    if (isJson)
+    if (isJson) {
       cases = content.split('\n').flatMap((line, at) => {
         place = `line ${at + 1}: `;
         return line.trim() === '' ? [] : readJsonCase(JSON.parse(line));
       });
-    else if (file.endsWith('.json') && /[{,]\s*"question"\s*:/.test(content))
+    } else if (file.endsWith('.json') && /[{,]\s*"question"\s*:/.test(content)) {
       cases = z.array(z.unknown()).parse(JSON.parse(content)).map(readJsonCase);
-    else
+    } else {
       cases = yamlCases
         // Every value is text: "1.50" stays as it is written.
         .parse(parse(content, { schema: 'failsafe' }))
-        .map((one) => ({ ...one, attach: one.attach.map(locate) }));
+        .map((example) => ({ ...example, attach: example.attach.map(locate) }));
+    }
     if (cases.length === 0) throw new Error('the file is empty');
   } catch (cause) {
     const what = (cause instanceof z.ZodError ? z.prettifyError(cause) : String(cause)).replace(/\s+/g, ' ');
@@ -116,22 +117,24 @@ export function checkAnswer({ expect, avoid, answers }: EvalCase, text: string):
 }
 
 /** An answer that the reply marks as such, or gives as JSON, counts wherever it is. */
-export function isRight(one: EvalCase, text: string): boolean {
+export function isRight(evalCase: EvalCase, text: string): boolean {
   const kind = readFinalAnswer({ text: '' }, text)?.kind;
-  if (one.answers.length > 0 && (kind === 'marked' || kind === 'data')) return scoreReply(one, text) === 1;
+  if (evalCase.answers.length > 0 && (kind === 'marked' || kind === 'data')) {
+    return scoreReply(evalCase, text) === 1;
+}
   return (
-    checkAnswer(one, text.slice(0, scoredChars)).every(Boolean) &&
-    !one.avoid.some((words) => holdsText(text, words))
+    checkAnswer(evalCase, text.slice(0, scoredChars)).every(Boolean) &&
+    !evalCase.avoid.some((words) => holdsText(text, words))
   );
 }
 
 /** `answers` must be in the final answer, because the reasoning may name several. `expect` and `avoid` apply to all of the reply. */
-export function scoreReply(one: EvalCase, reply: string): number {
-  const question = { text: one.ask, options: one.options };
+export function scoreReply(evalCase: EvalCase, reply: string): number {
+  const question = { text: evalCase.ask, options: evalCase.options };
   const isAnswer = (answer: string) => hasAnswer(question, reply, answer);
   const checks = [
-    ...checkAnswer({ ...one, answers: [] }, reply),
-    ...(one.answers.length > 0 ? [one.answers.some(isAnswer)] : []),
+    ...checkAnswer({ ...evalCase, answers: [] }, reply),
+    ...(evalCase.answers.length > 0 ? [evalCase.answers.some(isAnswer)] : []),
   ];
   return meanOf(checks.map(Number));
 }

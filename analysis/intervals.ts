@@ -152,7 +152,7 @@ export function comparePairs(pairs: readonly (readonly [number, number])[]): Sam
     interval,
     isClear: interval.low > 0 || interval.high < 0,
     pairCount: pairs.length,
-    equalCount: differences.filter((one) => one === 0).length,
+    equalCount: differences.filter((difference) => difference === 0).length,
   };
 }
 

@@ -9,7 +9,7 @@ test.each([
   ['one long word', 'w'.repeat(120)],
 ])('an axis title of %s is shown in full, inside the plot', (_, title) => {
   const lines = [{ name: '', points: [{ x: 1, y: 1 }] }];
-  for (const width of Object.values(widths))
+  for (const width of Object.values(widths)) {
     for (const axis of ['xName', 'yName']) {
       const svg = drawPlot({ title: '', xName: '', yName: '', [axis]: title, lines }, width);
       const rows = [...svg.matchAll(/<text ([^>]*)>(w[^<]*)</g)];
@@ -19,6 +19,7 @@ test.each([
         expect(text!.length * fontSize * 0.54).toBeLessThan(axis === 'xName' ? width : 340);
       }
     }
+  }
 });
 
 /** The interval bars of a plot, as x, lower y and upper y in pixels. */
@@ -69,8 +70,9 @@ test('a logarithmic axis is labelled, and intervals have caps', () => {
   expect(readTicks([0, 0.005, 0.02, 0.1, 1])).toEqual(['0', '0.005', '0.02', '0.1', '1']);
   expect(draw([0, 0.005, 1])).toContain('log scale after 0');
   expect(readTicks([1, 1.001, 1.002, 2])).toEqual(['1', '2']);
-  for (const svg of [draw([1, 2]), draw([0.001, 0.8], true), draw([0, 0.005, 1], true)])
+  for (const svg of [draw([1, 2]), draw([0.001, 0.8], true), draw([0, 0.005, 1], true)]) {
     expect(svg).not.toContain('log scale');
+  }
   expect(draw([1, 2]).match(/m-5 0h10/g)).toHaveLength(4);
 });
 
@@ -85,12 +87,12 @@ test.each([
     points: [0, i + 1].map((x) => ({ x, y: x * i })),
   }));
   const panels = drawPlot({ ...names, lines }).split('<g ');
-  expect(panels.map((one) => one.match(/>line \d+</g)!.length)).toEqual(sizes);
-  expect(new Set(panels.map((one) => one.match(/>[\d.]+</g)!.join())).size).toBe(1);
+  expect(panels.map((panel) => panel.match(/>line \d+</g)!.length)).toEqual(sizes);
+  expect(new Set(panels.map((panel) => panel.match(/>[\d.]+</g)!.join())).size).toBe(1);
 });
 
 test('the lines of a grid are split by their panel', () => {
   const lines = [...'abcabcabc'].map((panel) => ({ name: `line ${panel}`, panel, points: [{ x: 1, y: 1 }] }));
   const panels = drawPlot({ ...names, lines }).split('<g ');
-  expect(panels.map((one) => one.match(/(?<=>line )\w(?=<)/g)!.join(''))).toEqual(['aaa', 'bbb', 'ccc']);
+  expect(panels.map((panel) => panel.match(/(?<=>line )\w(?=<)/g)!.join(''))).toEqual(['aaa', 'bbb', 'ccc']);
 });

@@ -110,8 +110,9 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
 /** Splits the lines by `panel`, or else evenly, so that each line of a panel has its own colour. */
 function splitLines(lines: readonly PlotLine[]): readonly (readonly PlotLine[])[] {
   const groups = [...Map.groupBy(lines, ({ panel }) => panel).values()];
-  if (lines.length > colours.length && groups.length > 1 && groups.length < lines.length)
+  if (lines.length > colours.length && groups.length > 1 && groups.length < lines.length) {
     return groups.flatMap(splitLines);
+  }
   const count = Math.max(1, Math.ceil(lines.length / colours.length));
   const startOf = (panel: number) => Math.ceil((panel * lines.length) / count);
   return Array.from({ length: count }, (_, panel) => lines.slice(startOf(panel), startOf(panel + 1)));
@@ -132,10 +133,12 @@ function placeZero(init: PlotInit): { readonly init: PlotInit; readonly zeroAt?:
     init.labels ||
     init.isScatter ||
     init.lines.some(isCurve)
-  )
+  ) {
     return { init };
+  }
   const zeroAt = least / ratio ** 0.2;
-  const move = (points: readonly PlotPoint[] = []) => points.map((one) => ({ ...one, x: one.x || zeroAt }));
+  const move = (points: readonly PlotPoint[] = []) =>
+    points.map((point) => ({ ...point, x: point.x || zeroAt }));
   const lines = init.lines.map((line) => ({
     ...line,
     points: move(line.points),
@@ -161,8 +164,9 @@ function chooseXAxis(
   const xs = listXs(lines);
   const [min = 0, max = min] = [xs[0], xs.at(-1)];
   if (lines.every(isCurve)) return numberAxis(label, { min, max, isLog: isLogLog === true }, width / 100);
-  if (isScatter && !isLogLog)
+  if (isScatter && !isLogLog) {
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);
+  }
   const isLog =
     labels === undefined &&
     !isLinear &&
@@ -177,8 +181,9 @@ function chooseXAxis(
     const last = ticks.at(-1);
     const gap = last && (shareAt(at) - shareAt(last.at)) * axisShare * width;
     // A number is left out if it would touch the previous one.
-    if (labels || !last || gap! > ((text.length + last.text.length) / 2 + 1) * legendSizes.char)
+    if (labels || !last || gap! > ((text.length + last.text.length) / 2 + 1) * legendSizes.char) {
       ticks.push({ at, text });
+    }
   }
   return {
     label,
@@ -227,7 +232,7 @@ function drawLine(
     const isClipped = isLogLog === true && low <= 0;
     const end = isClipped ? `${n(scale.x(x))},${scale.bottom}` : at(x, clip(low));
     const top = at(x, clip(high));
-    const caps = (isClipped ? [top] : [end, top]).map((one) => `M${one}m-5 0h10`).join('');
+    const caps = (isClipped ? [top] : [end, top]).map((position) => `M${position}m-5 0h10`).join('');
     return [
       `<path d="M${end}L${top}" stroke="${colour}" stroke-width="1.5"/>`,
       low < high ? `<path class="caps" d="${caps}" stroke="${colour}" stroke-width="1.5"/>` : '',

@@ -118,8 +118,9 @@ function readBytes(path: string, start: number, length: number): Buffer {
 function parseLine(line: string, place: string): Line {
   try {
     const parsed = JSON.parse(line) as Partial<Line>;
-    if (typeof parsed.question === 'object' && typeof parsed.text === 'string')
+    if (typeof parsed.question === 'object' && typeof parsed.text === 'string') {
       return { ...parsed, question: parsed.question, text: parsed.text, tokenCount: parsed.tokenCount ?? 0 };
+    }
   } catch {
     // The error below covers this case too.
   }

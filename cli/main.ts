@@ -44,13 +44,16 @@ export async function main(args: readonly string[]): Promise<void> {
 }
 
 function noteClock(problem: Awaited<ReturnType<typeof findClockProblem>>): void {
-  if (problem !== undefined)
+  if (problem !== undefined) {
     note(block(`A wrong clock may be the cause. ${problem.clock} ${problem.advice}`));
+  }
 }
 
 function findCommand(parent: Command, [name, ...rest]: readonly string[]): Command | undefined {
   if (name === undefined) return parent;
-  const command = parent.commands.find((one) => one.name() === name || one.aliases().includes(name));
+  const command = parent.commands.find(
+    (command) => command.name() === name || command.aliases().includes(name),
+  );
   return command && findCommand(command, rest);
 }
 
@@ -84,9 +87,11 @@ export function createOverview(): Command {
 
 /** Commander would show the default of a repeatable flag as `[]`. */
 function describeEmptyDefaults(command: Command): void {
-  for (const option of command.options)
-    if (Array.isArray(option.defaultValue) && option.defaultValue.length === 0)
+  for (const option of command.options) {
+    if (Array.isArray(option.defaultValue) && option.defaultValue.length === 0) {
       option.defaultValueDescription = 'none';
+    }
+  }
   command.commands.forEach(describeEmptyDefaults);
 }
 
@@ -118,15 +123,16 @@ export async function createProgram(name: string | undefined): Promise<Command> 
   const called = commandModules.find(({ names }) => name !== 'completion' && names.includes(name ?? ''));
   for (const [heading, modules] of Object.entries(commandGroups)) {
     program.commandsGroup(`${heading}:`);
-    for (const module of modules)
+    for (const module of modules) {
       if (called === undefined || called === module) (await module.load())(program);
+    }
   }
   joinRepeatedLists(program);
   describeEmptyDefaults(program);
   program.helpCommand(true);
   for (const command of program.commands) command.exitOverride();
   program.on('command:*', ([name]: string[]) => {
-    const names = program.commands.map((one) => one.name());
+    const names = program.commands.map((command) => command.name());
     note(`ampmesh: there is no command "${name}".${suggest(name ?? '', names)}`);
     process.exitCode = exitCodes.usage;
   });

@@ -10,7 +10,7 @@ export function maskSecrets(text: string, secrets: Secrets = readListedSecrets()
   const lines = Object.entries(secrets)
     .flatMap(([name, value]) => value.split(/\r?\n/).map((line) => ({ name, line })))
     .filter(({ line }) => line.length >= maskedLengthMin)
-    .flatMap(({ name, line }) => listSpellings(line).map((one) => ({ name, line: one })));
+    .flatMap(({ name, line }) => listSpellings(line).map((spelling) => ({ name, line: spelling })));
   // One secret can contain another, as a URL contains a user name.
   lines.sort((a, b) => b.line.length - a.line.length);
   return lines.reduce((rest, { name, line }) => rest.replaceAll(line, () => `[${name}]`), text);

@@ -131,20 +131,24 @@ export function checkCapability(
   record: CapabilityRecord,
   context: Pick<CapabilityContext, 'mesh' | 'nowMs'>,
 ): Checked<CapabilityRecord> {
-  if (record.mesh !== context.mesh)
+  if (record.mesh !== context.mesh) {
     return refuse('AMP-1105', `The record is for mesh ${record.mesh}.`, 'mesh');
-  if (record.createdAt > context.nowMs + limits.clockSkewMs)
+  }
+  if (record.createdAt > context.nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', 'The record is dated in the future.', 'createdAt');
+  }
   const lifetimeMs = record.expiresAt - record.createdAt;
-  if (lifetimeMs <= 0 || lifetimeMs > discoveryLimits.recordLifetimeMs)
+  if (lifetimeMs <= 0 || lifetimeMs > discoveryLimits.recordLifetimeMs) {
     return refuse(
       'AMP-1602',
       'The lifetime of the record must be more than 0 ms and at most 24 h.',
       'expiresAt',
     );
+  }
   if (record.expiresAt <= context.nowMs) return refuse('AMP-1602', 'The record has expired.', 'expiresAt');
-  if (record.withdrawn === undefined && record.text.trim() === '')
+  if (record.withdrawn === undefined && record.text.trim() === '') {
     return refuse('AMP-1601', 'A capability needs a text.', 'text');
+  }
   return accept(record);
 }
 
@@ -194,7 +198,7 @@ export function capabilityKey(record: Pick<CapabilityRecord, 'agent' | 'capabili
  */
 export function examplesOf({ input }: Pick<CapabilityRecord, 'input'>): readonly string[] {
   const given: unknown[] = Array.isArray(input?.examples) ? input.examples : [];
-  return given.filter((one) => typeof one === 'string').slice(0, discoveryLimits.examplesMax);
+  return given.filter((example) => typeof example === 'string').slice(0, discoveryLimits.examplesMax);
 }
 
 /** Whether the record describes an agent's documents instead of a skill. */

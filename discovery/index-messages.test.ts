@@ -107,8 +107,9 @@ describe.each(Object.entries(decoders))('%s records', (_, [bytes, decode]) => {
 
 describe('index messages', () => {
   test('are read back as they were written', () => {
-    for (const message of messages)
+    for (const message of messages) {
       expect(readIndexMessage(writeIndexMessage(message))).toEqual({ ok: true, value: message });
+    }
   });
 
   test('that are corrupt are parsed validly or rejected, and never throw', async () => {
@@ -136,10 +137,11 @@ describe('index messages', () => {
     const sizes = Array.from({ length: 300 }, (_, at) => 100 + at * 10);
     const pages = cutIntoPages(sizes, (size) => size);
     expect(pages.flat()).toEqual(sizes);
-    for (const page of pages)
+    for (const page of pages) {
       expect(page.reduce((sum, size) => sum + size, 0)).toBeLessThanOrEqual(
         discoveryLimits.indexMessageBytesMax,
       );
+    }
     expect(cutIntoPages([], () => 1)).toEqual([[]]);
   });
 });

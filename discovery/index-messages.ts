@@ -115,8 +115,9 @@ export type RecordEntry = z.infer<typeof entry>;
 
 /** Read an index message from untrusted bytes. Total. The records inside are still unchecked. */
 export function readIndexMessage(bytes: Uint8Array): Checked<IndexMessage> {
-  if (bytes.length > indexMessageBytesMax)
+  if (bytes.length > indexMessageBytesMax) {
     return refuse('AMP-1002', `The index message has more than ${indexMessageBytesMax} bytes.`);
+  }
   const text = readUtf8(bytes);
   if (text === undefined) return refuse('AMP-1001', 'The index message is not valid UTF-8.');
   const json = readJsonObject(text, indexMessageBytesMax);

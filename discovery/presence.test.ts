@@ -25,8 +25,9 @@ function draft(fields: Partial<BeaconDraft> = {}): BeaconDraft {
 
 describe('the interval between beacons', () => {
   test('lets a mesh of any size send at most 10 beacons a second, up to 12,000 nodes', () => {
-    for (const nodeCount of [0, 1, 5, 20, 21, 50, 999, 1_000, 12_000])
+    for (const nodeCount of [0, 1, 5, 20, 21, 50, 999, 1_000, 12_000]) {
       expect((nodeCount / beaconIntervalMs(nodeCount)) * 1_000).toBeLessThanOrEqual(10);
+    }
   });
 
   test('is short in a small mesh and grows with a large one', () => {

@@ -87,12 +87,15 @@ export function decodeBeacon(bytes: Uint8Array, context: CheckContext): Checked<
 export function checkBeacon(sealed: SealedBeacon, context: CheckContext): Checked<Verified<SealedBeacon>> {
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The beacon is for mesh ${body.mesh}.`, 'mesh');
-  if (body.at > context.nowMs + limits.clockSkewMs)
+  if (body.at > context.nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', 'The beacon is dated in the future.', 'at');
-  if (body.at + leaseMsOf(body) + limits.clockSkewMs <= context.nowMs)
+  }
+  if (body.at + leaseMsOf(body) + limits.clockSkewMs <= context.nowMs) {
     return refuse('AMP-1602', 'The beacon has expired.', 'at');
-  if (!isSignedBy(context, body.node as Did, beaconForm.domain, body))
+  }
+  if (!isSignedBy(context, body.node as Did, beaconForm.domain, body)) {
     return refuse('AMP-1101', 'The signature of the beacon is wrong.', 'sig');
+  }
   return accept(sealed as Verified<SealedBeacon>);
 }
 

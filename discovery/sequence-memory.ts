@@ -83,8 +83,9 @@ export class SequenceMemory {
   ): readonly Persist[] {
     const entry = this.#entries.get(key);
     const protectedUntilMs = Math.max(entry?.forgetAtMs ?? 0, before === undefined ? 0 : forgetAt(before));
-    if (protectedUntilMs > forgetAt({ expiresAtMs }))
+    if (protectedUntilMs > forgetAt({ expiresAtMs })) {
       return [this.#keep(key, { seq, id, forgetAtMs: protectedUntilMs })];
+    }
     return entry === undefined ? [] : [this.#drop(key)];
   }
 
@@ -150,8 +151,11 @@ function forgetAt({ expiresAtMs }: Pick<HeldSequence, 'expiresAtMs'>): number {
   return expiresAtMs + discoveryLimits.recordLifetimeMs;
 }
 
-function isAfter(one: Pick<HeldSequence, 'seq' | 'id'>, other: Pick<HeldSequence, 'seq' | 'id'>): boolean {
-  return one.seq === other.seq ? compareText(one.id, other.id) > 0 : one.seq > other.seq;
+function isAfter(
+  sequence: Pick<HeldSequence, 'seq' | 'id'>,
+  other: Pick<HeldSequence, 'seq' | 'id'>,
+): boolean {
+  return sequence.seq === other.seq ? compareText(sequence.id, other.id) > 0 : sequence.seq > other.seq;
 }
 
 function readEntry(row: StoredRow): SequenceEntry | undefined {

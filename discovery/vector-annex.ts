@@ -51,15 +51,19 @@ export function decodeAnnex(bytes: Uint8Array, context: CheckContext): Checked<V
 export function checkAnnex(sealed: SealedAnnex, context: CheckContext): Checked<Verified<SealedAnnex>> {
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The annex is for mesh ${body.mesh}.`, 'mesh');
-  if (body.createdAt > context.nowMs + limits.clockSkewMs)
+  if (body.createdAt > context.nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', 'The annex is dated in the future.', 'createdAt');
+  }
   const isOver = body.expiresAt <= context.nowMs;
-  if (isOver || body.expiresAt - body.createdAt > discoveryLimits.recordLifetimeMs)
+  if (isOver || body.expiresAt - body.createdAt > discoveryLimits.recordLifetimeMs) {
     return refuse('AMP-1602', 'The annex has expired, or its lifetime is longer than 24 h.', 'expiresAt');
-  if (readVector(body.vector) === undefined)
+  }
+  if (readVector(body.vector) === undefined) {
     return refuse('AMP-1601', 'The vector is not a list of signed bytes, or is all zero.', 'vector');
-  if (!isSignedBy(context, body.node as Did, annexForm.domain, body))
+  }
+  if (!isSignedBy(context, body.node as Did, annexForm.domain, body)) {
     return refuse('AMP-1101', 'The signature of the annex is wrong.', 'sig');
+  }
   return accept(sealed as Verified<SealedAnnex>);
 }
 

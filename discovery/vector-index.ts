@@ -50,10 +50,11 @@ export class FlatVectorIndex<Payload> {
 
   /** @throws RangeError when the dimensions are not a multiple of 4 between 4 and 2,000 (a caller's bug). */
   constructor(dimensions: number) {
-    if (dimensions % 4 !== 0 || dimensions < 4 || dimensions > flatDimensionsMax)
+    if (dimensions % 4 !== 0 || dimensions < 4 || dimensions > flatDimensionsMax) {
       throw new RangeError(
         `a flat index takes 4 to ${flatDimensionsMax} dimensions in fours, not ${dimensions}`,
       );
+    }
     this.dimensions = dimensions;
     this.#pairs = new Float64Array((rowsMin / 2) * dimensions);
     this.#lengths = new Float64Array(rowsMin);
@@ -94,8 +95,9 @@ export class FlatVectorIndex<Payload> {
     this.#keys.pop();
     this.#payloads.pop();
     this.#rowOf.delete(key);
-    if (this.#lengths.length > rowsMin && last <= this.#lengths.length / 4)
+    if (this.#lengths.length > rowsMin && last <= this.#lengths.length / 4) {
       this.#resize(this.#lengths.length / 2);
+    }
     return true;
   }
 
@@ -194,8 +196,9 @@ export class FlatVectorIndex<Payload> {
   }
 
   #checkDimensions(vector: Int8Array): void {
-    if (vector.length !== this.dimensions)
+    if (vector.length !== this.dimensions) {
       throw new RangeError(`a vector of ${vector.length} dimensions in an index of ${this.dimensions}`);
+    }
   }
 }
 
@@ -242,8 +245,9 @@ class BestHits<Payload> {
     let at = from;
     for (;;) {
       let worst = at;
-      for (const child of [2 * at + 1, 2 * at + 2])
+      for (const child of [2 * at + 1, 2 * at + 2]) {
         if (child < heap.length && isWorse(heap[child]!, heap[worst]!)) worst = child;
+      }
       if (worst === at) return;
       [heap[at], heap[worst]] = [heap[worst]!, heap[at]!];
       at = worst;

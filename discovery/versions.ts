@@ -22,17 +22,18 @@ export function chooseVersions<Found>(
   bodyOf: (found: Found) => Versioned,
   draw: number | undefined,
 ): readonly Found[] {
-  if (draw === undefined || !found.some((one) => isShared(bodyOf(one)))) return found;
+  if (draw === undefined || !found.some((record) => isShared(bodyOf(record)))) return found;
   const shares = new Map<string, number>();
-  for (const body of found.map(bodyOf))
+  for (const body of found.map(bodyOf)) {
     if (isShared(body)) shares.set(keyOf(body), Math.round(body.version!.trafficShare! * whole));
+  }
   const seen = new Set<string>();
   let start = 0;
   for (const [key, share] of [...shares].sort(([a], [b]) => (a < b ? -1 : 1))) {
     if ((Math.floor(draw * whole) - start + whole) % whole < share) seen.add(key);
     start = (start + share) % whole;
   }
-  return found.filter((one) => !isShared(bodyOf(one)) || seen.has(keyOf(bodyOf(one))));
+  return found.filter((record) => !isShared(bodyOf(record)) || seen.has(keyOf(bodyOf(record))));
 }
 
 function keyOf({ text, version }: Versioned): string {

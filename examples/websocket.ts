@@ -10,8 +10,10 @@ socket.onmessage = ({ data }) => {
   if (type === 'welcome') console.log('mirror is ready');
   if (type === 'error') console.error(message);
   if (type === 'ping') send({ type: 'pong', nonce });
-  if (type === 'broadcast')
+  if (type === 'broadcast') {
     send({ type: 'capability_match', parent: id, confidence: 0.8, offer: 'I reverse it' });
-  if (type === 'award')
+  }
+  if (type === 'award') {
     send({ type: 'result', to: from, task, fencing, content: [...content].reverse().join('') });
+  }
 };

@@ -34,8 +34,9 @@ const firstLinuxServer: Profile = {
 /** Returns `undefined` for the profiles of release 0.9.0, which are still the current ones. */
 export function findEarlierProfile(plan: ClusterPlan, folder: string): Profile | undefined {
   const jobOrder = join(folder, 'order.json');
-  if (existsSync(jobOrder))
+  if (existsSync(jobOrder)) {
     return hostOrderSchema.parse(JSON.parse(readFileSync(jobOrder, 'utf8'))).cluster?.profile;
+  }
 
   // Each `cluster up` of release 0.9.0 has stored `nodes` for SSH hosts.
   return plan.profile === 'linux-server' && plan.nodes === undefined ? firstLinuxServer : undefined;

@@ -17,8 +17,9 @@ export function openRule(
   enclosing: AudienceRule | undefined,
 ): { readonly rule: () => AudienceRule; readonly recovery?: Promise<boolean> } {
   const isLimited = (given.audience ?? given.readers) !== undefined || given.allowsHosted === false;
-  if (isLimited || hasAudienceFile(folder) || !hasAnnounced(store))
+  if (isLimited || hasAudienceFile(folder) || !hasAnnounced(store)) {
     return { rule: openAudienceFile(folder, given, warn, enclosing) };
+  }
 
   let read = (): AudienceRule => ({ audience: [] });
   async function recover(): Promise<boolean> {
@@ -37,10 +38,11 @@ export function openRule(
         warn,
         typeof audience === 'object' ? { ...enclosing, audience } : enclosing,
       );
-      if (audience === undefined && read().audience === undefined)
+      if (audience === undefined && read().audience === undefined) {
         warn(
           'is open to the whole mesh, because its node no longer knows its earlier audience. If it was private, run `ampmesh access set` with --with.',
         );
+      }
       return true;
     } catch (error) {
       warn(

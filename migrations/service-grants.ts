@@ -81,8 +81,9 @@ function isHostedEntry(
 /** A profile states its own audiences, and the owner of an assistant has chosen that of its notes in the home folder. */
 function isOpenShare(name: string, entry: PartEntry): boolean {
   if (!isShare(entry) || entry.with !== undefined || isFromProfile(name)) return false;
-  if (typeof entry.folder === 'string' && resolveStatePath(entry.folder).startsWith(homeFolder()))
+  if (typeof entry.folder === 'string' && resolveStatePath(entry.folder).startsWith(homeFolder())) {
     return false;
+  }
   try {
     return readAudienceFile(folderOfAgent(`${name}-0`))?.rule.audience === undefined;
   } catch {

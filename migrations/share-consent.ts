@@ -8,7 +8,9 @@ export function inferFormats(settings: { readonly include?: readonly string[] | 
   const fields = ['isFile', 'unmask', 'tables', 'zone', 'timeFormats', 'isFromProfile'];
   const hasNewSetting =
     Object.entries(settings).some(([field, value]) => value && fields.includes(field)) ||
-    settings.include?.some((one) => ['queries', 'journal', 'links', 'repositories'].includes(one));
+    settings.include?.some((inclusion) =>
+      ['queries', 'journal', 'links', 'repositories'].includes(inclusion),
+    );
   return hasNewSetting ? formatLevels.wholeHistory : formatLevels.first;
 }
 

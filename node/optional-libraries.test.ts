@@ -13,8 +13,9 @@ async function loadIn(manifest: object): Promise<typeof import('./optional-libra
   mkdirSync(root, { recursive: true });
   writeFileSync(join(root, 'package.json'), JSON.stringify({ type: 'module', ...manifest }));
   symlinkSync(join(import.meta.dirname, '../protocol'), join(root, 'protocol'), 'junction');
-  for (const file of ['optional-libraries.ts', 'package-info.ts'])
+  for (const file of ['optional-libraries.ts', 'package-info.ts']) {
     cpSync(join(import.meta.dirname, file), join(root, 'node', file));
+  }
 
   return import(pathToFileURL(join(root, 'node/optional-libraries.ts')).href);
 }

@@ -55,8 +55,9 @@ export function readAgentObject(object: JsonObject): Checked<AgentMessage> {
     const draft = matchSchema(draftSchemas[type] as z.ZodType<Draft>, object);
     return draft.ok ? checkSizes(draft.value, { kind: 'draft', draft: draft.value }) : draft;
   }
-  if (!isEdgeType(type))
+  if (!isEdgeType(type)) {
     return refuse('AMP-1006', `There is no message type "${cutText(type, 64)}".`, 'type');
+  }
   const message = matchSchema(edgeSchemas[type] as z.ZodType<EdgeMessage>, object);
   return message.ok ? accept({ kind: 'edge', message: message.value }) : message;
 }

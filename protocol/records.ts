@@ -141,12 +141,15 @@ export function checkAttachment(
   nowMs: number,
   lifetimeMsMax: number = limits.attachmentLifetimeMs,
 ): Checked<Attachment> {
-  if (record.mesh !== mesh)
+  if (record.mesh !== mesh) {
     return refuse('AMP-1105', `The agent's attachment record is for mesh ${record.mesh}.`, 'mesh');
-  if (record.at > nowMs + limits.clockSkewMs)
+  }
+  if (record.at > nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', "The agent's attachment record is dated in the future.", 'at');
-  if (record.expiresAt <= nowMs)
+  }
+  if (record.expiresAt <= nowMs) {
     return refuse('AMP-1104', "The agent's attachment record has expired.", 'expiresAt');
+  }
   if (record.expiresAt - record.at > lifetimeMsMax) {
     return refuse('AMP-1104', "The agent's attachment record has a lifetime of more than 24 h.", 'expiresAt');
   }

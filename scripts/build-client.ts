@@ -30,7 +30,7 @@ const shared = ['yjs', 'zod'];
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-client-'));
 try {
   await bundleCode();
-  const files = ['lib/*', 'LICENSE', 'package.json'].flatMap((one) => globSync(one, { cwd: folder }));
+  const files = ['lib/*', 'LICENSE', 'package.json'].flatMap((pattern) => globSync(pattern, { cwd: folder }));
   const code = files.map((path) => [path.replaceAll('\\', '/'), readFileSync(join(folder, path))] as const);
   const packed = [...code, ...buildTypes()].sort(([a], [b]) => (a < b ? -1 : 1));
   writeFileSync(process.argv[2]!, packTarball(packed.map(([path, bytes]) => [`package/${path}`, bytes])));

@@ -66,8 +66,9 @@ function buildNodeWheel(program: string): ArchiveFile {
   for (const name of readdirSync(program, { recursive: true, encoding: 'utf8' }).sort()) {
     const path = join(program, name);
     const stats = statSync(path);
-    if (stats.isFile() && !unused.test(name))
+    if (stats.isFile() && !unused.test(name)) {
       files.push([`ampmesh_node/ampmesh/${name}`, readFileSync(path), stats.mode]);
+    }
   }
 
   return packWheel({

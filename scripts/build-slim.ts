@@ -48,8 +48,9 @@ try {
 }
 
 function remove(patterns: readonly string[]): void {
-  for (const path of globSync([...patterns], { cwd: folder }))
+  for (const path of globSync([...patterns], { cwd: folder })) {
     rmSync(join(folder, path), { recursive: true });
+  }
 }
 
 /** Browsers and the simulator get the bundle of `ampmesh-client`, because the unbundled client's libraries are absent. */
@@ -59,15 +60,16 @@ function replaceUnbundledClient(): void {
   renameSync(join(dist, 'package/lib'), join(dist, 'bundled-client'));
   remove(['dist/package']);
 
-  for (const { source, bundle } of entryPoints.filter(({ isForBrowsers }) => isForBrowsers))
+  for (const { source, bundle } of entryPoints.filter(({ isForBrowsers }) => isForBrowsers)) {
     writeFileSync(join(dist, `${source}.js`), `export * from './bundled-client/${bundle}.js';\n`);
+  }
 }
 
 function toSlimManifest(text: string): string {
   const { name, scripts, files, overrides, allowScripts, bundleDependencies, optionalDependencies, ...kept } =
     JSON.parse(text);
   const versions: Record<string, string> = { ...kept.dependencies, ...optionalDependencies };
-  const pick = (names: readonly string[]) => Object.fromEntries(names.map((one) => [one, versions[one]]));
+  const pick = (names: readonly string[]) => Object.fromEntries(names.map((name) => [name, versions[name]]));
   const peerDependencies = { ...kept.peerDependencies, ...pick(Object.keys(optionalLibraries)) };
 
   const slim = {
@@ -76,7 +78,7 @@ function toSlimManifest(text: string): string {
     dependencies: pick(installed),
     peerDependencies,
     peerDependenciesMeta: Object.fromEntries(
-      Object.keys(peerDependencies).map((one) => [one, { optional: true }]),
+      Object.keys(peerDependencies).map((key) => [key, { optional: true }]),
     ),
   };
   return `${JSON.stringify(slim, null, 2)}\n`;

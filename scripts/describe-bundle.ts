@@ -15,11 +15,14 @@ export function describeBundle(inputs: readonly string[], dist: string): void {
   const folders = new Set(
     inputs.flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path.replaceAll('\\', '/'))?.[0] ?? []),
   );
-  const byId = new Map([...folders].map(readLibrary).map((one) => [`${one.name}@${one.version}`, one]));
+  const byId = new Map(
+    [...folders].map(readLibrary).map((library) => [`${library.name}@${library.version}`, library]),
+  );
   const libraries = [...byId.keys()].sort().map((id) => byId.get(id)!);
   const missing = libraries.filter(({ text }) => text === '').map(({ name }) => name);
-  if (missing.length > 0)
+  if (missing.length > 0) {
     throw new Error(`These bundled libraries have no licence text: ${missing.join(', ')}.`);
+  }
   const sections = libraries.map(
     ({ name, version, license, text }) => `${name} ${version} (${license})\n\n${text}\n`,
   );

@@ -12,9 +12,11 @@ const bareImport = /\bimport\s*"\.[\w./]*\/(\w{8}\.js)";/g;
 /** Rewrites the build's files. The paths in `metafile` are relative to `root`. */
 export function dropUnusedChunks(root: string, { inputs, outputs }: Metafile): void {
   const chunkOf = new Map<string, string>();
-  for (const [chunk, output] of Object.entries(outputs))
-    for (const [input, { bytesInOutput }] of Object.entries(output.inputs))
+  for (const [chunk, output] of Object.entries(outputs)) {
+    for (const [input, { bytesInOutput }] of Object.entries(output.inputs)) {
       if (bytesInOutput > 0) chunkOf.set(input, chunk);
+    }
+  }
 
   const texts = new Map(Object.keys(outputs).map((path) => [path, readFileSync(join(root, path), 'utf8')]));
   const needs = new Map([...texts.keys()].map((chunk) => [chunk, listNeeded(chunk)]));
@@ -24,9 +26,11 @@ export function dropUnusedChunks(root: string, { inputs, outputs }: Metafile): v
     const { entryPoint, imports, inputs: own } = outputs[chunk]!;
     const modules = new Set(Object.keys(own).filter((input) => chunkOf.has(input)));
     if (entryPoint !== undefined) modules.add(entryPoint);
-    for (const module of modules)
-      for (const { path, kind } of inputs[module]?.imports ?? [])
+    for (const module of modules) {
+      for (const { path, kind } of inputs[module]?.imports ?? []) {
         if (kind !== 'dynamic-import' && path.includes('node_modules/')) modules.add(path);
+      }
+    }
 
     const bare = new Set([...texts.get(chunk)!.matchAll(bareImport)].map(([, name]) => name));
     const used = imports.filter(({ path, kind }) => kind === 'import-statement' && !bare.has(basename(path)));

@@ -27,8 +27,9 @@ export async function prepareGlobalGitInstall(clone: string, build: () => Promis
     if (
       isLink &&
       realpathSync(resolve(realpathSync(dirname(target)), readlinkSync(target))) === realpathSync(clone)
-    )
+    ) {
       unlinkSync(target);
+    }
     mkdirSync(target, { recursive: true });
     return;
   }

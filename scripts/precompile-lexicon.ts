@@ -15,7 +15,10 @@ export function writeCompiledLexicon(folder: string, { concepts, codes, tables }
 
 /** Computing the DHT's codebook would block a node for most of a second, when its mesh has just grown. */
 export function writeDirections(folder: string, space: string, directions: readonly Float32Array[]): void {
-  writeFileSync(join(folder, `${space}.bin`), new Float32Array(directions.flatMap((one) => [...one])));
+  writeFileSync(
+    join(folder, `${space}.bin`),
+    new Float32Array(directions.flatMap((direction) => [...direction])),
+  );
 }
 
 export function readCompiledLexicon(folder: URL): CompiledLexicon {

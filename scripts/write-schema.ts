@@ -8,8 +8,9 @@ import { renderSchemas } from './schema/schema-export.ts';
 const folder = new URL('../protocol/schema/', import.meta.url);
 mkdirSync(folder, { recursive: true });
 for (const [name, text] of renderSchemas()) writeFileSync(new URL(name, folder), text);
-for (const [name, text] of Object.entries(await renderReference()))
+for (const [name, text] of Object.entries(await renderReference())) {
   writeFileSync(new URL(name, referenceFolder), text);
+}
 
 for (const [name, fill] of [
   ['protocol.md', fillPage],

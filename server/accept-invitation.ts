@@ -25,7 +25,7 @@ export async function acceptInvitation(
   // The issuer's addresses come first in a link.
   const issuerOf = (address = '') => address.split('/p2p/')[1];
   const addresses = bootstrap.filter(
-    (one) => issuerOf(one) === issuerOf(bootstrap[0]) && !one.includes('/p2p-circuit'),
+    (address) => issuerOf(address) === issuerOf(bootstrap[0]) && !address.includes('/p2p-circuit'),
   );
   const name = node.name.slice(0, limits.nameLengthMax).toWellFormed();
 

@@ -51,7 +51,7 @@ export function readJoinLink(link: string): JoinFacts {
 }
 
 function areTexts(said: unknown): said is readonly string[] {
-  return Array.isArray(said) && said.every((one) => typeof one === 'string');
+  return Array.isArray(said) && said.every((item) => typeof item === 'string');
 }
 
 /** Returns whether a multiaddr can be reached from this machine only. */

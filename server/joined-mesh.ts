@@ -49,11 +49,12 @@ export interface SettledNode extends ResolvedSettings {
 export function readJoinArgument(given: string): JoinFacts {
   const isFile = given === '-' || (!given.startsWith('ampmesh:') && existsSync(given));
   const text = isFile ? readSavedText(given) : given;
-  if (isFile && text.trim() === '')
+  if (isFile && text.trim() === '') {
     throw new AmpError(
       'AMP-1504',
       `${given === '-' ? 'Standard input' : `The file ${given}`} is empty. Run "ampmesh link" while the node is running to get a link.`,
     );
+  }
   return readJoinLink(/ampmesh:join#[\w-]*/.exec(text)?.[0] ?? given);
 }
 
@@ -95,11 +96,12 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
   const secrets = named.filter((name) => holdsSecret(name, String(sources.flags[name])));
   const kept = named.filter((name) => isToKeep && name !== 'mesh' && !secrets.includes(name));
   const flags = { ...joined?.flags };
-  for (const name of kept)
+  for (const name of kept) {
     flags[name] =
       settings[name].isPath === true && values[name] !== ''
         ? resolve(String(values[name]))
         : sources.flags[name];
+  }
   const remembered = isMeant ? { file, values: { ...joined, ...flags } } : undefined;
   const settled = resolveSettings({ ...given, remembered });
   const isReached = settled.values.listen.some(
@@ -146,13 +148,15 @@ async function chooseListen(
 ): Promise<readonly string[]> {
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
   // The usual port of this machine belongs to the node that is joined, also while that one is down.
-  const isBeside = bootstrap.some((one) => own.some(({ address }) => one.includes(`/${address}/`)));
+  const isBeside = bootstrap.some((candidate) =>
+    own.some(({ address }) => candidate.includes(`/${address}/`)),
+  );
   const wanted = Number(/\/tcp\/(\d+)/.exec(before.join())?.[1] ?? (isBeside ? 0 : usualPort));
   const port = await tryPort(wanted).catch(() => tryPort(0));
   if (!swarmKey && !isOpen && bootstrap.every(isLoopbackAddress)) return [`/ip4/127.0.0.1/tcp/${port}`];
 
   const hasIp6 = own.some(({ family, internal, scopeid }) => family === 'IPv6' && !internal && scopeid === 0);
-  const isIp6 = hasIp6 || (isBeside && bootstrap.some((one) => one.startsWith('/ip6/')));
+  const isIp6 = hasIp6 || (isBeside && bootstrap.some((address) => address.startsWith('/ip6/')));
   return [`/ip4/0.0.0.0/tcp/${port}`, ...(isIp6 ? [`/ip6/::/tcp/${port}`] : [])];
 }
 

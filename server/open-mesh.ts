@@ -24,13 +24,14 @@ export function refuseOpenNode({
   open,
 }: Pick<NodeSettings, 'data' | 'swarmKey' | 'listen' | 'open'>): void {
   const outer = listen.filter(
-    (one) => hostAddress.test(one) && !isLoopbackAddress(one) && !one.includes('/p2p-circuit'),
+    (address) =>
+      hostAddress.test(address) && !isLoopbackAddress(address) && !address.includes('/p2p-circuit'),
   );
   const isOpen = swarmKey === '' && outer.length > 0;
 
   // A node that has run and lacks this file is of release 0.12.0 or earlier. A key would change the id of its mesh.
   const isUpgraded = !existsSync(grantsFileOf(data)) && existsSync(join(data, 'token'));
-  if (isOpen && !open && !isUpgraded && !isInheritedOpen(data))
+  if (isOpen && !open && !isUpgraded && !isInheritedOpen(data)) {
     throw new AmpError(
       'AMP-1501',
       `This node has no swarm key, so every node that reaches ${outer[0]} could read all work.`,
@@ -38,6 +39,7 @@ export function refuseOpenNode({
       undefined,
       'Create a mesh with "ampmesh up" or "ampmesh init", or set a swarm key. To allow every node, add --open, or for a service --set open=true.',
     );
+  }
 
   // With the setting, the grant is the owner's own.
   if (!existsSync(grantsFileOf(data)) || (open && isInheritedOpen(data))) {

@@ -29,11 +29,13 @@ export function convertKind(
       return choices.includes(given as string) ? given : fail(`one of ${choices.join(', ')}`);
     case 'list': {
       const parts = typeof given === 'string' ? given.split(',') : given;
-      if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string'))
+      if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string')) {
         return fail('a list of texts');
+      }
       const items = parts.flatMap((part) => part.split('\n')).map((item) => item.trim());
-      if (items.some((item) => /^- |(^|\s)#/.test(item)))
+      if (items.some((item) => /^- |(^|\s)#/.test(item))) {
         return fail('a list: leave out the "|" before its items');
+      }
       return items.filter((item) => item !== '');
     }
     case 'switch':

@@ -94,15 +94,17 @@ function verifyAgreedValue(file: JsonObject, keys: VerifyKeys): Checked<Verified
   const verified = verifyAgreement(keys, file);
   if (!verified.ok) return verified;
   const agreement = verified.value;
-  if (Object(agreement.value).certificate !== 'ballots')
+  if (Object(agreement.value).certificate !== 'ballots') {
     return accept({ type: 'agreement', agreement, text: describeAgreement(agreement) });
+  }
 
   const committeeSize = agreement.label === 'byzantine' ? agreement.memberCount : 0;
   const checked = verifyCount(agreement.value, file, keys, committeeSize);
   if (!checked.ok) return checked;
   const vote = checked.value;
-  if (vote.count.decision.id !== agreement.instance)
+  if (vote.count.decision.id !== agreement.instance) {
     return refuse('AMP-1852', 'The count belongs to another vote.', 'decision');
+  }
   return accept({ type: 'agreement', agreement, vote, text: describeAgreement(agreement, vote) });
 }
 
@@ -139,8 +141,9 @@ function verifyResult(
       bytes: signingBytes(envelopeDomain, result),
       sig: String(sig),
     })
-  )
+  ) {
     return refuse('AMP-1101', `The signature is not that of ${from}.`, 'sig');
+  }
   return accept({
     type: 'result',
     text: inLines([`result of task ${task}: ${JSON.stringify(content)}`, `signed by ${from} (${name})`]),
@@ -152,18 +155,20 @@ function verifyTeamOutcome(
   object: Readonly<Record<string, unknown>>,
   keys: Pick<Keys, 'verify'>,
 ): Checked<VerifiedCertificate> {
-  if (object.sig === undefined)
+  if (object.sig === undefined) {
     return refuse(
       'AMP-1101',
       'The outcome is not signed, because its requester has no key of its own.',
       'sig',
     );
+  }
 
   const read = matchSchema(teamOutcomeSchema, object as never);
   if (!read.ok) return read;
   const team: TeamOutcome = read.value;
-  if (!checkSignature(keys, outcomeSignature(team)))
+  if (!checkSignature(keys, outcomeSignature(team))) {
     return refuse('AMP-1101', `The signature is not that of the requester, ${team.asker}.`, 'sig');
+  }
   return accept({ type: 'team-outcome', team, text: describeTeam(team) });
 }
 

@@ -43,11 +43,12 @@ export function verifyVote(
   // A misspelt option must not switch the check off.
   const { voters: given, machinesMin, ...others } = init;
   const isMinimumValid = machinesMin === undefined || (Number.isInteger(machinesMin) && machinesMin >= 1);
-  if (Object.keys(others).length > 0 || !Array.isArray(given ?? []) || !isMinimumValid)
+  if (Object.keys(others).length > 0 || !Array.isArray(given ?? []) || !isMinimumValid) {
     throw new AmpError(
       'AMP-1502',
       '`verifyVote` takes a certificate, and then { voters: [DID, …], machinesMin: COUNT }.',
     );
+  }
 
   const expected = given?.map((voter) => (typeof voter === 'string' ? voter : String(voter.did)));
   const checked = verifyCertificateFile(

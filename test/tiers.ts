@@ -37,8 +37,9 @@ function readTier(): Tier {
   const name = process.env.AMPMESH_TEST_TIER ?? 'quick';
   if (name === 'gate') return 'system';
 
-  const found = tiers.find((one) => one === name);
-  if (found === undefined)
+  const found = tiers.find((tier) => tier === name);
+  if (found === undefined) {
     throw new Error(`AMPMESH_TEST_TIER must be one of ${tiers.join(', ')}, not "${name}".`);
+  }
   return found;
 }

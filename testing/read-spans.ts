@@ -39,8 +39,9 @@ export function readSpans(exported: string): readonly ExportedSpan[] {
   if (typeof exported !== 'string') fail('`readTrace` takes the text of a file.', 'debug');
   const documents = parseDocuments(exported.replace(/^\ufeff/, ''));
   // A viewer's API returns one page at a time.
-  if (documents.length === 1 && z.object({ next_cursor: z.string() }).safeParse(documents[0]).success)
+  if (documents.length === 1 && z.object({ next_cursor: z.string() }).safeParse(documents[0]).success) {
     fail('The text has only one page of the spans. Export them with a larger `limit`.', 'debug');
+  }
 
   return findSpans(documents).sort((a, b) => a.startMs - b.startMs);
 }

@@ -65,8 +65,9 @@ export class RecordedTrace {
       const run = runs.find(({ attributes }) =>
         isDeepStrictEqual(toValue(attributes['input.value'], skill.input), input),
       );
-      if (run === undefined)
+      if (run === undefined) {
         fail(`The trace has no output of ${skill.name} for ${JSON.stringify(input)}.`, 'debug');
+      }
       return readValue(run, 'output', skill);
     };
     return skill.handle(answer as never);
@@ -80,8 +81,8 @@ export class RecordedTrace {
     const unused = new Set(this.#calls);
 
     return ({ prompt, system = '' }) => {
-      const equal = this.#calls.filter((one) => isRecordOf(one, { prompt, system }));
-      const call = equal.find((one) => unused.has(one)) ?? equal.at(-1);
+      const equal = this.#calls.filter((call) => isRecordOf(call, { prompt, system }));
+      const call = equal.find((recorded) => unused.has(recorded)) ?? equal.at(-1);
       if (call !== undefined && !call.truncated.includes('gen_ai.output.messages')) {
         unused.delete(call);
         return call.reply;
@@ -117,17 +118,19 @@ export function readTrace(exported: string, traceId?: string): RecordedTrace {
   const spans = readSpans(exported).filter((span) => traceId === undefined || span.traceId === traceId);
   const ids = new Set(spans.map((span) => span.traceId));
   if (ids.size === 0) fail(`The text has no spans${traceId ? ` of the trace ${traceId}` : ''}.`, 'debug');
-  if (ids.size > 1)
+  if (ids.size > 1) {
     fail(
       `The text has ${ids.size} traces, such as ${[...ids][0]}. Give \`readTrace\` the id of one.`,
       'debug',
     );
+  }
 
-  if (!spans.some(({ attributes }) => attributes['ampmesh.texts'] === 'shown'))
+  if (!spans.some(({ attributes }) => attributes['ampmesh.texts'] === 'shown')) {
     fail(
       'The spans have no texts. Record the request with `showTexts`, in processes that capture content.',
       'debug',
     );
+  }
   return new RecordedTrace(spans);
 }
 
@@ -136,8 +139,9 @@ const listTruncated = ({ attributes }: ExportedSpan) =>
 
 function readValue<In, Out>(run: ExportedSpan, side: 'input' | 'output', skill: Skill<In, Out>): unknown {
   const key = `${side}.value`;
-  if (listTruncated(run).includes(key))
+  if (listTruncated(run).includes(key)) {
     fail(`The ${side} of ${skill.name} is truncated in the trace.`, 'debug');
+  }
   return toValue(
     run.attributes[key] ?? fail(`The trace has no ${side} of ${skill.name}.`, 'debug'),
     skill[side],
@@ -211,15 +215,17 @@ type Prompts = Pick<RecordedCall, 'system' | 'prompt'>;
 function describeDifference(asked: Prompts, recorded: readonly RecordedCall[]): string {
   const fields = ['system', 'prompt'] as const;
   const shareOf = (a: string, b: string) => (a === b ? 1 : countCommon(a, b) / Math.max(a.length, b.length));
-  const scoreOf = (one: Prompts) => shareOf(asked.system, one.system) + shareOf(asked.prompt, one.prompt);
+  const scoreOf = (recorded: Prompts) =>
+    shareOf(asked.system, recorded.system) + shareOf(asked.prompt, recorded.prompt);
   const [nearest] = recorded.toSorted((a, b) => scoreOf(b) - scoreOf(a));
-  if (nearest === undefined)
+  if (nearest === undefined) {
     return `The trace has no LLM call, but the test asks ${JSON.stringify(asked.prompt.slice(0, excerptLength))}.`;
+  }
 
-  const field = fields.find((one) => asked[one] !== nearest[one])!;
+  const field = fields.find((field) => asked[field] !== nearest[field])!;
   const at = countCommon(asked[field], nearest[field]);
-  const show = (one: Prompts) =>
-    JSON.stringify(one[field].slice(Math.max(0, at - excerptLength), at + excerptLength));
+  const show = (recorded: Prompts) =>
+    JSON.stringify(recorded[field].slice(Math.max(0, at - excerptLength), at + excerptLength));
   const name = field === 'system' ? 'system prompt' : 'prompt';
   return `A ${name} differs from the trace at character ${at + 1}. The test has ${show(asked)}, and the trace has ${show(nearest)}.`;
 }

@@ -10,7 +10,7 @@ type Terms = [input: number, output: number, nodes: number, seed: number, timeLi
 /** Resolves when the test has closed the pipe, or at the time limit. */
 export async function servePythonTest(words: readonly string[]): Promise<void> {
   const [input, output, nodes, seed, timeLimitMs] = words.map(Number) as Terms;
-  const index = testIndexes.find((one) => one === words[5]);
+  const index = testIndexes.find((testIndex) => testIndex === words[5]);
   const world = createTestWorld({ nodes, seed, timeLimitMs, index });
   const machines = world.machines!;
   const cutEndings: (() => void)[] = [];

@@ -20,7 +20,7 @@ export async function answerOldest(
   }
 
   for (const peer of peers) {
-    const asked = peer.approvals.list().findLast((one) => one.answer === undefined);
+    const asked = peer.approvals.list().findLast((approval) => approval.answer === undefined);
     const question = asked && (await answer(peer, asked));
     if (question !== undefined) return question;
   }
@@ -33,8 +33,9 @@ export async function answerOldest(
 /** Each simulated node is its own operator, so each records the person. */
 function createPerson({ agentKeys, places }: PeerWorld, name: string) {
   const did = agentKeys.create();
-  for (const { peer } of places)
+  for (const { peer } of places) {
     peer?.tokens.people.sign({ name, kind: 'person', keys: [{ did }], members: [] });
+  }
 
   const key = { did, sign: (bytes: Uint8Array) => agentKeys.sign(did, bytes) };
   return { name, may: ['approve'], openKey: () => key } as const;

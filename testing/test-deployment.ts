@@ -75,7 +75,7 @@ export async function deployReplicas(
   }
 
   refuseUndecided(first);
-  parts.onRestart((node) => startOn(nodes.filter((one) => one === node)));
+  parts.onRestart((node) => startOn(nodes.filter((candidate) => candidate === node)));
   await startOn(nodes);
   return {
     get replicas() {

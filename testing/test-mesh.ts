@@ -91,8 +91,9 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     TestMeshInit,
     (mesh: TestMesh) => unknown,
   ];
-  if (typeof test !== 'function')
+  if (typeof test !== 'function') {
     fail('testMesh takes its options, and then the test: async (mesh) => { … }.');
+  }
   const count = z.int().positive().optional();
   checkOptions('testMesh', init, {
     nodes: count,
@@ -164,10 +165,11 @@ async function openMesh(
 
   function checkNames(agents: readonly AgentDefinition[]): void {
     const twice = [...running.values()].find(
-      ({ name, signal }) => !signal.aborted && agents.some((one) => one?.name === name),
+      ({ name, signal }) => !signal.aborted && agents.some((agent) => agent?.name === name),
     );
-    if (twice !== undefined)
+    if (twice !== undefined) {
       fail(`An agent named ${twice.name} is already running. For replicas, use \`deploy\` once.`);
+    }
   }
 
   /** @param asReplica the options that make it an instance */
@@ -177,8 +179,8 @@ async function openMesh(
     asReplica?: StartAgentsInit,
   ) {
     if (asReplica === undefined) checkNames(agents);
-    if (agents.some((one) => hasState(one ?? {}))) stateKey ??= createAgentKey();
-    const nodes = new Map(agents.map((one) => [one?.name, chooseNode()]));
+    if (agents.some((agent) => hasState(agent ?? {}))) stateKey ??= createAgentKey();
+    const nodes = new Map(agents.map((agent) => [agent?.name, chooseNode()]));
     const options: StartAgentsInit = {
       ...asReplica,
       stateKey: await stateKey,

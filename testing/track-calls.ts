@@ -60,8 +60,9 @@ export function trackCalls() {
     async finish(): Promise<void> {
       await sleep(0);
       for (const { method } of unfinishedSteps) fail(`The test ended without awaiting \`mesh.${method}\`.`);
-      for (const untilMs = Date.now() + finishMs; runningCalls.size > 0 && Date.now() < untilMs;)
+      for (const untilMs = Date.now() + finishMs; runningCalls.size > 0 && Date.now() < untilMs;) {
         await sleep(pollMs);
+      }
     },
 
     throwLostError(): void {

@@ -22,21 +22,24 @@ const dayMs = 86_400_000;
 /** The moment in Unix ms, or NaN when the cell does not fit the form. */
 function momentOf(parts: DateParts, form: DateForm): number {
   const { numbers, words, timeMs } = parts;
-  if (numbers.length === 1 && words.length === 0)
+  if (numbers.length === 1 && words.length === 0) {
     return dayOf(unpack(numbers[0]!, form.order), form.firstYear) + timeMs;
+  }
   if (words.length === 0) return dayOf(orderOf(numbers, form.order), form.firstYear) + timeMs;
   if (form.words === null) return Number.NaN;
   // `Mon 06/05/2024`, `6.05.2024 г.`
-  if (numbers.length === 3)
+  if (numbers.length === 3) {
     return words.every((word) => form.words!.others.has(word))
       ? dayOf(orderOf(numbers, form.order), form.firstYear) + timeMs
       : Number.NaN;
+  }
   const months = words.filter((word) => form.words!.months.has(word));
   // `mar` may be a month and a weekday: the one that is nothing else is the month.
   const named = months.length > 1 ? months.filter((word) => !form.words!.others.has(word)) : months;
   if (named.length !== 1) return Number.NaN;
-  if (words.some((word) => word !== named[0] && !form.words!.others.has(word) && !months.includes(word)))
+  if (words.some((word) => word !== named[0] && !form.words!.others.has(word) && !months.includes(word))) {
     return Number.NaN;
+  }
   const month = `${form.words.months.get(named[0]!)}`;
   const [first, second] = numbers;
   if (numbers.length === 1) return dayOf([first!, month, '1'], form.firstYear) + timeMs;
@@ -75,8 +78,9 @@ function dayOf([year, month, day]: Day, firstYear: number): number {
 /** Parses a cell in this date format to Unix ms (UTC unless the cell has a zone). Returns NaN on failure. */
 export function readDateAs(cell: string, form: DateForm): number {
   const iso = isoDate.exec(cell);
-  if (iso !== null)
+  if (iso !== null) {
     return dayOf([iso[1]!, iso[2]!, iso[3]!], usualFirstYear) + timeOf(iso[4] ?? '0', iso[5] ?? '0', iso[6]);
+  }
   const parts = readDateParts(cell);
   return parts === null ? Number.NaN : momentOf(parts, form);
 }
@@ -100,33 +104,36 @@ export interface DateSurvey {
 
 /** Finds the format that parses the most cells as dates. `told` is the day order proven by other columns. */
 export function surveyDates(cells: readonly string[], told?: DayOrder): DateSurvey | null {
-  const parts = cells.map(readDateParts).filter((one) => one !== null);
+  const parts = cells.map(readDateParts).filter((dateParts) => dateParts !== null);
   if (parts.length === 0 || parts.length < cells.length * 0.5) return null;
   const words = chooseWords(parts);
   const orders = (['day-first', 'month-first', 'year-first'] as const).map((order) => {
-    const moments = parts.map((one) => momentOf(one, { order, words, firstYear: usualFirstYear }));
+    const moments = parts.map((part) => momentOf(part, { order, words, firstYear: usualFirstYear }));
     const read = moments.filter((at) => !Number.isNaN(at));
     return { order, moments, count: read.length, spanMs: spanOf(read) };
   });
-  const most = Math.max(...orders.map((one) => one.count));
+  const most = Math.max(...orders.map((order) => order.count));
   // Among ten or more cells, tolerate a few typos if another format gives a much narrower range of dates.
   const slips = parts.length < 10 ? 0 : Math.max(1, Math.floor(parts.length / 50));
-  const nearest = Math.min(...orders.filter((one) => one.count === most).map((one) => one.spanMs));
+  const nearest = Math.min(...orders.filter((order) => order.count === most).map((order) => order.spanMs));
   const months = monthOnly(parts);
   const best = orders.filter(
-    (one) => one.count === most || (months === null && one.count >= most - slips && one.spanMs < nearest / 4),
+    (order) =>
+      order.count === most || (months === null && order.count >= most - slips && order.spanMs < nearest / 4),
   );
   const isClear = parts.every((_, at) =>
-    best.every((one) => Object.is(one.moments[at], best[0]!.moments[at])),
+    best.every((reading) => Object.is(reading.moments[at], best[0]!.moments[at])),
   );
-  const chosen = isClear ? best[0]! : (best.find((one) => one.order === told) ?? closest(best, months));
-  const isShort = parts.some((one) => one.numbers.every((number) => number.length <= 2));
+  const chosen = isClear
+    ? best[0]!
+    : (best.find((reading) => reading.order === told) ?? closest(best, months));
+  const isShort = parts.some((part) => part.numbers.every((number) => number.length <= 2));
   const firstYear = isShort ? findFirstYear(chosen.moments) : usualFirstYear;
   const form = { order: chosen.order, words, firstYear };
   return {
     form,
     share: chosen.count / cells.length,
-    isProven: isClear && orders.some((one) => one.count < most && one.order !== 'year-first'),
+    isProven: isClear && orders.some((order) => order.count < most && order.order !== 'year-first'),
     unclear:
       isClear || words !== null ? undefined : cells.find((cell) => !Number.isNaN(readDateAs(cell, form))),
   };
@@ -158,14 +165,15 @@ const wordsMax = 60;
 
 /** The language that reads most cells, English first; none when months are numbers. */
 function chooseWords(parts: readonly DateParts[]): CalendarWords | null {
-  const named = parts.filter((one) => one.words.length > 0);
+  const named = parts.filter((part) => part.words.length > 0);
   if (named.length === 0) return null;
   const countOf = (words: CalendarWords): number =>
     named.filter(
-      (one) => !Number.isNaN(momentOf(one, { order: 'day-first', words, firstYear: usualFirstYear })),
+      (dateParts) =>
+        !Number.isNaN(momentOf(dateParts, { order: 'day-first', words, firstYear: usualFirstYear })),
     ).length;
   let best = { words: dateWords('en'), count: countOf(dateWords('en')) };
-  const all = new Set(named.flatMap((one) => one.words));
+  const all = new Set(named.flatMap((dateParts) => dateParts.words));
   if (best.count === named.length || all.size > wordsMax) return best.words;
   for (const language of languagesOf(all)) {
     const words = dateWords(language);
@@ -183,7 +191,7 @@ function chooseWords(parts: readonly DateParts[]): CalendarWords | null {
 function monthOnly(parts: readonly DateParts[]): DayOrder | null {
   if (parts.length < 3) return null;
   const isOne = (at: number): boolean =>
-    parts.filter((one) => Number(one.numbers[at]) === 1).length >= parts.length * 0.9;
+    parts.filter((part) => Number(part.numbers[at]) === 1).length >= parts.length * 0.9;
   if (isOne(0) === isOne(1)) return null;
   return isOne(0) ? 'day-first' : 'month-first';
 }
@@ -198,8 +206,8 @@ interface Ordered {
 function closest<T extends Ordered>(orders: readonly T[], months: DayOrder | null): T {
   const sorted = orders.filter(({ moments }) => moments.length >= 5 && areSorted(moments));
   const likely = sorted.length > 0 ? sorted : orders;
-  const narrow = likely.reduce((best, one) => (one.spanMs < best.spanMs * 0.8 ? one : best));
-  return likely.find((one) => one.order === months && one.spanMs < 20 * 366 * dayMs) ?? narrow;
+  const narrow = likely.reduce((best, item) => (item.spanMs < best.spanMs * 0.8 ? item : best));
+  return likely.find((item) => item.order === months && item.spanMs < 20 * 366 * dayMs) ?? narrow;
 }
 
 function areSorted(moments: readonly number[]): boolean {

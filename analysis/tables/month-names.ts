@@ -84,8 +84,9 @@ function readLanguage(language: string): CalendarWords {
   );
   for (const form of written.slice(0, -2)) {
     for (let day = 1; day <= 7; day += 1) {
-      for (const part of form.formatToParts(Date.UTC(2024, 0, day)))
+      for (const part of form.formatToParts(Date.UTC(2024, 0, day))) {
         if (part.type !== 'month') for (const word of wordsIn(part.value)) others.add(word);
+      }
     }
   }
   for (const form of written) {

@@ -43,7 +43,7 @@ export function readParts(cell: string): NumberParts | null {
   const [, open, sign, before, open2, sign2, body, exponent, signAfter, close, after, close2] = match;
   const brackets = [open, open2].filter(Boolean).length;
   if (brackets !== [close, close2].filter(Boolean).length || brackets > 1) return null;
-  const signs = [sign, sign2, signAfter].filter((one) => one !== '' && one !== undefined);
+  const signs = [sign, sign2, signAfter].filter((symbol) => symbol !== '' && symbol !== undefined);
   if (signs.length + brackets > 1) return null;
   // `12.-` is how the Swiss write a price without cents.
   const isRound = signAfter === '-' && /[.,]$/.test(body!);
@@ -166,12 +166,14 @@ export function surveyNumbers(cells: readonly string[]): NumberSurvey {
     if (Number.isNaN(point) && Number.isNaN(comma)) continue;
     seen.count += 1;
     units.set(parts.unit, (units.get(parts.unit) ?? 0) + 1);
-    if (Number.isNaN(comma)) seen.point += 1;
-    else if (Number.isNaN(point)) seen.comma += 1;
-    else if (point !== comma && isCurrency(parts.unit) && /^\d{2}/.test(parts.body))
+    if (Number.isNaN(comma)) {
+      seen.point += 1;
+    } else if (Number.isNaN(point)) {
+      seen.comma += 1;
+    } else if (point !== comma && isCurrency(parts.unit) && /^\d{2}/.test(parts.body)) {
       // Prices such as `$65.548` do not have three decimals, though a litre of fuel may cost `$1.459`.
       seen[parts.body.includes(',') ? 'point' : 'comma'] += 1;
-    else if (point !== comma) {
+    } else if (point !== comma) {
       unclear ??= { cell: cell.trim(), separator: /[.,]/.exec(parts.body)![0] };
       grouped.push(Math.max(Math.abs(point), Math.abs(comma)));
     }

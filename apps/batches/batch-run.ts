@@ -60,8 +60,8 @@ export class BatchRun {
     const ended = new AbortController();
     const watching = Promise.allSettled([this.#watchWorkers(ended.signal)]);
     try {
-      await runEach(this.#listInputs(), { concurrency, canStart }, (one, freeSlot) =>
-        this.#call(one, freeSlot),
+      await runEach(this.#listInputs(), { concurrency, canStart }, (input, freeSlot) =>
+        this.#call(input, freeSlot),
       );
     } finally {
       ended.abort();
@@ -178,8 +178,9 @@ export class BatchRun {
 
   /** Those inputs get one more try after all others. */
   async #forgiveStreak(): Promise<void> {
-    if (this.#mayRepeat)
+    if (this.#mayRepeat) {
       await Promise.all(this.#streak.map((number) => this.#update(number, { state: 'waiting' })));
+    }
   }
 
   async #update(

@@ -194,8 +194,9 @@ class BatchAttempt {
 
     try {
       task.signal.throwIfAborted();
-      if (task.value.environment !== '' && agent.name !== name)
+      if (task.value.environment !== '' && agent.name !== name) {
         task.giveUp('The `connect` of its runner ignores the name, so it cannot enter an environment.');
+      }
       return await this.#callAll(agent, key, budget, lost.signal);
     } finally {
       await agent.flush();
@@ -213,8 +214,9 @@ class BatchAttempt {
     const caller = openUntypedCaller(agent, { signal: lost, hint: () => undefined });
     const [found] = await Promise.allSettled([caller.find(task.value.skill, findMs)]);
     lost.throwIfAborted();
-    if (found.status === 'rejected')
+    if (found.status === 'rejected') {
       return this.#cancelled.signal.aborted ? undefined : { cause: 'worker', reason: reasonOf(found.reason) };
+    }
 
     this.#startedAt = Date.now();
     this.#run = new BatchRun({

@@ -50,14 +50,16 @@ export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdi
   const verdict = { error, hasStarted };
 
   // Only a call that may be repeated is interrupted.
-  if (isCancelled && mayRepeat && outcome !== 'failed')
+  if (isCancelled && mayRepeat && outcome !== 'failed') {
     return { ...verdict, state: 'waiting', error: 'It was cancelled while it ran.' };
+  }
 
   const isRefused = kind === 'invalid' || kind === 'denied' || (known && refusals.includes(known.code));
   if (!hasStarted && !isRefused) return { ...verdict, state: 'waiting', cause: 'worker' };
 
-  if (mayRepeat && outcome === 'unknown' && !isServed)
+  if (mayRepeat && outcome === 'unknown' && !isServed) {
     return { ...verdict, state: 'waiting', cause: 'worker' };
+  }
 
   const ended = outcome === 'unknown' ? 'unknown' : 'failed';
   const cause = findCause(reasonOf(thrown), facts);

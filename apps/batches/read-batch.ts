@@ -82,8 +82,9 @@ export async function showBatch(link: QueueLink, task: TaskShown): Promise<Batch
 
 async function countRecords(link: QueueLink, { id }: TaskRecord, count: number, round: number) {
   const tally = new BatchTally(count);
-  for await (const { number, record } of readRecords(link, { id, isBrief: true }))
+  for await (const { number, record } of readRecords(link, { id, isBrief: true })) {
     tally.set(number, applyRound(record, round), record.bill);
+  }
   return { ...tally.summarize(), round };
 }
 
@@ -102,8 +103,9 @@ export async function* listInputs(
 
   /** An input that has not begun has no record. */
   async function* listUntil(end: number): AsyncGenerator<BatchInput> {
-    for (; hasWaiting && next < end; next += 1)
+    for (; hasWaiting && next < end; next += 1) {
       yield { number: next, ...(await readInput(next)), state: 'waiting', tries: 0 };
+    }
   }
 
   async function toInput({ number, readOutput }: ReadRecord, record: InputRecord): Promise<BatchInput> {

@@ -105,8 +105,9 @@ export async function startBatch(
   };
   const task = { stage: batchStage, label: describeOrder(order), ...(await link.pack(order, files)) };
 
-  if (init.cron === undefined) await addOnce(link, id, order, task);
-  else
+  if (init.cron === undefined) {
+    await addOnce(link, id, order, task);
+  } else {
     await link.call('schedule', {
       name: id,
       cron: init.cron,
@@ -114,13 +115,15 @@ export async function startBatch(
       overlap: 'skip',
       task,
     });
+  }
   return id;
 }
 
 export function checkCount(count: number): void {
   if (count === 0) refuse('There are no inputs.');
-  if (count > batchLimits.inputsMax)
+  if (count > batchLimits.inputsMax) {
     refuse(`A batch has at most ${batchLimits.inputsMax.toLocaleString('en')} inputs.`, 'Split them.');
+  }
 }
 
 async function signMandates(caller: UntypedCaller, contract: SkillContract): Promise<BatchOrder['mandates']> {
@@ -142,11 +145,13 @@ async function writeInputs(
   { keys, kept }: StartBatchInit,
   nameInput: (at: number) => string,
 ): Promise<readonly string[]> {
-  if (keys !== undefined && skill.state === undefined)
+  if (keys !== undefined && skill.state === undefined) {
     refuse(`The skill ${skill.name} has no state, so it takes no key.`);
+  }
   if (keys !== undefined && keys.length !== inputs.length) refuse('`keys` must have one key for each input.');
-  if (kept !== undefined && kept.length !== inputs.length)
+  if (kept !== undefined && kept.length !== inputs.length) {
     refuse('`kept` must have one item for each input.');
+  }
 
   const findProblem = openInputCheck(skill.schemas.input);
   const problems: string[] = [];
@@ -157,30 +162,34 @@ async function writeInputs(
     const { value: input } = await encodeValue(nameInput(at), given);
     const key = keys?.[at];
     const problem = findProblem(input);
-    if (problem !== undefined)
+    if (problem !== undefined) {
       problems.push(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
+    }
     if (problems.length === problemsMax) break;
     if (
       key !== undefined &&
       (key === '' || !key.isWellFormed() || utf8Length(key) > queueLimits.stateKeyBytesMax)
-    )
+    ) {
       refuse(`${nameInput(at)} needs a key of 1 to ${queueLimits.stateKeyBytesMax} bytes.`);
+    }
 
     const text = JSON.stringify({ input, key, kept: kept?.[at] });
     if (at % batchLimits.inputsOfFile === 0) files.push([]);
     files.at(-1)!.push(text);
     bytes += utf8Length(text);
-    if (bytes > batchLimits.bytesMax)
+    if (bytes > batchLimits.bytesMax) {
       refuse(`The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB.`, 'Split them.');
+    }
   }
   if (problems.length > 0) refuse(problems.join(' '));
 
   const texts = files.map((items) => `[${items.join(',')}]`);
-  if (texts.some((text) => utf8Length(text) > limits.longBytesMax))
+  if (texts.some((text) => utf8Length(text) > limits.longBytesMax)) {
     refuse(
       `${batchLimits.inputsOfFile} inputs in a row are larger than ${limits.longBytesMax / 2 ** 20} MiB.`,
       'Split them.',
     );
+  }
   return texts;
 }
 

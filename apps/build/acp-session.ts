@@ -91,17 +91,19 @@ export async function runAcpSession(init: AcpSessionInit): Promise<string> {
       ),
     )
     .onNotification('session/update', ({ params: { update } }) => {
-      if (update.sessionUpdate === 'agent_message_chunk' && update.content.type === 'text')
+      if (update.sessionUpdate === 'agent_message_chunk' && update.content.type === 'text') {
         said = (said + update.content.text).slice(-saidCharsMax);
+      }
       if (update.sessionUpdate === 'tool_call') said = `${said.trimEnd()}\n\n`;
       if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') {
         calls.set(update.toolCallId, known(update));
         init.onToolCall?.(known(update), update.sessionUpdate === 'tool_call');
       }
-      if (update.sessionUpdate === 'plan' && update.entries.length > 0)
+      if (update.sessionUpdate === 'plan' && update.entries.length > 0) {
         init.onProgress?.(
           update.entries.filter(({ status }) => status === 'completed').length / update.entries.length,
         );
+      }
       meter.readUpdate(update);
     });
   const response = await connect({ command, cwd, signal }, client, async (coder) => {
@@ -116,8 +118,9 @@ export async function runAcpSession(init: AcpSessionInit): Promise<string> {
   }).finally(() => exited.abort());
   meter.readResponse(response);
   signal.throwIfAborted();
-  if (response.stopReason !== 'end_turn')
+  if (response.stopReason !== 'end_turn') {
     throw new Error(`the coding agent stopped (${response.stopReason}): ${said.trim().slice(-300)}`);
+  }
   return said.trim();
 }
 
@@ -130,8 +133,9 @@ function createUsageMeter(onUsage: (usage: AcpUsage) => void) {
   function report(): void {
     const before = reported;
     reported = { tokens: Math.max(totals.calls, totals.contexts, totals.turn), cost: totals.cost };
-    if (reported.tokens > before.tokens || reported.cost > before.cost)
+    if (reported.tokens > before.tokens || reported.cost > before.cost) {
       onUsage({ tokens: reported.tokens - before.tokens, cost: reported.cost - before.cost });
+    }
   }
 
   return {
@@ -224,7 +228,9 @@ async function askPermission(
     if (signal.aborted) return { outcome: { outcome: 'cancelled' } };
     onNotice(`may not "${what}": ${reasonOf(error)}`);
   }
-  const option = options.find((one) => one.kind === (isAllowed ? 'allow_once' : 'reject_once'));
+  const option = options.find(
+    (permissionOption) => permissionOption.kind === (isAllowed ? 'allow_once' : 'reject_once'),
+  );
   return {
     outcome:
       option === undefined ? { outcome: 'cancelled' } : { outcome: 'selected', optionId: option.optionId },

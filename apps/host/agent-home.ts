@@ -29,11 +29,12 @@ export function folderOfAgents(): string {
 
 /** @throws AmpError AMP-1502 for a name that is a path */
 export function folderOfAgent(name: string): string {
-  if (/[/\\\p{C}]|^\.*$/u.test(name))
+  if (/[/\\\p{C}]|^\.*$/u.test(name)) {
     throw new AmpError(
       'AMP-1502',
       `"${name}" is not a valid name for an agent: use alphanumeric characters, ".", "_" and "-".`,
     );
+  }
   return join(folderOfAgents(), name);
 }
 

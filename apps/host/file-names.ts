@@ -64,7 +64,8 @@ function numbered(name: string, number: number): string {
   const ending = dot > 0 && name.length - dot <= 12 ? name.slice(dot) : '';
   const suffix = `${number === 1 ? '' : `-${number}`}${ending}`;
   let stem = name.slice(0, name.length - ending.length);
-  while (Buffer.byteLength(stem) > nameBytesMax - Buffer.byteLength(suffix))
+  while (Buffer.byteLength(stem) > nameBytesMax - Buffer.byteLength(suffix)) {
     stem = [...stem].slice(0, -1).join('');
+  }
   return `${stem}${suffix}`;
 }

@@ -45,8 +45,9 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
   function send(name: NodeJS.Signals): void {
     if (child.pid === undefined) return;
     // Windows has no process groups, and would end only the shell that has started the program.
-    if (!hasGroups && child.exitCode === null)
+    if (!hasGroups && child.exitCode === null) {
       spawnSync('taskkill', ['/pid', String(child.pid), '/t', '/f'], { windowsHide: true });
+    }
     try {
       if (hasGroups) process.kill(-child.pid, name);
     } catch {
@@ -119,8 +120,9 @@ export async function runCommand(
     else chunks.push(chunk);
   });
   const failure = await running.failure;
-  if (bytes > bytesMax)
+  if (bytes > bytesMax) {
     throw new Error(`it printed more than ${bytesMax / 2 ** 20} MiB: write files to ${outName} instead`);
+  }
   const printed = Buffer.concat(chunks);
   if (failure !== undefined) {
     // Many test runners report their failures on stdout.

@@ -22,8 +22,9 @@ export const logLineCharsMax = 4_000;
 export const ipcChannel: ProcessChannel = {
   stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   listen(child, { onLine, onMessage }) {
-    for (const stream of ['stdout', 'stderr'] as const)
+    for (const stream of ['stdout', 'stderr'] as const) {
       readLines(child[stream]!, logLineCharsMax, (line) => line !== '' && onLine(line, stream));
+    }
     child.on('message', onMessage);
   },
   send: (child, message) => void (child.connected && child.send(message, () => undefined)),

@@ -70,12 +70,12 @@ export async function runBehaviourAgents(init: RunAgentsInit): Promise<AgentsRep
         measure(name, figure, value) {
           const values = measured.get(figure) ?? new Map<string, number>();
           measured.set(figure, values.set(name, value));
-          figures[figure] = [...values.values()].reduce((sum, one) => sum + one, 0) / values.size;
+          figures[figure] = [...values.values()].reduce((sum, value) => sum + value, 0) / values.size;
         },
         neighboursOf(name) {
           const own = init.neighbours?.[at]?.map((number) => `${init.name}-${number}`);
           const isNeighbour = (other: string) => own?.includes(other) ?? other !== name;
-          return running.filter((one) => isNeighbour(one.name)).map(({ did }) => did);
+          return running.filter((behaviour) => isNeighbour(behaviour.name)).map(({ did }) => did);
         },
         onEnd: ended.reject,
       });

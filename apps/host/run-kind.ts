@@ -80,7 +80,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   const stop = (): void => ended.resolve();
   init.signal.addEventListener('abort', stop);
   const drains: (() => Promise<unknown>)[] = [];
-  const drain = () => void Promise.all(drains.map((one) => one())).then(stop, ended.reject);
+  const drain = () => void Promise.all(drains.map((drain) => drain())).then(stop, ended.reject);
   const stopping = AbortSignal.any([init.signal, init.drain ?? init.signal]);
   const homes = openHomes(init);
   const connected: Agent[] = [];
@@ -113,12 +113,13 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const warn = (line: string) => init.warn(name, line);
       const progress: AgentSeat['progress'] = (task, ...counts) =>
         init.progress?.(`${name} ${task}`, ...counts);
-      if (kind.fatalCodes !== undefined)
+      if (kind.fatalCodes !== undefined) {
         agent.on('error', (error) => {
           if (kind.fatalCodes?.includes(error.code)) ended.reject(error);
           // A reply that arrives after its job has ended is nothing that the user could correct.
           else (error.code === 'AMP-1405' ? note : warn)(error.message);
         });
+      }
       note(`joined as ${agent.did}`);
       const names = nodes.map((node) => node.name).join(', ');
       const { onConnection = init.warn } = init;
@@ -143,7 +144,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           progress,
           onHealth: init.onHealth,
           onExpiry: (expire) => void endings.push(expireHourly(home, init.keepDays, expire, warn)),
-          onDrain: (one) => void ownDrains.push(one),
+          onDrain: (drain) => void ownDrains.push(drain),
         }),
       );
     }
@@ -170,7 +171,7 @@ function reportWork(agents: readonly Agent[], onWork: NonNullable<RunKindInit['o
 
 /** Calls are refused last, because a running job needs those of its requester. */
 async function drainAgent(agent: Agent, drains: readonly (() => Promise<unknown>)[]): Promise<void> {
-  const outcomes = await Promise.all(drains.map((one) => one()));
+  const outcomes = await Promise.all(drains.map((drain) => drain()));
   if (!outcomes.includes('abandoned')) await agent.calls.drain();
 }
 

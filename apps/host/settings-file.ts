@@ -21,8 +21,9 @@ export function readSettingsFile(file: string, names: readonly string[]): Readon
   });
   const values = new Map<string, FileValue>();
   if (document.contents === null) return values;
-  if (!isMap(document.contents))
+  if (!isMap(document.contents)) {
     throw new AmpError('AMP-1501', `${file}:1:1: The file must be a list of "name: value" lines.`, { file });
+  }
   for (const { key, value } of document.contents.items) {
     const name = isScalar(key) ? String(key.value) : '';
     const { line, col } = positionOf(key.range[0]);
@@ -33,24 +34,28 @@ export function readSettingsFile(file: string, names: readonly string[]): Readon
     const read = (node: typeof value): unknown => {
       if (isSeq<typeof value>(node)) return node.items.map(read);
       if (node !== null && !isScalar(node)) return node.toJS(document);
-      if (node === null || node.value === null)
+      if (node === null || node.value === null) {
         return fail(`${name} has no value: give one, or remove the line.`);
+      }
       const written = text
         .slice(node.range[0], node.range[1])
         .replace(/^[>|].*/, '')
         .trim();
       // YAML joins such lines with a space: two gates would become one that guards neither.
-      if (node.type !== 'BLOCK_LITERAL' && /[^,\s]\s*\n/.test(written))
+      if (node.type !== 'BLOCK_LITERAL' && /[^,\s]\s*\n/.test(written)) {
         return fail(`${name} spans several lines. Write it on one line, or begin each list item with "- ".`);
+      }
       // The first release took the number, and a mesh of another name is another mesh.
-      if (name === 'mesh' && typeof node.value === 'number' && String(node.value) !== node.source)
+      if (name === 'mesh' && typeof node.value === 'number' && String(node.value) !== node.source) {
         return fail(
           `mesh ${node.source} is read by YAML as the number ${node.value}. Write "${node.source}" in quotes. If nodes have already run with this file, write "${node.value}" instead.`,
         );
-      if (name === 'mesh' && written !== written.normalize())
+      }
+      if (name === 'mesh' && written !== written.normalize()) {
         return fail(
           'mesh has decomposed accents, so it differs from the same name as typed on other machines. Type it again, or write the accents as "\\u0308" escapes if nodes have already run with this line.',
         );
+      }
       if (name === 'name' && typeof node.value === 'string') return node.value.normalize();
       return typeof node.value === 'number' ? node.source : node.value;
     };

@@ -73,8 +73,9 @@ export class SupervisedProcess {
   get health(): ProcessHealth {
     const { history, crashesInRow } = this.backoff;
     const reason = history.lastCrash?.reason;
-    if (this.#unansweredCount > unansweredPings.reported)
+    if (this.#unansweredCount > unansweredPings.reported) {
       return { ...history, state: 'failing', problem: notResponding };
+    }
     if (crashesInRow >= crashLoopCount) {
       const now = this.#child === undefined ? '' : ' It has restarted, and counts as healthy after a minute.';
       return { ...history, state: 'failing', problem: `It keeps crashing. ${reason}${now}` };

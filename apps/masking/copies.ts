@@ -39,13 +39,13 @@ export function findMovedFiles<File extends SizedFile>(
   files: readonly File[],
 ): File[] {
   if (!hasMostFiles(share, files) || listOriginals(share).length > 0) return [];
-  const named = files.map((one) => ({ ...one, file: nameInside(root, one.path) ?? '' }));
+  const named = files.map((file) => ({ ...file, file: nameInside(root, file.path) ?? '' }));
   const holders = findHolders({ files: named }, markFileOf(share.agentFolder!));
   return files.filter(({ path }) => holders.some((holder) => nameInside(holder, path)));
 }
 
 function hasMostFiles({ agentFolder }: RegisteredShare, files: readonly SizedFile[]): boolean {
-  const named = files.map((one) => ({ ...one, file: one.path }));
+  const named = files.map((file) => ({ ...file, file: file.path }));
   return agentFolder !== undefined && hasSameFiles({ files: named }, markFileOf(agentFolder));
 }
 

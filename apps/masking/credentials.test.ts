@@ -262,8 +262,9 @@ test('masked lines of JSON stay valid', async () => {
     `password: \x1b[1m${marker}42`,
   ];
   const lines = [...texts.map(docker), ...texts.map((text) => JSON.stringify({ text, password: 123456 }))];
-  for (const line of (await maskCredentials(lines.join('\n'))).split('\n'))
+  for (const line of (await maskCredentials(lines.join('\n'))).split('\n')) {
     expect(JSON.stringify(JSON.parse(line))).not.toMatch(new RegExp(`${marker}|123456`));
+  }
 });
 
 test('rows are masked by column, row and content, and an allowed field still hides a known key', async () => {

@@ -48,9 +48,11 @@ export async function findCredentials(
   skipsPrefilter = false,
 ): Promise<FoundCredential[]> {
   const { found, forVendors } = findGeneric(text, init, skipsPrefilter);
-  for (const part of forVendors)
-    for (const one of await findVendorFormats(part.text))
-      found.push({ ...one, ...part.locate(one.start, one.end) });
+  for (const part of forVendors) {
+    for (const format of await findVendorFormats(part.text)) {
+      found.push({ ...format, ...part.locate(format.start, format.end) });
+    }
+  }
   return mergeRanges(found);
 }
 
@@ -92,8 +94,9 @@ export async function maskEach(
 /** Blanks the generic credentials, and every long run of letters and digits. It is fast enough for each line of a search. */
 export function blankCredentials(text: string, init: MaskInit = {}): string {
   let blanked = text;
-  for (const { start, end } of findGeneric(text, init, false).found)
+  for (const { start, end } of findGeneric(text, init, false).found) {
     blanked = blanked.slice(0, start) + ' '.repeat(end - start) + blanked.slice(end);
+  }
   return blanked.replaceAll(/[A-Za-z\d]{16,}/g, (run) => (/\d/.test(run) ? ' ' : run));
 }
 
@@ -116,8 +119,11 @@ function findGeneric(original: string, init: MaskInit, skipsPrefilter: boolean) 
       // A decoded layer has only the suspect lines, whose neighbours differ from those in the text.
       if (suspects[at]!.length === 0 || (rule.spansLines && depth > 0)) continue;
       const part = rule.spansLines ? layer : select(suspects[at]!);
-      for (const one of rule.find(part.text))
-        if (!isHarmless(one)) found.push({ ...one, ...part.locate(one.start, one.end) });
+      for (const credential of rule.find(part.text)) {
+        if (!isHarmless(credential)) {
+          found.push({ ...credential, ...part.locate(credential.start, credential.end) });
+}
+      }
     }
     if (suspects[rules.length]!.length > 0) forVendors.push(select(suspects[rules.length]!));
 

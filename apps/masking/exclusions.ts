@@ -15,7 +15,9 @@ const appended =
 export function openExclusions({ folder, patterns, matched: stored }: Exclusions) {
   const rules = compilePatterns(patterns);
   // A pattern such as `*.draft` describes a state, which a rename is meant to end.
-  const lasting = compilePatterns(patterns.filter((one) => /^!|\/./.test(one) || !/[*?]/.test(one)));
+  const lasting = compilePatterns(
+    patterns.filter((pattern) => /^!|\/./.test(pattern) || !/[*?]/.test(pattern)),
+  );
   const matched = new Map(Object.entries(stored).filter(([, name]) => rules.ignores(name)));
 
   function remember(place: string | undefined, name: string): void {
@@ -31,7 +33,9 @@ export function openExclusions({ folder, patterns, matched: stored }: Exclusions
 
       const name = isFolder ? `${inside}/` : inside;
       const { ignored, unignored } = rules.test(name);
-      if (!ignored) return !isFolder && !unignored && listOriginals(name).some((one) => rules.ignores(one));
+      if (!ignored) {
+        return !isFolder && !unignored && listOriginals(name).some((original) => rules.ignores(original));
+}
       remember(identifyPlace(path), name);
       return true;
     },

@@ -138,7 +138,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
 
     // Inside a private folder, a share has the originals, which their owner has opened.
     const mayHaveCopies = isSenderPrivate || listEnclosing(init.file ?? root).some(findClosed);
-    for (const share of closed.filter((one) => one !== sender)) {
+    for (const share of closed.filter((registeredShare) => registeredShare !== sender)) {
       const moved = `seems to belong to the missing private folder ${share.name}. If that folder has moved there, run \`ampmesh add\` with its new path`;
       withhold(findMovedFiles(share, root, files), { rule: 'private-copy', reason: moved });
       const copied = `is a copy from the private folder ${share.name}`;
@@ -168,9 +168,9 @@ function admitsAll({ name, rule }: RegisteredShare, receivers: Receivers): boole
   if (receivers !== 'mesh' && 'rule' in receivers) return coversRule(rule, receivers.rule);
   if (receivers === 'mesh' || receivers.length === 0) return false;
   return receivers.every(
-    (one) =>
-      decide(one, 'use', { kind: 'folder', name, ...rule }).isAllowed &&
-      !(one.isHosted && rule.allowsHosted === false),
+    (receiver) =>
+      decide(receiver, 'use', { kind: 'folder', name, ...rule }).isAllowed &&
+      !(receiver.isHosted && rule.allowsHosted === false),
   );
 }
 

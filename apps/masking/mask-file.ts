@@ -67,21 +67,22 @@ export function findSecretCells(file: string, text: string, init: MaskInit): Fou
     .split(/\r\n?|\n/, sampledLinesMax)
     .filter(Boolean);
   const { delimiter, width, count } = delimiters
-    .map((one) => measure(lines, one))
+    .map((delimiter) => measure(lines, delimiter))
     .sort((a, b) => b.count - a.count)[0]!;
   const names = lines[0]?.split(delimiter) ?? [];
   const looksLikeTable =
     count > Math.max(1, 0.8 * lines.length) &&
     names.length === width &&
-    names.every((one) => columnName.test(one.trim()));
+    names.every((name) => columnName.test(name.trim()));
 
-  if (/\.[ct]sv$/i.test(file) || looksLikeTable)
+  if (/\.[ct]sv$/i.test(file) || looksLikeTable) {
     return [...judgeRows(file, splitRows(text, delimiter, 0), width, init)].map(toFound);
+  }
   if (!text.includes('|')) return [];
   return [...text.matchAll(/(?:^(?:[^|\r\n]*\|.*|[-+]{3,})(?:\r?\n|$))+/gm)].flatMap(
     ({ 0: table, index }) => {
       const header = /^.*\|.*/m.exec(table)?.[0].split('|') ?? [];
-      const isTable = header.length > 0 && header.every((one) => columnName.test(one.trim()));
+      const isTable = header.length > 0 && header.every((column) => columnName.test(column.trim()));
       return isTable ? findInGrid(file, table, init, index) : [];
     },
   );
@@ -140,8 +141,9 @@ function* judgeRows<One extends Pick<Cell, 'value'>>(
 
     const pair = filled.length === 2 ? judgePair(filled.map(({ value }) => value)) : [];
     for (const { position, field } of pair) yield { cell: filled[position]!, field };
-    for (const judge of judges.values())
+    for (const judge of judges.values()) {
       for (const { position, field } of judge(values)) yield { cell: row[position]!, field };
+    }
 
     head.rowCount += 1;
     if (head.rowCount > headRowsMax) continue;

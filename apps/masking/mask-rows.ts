@@ -24,8 +24,9 @@ export async function maskRows<Cell>(
     masked.add(position);
   }
 
-  for (const [at, row] of given.entries())
+  for (const [at, row] of given.entries()) {
     for (const { position } of judge(row)) replace(at, position, credentialMask);
+  }
 
   // One scan of a column finds the few cells that need a scan of their own.
   for (const position of names.columns.keys()) {

@@ -10,7 +10,7 @@ export const audienceListSchema = z
   .array(
     z
       .string({ error: 'must be the name of a person or a group, or a DID' })
-      .refine((one) => isDid(one) || personNamePattern.test(one), {
+      .refine((member) => isDid(member) || personNamePattern.test(member), {
         error: 'must be the lower-case name of a person or a group, or a DID',
       }),
   )

@@ -180,7 +180,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
 
   /** The first proposer of an option. Identical proposals count as one, attributed to that author. */
   function authorOf(option: string): Did | undefined {
-    return said.find((one) => one.phase === 'propose' && one.option === option)?.author;
+    return said.find((argument) => argument.phase === 'propose' && argument.option === option)?.author;
   }
 
   function receive(message: Delivered): void {
@@ -215,12 +215,14 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     }),
   ];
   const keys = store === undefined ? [] : keysOf(store, id);
-  if (keys.length > 0) resume(keys);
-  else
+  if (keys.length > 0) {
+    resume(keys);
+  } else {
     start().catch((error: unknown) => {
       for (const end of endings) end();
       ended.reject(error);
     });
+  }
   return ended.promise;
 }
 
@@ -240,8 +242,9 @@ export function onDebate(
   onProblem: (problem: Error) => void = () => undefined,
 ): () => void {
   async function answerTurn(message: Delivered): Promise<void> {
-    if (message.type !== 'question' || message.space === undefined || typeof message.content !== 'object')
+    if (message.type !== 'question' || message.space === undefined || typeof message.content !== 'object') {
       return;
+    }
     const turn = message.content as unknown as DebateTurn;
     if (turn.debate === undefined) return;
     const answer = await handler({ ...turn, from: message.from as Did });

@@ -134,7 +134,7 @@ function readOutcome({
 function gather(why: string, steps: readonly TierReport[]): Readonly<Record<string, unknown>> {
   const said = steps.flatMap((step) => (step.kind === 'debate' ? step.end.arguments : []));
   const newest = new Map<string, Argument>();
-  for (const one of said) newest.set(`${one.author} ${one.phase}`, one);
+  for (const argument of said) newest.set(`${argument.author} ${argument.phase}`, argument);
   const opinions: Record<string, { author: Did; phase: string; text: string }[]> = {};
   for (const { option, author, phase, text } of newest.values()) {
     opinions[option] ??= [];

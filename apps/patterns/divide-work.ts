@@ -55,7 +55,7 @@ export async function divideWork(
 ): Promise<DividedResult> {
   const { kept, concurrency = 32, ...rest } = init;
   const ordered = orderTasks(tree);
-  const results = new Map(kept?.state?.map((one) => [one[0], one]));
+  const results = new Map(kept?.state?.map((entry) => [entry[0], entry]));
   const missing: { id: string; reason: string }[] = [];
   const stop = new AbortController();
   const signal = AbortSignal.any([stop.signal, ...(init.signal === undefined ? [] : [init.signal])]);
@@ -66,12 +66,14 @@ export async function divideWork(
     const { id, by, task = '' } = node;
     const needed = listNeeded(node);
     try {
-      await Promise.all(needed.map((one) => running.get(one)));
+      await Promise.all(needed.map((dependency) => running.get(dependency)));
       if (results.has(id)) return;
       const given = Object.fromEntries(
-        needed.flatMap((one) => (results.has(one) ? [[one, results.get(one)![1]]] : [])),
+        needed.flatMap((dependency) =>
+          results.has(dependency) ? [[dependency, results.get(dependency)![1]]] : [],
+        ),
       );
-      const lacking = needed.filter((one) => !results.has(one));
+      const lacking = needed.filter((dependency) => !results.has(dependency));
       const content = needed.length === 0 ? task : { task, given, missing: lacking };
       const done =
         by && (await capacity.execute(() => getDone(agent, by, content, { ...rest, signal }), signal));
@@ -89,7 +91,7 @@ export async function divideWork(
   await running.get(tree.id)!.finally(() => stop.abort(new Error('the tree has ended')));
   return {
     content: results.get(tree.id)![1],
-    isDegraded: [...results.values()].some((one) => one[2]),
+    isDegraded: [...results.values()].some((result) => result[2]),
     missing,
   };
 }
@@ -104,21 +106,24 @@ function orderTasks(tree: TaskTree): readonly TaskTree[] {
   const all = [tree];
   for (const node of all) {
     if (byId.has(node.id)) throw new AmpError('AMP-2010', `Two tasks are called "${node.id}".`);
-    if (node.by === undefined && listNeeded(node).length === 0)
+    if (node.by === undefined && listNeeded(node).length === 0) {
       throw new AmpError('AMP-2010', `"${node.id}" has neither \`by\` nor \`parts\`.`);
+    }
     byId.set(node.id, node);
     all.push(...(node.parts ?? []));
   }
   const ordered = new Set<TaskTree>();
   function visit(id: string, way: readonly string[]): void {
     const node = byId.get(id);
-    if (node === undefined)
+    if (node === undefined) {
       throw new AmpError('AMP-2010', `"${way.at(-1)}" waits for "${id}", which is not in the tree.`);
-    if (way.includes(id))
+    }
+    if (way.includes(id)) {
       throw new AmpError(
         'AMP-2010',
         `These tasks depend on each other in a cycle: ${way.slice(way.indexOf(id)).join(', ')}.`,
       );
+    }
     if (ordered.has(node)) return;
     for (const needed of listNeeded(node)) visit(needed, [...way, id]);
     ordered.add(node);

@@ -106,10 +106,12 @@ export async function requestResource(
   const ending = agent.on('message', (message) => {
     const word = message.from === steward ? wordOf(message) : undefined;
     if (word?.resource !== resource) return;
-    if (word.kind === 'resource-granted')
+    if (word.kind === 'resource-granted') {
       granted.resolve({ untilMs: Number(word.untilMs), lost: lost.signal, release });
-    if (word.kind === 'resource-refused')
+    }
+    if (word.kind === 'resource-refused') {
       granted.reject(new AmpError('AMP-1407', `${resource} was refused: ${word.reason}.`, { resource }));
+    }
     if (word.kind === 'resource-revoked') {
       ending();
       lost.abort(new Error(`the lease on ${resource} is over`));
@@ -200,8 +202,9 @@ export function serveBargains(
     const from = message.from as Did;
     const issues = word.issues as BargainInit['issues'];
     const preferences = prefer(issues, from);
-    if (preferences === undefined)
+    if (preferences === undefined) {
       return tell(agent, 'answer', from, { kind: 'offer-ended', bargain: id, reason: 'not-interested' });
+    }
     const facts = { id, with: from, issues, startAtMs: Date.now(), endAtMs: Number(word.endAtMs) };
     void runBargain(agent, facts, preferences, word.offer as Package).then((end) => onEnd(end, from));
   });
@@ -253,8 +256,9 @@ function runBargain(
     const word = message.from === other ? wordOf(message) : undefined;
     if (word?.bargain !== id) return;
     if (word.kind === 'offer' && word.opens !== true) consider(word.offer as Package);
-    if (word.kind === 'offer-accepted')
+    if (word.kind === 'offer-accepted') {
       ended.resolve({ kind: 'deal', deal: nameDeal(word.offer as Package), isOurs: true });
+    }
     if (word.kind === 'offer-ended') ended.resolve({ kind: 'no-deal', reason: String(word.reason) });
   });
   const silence = setTimeout(
@@ -294,10 +298,11 @@ export async function settleOrAsk(
     const { option, by, confidence } = settlement;
     return { option, by, confidence };
   }
-  const options = settlement.options.map((one) => one.option);
+  const options = settlement.options.map((option) => option.option);
   const opinions = { options: settlement.options, opinions: settlement.opinions };
   const { verdict, option } = await askPerson(agent, { question, options, opinions });
-  if (verdict === 'deny' || option === undefined)
+  if (verdict === 'deny' || option === undefined) {
     throw new AmpError('AMP-1860', `Nobody settled "${question}".`, { question });
+  }
   return { option, by: 'person', confidence: 1 };
 }

@@ -61,8 +61,9 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
   /** A task that changes its state meanwhile appears twice, and the later record counts. */
   async function listTasks(queue: string): Promise<readonly TaskRecord[]> {
     const tasks = new Map<string, TaskRecord>();
-    for (const state of listedStates)
+    for (const state of listedStates) {
       for await (const task of agent.queue(queue, init).list(state)) tasks.set(task.id, task);
+    }
     return [...tasks.values()];
   }
 
@@ -77,7 +78,7 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
       summaries.push(summarizeWorkflow(task, shown));
     });
     endedWorkflows = new Map(
-      summaries.filter(({ endedAt }) => endedAt !== undefined).map((one) => [one.id, one]),
+      summaries.filter(({ endedAt }) => endedAt !== undefined).map((summary) => [summary.id, summary]),
     );
     return summaries;
   }
@@ -114,8 +115,9 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
 
   async function readFlowTask(id: string, kinds: readonly RunKind[]): Promise<RunShown | undefined> {
     const task = await unless(['AMP-2002'], agent.queue(flowsQueue, init).show(id));
-    if (task === undefined || !kinds.includes(task.stage === batchStage ? 'batch' : 'workflow'))
+    if (task === undefined || !kinds.includes(task.stage === batchStage ? 'batch' : 'workflow')) {
       return undefined;
+    }
 
     if (task.stage === batchStage) {
       const batch = await showBatch(link, task);
@@ -134,7 +136,7 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
     const queues = (await unless(['AMP-1212'], listStateQueues(agent, init))) ?? [];
     let found: CallHistory | undefined;
 
-    for (const owner of [init.owner, ...(init.stateKeys ?? [])])
+    for (const owner of [init.owner, ...(init.stateKeys ?? [])]) {
       for (const queue of queues) {
         if (found?.hasDetails) break;
         const call = await readCallHistory(new QueueLink(agent, queue, { ...init, owner }), id);
@@ -142,6 +144,7 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
         if (found === undefined) owners.set(id, owner);
         found = call;
       }
+    }
     return found && { ...summarizeCall(found), call: found };
   }
 

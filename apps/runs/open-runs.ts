@@ -164,8 +164,9 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     async retry(said, terms = {}) {
       checkOptions('retry', terms, { budget: batchShape.budget });
       const run = await finder.show(said, ['batch', 'call', 'workflow', 'job']);
-      if (run.kind !== 'batch' && terms.budget !== undefined)
+      if (run.kind !== 'batch' && terms.budget !== undefined) {
         throw new AmpError('AMP-1502', `${run.id} is no batch, so a retry cannot change its budget.`);
+      }
 
       if (run.kind === 'batch' && run.state !== 'done') requireRoom(terms.budget ?? {}, run.batch.bill);
 
@@ -179,7 +180,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
 
 function requireRoom(budget: Spending, bill: Bill | undefined): void {
   const kind = (['calls', 'tokens', 'cost'] as const).find(
-    (one) => (bill?.[one] ?? 0) >= (budget[one] ?? Infinity),
+    (kind) => (bill?.[kind] ?? 0) >= (budget[kind] ?? Infinity),
   );
   if (kind === undefined) return;
 

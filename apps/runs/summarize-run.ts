@@ -82,8 +82,8 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
   const isCancelled = readWish(task.notes ?? [], {}).isCancelled && task.isDegraded === true;
   const state = isCancelled ? 'cancelled' : pause ? 'paused' : readState(task);
 
-  const amounts = inputStates.flatMap((one) =>
-    counts?.[one] ? `${counts[one].toLocaleString('en')} ${one}` : [],
+  const amounts = inputStates.flatMap((inputState) =>
+    counts?.[inputState] ? `${counts[inputState].toLocaleString('en')} ${inputState}` : [],
   );
   const why = pause ? `paused, because ${describePause(pause)}` : state === 'cancelled' ? state : task.reason;
   return {

@@ -34,8 +34,8 @@ function makeFolder(files: Record<string, string | Buffer>): string {
 }
 
 async function ask(folder: string, request: SourceRequest, deadlineAtMs = Infinity) {
-  const inputs = createClassifier()(listFolder(folder).files).map((one) => ({
-    ...one,
+  const inputs = createClassifier()(listFolder(folder).files).map((file) => ({
+    ...file,
     modifiedAtMs: at(1e6),
   }));
   return releaseRecords(request, await scanInputs({ request, inputs, deadlineAtMs }));
@@ -52,14 +52,14 @@ describe('identifiers', () => {
 
   test('match in the short forms that people write', () => {
     expect(hasWhole('req-be793e89-2cc3-4f99-9884-9c6a624a84bc', 'be793e89')).toBe(true);
-    expect(['blk_-7712345', '17712345', '1-7712345'].filter((one) => hasWhole(one, '7712345'))).toEqual([
+    expect(['blk_-7712345', '17712345', '1-7712345'].filter((text) => hasWhole(text, '7712345'))).toEqual([
       'blk_-7712345',
     ]);
   });
 
   test('match only whole', () => {
     expect(
-      ['sw-70', 'old-sw-7', 'sw-7.1', 'SW-7.', '/sw-7.conf'].filter((one) => hasWhole(one, 'sw-7')),
+      ['sw-70', 'old-sw-7', 'sw-7.1', 'SW-7.', '/sw-7.conf'].filter((text) => hasWhole(text, 'sw-7')),
     ).toEqual(['SW-7.', '/sw-7.conf']);
   });
 
@@ -69,7 +69,7 @@ describe('identifiers', () => {
     const agrees = (needles: string[], filler: string) => {
       const whole = needles.join(filler).toUpperCase();
       const expected = [...whole].flatMap((_, start) =>
-        needles.some((one) => whole.startsWith(one.toUpperCase(), start)) ? start : [],
+        needles.some((needle) => whole.startsWith(needle.toUpperCase(), start)) ? start : [],
       );
       expect([...new Set(createNeedleFinder(needles)(Buffer.from(whole)))]).toEqual(expected);
     };
@@ -102,8 +102,9 @@ test('a window includes the minute that it ends with, and a wrong time is refuse
   });
   const nowMs = new Date(2026, 2, 9, 0, 10).getTime();
   expect(readWindow({ since: '23:50' }, nowMs).since).toBe(nowMs - 1_200_000);
-  for (const since of ['yesterday', '2026-02-30', '25:00', '30', ''])
+  for (const since of ['yesterday', '2026-02-30', '25:00', '30', '']) {
     expect(() => readWindow({ since }, at(0))).toThrow(expect.objectContaining({ code: 'AMP-1502' }));
+  }
 });
 
 describe('a log', () => {
@@ -256,7 +257,7 @@ describe('changes', () => {
     const log = lines(130, (second) => (second < 100 ? ' INFO ready' : ' ERROR refused'));
     const { records } = await ask(makeFolder({ 'a.log': log }), { kind: 'changes', since: at(100) });
     const beatsErrors = (...used: number[]) =>
-      compare(...used.map((one) => `/dev/sda1 100G ${one}G ${100 - one}G ${one}% /`))[0]!.score! >
+      compare(...used.map((size) => `/dev/sda1 100G ${size}G ${100 - size}G ${size}% /`))[0]!.score! >
       records[0]!.score!;
 
     expect([beatsErrors(28, 30), beatsErrors(28, 28, 28, 30), beatsErrors(26, 27, 28, 30)]).not.toContain(
@@ -277,10 +278,11 @@ test('a table has the same records in any encoding, and with mixed line ends', a
   const wide = () => Buffer.from(`\ufeff${text}`, 'utf16le');
   const mixed = text.replace('Köln\n', 'Köln\r\n').replace('\n', '\r\n');
 
-  for (const content of [`\ufeff${text}`, Buffer.from(text, 'latin1'), wide(), wide().swap16(), mixed])
+  for (const content of [`\ufeff${text}`, Buffer.from(text, 'latin1'), wide(), wide().swap16(), mixed]) {
     expect(await lookUp(makeFolder({ 'a.csv': content }), 'ord-2')).toMatchObject([
       { text: `time=${time(2)} order=ord-2 city="Köln"`, line: 4, at: at(2) },
     ]);
+  }
 });
 
 test('a database is read while it is written, and a clue is never SQL', async () => {
@@ -349,16 +351,18 @@ test('without consent, a share serves only what release 0.6.0 could read', () =>
 });
 
 test('a clue can only be a value of a command', () => {
-  for (const words of ['psql -v id={id} -f q.sql', 'kubectl get pod -- {id}', 'journalctl --grep={id}'])
+  for (const words of ['psql -v id={id} -f q.sql', 'kubectl get pod -- {id}', 'journalctl --grep={id}']) {
     checkTemplate(words.split(' '));
+  }
   for (const words of [
     ['kubectl', '{id}'],
     ['psql', '-c', 'SELECT 1 WHERE id={id}'],
     ['sh', '-c', '{id}'],
     ['ls', '-{id}'],
     ['a={id}'],
-  ])
+  ]) {
     expect(() => checkTemplate(words)).toThrow(expect.objectContaining({ code: 'AMP-1502' }));
+  }
   expect(['ord-77', '--all', "a' OR 1", '../x', '$(id)', '@file', 'a/b'].filter(isSafeValue)).toEqual([
     'ord-77',
   ]);

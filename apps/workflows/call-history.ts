@@ -60,27 +60,34 @@ export async function readCallHistory(link: QueueLink, id: string): Promise<Call
 
   const { task, version } = call;
   const noted = records
-    .filter((one): one is Noted => one?.note !== undefined)
+    .filter((record): record is Noted => record?.note !== undefined)
     .sort((a, b) => a.note.order - b.note.order);
   const steps = listSteps(noted, task);
   const warnings = noted.flatMap(({ note }) =>
     note.kind === 'warning' && note.name && !isUndoneSince(note.name, steps) ? `It ${note.name}.` : [],
   );
-  if (hasFailed(task) && steps.some(({ kind, state }) => kind === 'approval' && state === 'done'))
+  if (hasFailed(task) && steps.some(({ kind, state }) => kind === 'approval' && state === 'done')) {
     warnings.push('A retry keeps the answers to its approvals. To ask again, make a new call.');
-  if (steps.some(({ state }) => state === 'not undone'))
+  }
+  if (steps.some(({ state }) => state === 'not undone')) {
     warnings.push('A retry runs the call forward. To abandon the call, reverse the remaining steps by hand.');
-  if (!call.hasDetails)
+  }
+  if (!call.hasDetails) {
     warnings.push('Only the state’s owner and operators see the names and results of its steps.');
-  if (task.isRetained && !task.isArchived) warnings.push('Its history has expired.');
-  else if (noted.length === 0 && task.progress !== undefined)
+  }
+  if (task.isRetained && !task.isArchived) {
+    warnings.push('Its history has expired.');
+  } else if (noted.length === 0 && task.progress !== undefined) {
     warnings.push('It has records without a history, such as those of release 0.7.0.');
+  }
 
   return {
     ...call,
     label: describeCall(call),
     state: describeTaskState(task),
-    versions: [...new Set([...noted.map(({ note }) => note.version), version].flatMap((one) => one ?? []))],
+    versions: [
+      ...new Set([...noted.map(({ note }) => note.version), version].flatMap((noted) => noted ?? [])),
+    ],
     steps,
     entries: noted.flatMap(toEntry),
     warnings,
@@ -152,8 +159,9 @@ function toEntry(record: Noted): FlowEntry | [] {
   if (error !== undefined) return { ...head, type: 'step', state: 'failed', reason: error };
 
   const { verdict, option, reason, by = '', approver } = Object(readResult(record));
-  if (kind !== 'approval' || verdict === undefined)
+  if (kind !== 'approval' || verdict === undefined) {
     return { ...head, type: 'step', state: 'done', output: describeResult(record) };
+  }
   const who = approver ? { by, name: nameApprover({ by, approver }) } : { by };
   return {
     ...head,
@@ -173,17 +181,19 @@ function readResult({ text = '{}' }: Noted): unknown {
 function describeResult(record: Noted): string {
   const { kind, summary } = record.note;
   const parts = kind === 'formCoalition' ? partsForm.safeParse(readResult(record)).data?.result : undefined;
-  if (parts !== undefined)
+  if (parts !== undefined) {
     return Object.entries(parts.workers)
       .map(([key, worker]) => `${key}: ${worker}: ${outputText(parts.results[key] ?? '')}`)
       .join('; ');
+  }
 
   const value = summary ?? readResult(record) ?? '';
   if (typeof value !== 'object' || kind === 'step') return outputText(value);
 
   const fields = Object(value);
-  if (kind === 'call' || kind === 'submit')
+  if (kind === 'call' || kind === 'submit') {
     return [fields.name, outputText(fields.value ?? '')].filter(Boolean).join(': ');
+  }
   if (kind !== 'approval') return outputText(fields.result ?? '');
 
   const by = nameApprover(fields);

@@ -20,14 +20,15 @@ export async function describeListedRun(flows: Flows, { id, label = '', addedAt,
 
 export function describeFlowState({ end, questions, standing, task, entries }: FlowShown): string {
   if (end !== undefined) return end;
-  const halted = entries.find((one) => one.type === 'halted');
+  const halted = entries.find((entry) => entry.type === 'halted');
   const waits = questions[0] && `waits for a person: ${printableLine(questions[0].question, 100)}`;
   if (
     halted !== undefined &&
     halted.end !== 'complete' &&
     (standing === undefined || standing.current?.isTelling === false)
-  )
+  ) {
     return `${halted.end}, and its undo ${waits ?? 'is running'}`;
+  }
   if (waits !== undefined) return waits;
   const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
   if (standing === undefined || standing.current !== undefined) return describeTaskState(task);

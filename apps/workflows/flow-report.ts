@@ -63,11 +63,11 @@ export function reportFlow(flow: Flow, journal: FlowJournal): FlowReport {
     journal
       .list('asked')
       .filter(isOpen)
-      .map((one) => [one.id, one]),
+      .map((question) => [question.id, question]),
   );
   const steps = flow.steps.map(({ name, kind }): StepReport => {
     const under = `${name}/`;
-    const by = [...new Set(journal.list('given', under).map((one) => one.name))];
+    const by = [...new Set(journal.list('given', under).map((entry) => entry.name))];
     const end = journal.find('step', name);
     const undone = journal.find('undone', name);
     const answers = journal.list('answered', under);

@@ -50,7 +50,9 @@ export async function setMeshRules(agent: Agent, written: WrittenRules, key: Age
 export async function readMeshRules(agent: Agent): Promise<SignedRules | undefined> {
   const queue = agent.queue(rulesQueue);
   let latest: { readonly id: string; readonly addedAt: number } | undefined;
-  for await (const one of queue.list('waiting')) if (one.addedAt >= (latest?.addedAt ?? 0)) latest = one;
+  for await (const record of queue.list('waiting')) {
+    if (record.addedAt >= (latest?.addedAt ?? 0)) latest = record;
+}
   if (latest === undefined) return undefined;
   const signed = await new QueueLink(agent, rulesQueue).unpack<SignedRules>(
     (await queue.show(latest.id)).input,
@@ -60,8 +62,9 @@ export async function readMeshRules(agent: Agent): Promise<SignedRules | undefin
   if (
     said.mesh === agent.mesh &&
     (await createChecker()({ signer: said.by, bytes: signingBytes(domain, said), sig }))
-  )
+  ) {
     return signed;
+  }
   throw new AmpError(
     'AMP-2603',
     "The signature of the mesh's rules is invalid. An operator must set them again.",
@@ -72,8 +75,9 @@ export async function readMeshRules(agent: Agent): Promise<SignedRules | undefin
 export function followRules(agent: Agent, own?: FlowRules): () => Promise<readonly BindingRules[]> {
   let last: { readonly atMs: number; readonly read: Promise<SignedRules | undefined> } | undefined;
   return async () => {
-    if (last === undefined || Date.now() - last.atMs > freshMs)
+    if (last === undefined || Date.now() - last.atMs > freshMs) {
       last = { atMs: Date.now(), read: readMeshRules(agent) };
+    }
     const signed = await last.read;
     return [...(signed ? [{ ...signed.rules, isOfMesh: true }] : []), ...(own ? [own] : [])];
   };

@@ -115,13 +115,14 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
   /** Finds this owner's active recurring run with the same name and the same `set` values. */
   async function findRecurring(name: string, order: FlowOrder): Promise<string | undefined> {
     // A recurring run alternates between the two states, so one of them is listed twice.
-    for (const state of ['waiting', 'working', 'waiting'] as const)
+    for (const state of ['waiting', 'working', 'waiting'] as const) {
       for await (const run of queue.list(state)) {
         if (run.stage === batchStage) continue;
         if (run.label !== name || run.owner !== (init.owner ?? agent).did || !isActive(run)) continue;
         const { flow, set = {} } = await link.unpack<FlowOrder>((await queue.show(run.id)).input);
         if (flow.on !== undefined && toCanonicalJson(set) === toCanonicalJson(order.set ?? {})) return run.id;
       }
+    }
     return undefined;
   }
 
@@ -130,8 +131,9 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     const order = await link.unpack<FlowOrder>(input);
     checkFlowFormat(order?.format);
     const checkpoint = saved && (await link.unpack<FlowCheckpoint>(saved));
-    for (const hash of pages.keys())
+    for (const hash of pages.keys()) {
       if (!checkpoint?.pages.some(({ sha256 }) => sha256 === hash)) pages.delete(hash);
+    }
     const read = new Map(pages);
     const entries = checkpoint ? await readFlowEntries(agent, checkpoint, read) : [];
     for (const [hash, page] of read) pages.set(hash, page);
@@ -144,7 +146,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       standing?.gaps.flatMap(({ question, action }) => (question ? [{ ...question, step: action }] : [])) ??
       [];
     const questions = [...report.questions, ...ofGaps].filter(
-      (one) => task.endedAt === undefined && !findDecision(one, task.notes ?? []),
+      (question) => task.endedAt === undefined && !findDecision(question, task.notes ?? []),
     );
     const broken =
       task.endedAt === undefined
@@ -170,8 +172,9 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       add({ format: flowFormat, flow, set, files, baseCommit }, id),
     async list() {
       const runs = new Map<string, TaskRecord>();
-      for (const state of taskStates)
+      for (const state of taskStates) {
         for await (const run of queue.list(state)) if (run.stage !== batchStage) runs.set(run.id, run);
+      }
       return [...runs.values()].sort((a, b) => a.addedAt - b.addedAt);
     },
     async result(id, waiting) {
@@ -187,18 +190,21 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     async retry(id, set = {}, { repeatsEffects = false } = {}) {
       const shown = await show(id);
       const { end, task, order, steps } = shown;
-      if (end === undefined || end === 'complete')
+      if (end === undefined || end === 'complete') {
         throw new AmpError('AMP-2004', `${id} is ${end ?? 'still running'}.`);
+      }
       const { earlier, values, steps: written } = checkFlow(order.flow, { set: order.set, isStored: true });
       const changed = Object.keys(set).filter((name) => set[name] !== values.get(name));
       const unknown = changed.find((name) => !values.has(name));
-      if (unknown !== undefined)
+      if (unknown !== undefined) {
         throw new AmpError(
           'AMP-1502',
           `The run has no value "${unknown}". ${suggestName(unknown, [...values.keys()])}`,
         );
-      if (task.state !== 'done' && changed.length > 0)
+      }
+      if (task.state !== 'done' && changed.length > 0) {
         throw new AmpError('AMP-2004', `${id} was interrupted, and can only continue unchanged.`);
+      }
       if (task.state !== 'done') return (await queue.retry(id)).id;
       // An `undo` can fail for some of a step's items and succeed for others.
       const isPartlyUndone = (name: string) =>
@@ -219,14 +225,17 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
           ((state === 'not undone' && !isPartlyUndone(name)) ||
             (state === 'done' &&
               kind !== 'person' &&
-              !outdated.some((one) => one.name === name || earlier.get(name)!.has(one.name)))),
+              !outdated.some(
+                (outdatedStep) => outdatedStep.name === name || earlier.get(name)!.has(outdatedStep.name),
+              ))),
       );
-      const repeated = listEffects(shown).filter((name) => !standing.some((one) => one.name === name));
-      if (repeated.length > 0 && !repeatsEffects)
+      const repeated = listEffects(shown).filter((name) => !standing.some((report) => report.name === name));
+      if (repeated.length > 0 && !repeatsEffects) {
         throw new AmpError(
           'AMP-2004',
           `Nothing was started: a retry would run ${repeated.join(', ')} again, whose side effect may already have happened. Check that first, then retry with --repeat-effects.`,
         );
+      }
       // The new id is derived from the old one, so repeating the call starts only one run.
       return add(
         { ...order, set: { ...order.set, ...set }, from: { id, steps: standing.map(({ name }) => name) } },
@@ -241,11 +250,11 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
 export function listEffects({ order, steps, entries }: FlowShown): readonly string[] {
   const isRefused = (key: string) =>
     entries.some(
-      (one) => one.type === 'failed' && one.key === key && ['failed', 'declined'].includes(one.how),
+      (entry) => entry.type === 'failed' && entry.key === key && ['failed', 'declined'].includes(entry.how),
     );
   const mayHaveActed = (name: string) =>
     entries.some(({ type, key }) => type === 'given' && key.startsWith(`${name}/`) && !isRefused(key));
-  const stateOf = (name: string) => steps.find((one) => one.name === name)?.state;
+  const stateOf = (name: string) => steps.find((step) => step.name === name)?.state;
   return checkFlow(order.flow, { set: order.set, isStored: true })
     .steps.filter((step) => hasEffect(step) && stateOf(step.name) !== 'undone')
     .filter(({ name }) => stateOf(name) === 'done' || mayHaveActed(name))

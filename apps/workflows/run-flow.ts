@@ -25,8 +25,9 @@ export async function runFlow(
 ): Promise<FlowReport & FlowOutcome> {
   const rules = followRules(agent, checkFlow(written, { set }).rules);
   const flow = checkFlow(written, { set, rules: await rules() });
-  if (flow.on !== undefined)
+  if (flow.on !== undefined) {
     throw new AmpError('AMP-2601', 'A flow with "on" must be stored in the mesh. Start it with openFlows.');
+  }
   const lost = new AbortController();
   const stop = agent.on('over', (error) => lost.abort(error));
   const journal = new FlowJournal({ lost: lost.signal });

@@ -24,8 +24,9 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   const signal = AbortSignal.any([run.lost, halting.signal]);
 
   function halt(end: FlowOutcome['end'], reason: string): void {
-    if (!run.lost.aborted && journal.find('halted', '') === undefined)
+    if (!run.lost.aborted && journal.find('halted', '') === undefined) {
       journal.add('halted', '', { end, reason });
+    }
     halting.abort(stepFailure('was stopped with the flow.'));
   }
 
@@ -37,13 +38,16 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
       const { state, output } = journal.find('step', name)!;
       return state !== 'done' || isRefusedBy(output, name, step.name, flow);
     });
-    if (unapproved !== undefined && !isBegun)
+    if (unapproved !== undefined && !isBegun) {
       return { state: 'skipped', reason: `It was not approved in the step ${unapproved}.` };
+    }
     const own = runOfStep(run, flow, step, signal);
     try {
       const isCutOff =
         step.after.length > 0 && step.after.every((name) => journal.find('step', name)!.state === 'skipped');
-      if (isCutOff || step.if?.some((one) => !conditionHolds(one, own.scope))) return { state: 'skipped' };
+      if (isCutOff || step.if?.some((condition) => !conditionHolds(condition, own.scope))) {
+        return { state: 'skipped' };
+}
       return { state: 'done', ...(await performStep(own, step)) };
     } catch (error) {
       const reason = reasonOfStep(error);
@@ -69,7 +73,7 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   await journal.kept();
   const answers = journal.list('answered');
   const unread = run.files
-    .filter(({ sha256 }) => answers.length > 0 && answers.every((one) => one.unread?.includes(sha256)))
+    .filter(({ sha256 }) => answers.length > 0 && answers.every((answer) => answer.unread?.includes(sha256)))
     .map(({ name }) => name);
   if (unread.length === 0) return outcome;
   return { ...outcome, unread, reason: `${outcome.reason ?? ''} No agent read ${unread.join(', ')}.`.trim() };

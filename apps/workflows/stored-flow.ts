@@ -38,11 +38,12 @@ const pageLength = 64 * 1024;
 const pagesMax = 100;
 
 export function checkFlowFormat(format: unknown): void {
-  if (format !== flowFormat)
+  if (format !== flowFormat) {
     throw new AmpError(
       'AMP-1007',
       `The flow has format ${String(format)}; this release reads ${flowFormat}.`,
     );
+  }
 }
 
 /** `read` holds the pages that were fetched before, by hash. */
@@ -52,9 +53,11 @@ export async function readFlowEntries(
   read = new Map<string, readonly FlowEntry[]>(),
 ): Promise<readonly FlowEntry[]> {
   checkFlowFormat(saved.format);
-  for (const page of saved.pages)
-    if (!read.has(page.sha256))
+  for (const page of saved.pages) {
+    if (!read.has(page.sha256)) {
       read.set(page.sha256, JSON.parse(readUtf8(await agent.blobs.get(page)) ?? ''));
+    }
+  }
   return [...saved.pages.flatMap(({ sha256 }) => read.get(sha256)!), ...saved.entries];
 }
 
@@ -76,7 +79,7 @@ export async function openFlowStore(
       pages = [...pages, await runner.blobs.put('journal.json', 'application/json', utf8(text))];
       pagedCount = all.length;
     }
-    const files = [...pages, ...all.flatMap((one) => (one.type === 'answered' ? one.files : []))];
+    const files = [...pages, ...all.flatMap((entry) => (entry.type === 'answered' ? entry.files : []))];
     await task.checkpoint({ ...first, pages, entries: all.slice(pagedCount), standing }, { files });
   }
 

@@ -21,11 +21,13 @@ export async function consentToShares(agents: readonly string[], isDryRun = fals
     const subject = `${name} ${isDryRun ? 'would also share' : 'now also shares'}`;
     for (const line of describePending(`${subject}:`, pending)) print(line);
     if (hasNewFormats) print(`${subject} ${newFormats}.`);
-    if (pending.waiting.length > 0)
+    if (pending.waiting.length > 0) {
       print(
         'A mask does not follow values into a copy or a dump. To withhold one, repeat "ampmesh add" with --mask or --exclude.',
       );
-    else if (!hasNewFormats) print(`Nothing in ${name} waits for consent.`);
+    } else if (!hasNewFormats) {
+      print(`Nothing in ${name} waits for consent.`);
+    }
   }
 }
 

@@ -35,13 +35,15 @@ export function describeLostWorkers(
   const unknownCount = workers - machines.flatMap((machine) => machine.workers).length;
   const lines: string[] = [];
 
-  if (lost.length > 0)
+  if (lost.length > 0) {
     lines.push(
       `Warning: the queue ${queue} loses ${lost.length} of ${countOf(workers, 'worker')}: ${lost.join(', ')}. Stop them there first, with "ampmesh remove NAME" if the service runs them.`,
     );
-  if (unknownCount > 0)
+  }
+  if (unknownCount > 0) {
     lines.push(
       `Warning: the queue ${queue} has ${countOf(unknownCount, 'worker')} whose machine is unknown. Any on these machines stop.`,
     );
+  }
   return lines;
 }

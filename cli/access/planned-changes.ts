@@ -11,7 +11,9 @@ type Names = readonly string[] | undefined;
 export function planAudience(agentFolder: string, audience: Names): Change {
   return ({ subjects, resources }) => ({
     subjects,
-    resources: resources.map((one) => (one.files?.agentFolder === agentFolder ? { ...one, audience } : one)),
+    resources: resources.map((resource) =>
+      resource.files?.agentFolder === agentFolder ? { ...resource, audience } : resource,
+    ),
   });
 }
 
@@ -43,9 +45,9 @@ export function planGroup(group: string, members: readonly string[]): Change {
     resources,
     subjects: subjects.map((subject) => {
       if (!members.some((member) => member.toLowerCase() === subject.name)) return subject;
-      const identities = subject.identities.map((one) => ({
-        ...one,
-        groups: [...one.groups, group.toLowerCase()],
+      const identities = subject.identities.map((identity) => ({
+        ...identity,
+        groups: [...identity.groups, group.toLowerCase()],
       }));
       return { ...subject, identities };
     }),

@@ -18,7 +18,10 @@ export function readDailyFlag(text: string | undefined): number | undefined {
 
 /** Returns the fields of the state file. Those that were not given are `undefined`. @throws AmpError AMP-1502 */
 export function readRuleFlags(flags: RuleFlags) {
-  const rule = { with: flags.with?.split(',').map((one) => one.trim()), daily: readDailyFlag(flags.daily) };
+  const rule = {
+    with: flags.with?.split(',').map((member) => member.trim()),
+    daily: readDailyFlag(flags.daily),
+  };
   // The service would find an invalid list only when it starts the part.
   attachPartRule('', rule);
   return rule;

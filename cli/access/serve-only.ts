@@ -29,8 +29,9 @@ export function readServerLabels({
   readonly label?: readonly string[];
 }): readonly string[] | undefined {
   if (label.length === 0) return undefined;
-  if (!serveOnly)
+  if (!serveOnly) {
     throw new AmpError('AMP-1502', '--label needs --serve-only. Other machines choose their own labels.');
+  }
 
   const labels = [...new Set(label)];
   if (serverLabelsSchema.safeParse(labels).success) return labels;
@@ -47,13 +48,19 @@ export function chooseServers(
   labels: readonly string[] | undefined,
 ): readonly MeshMember[] {
   const did = findByNameOrDid(nodes, selector, 'AMP-1220');
-  const named = nodes.map((one) => ({ ...one, name: one.name ?? one.did, labels: one.labels ?? [] }));
-  const chosen = did.ok ? named.filter((one) => one.did === did.value) : selectMachines(named, selector);
+  const named = nodes.map((node) => ({ ...node, name: node.name ?? node.did, labels: node.labels ?? [] }));
+  const chosen = did.ok
+    ? named.filter((machine) => machine.did === did.value)
+    : selectMachines(named, selector);
 
   const members = chosen.filter(({ state }) => state === 'member');
-  if (members.length === 0)
+  if (members.length === 0) {
     throw new AmpError('AMP-1502', `${selector} is an operator node, or no member of the mesh.`);
-  return members.map((one) => ({ ...one, allowedLabels: labels ?? one.allowedLabels ?? one.labels }));
+  }
+  return members.map((member) => ({
+    ...member,
+    allowedLabels: labels ?? member.allowedLabels ?? member.labels,
+  }));
 }
 
 export function makeServers(flags: OperatorFlags, members: readonly MeshMember[]): Promise<MeshChanged> {
@@ -70,8 +77,11 @@ export async function describeOpenInvitations(
   const all = await callAsOperator<readonly ShownInvitation[]>({ ...flags, json: true }, 'GET /invitations');
   return all
     .filter(
-      (one) =>
-        !one.serveOnly && !one.isRevoked && one.uses.length < one.usesMax && one.expiresAt > Date.now(),
+      (invitation) =>
+        !invitation.serveOnly &&
+        !invitation.isRevoked &&
+        invitation.uses.length < invitation.usesMax &&
+        invitation.expiresAt > Date.now(),
     )
     .filter(({ uses }) => uses.some(({ node }) => dids.has(node)))
     .map(

@@ -43,10 +43,11 @@ async function readState(flags: OperatorFlags) {
     machines ?? [{ machine: 'all other machines', problem: 'this node must be upgraded' }],
   );
   let queues: readonly QueueStats[] = [];
-  if (facts.hasQueues)
+  if (facts.hasQueues) {
     await asPerson({ ...flags, json: flags.json === true }, async (agent) => {
       queues = await readQueues(agent);
     }).catch((error: unknown) => note(`Warning: the queues are left out. ${reasonOf(error)}`));
+  }
   const own = await listResources(facts, queues, isOwnNode(flags));
   return { ...facts, ...others, resources: [...own, ...others.resources] };
 }
@@ -61,12 +62,12 @@ export async function listOpenShares(flags: OperatorFlags) {
 export async function show(name: string | undefined, flags: OperatorFlags): Promise<void> {
   const state = await readState(flags);
   const meant = state.subjects.filter(
-    (one) => name === undefined || one.name === name || one.identities[0]?.groups.includes(name),
+    (subject) => name === undefined || subject.name === name || subject.identities[0]?.groups.includes(name),
   );
   if (meant.length === 0) {
     const hint = suggest(
       name!,
-      state.subjects.map((one) => one.name),
+      state.subjects.map((subject) => subject.name),
     );
     throw new AmpError(
       'AMP-1502',
@@ -77,8 +78,9 @@ export async function show(name: string | undefined, flags: OperatorFlags): Prom
   for (const gap of state.gaps) note(gap);
   const shown = meant.map((subject) => showAccess(subject, state.resources, state));
   if (flags.json === true) return print(json(shown));
-  for (const one of shown)
-    print(describeSubject(one), table(permissionColumns, one.rows.map(describePermission)), '');
+  for (const access of shown) {
+    print(describeSubject(access), table(permissionColumns, access.rows.map(describePermission)), '');
+  }
 }
 
 const describeFailure = ({ expects, who, target, reason, machine }: TestedExpectation) =>
@@ -89,7 +91,7 @@ export async function test(flags: OperatorFlags): Promise<void> {
   const state = await readOwnState(flags);
   const expectations = [...own, ...state.expectations];
   for (const gap of state.gaps) note(gap);
-  if (expectations.length === 0)
+  if (expectations.length === 0) {
     throw new AmpError(
       'AMP-1502',
       `${expectationsFile()} has no expectations.`,
@@ -97,14 +99,16 @@ export async function test(flags: OperatorFlags): Promise<void> {
       undefined,
       'Write a line such as: never: { bob: [~/Docs/hr] }',
     );
+  }
 
-  const tested = expectations.map((one) => testExpectation(one, state));
+  const tested = expectations.map((expectation) => testExpectation(expectation, state));
   const failed = tested.filter(({ outcome }) => outcome !== 'holds');
   if (failed.length > 0) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(tested));
 
-  for (const one of failed)
-    print(`${one.outcome === 'broken' ? 'Broken' : 'Not tested'}: ${describeFailure(one)}`);
+  for (const expectation of failed) {
+    print(`${expectation.outcome === 'broken' ? 'Broken' : 'Not tested'}: ${describeFailure(expectation)}`);
+  }
   print(`${tested.length - failed.length} of ${countOf(tested.length, 'expectation')} held.`);
 }
 
@@ -131,9 +135,12 @@ export async function refuseBreakingChange(
 
   const after = change(before);
   const broken = expectations
-    .map((one) => testExpectation(one, after))
-    .find((one) => one.outcome === 'broken' && testExpectation(one, before).outcome !== 'broken');
-  if (broken !== undefined)
+    .map((expectation) => testExpectation(expectation, after))
+    .find(
+      (expectation) =>
+        expectation.outcome === 'broken' && testExpectation(expectation, before).outcome !== 'broken',
+    );
+  if (broken !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `Nothing was changed, because it would break ${describeFailure(broken)}`,
@@ -143,4 +150,5 @@ export async function refuseBreakingChange(
         ? `If you mean it, first edit ${expectationsFile()}.`
         : `If you mean it, edit access.yaml on ${broken.machine}, or add --force.`,
     );
+  }
 }

@@ -40,24 +40,28 @@ const effects = [
 
 export function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
   if (machine !== undefined) return changeMachines(machine, flags);
-  if ((flags.person ?? flags.undo ?? flags.serveOnly ?? flags.label) !== undefined)
+  if ((flags.person ?? flags.undo ?? flags.serveOnly ?? flags.label) !== undefined) {
     throw new AmpError('AMP-1502', 'Name the machine.');
+  }
   return narrowGrants(flags);
 }
 
 async function narrowGrants(flags: TightenFlags): Promise<void> {
   const service = await askService();
   if (service?.fileProblem !== undefined) throw new AmpError('AMP-1501', service.fileProblem);
-  if (service !== undefined && !existsSync(inheritedGrantsFile()))
+  if (service !== undefined && !existsSync(inheritedGrantsFile())) {
     throw new AmpError(
       'AMP-1502',
       `The service still runs release ${service.release}. Run "ampmesh up" first.`,
     );
+  }
 
   const grants = await listWideGrants(flags);
-  if (flags.json !== true)
-    for (const { what, change, keep } of grants)
+  if (flags.json !== true) {
+    for (const { what, change, keep } of grants) {
       print(what, `  Then: ${change}`, `  To keep it, first: ${keep}`);
+    }
+  }
 
   const isApplied = grants.length > 0 && (await isConfirmed(flags));
   if (isApplied) {
@@ -79,10 +83,10 @@ async function isConfirmed(flags: TightenFlags): Promise<boolean> {
 async function changeMachines(machine: string, flags: TightenFlags): Promise<void> {
   const { nodes, invitedOnly, hasKeepers } = await callAsOperator<MeshMembers>(flags, 'GET /members');
   const machines = chooseMachines(nodes, machine, flags);
-  const after = nodes.map((one) =>
-    machines.some(({ did }) => did === one.did)
-      ? { ...one, isPersonal: !flags.undo && !flags.serveOnly, isServeOnly: flags.serveOnly === true }
-      : one,
+  const after = nodes.map((node) =>
+    machines.some(({ did }) => did === node.did)
+      ? { ...node, isPersonal: !flags.undo && !flags.serveOnly, isServeOnly: flags.serveOnly === true }
+      : node,
   );
   const warnings = [...describeWeakSpots(after)];
   if (flags.serveOnly) {
@@ -96,12 +100,13 @@ async function changeMachines(machine: string, flags: TightenFlags): Promise<voi
 
   const isApplied = machines.length > 0 && (await isConfirmed(flags));
   const unheard = new Map<string, MeshChanged['unheard'][number]>();
-  if (isApplied && flags.serveOnly)
-    for (const one of (await makeServers(flags, machines)).unheard) unheard.set(one.did, one);
+  if (isApplied && flags.serveOnly) {
+    for (const node of (await makeServers(flags, machines)).unheard) unheard.set(node.did, node);
+  }
   for (const { did: node, person } of isApplied && !flags.serveOnly ? machines : []) {
     const wanted = { change: 'assign', node, person: flags.undo ? undefined : person };
     const changed = await callAsOperator<MeshChanged>(flags, 'POST /members', wanted);
-    for (const one of changed.unheard) unheard.set(one.did, one);
+    for (const unconfirmedNode of changed.unheard) unheard.set(unconfirmedNode.did, unconfirmedNode);
   }
 
   if (flags.json === true) print(json({ machines, warnings, isApplied, unheard: [...unheard.values()] }));
@@ -119,16 +124,18 @@ function chooseMachines(
 
   const did = findByNameOrDid(nodes, machine, 'AMP-1220');
   if (!did.ok) throw new AmpError('AMP-1502', did.refusal.message);
-  const found = nodes.find((one) => one.did === did.value);
-  if (found?.state !== 'member')
+  const found = nodes.find((node) => node.did === did.value);
+  if (found?.state !== 'member') {
     throw new AmpError('AMP-1502', `${machine} is an operator node, or no member of the mesh.`);
+  }
 
   const { person = found.person } = flags;
-  if (person === undefined && flags.undo !== true)
+  if (person === undefined && flags.undo !== true) {
     throw new AmpError(
       'AMP-1502',
       `Whose machine is ${machine}? Add --person NAME, or --serve-only for a server.`,
     );
+  }
   return [{ ...found, person }];
 }
 
@@ -144,7 +151,7 @@ function printPreview(
     return `serve-only, with ${allowedLabels.length === 0 ? 'no labels' : `the labels ${allowedLabels.join(', ')}`}`;
   }
 
-  for (const one of machines) print(`${showMachine(one)} becomes ${describeRole(one)}.`);
+  for (const machine of machines) print(`${showMachine(machine)} becomes ${describeRole(machine)}.`);
   if (undo === true) return;
   if (machines.length > 0) {
     print(...(serveOnly ? serverEffects : effects));
@@ -152,11 +159,12 @@ function printPreview(
     print('An "operate" token starts agent files only on the node that issued it.');
   }
 
-  const staying = after.filter((one) => one.state === 'member' && isTrusted(one));
-  if (staying.length > 0)
+  const staying = after.filter((member) => member.state === 'member' && isTrusted(member));
+  if (staying.length > 0) {
     print(
       `These machines stay trusted: ${staying.map(showMachine).join(', ')}. To convert one, run: ampmesh access tighten MACHINE ${serveOnly ? '--serve-only' : '--person NAME'}`,
     );
+  }
 }
 
 const isTrusted = ({ isPersonal, isServeOnly }: MeshMember) => !isPersonal && !isServeOnly;
@@ -168,11 +176,13 @@ export function describeWeakSpots(nodes: readonly MeshMember[]): readonly string
   const trustedCount = members.filter(isTrusted).length;
   const lines: string[] = [];
 
-  if (silent.length > 0)
+  if (silent.length > 0) {
     lines.push(`These nodes do not answer, and get the limits when they are back: ${silent.join(', ')}.`);
-  if (trustedCount < keepersWanted)
+  }
+  if (trustedCount < keepersWanted) {
     lines.push(
       `Only ${countOf(trustedCount, 'trusted machine')} can store jobs and queues. To survive the loss of one, you need ${keepersWanted}.`,
     );
+  }
   return lines;
 }

@@ -17,8 +17,10 @@ export function findKeptAgent(
   const stem = /\.ya?ml$/i.test(said) ? readAgentFile(said).name : said;
   const all = existsSync(folderOfAgents()) ? readdirSync(folderOfAgents()) : [];
   const markers = withTools ? [lastFileOf, auditFileOf] : [lastFileOf];
-  const known = all.filter((one) => markers.some((fileOf) => existsSync(fileOf(folderOfAgent(one)))));
-  const name = [stem, `${stem}-0`].find((one) => known.includes(one));
+  const known = all.filter((candidate) =>
+    markers.some((fileOf) => existsSync(fileOf(folderOfAgent(candidate)))),
+  );
+  const name = [stem, `${stem}-0`].find((candidate) => known.includes(candidate));
   if (name !== undefined) return { name, folder: folderOfAgent(name) };
   throw new AmpError(
     'AMP-1502',

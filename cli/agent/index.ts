@@ -11,7 +11,10 @@ export function addCareCommands(agent: Command): void {
     agent
       .command(usage)
       .summary(summary)
-      .addHelpText('before', `Examples:\n${examples.map((one) => `  ampmesh agent ${one}\n`).join('')}`);
+      .addHelpText(
+        'before',
+        `Examples:\n${examples.map((example) => `  ampmesh agent ${example}\n`).join('')}`,
+      );
 
   add(
     'new [name...]',
@@ -45,8 +48,9 @@ export function addCareCommands(agent: Command): void {
       new Option('--python', 'create a Python project with a test').conflicts(['url', 'model', 'key', 'can']),
     )
     .action(async (names, flags) => {
-      if (!flags.typescript && !flags.python)
+      if (!flags.typescript && !flags.python) {
         return (await import('./new-agent.ts')).writeNewAgents(names, flags);
+      }
       (await import('./dev/new-project.ts')).writeNewProject(names, flags.python ? 'python' : 'typescript');
     });
   add(

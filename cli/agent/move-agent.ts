@@ -75,11 +75,12 @@ export async function importAgent(path: string, flags: { readonly name?: string 
   const file = readAgentFile(out, text);
   const key = whole.identity && (await readAgentKey(whole.identity.key));
   const isOtherFile = existsSync(out) && readSaved(out, 'The file') !== text;
-  if (isOtherFile || existsSync(lastFileOf(folder)) || existsSync(join(folder, 'key')))
+  if (isOtherFile || existsSync(lastFileOf(folder)) || existsSync(join(folder, 'key'))) {
     throw new AmpError(
       'AMP-1502',
       `${isOtherFile ? out : `The agent ${name}-0`} already exists. Choose another --name.`,
     );
+  }
   writeFileSync(out, text);
   const home = openAgentHome(`${name}-0`);
   try {
@@ -98,8 +99,8 @@ export async function importAgent(path: string, flags: { readonly name?: string 
   } finally {
     home.store.close();
   }
-  const withKey = (one: { key?: string | undefined }) =>
-    one.key === undefined ? '' : ` with the key ${one.key}`;
+  const withKey = (call: { key?: string | undefined }) =>
+    call.key === undefined ? '' : ` with the key ${call.key}`;
   print(
     `Wrote ${out}. ${home.name} has ${countOf(Object.keys(whole.memory).length, 'memory', 'memories')}, and ${key === undefined ? 'gets a new key' : `its id is ${key.did}`}.`,
     ...listModels(file).map((model) => `It will call ${model.url}${withKey(model)}`),
@@ -120,8 +121,9 @@ function rename(text: string, name: string): string {
 function readExport(path: string): ExportedAgent {
   const text = readSaved(path, 'The file');
   const [, version = '1'] = /"format":\s*"ampmesh-agent\/(\d+)"/.exec(text) ?? [];
-  if (version !== '1')
+  if (version !== '1') {
     throw new AmpError('AMP-2105', `${path} has format ${version}, which needs a newer version of ampmesh.`);
+  }
   try {
     return exportSchema.parse(JSON.parse(text));
   } catch (error) {

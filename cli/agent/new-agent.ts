@@ -32,8 +32,9 @@ export function openPrompt(): { readonly ask: Ask; close(): void } {
     note(usual === undefined ? question : `${question} [${usual}]`);
     const { value = '', done } = await answers.next();
     const answer = value.trim() || usual;
-    if (answer === undefined && done === true)
+    if (answer === undefined && done === true) {
       throw new AmpError('AMP-1502', `No input was given. Use ${instead}.`);
+    }
     return answer ?? ask(question, instead);
   };
   return { ask, close: () => input.close() };
@@ -58,13 +59,14 @@ export async function writeNewAgents(
     names.forEach(checkName);
     if (flags.can.length > names.length) throw new AmpError('AMP-1502', 'Give one --can for each name.');
     const cans = [...flags.can];
-    for (const name of names.slice(cans.length))
+    for (const name of names.slice(cans.length)) {
       cans.push(
         await ask(
           `What can ${name} do? Write one sentence. Requests are compared with this sentence.`,
           '--can',
         ),
       );
+    }
     const model = { ...(await chooseModel(flags, ask)), key: flags.key };
     const files = names.map((name, at) => ({
       path: `${name}.yaml`,
@@ -83,19 +85,22 @@ export async function writeNewAgents(
 }
 
 function checkName(name: string): void {
-  if (!agentNameForm.test(name))
+  if (!agentNameForm.test(name)) {
     throw new AmpError(
       'AMP-1502',
       `"${name}" is not a valid name: use at most 56 alphanumeric characters, ".", "_" and "-".`,
     );
-  if (existsSync(`${name}.yaml`))
+  }
+  if (existsSync(`${name}.yaml`)) {
     throw new AmpError('AMP-1502', `${name}.yaml already exists. Choose another name.`);
+  }
 }
 
 export async function chooseModel(flags: ModelFlags, ask: Ask): Promise<{ url: string; name: string }> {
   const named = flags.url === undefined ? listNamedServers(process.env) : [flags.url];
-  if (named.length === 0)
+  if (named.length === 0) {
     named.push(await ask('Where is the model server? Ollama is usually at http://127.0.0.1:11434', '--url'));
+  }
   const urls = [...new Set(named.map(toBaseUrl))];
   // Send the API key only if exactly one server is named, never to each default address.
   const key = urls.length === 1 ? readModelKey(flags, '--key') : undefined;
@@ -104,18 +109,19 @@ export async function chooseModel(flags: ModelFlags, ask: Ask): Promise<{ url: s
     (lists[at]?.names ?? []).filter((name) => !/embed/i.test(name)).map((name) => ({ url, name })),
   );
   const byName = (name: string) =>
-    found.find((one) => one.name === name) ?? { url: found[0]?.url ?? urls[0]!, name };
+    found.find((server) => server.name === name) ?? { url: found[0]?.url ?? urls[0]!, name };
   if (flags.model !== undefined) return byName(flags.model);
-  if (found.length === 0)
+  if (found.length === 0) {
     throw new AmpError(
       'AMP-1502',
       `No models are listed at ${urls.join(', ')}. Start the server, or give --url, --key or --model.`,
     );
+  }
   if (found.length === 1) return found[0]!;
   note(...found.map(({ url, name }, at) => `  ${at + 1}  ${name}${urls.length > 1 ? `  at ${url}` : ''}`));
   for (;;) {
     const answer = await ask('Which of these models?', '--model', '1');
-    const chosen = found[Number(answer) - 1] ?? found.find((one) => one.name === answer);
+    const chosen = found[Number(answer) - 1] ?? found.find((server) => server.name === answer);
     if (chosen !== undefined) return chosen;
   }
 }
@@ -128,12 +134,13 @@ function listNamedServers({
 }: NodeJS.ProcessEnv): string[] {
   // Ollama's variable may be a bare host, and names where it listens.
   const ollamaUrl = ollama.replace(/^[\w.-]+$/, '$&:11434').replace(/\b0\.0\.0\.0\b/, '127.0.0.1');
-  return (own === '' ? [ollamaUrl, openAi] : own.split(',')).filter((one) => one.trim() !== '');
+  return (own === '' ? [ollamaUrl, openAi] : own.split(',')).filter((address) => address.trim() !== '');
 }
 
 function toBaseUrl(said: string): string {
   const url = URL.parse(said.includes('://') ? said : `http://${said.trim()}`);
-  if (url === null)
+  if (url === null) {
     throw new AmpError('AMP-1502', `"${said}" is not an address such as http://127.0.0.1:11434.`);
+  }
   return `${url.origin}${url.pathname.replace(/(\/chat\/completions)?\/*$/, '') || '/v1'}`;
 }

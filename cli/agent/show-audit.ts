@@ -31,14 +31,16 @@ async function* readCalls(said: string): AsyncGenerator<AuditLine> {
   const { folder } = findKeptAgent(said, { withTools: true });
   const file = auditFileOf(folder);
   if (!existsSync(file)) return;
-  if (!existsSync(join(folder, 'key')))
+  if (!existsSync(join(folder, 'key'))) {
     throw new AmpError('AMP-2105', `${file} cannot be verified, because the agent's key is missing.`, {
       file,
     });
+  }
   const { did } = await readAgentKey(readFileSync(join(folder, 'key'), 'utf8'));
   const questions = await readQuestions();
-  for await (const line of readAuditLog(folder, did, createCheckingKeys()))
+  for await (const line of readAuditLog(folder, did, createCheckingKeys())) {
     yield { ...line, about: line.about || oneLine(questions.get(line.work) ?? '', 60) };
+  }
 }
 
 /** The log has only the id of a job. The node has its question, until the job is deleted. */
@@ -85,16 +87,18 @@ export async function showAudit(said: string, flags: { readonly json?: boolean }
 /** A coded agent has no audit log, and records only its LLM calls. */
 async function* readUsage(said: string) {
   const log = openUsageLog(said);
-  if (!log?.exists() || [said, `${said}-0`].some((name) => existsSync(auditFileOf(folderOfAgent(name)))))
+  if (!log?.exists() || [said, `${said}-0`].some((name) => existsSync(auditFileOf(folderOfAgent(name))))) {
     return yield* readCalls(said);
+  }
 
   let unknownCount = 0;
   for (const line of log.read(undefined, note)) {
     if (line.tokens === undefined && line.outcome !== 'failed') unknownCount += 1;
     yield { ...line, about: '' };
   }
-  if (unknownCount > 0)
+  if (unknownCount > 0) {
     note(`The tokens of ${countOf(unknownCount, 'call')} are unknown: cancelled, or not reported.`);
+  }
 }
 
 const hasRunHere = (said: string) =>

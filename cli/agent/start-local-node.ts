@@ -44,10 +44,11 @@ export async function startOwnNode(
     isLasting: false,
     signal,
   });
-  if (isOwn)
+  if (isOwn) {
     note(
       `No node was running, so a temporary one was started at ${node.httpUrl}, in mesh "${node.mesh}". The node stops when these agents stop. To ask them: ampmesh ask "…"`,
     );
+  }
   return stop;
 }
 
@@ -69,12 +70,13 @@ const markOf = ({ pid, startedAtMs }: LocalNode) => `${pid} ${startedAtMs}`;
 export async function stopLastingNode(): Promise<void> {
   if (!existsSync(lastingFile())) return;
   const mark = readFileSync(lastingFile(), 'utf8');
-  const find = () => listLocalNodes().find((one) => markOf(one) === mark);
+  const find = () => listLocalNodes().find((localNode) => markOf(localNode) === mark);
   const node = find();
   if (node === undefined) return;
   process.kill(node.pid, 'SIGTERM');
-  for (const untilMs = Date.now() + startMs; find() !== undefined; await sleep(50))
+  for (const untilMs = Date.now() + startMs; find() !== undefined; await sleep(50)) {
     if (Date.now() > untilMs) throw new AmpError('AMP-1505', `Process ${node.pid} does not stop.`);
+  }
   rmSync(lastingFile(), { force: true });
   print(`The node at ${node.httpUrl}, which an earlier command started, has stopped.`);
 }
@@ -119,11 +121,13 @@ async function startLocalNode(flags: readonly string[], init: LocalNodeInit) {
     if (node !== undefined) return { node, isOwn: node.pid === child.pid, stop };
     if (child.exitCode === null) continue;
     const said = readFileSync(logFile, 'utf8').trim().split('\n').at(-1) ?? '';
-    if (said.includes('--port') && !flags.includes('--port'))
+    if (said.includes('--port') && !flags.includes('--port')) {
       return startLocalNode([...flags, '--port', '0'], init);
+    }
     // AMP-1302: another program was quicker with the same folder, and its node is up in a moment.
-    if (said.startsWith('ampmesh:') && !said.includes('AMP-1302'))
+    if (said.startsWith('ampmesh:') && !said.includes('AMP-1302')) {
       throw new AmpError('AMP-1503', `No node could be started (${said}).`);
+    }
   }
   if (!isLasting) await stop();
   throw new AmpError('AMP-1503', `No node runs on this machine, and none could be started: see ${logFile}.`);

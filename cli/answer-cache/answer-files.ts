@@ -19,8 +19,9 @@ export function openAnswerFiles(): AnswerStore {
       writePrivateFile(fileOf(bucket, key), value);
       for (const file of readdirSync(folder).map((name) => join(folder, name))) {
         const found = statSync(file, { throwIfNoEntry: false });
-        if (found?.isFile() === true && found.mtimeMs < Date.now() - answersKeptMs)
+        if (found?.isFile() === true && found.mtimeMs < Date.now() - answersKeptMs) {
           rmSync(file, { force: true });
+        }
       }
     },
   };

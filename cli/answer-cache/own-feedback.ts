@@ -47,8 +47,9 @@ export function addFeedback(job: string, change: Pick<Row, 'rating' | 'correctio
 }
 
 export function withdrawCorrection(note: string): void {
-  for (const row of listOwnFeedback())
+  for (const row of listOwnFeedback()) {
     if (row.note === note) addFeedback(row.job, { correction: undefined, note: undefined });
+  }
 }
 
 export function forgetFeedback(job: string): void {

@@ -18,7 +18,7 @@ export function listOwnGaps(mesh: string): readonly OwnGap[] {
 /** Adds an unanswered question, or removes one that has been answered. */
 export function updateOwnGaps(mesh: string, question: string, isGap: boolean): void {
   const before = listOwnGaps(mesh);
-  const others = before.filter((one) => one.question !== question);
+  const others = before.filter((gap) => gap.question !== question);
   if (isGap === others.length < before.length) return;
   const gaps = isGap ? [...others, { question, at: Date.now() }].slice(-gapsMax) : others;
   openAnswerFiles().save(bucket, mesh, JSON.stringify(gaps));

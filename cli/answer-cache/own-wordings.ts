@@ -11,8 +11,9 @@ export function chooseWording(
   question: string,
   { sameAs, fresh }: { readonly sameAs?: string; readonly fresh?: boolean },
 ): string | undefined {
-  if (sameAs?.trim() === '')
+  if (sameAs?.trim() === '') {
     throw new AmpError('AMP-1502', '--same-as needs the earlier question, in quotes.');
+  }
   const store = openAnswerFiles();
   const key = hash('sha256', question);
   const kept = store.load(bucket, key);

@@ -12,8 +12,9 @@ export function readAttachFlag(
   return releaseAttachments(paths, {
     filesMax,
     onWithheld(withheld) {
-      for (const { path, reason } of withheld.slice(0, namedMax))
+      for (const { path, reason } of withheld.slice(0, namedMax)) {
         noteOnce(`Not attached: ${path} ${reason}.`);
+      }
       if (withheld.length > namedMax) noteOnce(`Not attached: ${withheld.length - namedMax} more.`);
       noteOnce('To send such a file, attach it by its own name.');
     },

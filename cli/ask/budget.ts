@@ -7,15 +7,16 @@ const kinds = ['tokens', 'cost', 'calls'] as const;
 /** @throws AmpError AMP-1502 for anything but these kinds with a number above 0 each. */
 export function parseBudget(said: string, flag = '--budget'): Spending {
   const limits = said.split(',').map((part) => {
-    const [name = '', value = ''] = part.split('=').map((one) => one.trim());
-    const kind = kinds.find((one) => one === name);
+    const [name = '', value = ''] = part.split('=').map((side) => side.trim());
+    const kind = kinds.find((kind) => kind === name);
     const amount = Number(value);
     const isWhole = kind === 'cost' || Number.isSafeInteger(amount);
-    if (kind === undefined || !(amount > 0) || !Number.isFinite(amount) || !isWhole)
+    if (kind === undefined || !(amount > 0) || !Number.isFinite(amount) || !isWhole) {
       throw new AmpError(
         'AMP-1502',
         `${flag} takes tokens=NUMBER,cost=NUMBER,calls=NUMBER, one or more of them, not "${said}".`,
       );
+    }
     return [kind, amount] as const;
   });
   return Object.fromEntries(limits);
@@ -23,9 +24,11 @@ export function parseBudget(said: string, flag = '--budget'): Spending {
 
 /** A line like "Spent: 9 calls, 4,100 tokens (writer 7 calls, …)". Empty if no agent reported usage. */
 export function describeSpending({ spent, names }: Pick<JobResult, 'spent' | 'names'>): readonly string[] {
-  const spenders = spent?.by.filter((one) => describeAmounts(one) !== '') ?? [];
+  const spenders = spent?.by.filter((spender) => describeAmounts(spender) !== '') ?? [];
   if (spent === undefined || spenders.length === 0) return [];
-  const by = spenders.map((one) => `${names.get(one.agent) ?? one.agent.slice(-8)} ${describeAmounts(one)}`);
+  const by = spenders.map(
+    (spender) => `${names.get(spender.agent) ?? spender.agent.slice(-8)} ${describeAmounts(spender)}`,
+  );
   return [`Spent: ${describeAmounts(spent)}${by.length === 1 ? '' : ` (${by.join('; ')})`}.`];
 }
 
@@ -38,8 +41,8 @@ export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): rea
         `${describeAmounts({ [kind]: spent[kind] })} instead of ${describeAmounts({ [kind]: budget[kind] })}`,
     )
     .map(
-      (one) =>
-        `Over the budget: ${one}. An LLM call can use more than was estimated. Also, agents of earlier releases call their LLM to decide whether to bid, without reserving budget first.`,
+      (amount) =>
+        `Over the budget: ${amount}. An LLM call can use more than was estimated. Also, agents of earlier releases call their LLM to decide whether to bid, without reserving budget first.`,
     );
   const isUnpriced = budget.cost !== undefined && spent.calls !== undefined && spent.cost === undefined;
   const unpriced =

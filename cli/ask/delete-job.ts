@@ -11,11 +11,12 @@ import { json, note, print } from '../terminal/screen.ts';
 
 export async function deleteJob(id: string | undefined, flags: AgentFlags): Promise<void> {
   const found = findAsked(id);
-  if (found === undefined)
+  if (found === undefined) {
     throw new AmpError(
       'AMP-2404',
       `You have no ${id === undefined ? 'last job' : `job ${id}`}. Detached jobs cannot be deleted.`,
     );
+  }
   const { job, asked } = found;
   forgetFeedback(job.id);
   await asAgent(flags, await readAgentKey(found.key), async (agent) => {
@@ -25,8 +26,9 @@ export async function deleteJob(id: string | undefined, flags: AgentFlags): Prom
     if (unheard.length > 0) process.exitCode = exitCodes.failure;
     if (flags.json === true) return print(json({ job: job.id, unheard }));
     print(`Erased the job "${asked.query.slice(0, 200)}".`);
-    if (unheard.length > 0)
+    if (unheard.length > 0) {
       print(`${countOf(unheard.length, 'node')} did not confirm: offline, or of an older release.`);
+    }
     note(
       'Each earlier turn of a conversation is a job of its own, and the folder of the answer is not changed.',
       'A job that used no private folder also leaves excerpts in events, the knowledge graph and agents’ memories.',

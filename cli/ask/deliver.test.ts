@@ -162,8 +162,9 @@ test('a file with the same name as a folder is saved, and links point to the sav
   );
   expect(filesIn(out)).toContain('last.txt');
   const page = readFileSync(join(out, 'answer.md'), 'utf8');
-  for (const [, target] of page.matchAll(/\]\(<?([^)>]+)>?\)/g))
+  for (const [, target] of page.matchAll(/\]\(<?([^)>]+)>?\)/g)) {
     expect(existsSync(join(out, decodeURI(target!))), target).toBe(true);
+  }
   expect(page).toContain('](parts/other/t.csv)');
   expect(readFileSync(join(out, 'my notes.md'), 'utf8')).toBe('![](report-2/chart.svg)');
   expect(readFileSync(join(out, 'report-2/index.html'), 'utf8')).toBe(

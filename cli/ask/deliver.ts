@@ -71,14 +71,15 @@ async function writeResult(
   const { files, placesOf } = placeFiles(result, names);
   const lost: string[] = [];
   const written: string[] = [];
-  for (const one of files) {
-    const bytes = await agent.blobs.get(one.file, one.author).catch((error: Error) => {
-      lost.push(`${one.path} could not be fetched: ${error.message}`);
+  for (const file of files) {
+    const bytes = await agent.blobs.get(file.file, file.author).catch((error: Error) => {
+      lost.push(`${file.path} could not be fetched: ${error.message}`);
     });
-    if (bytes !== undefined) written.push(await write(one.path, withLinks(one, bytes)));
+    if (bytes !== undefined) written.push(await write(file.path, withLinks(file, bytes)));
   }
-  if (certificatePath !== undefined)
+  if (certificatePath !== undefined) {
     written.push(await write(certificatePath, `${JSON.stringify(certificate, null, 2)}\n`));
+  }
   const answer = composeAnswer(result, {
     certificateLink: certificatePath,
     rewrite: (text, contribution) => relink(text, placesOf.get(contribution.id) ?? new Map()),
@@ -106,21 +107,22 @@ function placeFiles(result: JobResult, names: FileNames) {
   const placesOf = new Map<string, ReadonlyMap<string, string>>();
   const known = new Map<string, string>();
   const ordered = deliverable === undefined ? contributions : [deliverable, ...contributions];
-  for (const one of new Set(ordered)) {
-    const under = one === deliverable ? [] : ['parts', one.authorName ?? one.author.slice(-8)];
+  for (const contribution of new Set(ordered)) {
+    const under =
+      contribution === deliverable ? [] : ['parts', contribution.authorName ?? contribution.author.slice(-8)];
     const places = new Map<string, string>();
     const own = new Map<string, string>();
-    for (const file of one.attachments) {
+    for (const file of contribution.attachments) {
       const path = known.get(file.sha256) ?? names.place(file.name, ...under).replaceAll(sep, '/');
       // Two files of one name: links mean the first.
       if (!places.has(posix.normalize(file.name))) places.set(posix.normalize(file.name), path);
       if (known.has(file.sha256)) continue;
       own.set(file.sha256, path);
-      files.push({ file, author: one.author, path, places });
+      files.push({ file, author: contribution.author, path, places });
     }
     // Equal files of one contribution have each their name; another's copy is the same file.
     for (const [sha256, path] of own) known.set(sha256, path);
-    placesOf.set(one.id, places);
+    placesOf.set(contribution.id, places);
   }
   return { files, placesOf };
 }

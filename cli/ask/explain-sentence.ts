@@ -23,10 +23,11 @@ export function traceSentence({ answer, team }: EarlierJob, words: string) {
   );
   const bare = (text: string) => fold(text.replaceAll(/ ?\[[\d, ]+\]/g, ''));
   const sentence =
-    sentences.find((one) => bare(one).includes(bare(words))) ??
-    sentences.find((one) => bare(one) !== '' && bare(words).includes(bare(one)));
-  if (sentence === undefined)
+    sentences.find((sentence) => bare(sentence).includes(bare(words))) ??
+    sentences.find((sentence) => bare(sentence) !== '' && bare(words).includes(bare(sentence)));
+  if (sentence === undefined) {
     throw new AmpError('AMP-1403', `The last answer does not contain "${oneLine(words, 100)}".`);
+  }
   const numbers = [...sentence.matchAll(/\[([\d, ]+)\]/g)].flatMap((match) =>
     match[1]!.split(',').map(Number),
   );
@@ -44,33 +45,39 @@ export function explainSentence(words: string, out: string, isJson: boolean): vo
   if (isJson) return print(json({ ...traced, facts, job: job.job, space: job.space }));
   const { sentence, writtenBy, isCited, sources } = traced;
   print(sentence);
-  if (writtenBy === undefined)
+  if (writtenBy === undefined) {
     return print(`No LLM wrote it. For the messages that led to it: ampmesh why ${job.job}`);
-  if (sources.length === 0) print(`${writtenBy} wrote it, and cites no source for it.`);
-  else
+  }
+  if (sources.length === 0) {
+    print(`${writtenBy} wrote it, and cites no source for it.`);
+  } else {
     print(
       isCited
         ? `${writtenBy} wrote it, and cites:`
         : `${writtenBy} wrote it without a citation. These sources have similar words:`,
     );
+  }
   const positions = sources.map(({ by, text }) =>
-    facts.findIndex((one) => one.by === by && one.text === text),
+    facts.findIndex((fact) => fact.by === by && fact.text === text),
   );
   // A pooled fact is in the job's brief. It reaches the knowledge graph only if the team votes on it.
   const claims = sources.map(({ claim }, at) => (positions[at]! < 0 ? claim : undefined));
-  for (const [at, { number, by, place, text }] of sources.entries())
+  for (const [at, { number, by, place, text }] of sources.entries()) {
     print(
       `[${number}] ${by}${place === undefined ? '' : `: ${place}`}${claims[at] === undefined ? '' : `, claim ${claims[at]}`}`,
       block(text, '  │ '),
     );
+  }
   const related = listRelated(facts, positions);
-  if (related.size > 0)
+  if (related.size > 0) {
     print(
       '',
       'Each fact was found through the one that it stands under:',
       oneLine(job.intent, 200),
       ...describeFacts(facts, related),
     );
-  if (claims.some((claim) => claim !== undefined))
+  }
+  if (claims.some((claim) => claim !== undefined)) {
     print(`Support and disputes: ampmesh graph query --space ${job.space}`);
+  }
 }

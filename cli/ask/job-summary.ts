@@ -39,20 +39,20 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
       confidence,
       similarity,
       offer,
-      provides: provides.map((one) => one.id),
+      provides: provides.map((part) => part.id),
     })),
-    contributions: result.contributions.map((one) => ({
-      id: one.id,
-      by: nameOf(one.author),
-      type: one.type,
-      content: one.content,
-      meets: one.meets,
-      buildsOn: one.references
+    contributions: result.contributions.map((contribution) => ({
+      id: contribution.id,
+      by: nameOf(contribution.author),
+      type: contribution.type,
+      content: contribution.content,
+      meets: contribution.meets,
+      buildsOn: contribution.references
         .map((id) => result.view.contributions.find((other) => other.id === id))
         .map((other) => (other === undefined ? undefined : nameOf(other.author)))
         .filter((name) => name !== undefined),
-      reviewedBy: one.judgedBy.map(nameOf),
-      files: one.attachments.map((file) => file.name),
+      reviewedBy: contribution.judgedBy.map(nameOf),
+      files: contribution.attachments.map((file) => file.name),
     })),
     context: result.context.map(({ agent, score }) => ({
       name: nameOf(agent),

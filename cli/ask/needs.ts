@@ -18,11 +18,13 @@ export function parseNeeds(text: string | undefined): ResourceNeeds | undefined 
 function addNeed(needs: ResourceNeeds, pair: string): ResourceNeeds {
   const [, name, value = ''] = /^\s*([\w-]+)\s*=\s*(\S.{0,63}?)\s*$/.exec(pair) ?? [];
   const gpuMemoryMiBMin = readGpuMemory(value);
-  if (name === 'model' || name === 'tool' || name === 'tag')
+  if (name === 'model' || name === 'tool' || name === 'tag') {
     return { ...needs, [`${name}s`]: [...(needs[`${name}s`] ?? []), value] };
+  }
   if (name === 'gpu-memory' && gpuMemoryMiBMin !== undefined) return { ...needs, gpuMemoryMiBMin };
   if (name === 'lang') return { ...needs, lang: value };
-  if (name === 'load' && Number(value) >= 0 && Number(value) <= 1)
+  if (name === 'load' && Number(value) >= 0 && Number(value) <= 1) {
     return { ...needs, loadMax: Number(value) };
+  }
   throw new AmpError('AMP-1502', `--needs cannot read "${pair}". It takes requirements such as ${example}.`);
 }

@@ -72,7 +72,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     ...(isRemembered(result) ? describeRemembered(result) : []),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
-    ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),
+    ...(result.missing ?? []).map((agent) => `Left out: ${describeMissing(agent)}.`),
     ...lost,
     ...describeSpending(result),
     ...files.slice(0, filesShown).map((file) => `  ${file}`),

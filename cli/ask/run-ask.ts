@@ -194,6 +194,7 @@ function watchNodes(nodes: readonly NodeAccess[], signal: AbortSignal, timeline:
   const onEnd = (node: NodeAccess): void => {
     if (!signal.aborted) timeline.say(node.name, 'has stopped responding');
   };
-  for (const node of nodes)
+  for (const node of nodes) {
     void followEvents(node, { since: Number.MAX_SAFE_INTEGER, signal, onEvent: () => undefined, onEnd });
+  }
 }

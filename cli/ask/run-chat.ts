@@ -102,8 +102,9 @@ export async function runChat(
       'NUMBER continues a conversation of that list',
       async (number) => {
         const head = (await listChats())[Number(number) - 1];
-        if (head === undefined)
+        if (head === undefined) {
           throw new AmpError('AMP-1502', 'You have no such conversation. /list shows them.');
+        }
         await follow(head.id);
         folders = current().last.folders?.slice();
         options = current().last.askOptions ?? {};
@@ -194,8 +195,9 @@ export async function runChat(
   async function run(line: string): Promise<void> {
     const [, name, words = ''] = /^\/(\w+)(?:\s+(.*))?$/.exec(line) ?? [];
     if (name === undefined) return line === '' ? undefined : ask({ question: line, files });
-    if (!Object.hasOwn(commands, name))
+    if (!Object.hasOwn(commands, name)) {
       throw new AmpError('AMP-1502', `There is no command /${name}. /help lists them.`);
+    }
     await commands[name]![1](words);
   }
 
@@ -225,8 +227,9 @@ export async function runChat(
     else if (chat?.turns.at(-1)?.state === 'running') act({ act: 'stop', chat: chat.id }).catch(fail);
     else input.close();
   });
-  if (process.stdin.isTTY)
+  if (process.stdin.isTTY) {
     note('Ask a question. /help lists the commands, Ctrl-C stops an answer, Ctrl-D exits.');
+  }
   for (const line of first) await run(line).catch(fail);
   if (isOpen) input.prompt();
   for await (const line of lines) {
@@ -244,7 +247,7 @@ function printChats(all: readonly ChatHead[], found: readonly ChatHead[]): void 
   const rows = found
     .slice(0, listedMax)
     .map(({ id, title, at }) => [
-      String(all.findIndex((one) => one.id === id) + 1),
+      String(all.findIndex((head) => head.id === id) + 1),
       new Date(at).toLocaleDateString('sv'),
       title,
     ]);

@@ -76,7 +76,7 @@ function renderTable({ header, align, rows }: Tokens.Table, columns: number): st
     head,
     body,
     columns,
-    align.map((one) => one ?? 'left'),
+    align.map((alignment) => alignment ?? 'left'),
   );
 }
 

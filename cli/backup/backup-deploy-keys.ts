@@ -24,10 +24,11 @@ export function restoreDeployKeys(data: string, backup: string): readonly string
     if (!existsSync(target)) writePrivateFile(target, text);
 
     // A host must never go back to an older plan.
-    if (!path.endsWith('state.json') && readFileSync(target, 'utf8') !== text)
+    if (!path.endsWith('state.json') && readFileSync(target, 'utf8') !== text) {
       warnings.push(
         `${target} differs from the backup, and was not replaced. The backup's deployments need ${join(backup, deployKeysFolder, path)} in its place.`,
       );
+    }
   }
 
   rmSync(source, { recursive: true, force: true });

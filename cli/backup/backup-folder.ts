@@ -82,15 +82,16 @@ export async function writeBackup(
   folder: string,
   { name, data, config, service, snapshot }: BackupSource,
 ): Promise<BackupList> {
-  if (!relative(data, folder).startsWith('..'))
+  if (!relative(data, folder).startsWith('..')) {
     throw new AmpError('AMP-2302', `${folder} lies inside the node's own data folder.`);
+  }
   const list: BackupList = { format: 1, name, atMs: Date.now(), data, config, service, files: {} };
   await fillFolder(folder, async (draft) => {
     async function add(path: string, from: string): Promise<void> {
       if (isDatabase(path) && !path.startsWith('blobs')) verifyDatabase(from, draft);
       list.files[path] = await copyFile(from, join(draft, path));
     }
-    for (const path of listFiles(homeFolder('agents')).filter((one) => !ofShareIndex.test(one))) {
+    for (const path of listFiles(homeFolder('agents')).filter((file) => !ofShareIndex.test(file))) {
       const file = homeFolder('agents', path);
       const copy = isDatabase(path) ? join(draft, 'snapshot-agent') : undefined;
       // A running agent may have deleted it since.
@@ -100,8 +101,9 @@ export async function writeBackup(
       if (copy !== undefined) rmSync(copy);
     }
     for (const path of listDeployKeys()) await add(join(deployKeysFolder, path), homeFolder(path));
-    for (const path of service === undefined ? [] : globSync(serviceFiles, { cwd: homeFolder() }))
+    for (const path of service === undefined ? [] : globSync(serviceFiles, { cwd: homeFolder() })) {
       await add(join(serviceFolder, path), homeFolder(path));
+    }
 
     const snapshots = await snapshot();
     try {
@@ -110,9 +112,11 @@ export async function writeBackup(
       for (const copy of Object.values(snapshots)) rmSync(copy);
     }
     // Complete files never change, so every file that the snapshot refers to is among these.
-    for (const path of listFiles(data))
-      if (!Object.hasOwn(snapshots, path) && !ofThisHost.test(path) && !ofOpenCall.test(path))
+    for (const path of listFiles(data)) {
+      if (!Object.hasOwn(snapshots, path) && !ofThisHost.test(path) && !ofOpenCall.test(path)) {
         await add(path, join(data, path));
+      }
+    }
     if (config !== undefined) await add(savedConfigFile, config);
     if (service !== undefined) await add(savedServiceFile, service);
     writeFileSync(join(draft, listFile), JSON.stringify(list, null, 2), { mode: 0o600, flush: true });
@@ -152,14 +156,16 @@ export function readBackupList(folder: string): BackupList {
 
 export function restoreBackup(folder: string, { files }: BackupList, data: string): Promise<void> {
   return fillFolder(data, async (draft) => {
-    for (const [path, sha256] of Object.entries(files))
+    for (const [path, sha256] of Object.entries(files)) {
       if (
         !existsSync(join(folder, path)) ||
         (await copyFile(join(folder, path), join(draft, path))) !== sha256
-      )
+      ) {
         throw new AmpError('AMP-2302', `${join(folder, path)} is missing or damaged. Nothing was restored.`, {
           path,
         });
+      }
+    }
     const store = openSqliteStore({ file: join(draft, storeFile) });
     store.commit([restoreMarker(randomUUID())]);
     markGraphRestored(store, Date.now());
@@ -173,8 +179,9 @@ export function restoreAgents(data: string, target: string): readonly string[] {
   if (!existsSync(source)) return [];
   const existing = readdirSync(source).filter((name) => existsSync(join(target, name)));
   mkdirSync(target, { recursive: true, mode: 0o700 });
-  for (const name of readdirSync(source))
+  for (const name of readdirSync(source)) {
     if (!existing.includes(name)) cpSync(join(source, name), join(target, name), { recursive: true });
+  }
   rmSync(source, { recursive: true });
   return existing;
 }
@@ -182,19 +189,21 @@ export function restoreAgents(data: string, target: string): readonly string[] {
 /** Fills a new folder atomically: it appears only when complete, and never replaces an existing one. */
 async function fillFolder(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  if (readdirSync(folder).some((name) => name !== 'lost+found'))
+  if (readdirSync(folder).some((name) => name !== 'lost+found')) {
     throw new AmpError(
       'AMP-2302',
       `${folder} is not empty. Choose another folder, or stop any node that uses this folder and then move the folder away.`,
       { folder },
     );
+  }
   // Create the draft inside the folder, which may be on a separate file system. It is hidden, so that no share reads it.
   const draft = mkdtempSync(join(folder, '.unfinished-'));
   try {
     await fill(draft);
     // A share recognizes the folder by its store and a token, so the store moves first.
-    for (const name of new Set([storeFile, ...readdirSync(draft).sort()]))
+    for (const name of new Set([storeFile, ...readdirSync(draft).sort()])) {
       renameSync(join(draft, name), join(folder, name));
+    }
   } finally {
     rmSync(draft, { recursive: true });
   }

@@ -48,7 +48,7 @@ function findStoppedService(): BackupSource | undefined {
   if (!existsSync(join(data, 'node.sqlite'))) return undefined;
   async function snapshot() {
     const copies: Record<string, string> = {};
-    for (const file of globSync('*.sqlite', { cwd: data }).filter((one) => !one.startsWith('snapshot-'))) {
+    for (const file of globSync('*.sqlite', { cwd: data }).filter((name) => !name.startsWith('snapshot-'))) {
       copies[file] = join(data, `snapshot-${randomUUID()}.sqlite`);
       copyStore(join(data, file), copies[file]);
     }

@@ -80,8 +80,8 @@ export function describeReport(report: BuildReport): Line[] {
     ...section(
       'Tasks',
       tasks.map(
-        (one) =>
-          `${one.id} ${one.state}${one.commit ? ` as ${one.commit.slice(0, 12)}` : ''}: ${oneLine(one.reason ?? one.title, 300)}`,
+        (task) =>
+          `${task.id} ${task.state}${task.commit ? ` as ${task.commit.slice(0, 12)}` : ''}: ${oneLine(task.reason ?? task.title, 300)}`,
       ),
     ),
     ...section(

@@ -53,8 +53,9 @@ export async function planBuild(
   { agent, builder, signal, confirm }: Terminal & { readonly agent: Agent; readonly builder: Builder },
 ): Promise<Build | undefined> {
   const { test: commands = [], setup } = flags;
-  if (commands.some((command) => command.trim() === ''))
+  if (commands.some((command) => command.trim() === '')) {
     throw new AmpError('AMP-1502', '--test needs a command.');
+  }
   const limits = {
     budget: parseBudget(flags.budget ?? 'tokens=2000000'),
     replans: readCount('--replans', flags.replans ?? '2', 20),
@@ -64,8 +65,11 @@ export async function planBuild(
   const { repository, name: boardName } = await findBoard('.');
   const id = randomBytes(3).toString('hex');
   const { name: branch } = await openLocalBranch(repository, flags.branch ?? `build/${id}`);
-  if ((await tryGit(repository, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`])) !== undefined)
+  if (
+    (await tryGit(repository, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`])) !== undefined
+  ) {
     throw new AmpError('AMP-1502', `The branch ${branch} exists already. Give --branch a new name.`);
+  }
   const base = await git(repository, ['rev-parse', 'HEAD']);
   const protect = await chooseProtected(repository, flags);
   let spent: Spending = {};
@@ -107,7 +111,7 @@ export async function planBuild(
     }));
     return { terms, plan: await writePlan(builder, { terms, account, copy, signal, results }) };
   });
-  if (plan.tasks.length === 0)
+  if (plan.tasks.length === 0) {
     throw new AmpError(
       'AMP-1522',
       `The lead plans no task: ${plan.missing.join(' ')}`,
@@ -115,12 +119,14 @@ export async function planBuild(
       undefined,
       'Check the goal, and the commands of --test and --setup.',
     );
+  }
   const shown = flags.dryRun === true && flags.branch === undefined ? { ...terms, branch: 'build/…' } : terms;
   const described = describePlan(plan, shown, { spent, sandbox: builder.sandbox });
   if (flags.dryRun === true) print(...(flags.json === true ? [json(plan)] : described));
   else note(...described);
-  if (flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?'))))
+  if (flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?')))) {
     return startBuild(agent, { name: `${boardName}-${id}`, repository, terms, plan, spent });
+  }
   const path = join(await findGitFolder(repository), 'ampmesh-plan.yaml');
   writeFileSync(path, stringify(plan));
   note(`Nothing was started. To use or edit this plan, repeat the command with --plan ${path}`);
@@ -142,7 +148,7 @@ export async function chooseProtected(
   const protect = given?.map(readPath) ?? (await choose(files));
   const name = (paths: readonly string[]) => oneLine(paths.join(', '), 300);
   const checks = uncommitted.filter((path) => isProtected(path, protect));
-  if (checks.length > 0)
+  if (checks.length > 0) {
     throw new AmpError(
       'AMP-1502',
       `The build starts from your last commit, so it would not run your changes to ${name(checks)}.`,
@@ -150,8 +156,10 @@ export async function chooseProtected(
       undefined,
       'Commit them first.',
     );
-  if (uncommitted.length > 0)
+  }
+  if (uncommitted.length > 0) {
     note(`The build starts from your last commit, without your changes to ${name(uncommitted)}.`);
+  }
   return protect;
 }
 
@@ -159,8 +167,9 @@ export async function chooseProtected(
 function checkInstalled(command: string, log = ''): void {
   const [, name] = /sh: (?:(?:line )?\d+: )?([\w.+-]+): (?:command )?not found$/.exec(log) ?? [];
   // A command that activates a virtual environment has a `PATH` of its own.
-  if (name === undefined || /activate|PATH=/.test(command) || !command.split(/[\s;&|()]+/).includes(name))
+  if (name === undefined || /activate|PATH=/.test(command) || !command.split(/[\s;&|()]+/).includes(name)) {
     return;
+  }
   throw new AmpError(
     'AMP-1502',
     `The program ${name} was not found, so your checks cannot run.`,
@@ -183,11 +192,12 @@ function readPlanFile(path: string): unknown {
 async function ensureRepository(): Promise<void> {
   const names = readdirSync('.');
   if (names.length > 0 && (await findRepository('.')) !== undefined) return;
-  if (names.some((name) => name !== '.git'))
+  if (names.some((name) => name !== '.git')) {
     throw new AmpError(
       'AMP-1502',
       'This folder has files but no commit. Commit them with git, or use an empty folder.',
     );
+  }
   await git('.', ['init', '--quiet']);
   const env = await readIdentity('.', 'ampmesh');
   await git(

@@ -42,19 +42,21 @@ export async function runBuild(
     undefined;
   checkSearchFlags(goal, flags, isSearch);
   if (isSearch) return (await import('../swarm/run-search.ts')).runSearch(goal, flags, saved, terminal);
-  if (goal !== undefined && (goal.trim() === '' || goal.length > goalCharsMax || flags.cancel === true))
+  if (goal !== undefined && (goal.trim() === '' || goal.length > goalCharsMax || flags.cancel === true)) {
     throw new AmpError('AMP-1502', `Give either a goal of 1 to ${goalCharsMax} characters, or --cancel.`);
+  }
   const file = readBuilderFile(flags.agent, note);
   await ensureNode(flags);
   const agent = await connectWorker(flags, { isLasting: false });
   let builder: Builder | undefined;
   async function open(network?: BuildTerms['network']): Promise<Builder> {
     const settings = await openWorkspace(file, flags.agent, (given) => readSandboxFlags(flags, given));
-    if (network !== undefined && network !== 'none' && settings.sandbox?.network === 'none')
+    if (network !== undefined && network !== 'none' && settings.sandbox?.network === 'none') {
       throw new AmpError(
         'AMP-1502',
         `This build was started with --network ${network}. Give that flag again.`,
       );
+    }
     return openBuilder(agent, file, {
       ...settings,
       path: flags.agent,
@@ -69,12 +71,12 @@ export async function runBuild(
       builder = await open();
       build = await planBuild(goal, flags, { ...terminal, agent, builder });
       if (build === undefined) return flags.dryRun === true ? exitCodes.ok : exitCodes.needsInput;
-    } else if (build === undefined)
+    } else if (build === undefined) {
       throw new AmpError(
         'AMP-2002',
         'This folder has no build yet. Give a goal: ampmesh build "a task tracker"',
       );
-    else {
+    } else {
       note(`The build ${build.board.name}: ${oneLine(build.terms.goal, 100)}`);
       if (flags.cancel !== true) checkResumedFlags(build.terms, flags);
     }
@@ -109,7 +111,7 @@ export async function runBuild(
 /** A build keeps its terms. @throws AmpError AMP-1502 for a new test, because "complete" would imply that it passed */
 export function checkResumedFlags({ tests }: Pick<BuildTerms, 'tests'>, flags: BuildFlags): void {
   const added = flags.test?.find((given) => !tests.some(({ command }) => command === given));
-  if (added !== undefined)
+  if (added !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `This build was started without the test "${oneLine(added, 100)}", and its tests cannot change.`,
@@ -117,8 +119,10 @@ export function checkResumedFlags({ tests }: Pick<BuildTerms, 'tests'>, flags: B
       undefined,
       'Leave the flag out to continue. Or end the build with --cancel, and start a new one.',
     );
-  if (flags.protect?.length || (flags.budget ?? flags.setup) !== undefined)
+  }
+  if (flags.protect?.length || (flags.budget ?? flags.setup) !== undefined) {
     note('It keeps the --protect, --budget and --setup with which it was started.');
+  }
 }
 
 /** The running build with this goal. Without a goal: the latest running build of this repository, or else the latest. */
@@ -208,7 +212,7 @@ function noteUnfinished({
 }: BuildFlags): void {
   const values = { agent, node, network, memory, read, 'pass-env': passEnv };
   const words = Object.entries(values).flatMap(([name, value = []]) =>
-    [value].flat().flatMap((one) => [`--${name}`, one]),
+    [value].flat().flatMap((item) => [`--${name}`, item]),
   );
   note(
     'The build is not finished. It waits, unless the mesh has an agent with a workspace. "ampmesh build --cancel" ends it. To resume it here:',

@@ -38,8 +38,9 @@ export function addSandboxFlags(command: Command): Command {
 /** Flags override `settings`, which come from an agent file. @throws AmpError AMP-1502 */
 export function readSandboxFlags(flags: SandboxFlags, settings: SandboxSettings = {}): SandboxSettings {
   const memoryMiB = readWhole('--memory', flags.memory) ?? settings.memoryMiB;
-  if (memoryMiB !== undefined && memoryMiB < 64)
+  if (memoryMiB !== undefined && memoryMiB < 64) {
     throw new AmpError('AMP-1502', '--memory must be at least 64.');
+  }
   return {
     sandbox: flags.sandbox ?? settings.sandbox,
     network: flags.network ?? settings.network,

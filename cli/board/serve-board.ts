@@ -28,18 +28,21 @@ export async function serveBoardCommand(
   flags: ServeBoardFlags,
 ): Promise<void> {
   const { acp, setup } = flags;
-  if ([acp, flags.agent, words[0]].filter((one) => one !== undefined).length !== 1)
+  if ([acp, flags.agent, words[0]].filter((choice) => choice !== undefined).length !== 1) {
     throw new AmpError('AMP-1502', 'Give either --acp "COMMAND", --agent FILE or -- PROGRAM.');
-  if (given !== 'board' && !boardNamePattern.test(given))
+  }
+  if (given !== 'board' && !boardNamePattern.test(given)) {
     throw new AmpError(
       'AMP-1502',
       `"${given}" is not a task board. Write "board" for this repository's board, or give the name that "ampmesh task" prints.`,
     );
+  }
   const name = given === 'board' ? (await findBoard('.')).name : given;
   const concurrency = readWhole('--concurrency', flags.concurrency) ?? 1;
   const timeoutMs = readSpanMs('--timeout', flags.timeout ?? '1h')!;
-  if (concurrency < 1 || concurrency > 64)
+  if (concurrency < 1 || concurrency > 64) {
     throw new AmpError('AMP-1502', '--concurrency must be from 1 to 64.');
+  }
   const workerName = `worker@${findMachineName(flags).split('.')[0]!.slice(0, 40)}`;
   if (words.length > 0) checkStartable(words[0]!);
   if (acp !== undefined) await checkAcpCommand(acp, workerName);
@@ -49,13 +52,14 @@ export async function serveBoardCommand(
   const agent = await connectWorker(flags);
   const board = new Board(name, { agent: async () => agent });
   const [drain, stop] = [new AbortController(), new AbortController()];
-  for (const signal of ['SIGINT', 'SIGTERM'])
+  for (const signal of ['SIGINT', 'SIGTERM']) {
     process.on(signal, () => {
       if (stop.signal.aborted) return agent.close();
       if (drain.signal.aborted) return stop.abort();
       note('Finishing the running tasks. Press Ctrl-C again to return them to the board.');
       drain.abort();
     });
+  }
   try {
     const builder =
       file &&

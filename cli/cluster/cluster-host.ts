@@ -44,11 +44,12 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
       return report({ host: machineName(), parts: [], faults: [], warnings });
     }
     const order = hostOrderSchema.parse(await readJson(process.stdin));
-    if (order.head === machineName() && ownsSharedFolder())
+    if (order.head === machineName() && ownsSharedFolder()) {
       throw new AmpError(
         'AMP-1502',
         'This is the machine that manages the cluster. Use "ampmesh add" on it.',
       );
+    }
     refuseLostProfile(order);
     const flags = { ...applyOrder(order, true), perHost: !ownsSharedFolder() };
     const applied = await up(order.link, flags, order.cluster).finally(() => recordRelease(order));
@@ -65,17 +66,19 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
 /** Another machine may have started the cluster, and keeps its options. @throws AmpError AMP-1502 */
 function refuseLostProfile({ cluster }: HostOrder): void {
   const parts = cluster?.lacksProfile ? listProfileParts(`cluster-${cluster.name}`) : [];
-  if (parts.length > 0)
+  if (parts.length > 0) {
     throw new AmpError(
       'AMP-1502',
       `Without its profile, this host would lose ${parts.join(', ')}. Add --profile.`,
     );
+  }
 }
 
 /** A release counts once the service runs it, even if its node fails. The next rollout then checks this host first. */
 async function recordRelease({ release }: HostOrder): Promise<void> {
-  if (release !== undefined && isDeepStrictEqual((await askService())?.program, ownProgram()))
+  if (release !== undefined && isDeepStrictEqual((await askService())?.program, ownProgram())) {
     selectRelease(release);
+  }
 }
 
 /** @param isPermanent false for the nodes of a Slurm job, which lose their data with it */
@@ -98,18 +101,22 @@ async function addParts(order: HostOrder): Promise<string[]> {
   const { add, remove } = await import('../service/add.ts');
   const faults = lacksAgents(order) ? [`${agents} has no agent file on this host.`] : [];
   const addFault = (error: unknown) => faults.push(describeFailure(error));
-  for (const { name, kind, target } of faults.length === 0 ? ((await askService())?.parts ?? []) : [])
-    if (kind === 'agent' && dirname(target) === agents && (isDeployed || !existsSync(target)))
+  for (const { name, kind, target } of faults.length === 0 ? ((await askService())?.parts ?? []) : []) {
+    if (kind === 'agent' && dirname(target) === agents && (isDeployed || !existsSync(target))) {
       await remove(name);
+    }
+  }
   // The head has asked for `--open`, if the mesh has people.
-  for (const target of [...listAgentFiles(isDeployed ? undefined : agents), ...targets])
+  for (const target of [...listAgentFiles(isDeployed ? undefined : agents), ...targets]) {
     await add(target, {
       env: languageOf(target) ? Object.keys(order.env) : [],
       open: true,
       json: true,
     }).catch(addFault);
-  if (pass !== undefined)
+  }
+  if (pass !== undefined) {
     await (await import('../deploy/manage-hosts.ts')).allowLink(readPassLink(pass)).catch(addFault);
+  }
   return faults;
 }
 
@@ -141,7 +148,7 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
     parts: (service?.parts ?? []).flatMap((part) =>
       (part.kind === 'deployer' ? (part.replicas ?? []) : [part]).map(({ name, state }) => ({ name, state })),
     ),
-    faults: [...faults, ...grave.flatMap((one) => (tolerated.includes(one) ? [] : one.what))],
+    faults: [...faults, ...grave.flatMap((problem) => (tolerated.includes(problem) ? [] : problem.what))],
     ...(tolerated.length > 0 && { warnings: tolerated.map(({ what }) => what) }),
   };
 }
@@ -157,12 +164,14 @@ async function runTask(folder: string): Promise<void> {
   const order = hostOrderSchema.parse(JSON.parse(readFileSync(join(folder, 'order.json'), 'utf8')));
   const prefix = `ampmesh-job-${process.env.SLURM_JOB_ID}-${host}-`;
   // A requeue kills the task before it can clean up.
-  for (const old of globSync(`${prefix}*`, { cwd: tmpdir() }))
+  for (const old of globSync(`${prefix}*`, { cwd: tmpdir() })) {
     rmSync(join(tmpdir(), old), { recursive: true, force: true });
+  }
   const home = mkdtempSync(join(tmpdir(), prefix));
   // The job inherits the shell of its submitter, whose variables describe the head's node.
-  for (const name of ['AMPMESH_NODE', 'AMPMESH_DATA', 'AMPMESH_CONFIG', 'AMPMESH_NAME'])
+  for (const name of ['AMPMESH_NODE', 'AMPMESH_DATA', 'AMPMESH_CONFIG', 'AMPMESH_NAME']) {
     delete process.env[name];
+  }
   process.env.AMPMESH_HOME = home;
   process.once('exit', () => rmSync(home, { recursive: true, force: true }));
   let reported = '';

@@ -98,8 +98,9 @@ export const describeLostHost = (host: string, fault: string): HostHealth => ({
 
 /** It is outside the machine's own folder, because the hosts of a Slurm job read and write it. */
 export function clusterFolder(name: string): string {
-  if (!namePattern.test(name))
+  if (!namePattern.test(name)) {
     throw new AmpError('AMP-1502', '--name takes up to 40 letters, digits and ._-');
+  }
   return join(sharedFolder(), 'clusters', `${machineName()}-${name}`);
 }
 

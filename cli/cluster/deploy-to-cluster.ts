@@ -26,8 +26,9 @@ export async function issueClusterPass(folder: string, cluster: string): Promise
     writePrivateFile(file, link);
     return link;
   } catch (error) {
-    if (saved === undefined)
+    if (saved === undefined) {
       note(`Warning: the hosts will take no deployments until the next "cluster up". ${reasonOf(error)}`);
+    }
     return saved;
   }
 }

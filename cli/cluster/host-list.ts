@@ -9,11 +9,12 @@ const wrong = (what: string) => new AmpError('AMP-1502', what);
 /** Each word is a list such as `login,node[01-16,20]`. @throws AmpError AMP-1502 */
 export function listHosts(words: readonly string[], file?: string): string[] {
   const hosts = new Set<string>();
-  for (const word of [...words, ...(file === undefined ? [] : readHostFile(file))])
+  for (const word of [...words, ...(file === undefined ? [] : readHostFile(file))]) {
     for (const [pattern] of word.matchAll(/(?:\[[^\]]*\]|[^,])+/g)) {
       for (const host of expand(pattern)) hosts.add(host);
       if (hosts.size > hostsMax) throw wrong(`A cluster has at most ${hostsMax} hosts.`);
     }
+  }
   return [...hosts];
 }
 
@@ -33,8 +34,9 @@ function readHostFile(file: string): readonly string[] {
 function expand(pattern: string): readonly string[] {
   // Brackets with a colon hold an IPv6 address.
   const parts = pattern.split(/\[([^\]:]*)\]/);
-  if (parts.some((part) => /[[\]]/.test(part.replace(/\[[^\]]*:[^\]]*:[^\]]*\]/, ''))))
+  if (parts.some((part) => /[[\]]/.test(part.replace(/\[[^\]]*:[^\]]*:[^\]]*\]/, '')))) {
     throw wrong(`${pattern} is not a host or a range such as node[01-32].`);
+  }
   return parts.reduce<readonly string[]>(
     (names, part, at) => {
       const endings = at % 2 === 0 ? [part] : part.split(',').flatMap((range) => listNumbers(range, pattern));

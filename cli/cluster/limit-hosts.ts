@@ -14,8 +14,8 @@ const labelsSetting = 'labels=';
 /** The labels that every host gets. */
 export function listCommonLabels({ set }: ClusterPlan, profile: Profile, cluster: string): string[] {
   const typed = set
-    .filter((one) => one.startsWith(labelsSetting))
-    .map((one) => one.slice(labelsSetting.length));
+    .filter((setting) => setting.startsWith(labelsSetting))
+    .map((setting) => setting.slice(labelsSetting.length));
   return listLabels([`cluster=${cluster}`, profile.node.labels, typed]);
 }
 
@@ -29,22 +29,25 @@ export async function limitHosts(plan: ClusterPlan, reports: readonly HostHealth
 
   function limit(health: HostHealth): HostHealth {
     const { host, did, faults, changes = [], warnings = [] } = health;
-    const member = members.find((one) => one.did === did);
-    if (member?.state === 'operator')
+    const member = members.find((meshMember) => meshMember.did === did);
+    if (member?.state === 'operator') {
       return { ...health, warnings: [...warnings, 'An operator node stays trusted.'] };
-    if (member?.state !== 'member')
+    }
+    if (member?.state !== 'member') {
       return Object.hasOwn(nodes, host)
         ? health
         : { ...health, warnings: [...warnings, 'It was not made serve-only.'] };
+    }
 
-    if (plan.keepsMembers && !member.isServeOnly)
+    if (plan.keepsMembers && !member.isServeOnly) {
       return {
         ...health,
         warnings: [...warnings, 'It joined earlier, and keeps its kind. To change that, add --serve-only.'],
       };
+    }
 
     const isExpected = (nodes[host] ?? did) === did || uses.some(({ node }) => node === did);
-    if (!isExpected || plan.hosts.some((other) => other !== host && nodes[other] === did))
+    if (!isExpected || plan.hosts.some((other) => other !== host && nodes[other] === did)) {
       return {
         ...health,
         faults: [
@@ -52,12 +55,14 @@ export async function limitHosts(plan: ClusterPlan, reports: readonly HostHealth
           `It reports the node ${did}, which is not its known one. To accept that, run "ampmesh cluster down ${host}" and add it again.`,
         ],
       };
+    }
     nodes[host] = member.did;
 
     // Labels from before the conversion stay allowed while the host has them.
     const allowedLabels = listLabels([serveOnly!.labels, plan.labels?.[host], member.labels]).sort();
-    if (String(allowedLabels) !== String(member.allowedLabels?.toSorted()))
+    if (String(allowedLabels) !== String(member.allowedLabels?.toSorted())) {
       changed.push({ ...member, allowedLabels });
+    }
     return member.isServeOnly ? health : { ...health, changes: [...changes, 'made serve-only'] };
   }
 

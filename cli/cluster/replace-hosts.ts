@@ -37,7 +37,7 @@ export async function replaceHosts(
     nodes[host] = did;
 
     let result = health;
-    for (const old of members.filter((one) => one.state !== 'removed' && isPredecessor(host, one))) {
+    for (const old of members.filter((member) => member.state !== 'removed' && isPredecessor(host, member))) {
       const shown = `${old.name ?? 'node'}/${old.did.slice(-8)}`;
       if (old.answers || old.state === 'operator') {
         const warning = `Its earlier node ${shown} stays, because it ${old.answers ? 'still answers' : 'is an operator'}.`;
@@ -47,7 +47,7 @@ export async function replaceHosts(
 
       await callAsOperator(own, 'POST /members', { change: 'remove', node: old.did });
       await inheritName(
-        members.find((one) => one.did === did),
+        members.find((member) => member.did === did),
         old,
       );
       result = { ...result, changes: [...(result.changes ?? []), `replaced its earlier node ${shown}`] };

@@ -51,7 +51,7 @@ function listBatches({ installations, release, batchSize, wasReached }: Rollout)
   const ready = installations.filter(({ failure }) => failure === undefined);
   const isUpgrade = ({ host, before }: Installation) => before !== release && wasReached(host);
   const upgrades = ready.filter(isUpgrade).map(({ host }) => host);
-  const others = ready.filter((one) => !isUpgrade(one)).map(({ host }) => host);
+  const others = ready.filter((installation) => !isUpgrade(installation)).map(({ host }) => host);
 
   if (batchSize !== undefined) return divide([...others, ...upgrades], batchSize);
   return [others, ...divide(upgrades, Math.ceil(ready.length * batchShare))].filter(

@@ -120,7 +120,8 @@ export async function cancelJob(job: SlurmJob): Promise<boolean> {
 
 /** Slurm has no event for it, so the job is polled. */
 async function awaitEnd(job: SlurmJob, limitMs: number): Promise<boolean> {
-  for (const untilMs = performance.now() + limitMs; readJobState(job) !== undefined; await sleep(1_000))
+  for (const untilMs = performance.now() + limitMs; readJobState(job) !== undefined; await sleep(1_000)) {
     if (performance.now() > untilMs) return false;
+  }
   return true;
 }

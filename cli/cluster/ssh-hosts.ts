@@ -82,7 +82,7 @@ export function askHosts(
       ...(order && { openInput: () => Readable.from(JSON.stringify(order)) }),
     });
 
-    const line = output.split('\n').findLast((one) => one.startsWith(`{"${healthField}"`));
+    const line = output.split('\n').findLast((text) => text.startsWith(`{"${healthField}"`));
     const health = line && hostHealthSchema.safeParse(Object(parseJson(line))[healthField]).data;
     return { health: health ? { ...health, host } : describeLostHost(host, problem), isReached };
   });

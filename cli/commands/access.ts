@@ -171,17 +171,18 @@ async function showLog(name: string | undefined, flags: LogFlags): Promise<void>
   const sinceMs = Math.max(0, Date.now() - (readSpanMs('--since', flags.since) ?? Infinity));
   const { person } = flags;
   const readFolders = (names: readonly string[]) =>
-    names.map((one) => readAccess(one, { limit, sinceMs, person }));
+    names.map((name) => readAccess(name, { limit, sinceMs, person }));
   if (flags.json === true && flags.all !== true) return print(json(readFolders(findFolders(name))));
 
   const ofPart = (await readRequests(sinceMs, flags))?.filter((row) => isMeant(row.name, name));
   const hasOtherParts = ofPart !== undefined && (name === undefined || ofPart.length > 0);
   const folders = readFolders(
-    hasOtherParts ? listSharedFolders().filter((one) => isMeant(one, name)) : findFolders(name),
+    hasOtherParts ? listSharedFolders().filter((folder) => isMeant(folder, name)) : findFolders(name),
   );
   const requests = ofPart?.filter((row) => person === undefined || row.person === person) ?? [];
-  if (flags.json === true)
+  if (flags.json === true) {
     return print(json({ folders, requests: requests.slice(-limit), hasMore: requests.length > limit }));
+  }
 
   for (const folder of folders) {
     const rows = describeAccess(folder.entries, showMinute);
@@ -203,10 +204,11 @@ const isRemoved = (owner: string) => isRemovedShare(folderOfAgent(owner));
 /** @throws AmpError AMP-1502 */
 function findChanged(name: string | undefined, flags: SetFlags): readonly string[] {
   if (name !== undefined) return findFolders(name);
-  if (flags.team === undefined || (flags.with ?? flags.readers ?? flags.hosted) !== undefined)
+  if (flags.team === undefined || (flags.with ?? flags.readers ?? flags.hosted) !== undefined) {
     throw new AmpError('AMP-1502', 'Name a share. Only --team applies to all.');
+  }
   const all = listSharedFolders().filter(
-    (one) => !isRemoved(one) && readAudienceFile(folderOfAgent(one))!.rule.audience !== undefined,
+    (folder) => !isRemoved(folder) && readAudienceFile(folderOfAgent(folder))!.rule.audience !== undefined,
   );
   if (all.length === 0) throw new AmpError('AMP-1502', 'This machine has no private share.');
   return all;
@@ -216,7 +218,7 @@ async function set(name: string | undefined, flags: SetFlags): Promise<void> {
   const readers = await resolveMachines(flags.readers, flags);
   for (const owner of findChanged(name, flags)) {
     if (isRemoved(owner) && flags.open !== true && flags.force !== true) {
-      const others = listSharedFolders().filter((one) => !isRemoved(one));
+      const others = listSharedFolders().filter((folder) => !isRemoved(folder));
       throw new AmpError(
         'AMP-1502',
         `Nothing was changed, because ${name} was removed. This machine shares ${others.join(', ') || 'no folder'}.`,
@@ -231,10 +233,11 @@ async function set(name: string | undefined, flags: SetFlags): Promise<void> {
       }),
       ...(flags.team !== undefined && { admitsTeam: flags.team || undefined }),
     };
-    if (rule.audience === undefined && flags.open !== true)
+    if (rule.audience === undefined && flags.open !== true) {
       throw new AmpError('AMP-1502', `${owner} is open to the whole mesh. Make it private with --with.`);
+    }
     const added = (['audience', 'readers'] as const).flatMap(
-      (field) => rule[field]?.filter((one) => !before[field]?.includes(one)) ?? [],
+      (field) => rule[field]?.filter((entry) => !before[field]?.includes(entry)) ?? [],
     );
     // Taking access away must work without a node.
     if (flags.force !== true) await checkNames(added, flags);
@@ -268,6 +271,7 @@ async function checkNames(names: readonly string[], flags: NodeChoice): Promise<
   const problem = await describeUnknownNames(names, flags).catch(
     (error: unknown) => `The new names cannot be checked. ${reasonOf(error)}`,
   );
-  if (problem !== undefined)
+  if (problem !== undefined) {
     throw new AmpError('AMP-1502', `Nothing was changed. ${problem} --force skips this check.`);
+  }
 }

@@ -187,8 +187,9 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   const kinds = await openKinds(words, flags);
   if (kinds.length > 0) return runAgentsOf(kinds, flags, { first, count, seconds }, flags);
   const path = words[0]!;
-  if (definesAgents(path))
+  if (definesAgents(path)) {
     throw new AmpError('AMP-1502', `${path} defines agents. Run them with "ampmesh agent dev ${path}".`);
+  }
   const behaviour = loadBehaviour(path, onePoint(flags.set));
   const nodes = applyRuleFlags(findNodes(flags, 'agent'), flags);
   const abort = stopOnSignals(seconds);
@@ -222,31 +223,35 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
     const kind = await way.open({ ...flags }, command);
     if (kind !== undefined) return [kind];
   }
-  if (paths.length === 0)
+  if (paths.length === 0) {
     throw new AmpError('AMP-1502', 'Name the agent’s file; `ampmesh agent new` writes one.');
+  }
   const behaviour = paths.find((path) => !/\.(ya?ml|md)$/i.test(path));
-  if (paths.length > 1 && (behaviour ?? flags.name) !== undefined)
+  if (paths.length > 1 && (behaviour ?? flags.name) !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `${behaviour ?? '--name'} cannot be used with several files. Start them one at a time.`,
     );
+  }
   if (behaviour !== undefined) return [];
   const { openModelKind } = await import('../../apps/launch/yaml/llm-agent-kind.ts');
   const sources = await (await import('../agent/agent-sources.ts')).readAgentSources(paths, flags);
-  if (sources.length > 1 && flags.name !== undefined)
+  if (sources.length > 1 && flags.name !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `--name cannot be used with ${paths[0]}, because that file defines several agents.`,
     );
+  }
   const kinds: AgentKind[] = [];
   try {
     for (const { path, text } of sources) {
       kinds.push(await openModelKind(path, note, text));
-      if (new Set(kinds.map(({ name }) => name)).size < kinds.length)
+      if (new Set(kinds.map(({ name }) => name)).size < kinds.length) {
         throw new AmpError(
           'AMP-1502',
           `${path} has the same agent name as an earlier file. Give it another \`name\`.`,
         );
+      }
     }
     return kinds;
   } catch (error) {

@@ -51,34 +51,36 @@ export function addApprovalsCommand(program: Command): void {
   for (const verdict of ['approve', 'deny'] as const) {
     const command = addNodeFlags(approvals.command(`${verdict} <id>`).summary(`${verdict} a request`));
     command.option('--reason <text>', 'reason for your decision, which is stored with the decision');
-    if (verdict === 'approve')
+    if (verdict === 'approve') {
       command.option('--option <text>', 'the answer to choose, if the request offers several options');
+    }
     command.action((id: string, flags: ApprovalFlags) => answer(id, verdict, flags));
   }
 }
 
 async function list(flags: ApprovalFlags): Promise<void> {
   const all = await readApprovals(flags);
-  const shown = all.filter((one) => flags.all === true || one.answer === undefined);
+  const shown = all.filter((approval) => flags.all === true || approval.answer === undefined);
   if (flags.json === true) return print(json(shown));
   if (shown.length === 0) return print('No approvals are waiting.');
-  for (const one of shown) {
-    const { question, options, answer: given } = one;
+  for (const approval of shown) {
+    const { question, options, answer: given } = approval;
     const field = (label: string, value: string) =>
       value === '' ? [] : [`  ${label.padEnd(8)} ${printableLine(value, fieldCharsMax)}`];
     print(
-      one.id,
-      ...field('from', nameAsker(one)),
-      ...field('token', one.tokenName ?? ''),
+      approval.id,
+      ...field('from', nameAsker(approval)),
+      ...field('token', approval.tokenName ?? ''),
       ...field('question', question),
-      ...field('why', one.why ?? ''),
-      ...field('touches', describeTarget(one)),
+      ...field('why', approval.why ?? ''),
+      ...field('touches', describeTarget(approval)),
       ...field('options', options.join(', ')),
       ...field('answer', given === undefined ? '' : summariseAnswer(given)),
     );
   }
-  if (shown.some(({ answer }) => answer === undefined))
+  if (shown.some(({ answer }) => answer === undefined)) {
     note('To decide: ampmesh approvals approve ID, or deny ID. The start of the id is enough.');
+  }
 }
 
 /** Prints the full question and action, because the reader decides based on them. */
@@ -99,13 +101,15 @@ async function show(id: string, flags: ApprovalFlags): Promise<void> {
   } else {
     if (one.space !== undefined) field('space', one.space);
     // Print the arguments as YAML, which keeps the line breaks of multi-line text.
-    if (typeof one.opinions === 'object' && one.opinions !== null && 'arguments' in one.opinions)
+    if (typeof one.opinions === 'object' && one.opinions !== null && 'arguments' in one.opinions) {
       print('would call', block(stringify(one.opinions, { lineWidth: 0 }).trimEnd(), quoted));
-    else if (one.opinions !== undefined)
+    } else if (one.opinions !== undefined) {
       print('opinions', block(JSON.stringify(one.opinions, null, 2), quoted));
+    }
   }
-  if (one.answer !== undefined)
+  if (one.answer !== undefined) {
     field('answer', one.answer.isWithdrawn ? summariseAnswer(one.answer) : JSON.stringify(one.answer));
+  }
 }
 
 /** Names the requesting agent. Agents choose their own names, so the end of the DID is appended. */
@@ -114,8 +118,8 @@ function nameAsker({ from, fromName }: PendingApproval): string {
 }
 
 /** Describes the receiver and the action of a message that is held for approval. */
-function describeTarget(one: PendingApproval): string {
-  const message = readHeld(one);
+function describeTarget(approval: PendingApproval): string {
+  const message = readHeld(approval);
   if (message === undefined) return '';
   const { to, space, context, type } = message;
   const whom = typeof to === 'string' ? to : to === undefined ? undefined : JSON.stringify(to);
@@ -132,8 +136,9 @@ async function answer(id: string, verdict: 'approve' | 'deny', flags: ApprovalFl
   const node = findNodes(flags, 'operator')[0]!;
   const one = await findOne(flags, id);
   const { option, reason } = flags;
-  if (option !== undefined && !one.options.includes(option))
+  if (option !== undefined && !one.options.includes(option)) {
     throw new AmpError('AMP-1502', `--option must be one of ${one.options.join(', ')}.`, { option });
+  }
   const post = () =>
     request(node, `/approvals/${one.id}`, {
       method: 'POST',
@@ -150,7 +155,7 @@ async function answer(id: string, verdict: 'approve' | 'deny', flags: ApprovalFl
 
 /** Finds an approval by its id or an id prefix. */
 async function findOne(flags: ApprovalFlags, id: string): Promise<ListedApproval> {
-  const found = (await readApprovals(flags)).filter((one) => one.id.startsWith(id));
+  const found = (await readApprovals(flags)).filter((approval) => approval.id.startsWith(id));
   if (found.length === 1) return found[0]!;
   throw new AmpError(
     'AMP-1859',
@@ -166,10 +171,11 @@ async function findOne(flags: ApprovalFlags, id: string): Promise<ListedApproval
 async function readApprovals(flags: ApprovalFlags): Promise<readonly ListedApproval[]> {
   const node = findNodes(flags, 'operator')[0]!;
   const response = await request(node, '/approvals', {});
-  if (response.headers.has('x-amp-incomplete'))
+  if (response.headers.has('x-amp-incomplete')) {
     note(
       'Warning: The approvals of calls with a key are missing, because the keepers do not answer. See "ampmesh queue keepers".',
     );
+  }
   const ofNode = (await response.json()) as PendingApproval[];
   if (response.headers.has('x-amp-incomplete') || !(await hasKeepers([node]))) return ofNode;
   return [...ofNode, ...(await (await loadFlows()).listFlowApprovals(ofNode, flags))];

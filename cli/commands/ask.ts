@@ -193,18 +193,21 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const vote = flags.vote === undefined ? flags.options && 'auto' : parseVote(flags.vote);
   const isLabelling = vote !== undefined && flags.each !== undefined && flags.continue !== true;
   const itemFlag = (['columns', 'encoding'] as const).find((name) => flags[name] !== undefined);
-  if (itemFlag !== undefined && (!isLabelling || flags.detach === true))
+  if (itemFlag !== undefined && (!isLabelling || flags.detach === true)) {
     throw new AmpError(
       'AMP-1502',
       `--${itemFlag} needs --each line and --vote or --options, and cannot be used with --detach.`,
     );
-  if (flags.with !== undefined && (isLabelling || flags.detach === true))
+  }
+  if (flags.with !== undefined && (isLabelling || flags.detach === true)) {
     throw new AmpError('AMP-1502', '--with cannot be used with --detach, or with a vote on each item.');
+  }
   const seconds =
     readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : isLabelling ? '20d' : '1h'))! /
     1_000;
-  if (!(seconds > 0))
+  if (!(seconds > 0)) {
     throw new AmpError('AMP-1502', `--timeout must be a time like 120s or 5m, not "${flags.timeout}".`);
+  }
   const { intent: typed, attach: given } = await readIntent(said, flags.attach ?? []);
   const earlier = flags.continue === true ? continueFrom(flags.out) : undefined;
   const attach = [
@@ -239,16 +242,19 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   };
   const isJson = flags.json === true;
   if (flags.detach === true) {
-    if (flags.share === true)
+    if (flags.share === true) {
       throw new AmpError('AMP-1502', '--share cannot be used with --detach, because it needs the answer.');
-    if (flags.asMe === true)
+    }
+    if (flags.asMe === true) {
       throw new AmpError(
         'AMP-1502',
         '--as-me cannot be used with --detach, because a detached job runs under the node’s identity.',
       );
+    }
     if (flags.answer !== undefined) throw new AmpError('AMP-1502', '--answer cannot be used with --detach.');
-    if (flags.folders !== undefined)
+    if (flags.folders !== undefined) {
       throw new AmpError('AMP-1502', '--folders cannot be used with --detach.');
+    }
     const order = {
       query: intent,
       needs,
@@ -303,8 +309,9 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     }
     const outcome = await runAsk({ ...init, person: await findPerson(flags) });
     printOutcome(outcome, intent, isJson);
-    if (flags.share === true && !isJson && !isRemembered(outcome.result))
+    if (flags.share === true && !isJson && !isRemembered(outcome.result)) {
       note(...describeRemembered(outcome.result));
+    }
     const lacksLlm = isPassagesOnly(outcome.answer) || outcome.answer.parts.length === 0;
     if (lacksLlm && !isJson) await adviseProvider(flags);
     for (const gap of listBudgetGaps(outcome.result.spent, budget.budget)) note(gap);
@@ -324,11 +331,12 @@ function readMaxAge(text: string | undefined): number | undefined {
   const name = '--max-age (env: AMPMESH_MAX_AGE)';
   if (/^[\d.]+$/.test(text)) throw new AmpError('AMP-1502', `${name} needs a unit: ${text}h or ${text}d.`);
   const ms = readSpanMs(name, text)!;
-  if (ms > answersKeptMs)
+  if (ms > answersKeptMs) {
     throw new AmpError(
       'AMP-1502',
       `${name} can be at most 30d. Answers from earlier days are never reused, whatever the value.`,
     );
+  }
   return ms;
 }
 
@@ -350,12 +358,13 @@ async function readIntent(
   said: string | undefined,
   attach: readonly string[],
 ): Promise<{ readonly intent: string; readonly attach: readonly string[] }> {
-  const taken = said === undefined ? attach.findLast((one) => !existsSync(one)) : undefined;
+  const taken = said === undefined ? attach.findLast((path) => !existsSync(path)) : undefined;
   const intent = (said === '-' ? await readText(process.stdin) : (said ?? taken ?? '')).trim();
-  if (intent === '')
+  if (intent === '') {
     throw new AmpError(
       'AMP-1502',
       'Give a request: ampmesh ask "what stands out in this data?" --attach FILE',
     );
+  }
   return { intent, attach: taken === undefined ? attach : attach.toSpliced(attach.lastIndexOf(taken), 1) };
 }

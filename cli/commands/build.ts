@@ -7,7 +7,7 @@ import { addPersonCommand } from '../jobs/as-person.ts';
 import { addSearchFlags } from '../swarm/search-flags.ts';
 import { confirm } from '../terminal/confirm.ts';
 
-const collect = (one: string, all: string[] = []) => [...all, one];
+const collect = (value: string, all: string[] = []) => [...all, value];
 
 export function addBuildCommand(program: Command): void {
   const build = addPersonCommand(

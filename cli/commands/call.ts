@@ -64,15 +64,17 @@ export function addCallCommand(parent: Command): void {
       const { each } = flags;
       const stray = (each === undefined ? batchOnly : singleOnly).find((name) => flags[name] !== undefined);
       const flag = stray?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-      if (flag !== undefined)
+      if (flag !== undefined) {
         throw new AmpError(
           'AMP-1502',
           `--${flag} ${each === undefined ? 'needs' : 'cannot be combined with'} --each.`,
         );
+      }
       if (each === undefined) return callOnce(id, text, flags);
 
-      if (text !== undefined)
+      if (text !== undefined) {
         throw new AmpError('AMP-1502', 'With --each, the inputs come from the file, so give no other.');
+      }
       return (await import('../runs/call-each.ts')).callEach(id, { ...flags, each });
     });
 }
@@ -86,15 +88,17 @@ async function callOnce(id: string, text: string | undefined, flags: SkillFlags)
   if (
     !id.includes('/') ||
     (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined
-  )
+  ) {
     return (await import('../runs/call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
+  }
 
   const input = await (async () => JSON.parse(text ?? '{}'))().catch(() => undefined);
-  if (typeof input !== 'object' || input === null || Array.isArray(input))
+  if (typeof input !== 'object' || input === null || Array.isArray(input)) {
     throw new AmpError(
       'AMP-1502',
       `The arguments must be a JSON object, such as '{"NAME": "value"}'. To send plain text to a skill, name it without its agent.`,
     );
+  }
   await withAgent(flags, async (agent) => {
     const { callTool, toText } = await import('../../client/tools/index.ts');
     const send = (trace?: CallToolInit) =>

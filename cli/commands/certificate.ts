@@ -118,7 +118,7 @@ function describe(verified: VerifiedCertificate): {
 /** @throws AmpError AMP-1502 for a file that is not there or far too large. */
 function readCertificate(file: string): string {
   try {
-    if (statSync(file).size > fileBytesMax)
+    if (statSync(file).size > fileBytesMax) {
       throw new AmpError(
         'AMP-1502',
         `${file} is larger than ${fileBytesMax} bytes, so it cannot be a certificate.`,
@@ -126,6 +126,7 @@ function readCertificate(file: string): string {
           file,
         },
       );
+    }
     return readFileSync(file, 'utf8');
   } catch (error) {
     if (error instanceof AmpError) throw error;

@@ -45,11 +45,16 @@ export function addConfigCommand(program: Command): void {
         about: settings[name].about,
       }));
       if (flags.json === true) return print(json(shown));
-      const from = (one: string) => (flags.origin === true ? [one] : []);
+      const from = (cell: string) => (flags.origin === true ? [cell] : []);
       print(
         table(
           ['setting', 'value', ...from('from'), 'what it is'],
-          shown.map((one) => [one.name, String(one.value), ...from(one.origin), one.about]),
+          shown.map((setting) => [
+            setting.name,
+            String(setting.value),
+            ...from(setting.origin),
+            setting.about,
+          ]),
         ),
       );
     });

@@ -54,8 +54,9 @@ The exit code is 99 if the agent breaks a rule. The rules are in docs/reference/
 
 async function testAgent(command: readonly string[], flags: Flags): Promise<void> {
   const timeoutMs = parseDurationMs(flags.timeout, 's') ?? 0;
-  if (timeoutMs < 1_000 || timeoutMs > timeoutMsMax)
+  if (timeoutMs < 1_000 || timeoutMs > timeoutMsMax) {
     throw new AmpError('AMP-1502', `--timeout must be a time from 1s to 1h, not "${flags.timeout}".`);
+  }
   const skill = await readSkill(flags);
   const { runConformance } = await import('../../testing/conformance/run-conformance.ts');
   const interrupt = new AbortController();
@@ -85,8 +86,9 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
 
 async function readSkill({ skill: name, input, stream, team, plain }: Flags) {
   if ((name ?? input ?? stream ?? team) === undefined) return undefined;
-  if (name === undefined || input === undefined || plain)
+  if (name === undefined || input === undefined || plain) {
     throw new AmpError('AMP-1502', 'To test a typed skill, give --skill and --input, and omit --plain.');
+  }
   const { parseFrame } = await import('../../client/calls/index.ts');
   try {
     return { name, input: parseFrame(input), isStream: stream === true };
@@ -96,8 +98,9 @@ async function readSkill({ skill: name, input, stream, team, plain }: Flags) {
 }
 
 function describeEnd({ role, passed, broken, untested, output }: ConformanceReport): string {
-  if (broken === undefined && untested.length > 0)
+  if (broken === undefined && untested.length > 0) {
     return `\nThe agent passes ${passed.length} rules for the role "${role}". It gave no cause to test ${untested.join(', ')}.`;
+  }
   if (broken === undefined) return `\nThe agent passes all ${passed.length} rules for the role "${role}".`;
   return [
     `FAIL  ${broken.rule}  ${broken.text}`,

@@ -87,19 +87,21 @@ export function addDecideAskCommand(decisions: Command): void {
 }
 
 async function runCommand(question: string, flags: AskFlags): Promise<void> {
-  const tier = tiers.find((one) => one === flags.tier);
+  const tier = tiers.find((tier) => tier === flags.tier);
   if (tier === undefined) throw new AmpError('AMP-1502', `--tier must be one of ${tiers.join(', ')}.`);
-  if (flags.byzantine === true && tier !== 'operational')
+  if (flags.byzantine === true && tier !== 'operational') {
     throw new AmpError(
       'AMP-1502',
       '--byzantine supports only a single round of voting, so it needs --tier operational.',
     );
+  }
   const [ballotSeconds, phaseSeconds] = [
     readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000,
     readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000,
   ];
-  if (!(ballotSeconds > 0 && phaseSeconds > 0))
+  if (!(ballotSeconds > 0 && phaseSeconds > 0)) {
     throw new AmpError('AMP-1502', '--ballot-seconds and --phase-seconds must be above zero.');
+  }
   const count = readCount('--count', flags.count);
   const stated = flags.quorum === undefined ? undefined : readCount('--quorum', flags.quorum);
   const say = (line: string): void => void (flags.json === true || note(line));
@@ -113,11 +115,12 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
     const voters = await findVoters(agent, flags.who, count);
     const { space, accepted, refused } = await connectSpace(agent, voters, { goal: question });
     const named = await agent.listAgents(voters);
-    const nameOf = (did: Did) => oneLine(named.find((one) => one.did === did)?.name ?? did, 64);
+    const nameOf = (did: Did) =>
+      oneLine(named.find((attachedAgent) => attachedAgent.did === did)?.name ?? did, 64);
     const absences = [...refused].map(([did, reason]) => {
       return `${nameOf(did)} does not vote: ${reason === 'no-answer' ? 'it did not answer the invitation' : oneLine(reason, 200)}.`;
     });
-    if (accepted.length === 0)
+    if (accepted.length === 0) {
       throw new AmpError(
         'AMP-1857',
         `Agents were found, but none of them joined the vote. ${absences.join(' ')}`,
@@ -125,6 +128,7 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
           asked: voters.length,
         },
       );
+    }
     for (const line of absences) say(line);
     // An agent that states that it does not vote is not part of the electorate. A silent one is.
     const eligible =
@@ -149,8 +153,9 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
       phaseMs: phaseSeconds * 1_000,
       onStep(step) {
         if (step.kind === 'debate') {
-          for (const { by, text } of step.end.facts ?? [])
+          for (const { by, text } of step.end.facts ?? []) {
             say(`${oneLine(by, 64)} knows: ${oneLine(text, 200)}`);
+          }
           for (const { text, reason } of step.end.unfollowed ?? []) say(`Not done: ${text} (${reason})`);
         }
         say(describeStep(step));
@@ -172,7 +177,7 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
   }
 
   function report({ outcome, by, reason, steps }: TierOutcome, voterCount: number): void {
-    const shown = { outcome, by, reason, tier, voters: voterCount, steps: steps.map((one) => one.kind) };
+    const shown = { outcome, by, reason, tier, voters: voterCount, steps: steps.map((step) => step.kind) };
     const why = outcome === 'undecided' && reason !== undefined && reason !== outcome ? `: ${reason}` : '';
     print(flags.json === true ? json(shown) : `${outcome} (by ${by})${why}`);
     if (outcome === 'undecided') process.exitCode = exitCodes.failure;
@@ -186,7 +191,7 @@ function readCount(flag: string, text: string): number {
 }
 
 async function findVoters(agent: Agent, text: string, limit: number): Promise<readonly Did[]> {
-  const hits = (await agent.discover(text, { limit })).flatMap((one) => one.hits);
+  const hits = (await agent.discover(text, { limit })).flatMap((skill) => skill.hits);
   const found = [...new Set(hits.map((hit) => hit.agent))].slice(0, limit);
   if (found.length === 0) throw new AmpError('AMP-1502', `No agent was found for "${text}".`, { text });
   return found;
@@ -207,7 +212,8 @@ function describeStep(step: TierReport): string {
 
 function keepCertificate(steps: readonly TierReport[], file: string): void {
   const ballot = steps.findLast((step) => step.kind === 'ballot');
-  if (ballot?.kind !== 'ballot')
+  if (ballot?.kind !== 'ballot') {
     throw new AmpError('AMP-1502', 'No vote was held, so there is no certificate.');
+  }
   writeFileSync(file, `${JSON.stringify(ballot.outcome.certificate, null, 2)}\n`);
 }

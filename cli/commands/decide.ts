@@ -42,7 +42,7 @@ type Listed = Partial<DecisionOutcome> &
 
 async function runCommand(id: string | undefined, flags: DecisionFlags): Promise<void> {
   const all = await readView<readonly Listed[]>(findNodes(flags, 'operator')[0]!, '/decisions');
-  const shown = id === undefined ? all : all.filter((one) => one.decision.startsWith(id));
+  const shown = id === undefined ? all : all.filter((decision) => decision.decision.startsWith(id));
   if (flags.certificate !== undefined) writeCertificate(shown, flags.certificate);
   if (flags.json === true) return print(json(shown));
   const rows = shown.map(({ decision, rule, question, outcome, level }) => [
@@ -52,14 +52,17 @@ async function runCommand(id: string | undefined, flags: DecisionFlags): Promise
     level === undefined ? outcome : `${outcome} (${level})`,
   ]);
   print(table(['decision', 'rule', 'question', 'outcome'], rows));
-  if (id !== undefined && shown.length === 1) printBallots(shown[0]!);
-  else if (id !== undefined)
+  if (id !== undefined && shown.length === 1) {
+    printBallots(shown[0]!);
+  } else if (id !== undefined) {
     note(`${shown.length} decisions on this node have an id that begins with ${id}.`);
+  }
 }
 
 function printBallots({ ballots, outcome, reason }: Listed): void {
-  if (ballots === undefined)
+  if (ballots === undefined) {
     return note('This node is too old to list the ballots. The certificate has them.');
+  }
 
   const rows = ballots.map(({ voter, name, choice, isCounted }) => [
     name ?? voter,
@@ -72,7 +75,8 @@ function printBallots({ ballots, outcome, reason }: Listed): void {
 
 function writeCertificate(shown: readonly Listed[], file: string): void {
   const [only] = shown;
-  if (shown.length !== 1 || only?.certificate === undefined)
+  if (shown.length !== 1 || only?.certificate === undefined) {
     throw new AmpError('AMP-1502', 'Name one decision that has ended.', { count: shown.length });
+  }
   writeFileSync(file, `${JSON.stringify(only.certificate, null, 2)}\n`);
 }

@@ -78,11 +78,15 @@ Each strategy is compared with the first one.
 
 async function evaluate(path: string, flags: EvalFlags): Promise<void> {
   const limit = Number(flags.limit ?? Number.MAX_SAFE_INTEGER);
-  if (!Number.isInteger(limit) || limit < 1)
+  if (!Number.isInteger(limit) || limit < 1) {
     throw new AmpError('AMP-1502', '--limit must be a whole number above zero.');
+  }
   const cases = readCases(path)
     .slice(0, limit)
-    .map((one) => ({ ...one, ask: flags.append === undefined ? one.ask : `${one.ask} ${flags.append}` }));
+    .map((example) => ({
+      ...example,
+      ask: flags.append === undefined ? example.ask : `${example.ask} ${flags.append}`,
+    }));
   const strategies =
     flags.strategy ?? (cases.some(({ facts }) => facts.length > 0) ? 'facts,one,team' : 'one,team');
   const choice = await chooseModel(flags);
@@ -109,7 +113,7 @@ async function evaluate(path: string, flags: EvalFlags): Promise<void> {
   });
   const summaries = summariseEval(answers);
   const files = [join(flags.out, 'answers.jsonl'), join(flags.out, 'eval.svg')] as const;
-  writeFileSync(files[0], answers.map((one) => `${JSON.stringify(one)}\n`).join(''));
+  writeFileSync(files[0], answers.map((answer) => `${JSON.stringify(answer)}\n`).join(''));
   writeFileSync(files[1], plotEval(summaries));
   if (flags.json === true) print(json({ model: choice.name, strategies: summaries, files }));
   else print(tabulate(summaries), ...files);
@@ -122,31 +126,33 @@ async function evaluate(path: string, flags: EvalFlags): Promise<void> {
 }
 
 async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) {
-  if (agent === undefined && (url === undefined || name === undefined))
+  if (agent === undefined && (url === undefined || name === undefined)) {
     throw new AmpError('AMP-1502', 'Name the model: --url and --model, or --agent FILE.');
+  }
   const text = agent === undefined ? JSON.stringify({ can: 'Answers', model: { url, name } }) : undefined;
   const choice = await toDirectChoice(
     listModels(await resolveModel(readAgentFile(agent ?? 'flags.yaml', text)))[0]!,
   );
   if (temperature === undefined) return choice;
-  if (!(Number(temperature) >= 0 && Number(temperature) <= 2))
+  if (!(Number(temperature) >= 0 && Number(temperature) <= 2)) {
     throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');
+  }
   return { ...choice, temperature: Number(temperature) };
 }
 
 function tabulate(summaries: readonly StrategySummary[]) {
   const percent = (share: number) => Math.round(share * 100);
-  const rows = summaries.map((one, at) => [
-    one.strategy,
-    `${one.right}/${one.questions}`,
-    `${percent(one.accuracy)} % (${percent(one.interval.low)} to ${percent(one.interval.high)})`,
+  const rows = summaries.map((summary, at) => [
+    summary.strategy,
+    `${summary.right}/${summary.questions}`,
+    `${percent(summary.accuracy)} % (${percent(summary.interval.low)} to ${percent(summary.interval.high)})`,
     at === 0
       ? ''
-      : `${percent(one.difference.mean)} (${percent(one.difference.low)} to ${percent(one.difference.high)})`,
-    one.tokens.toFixed(0),
-    `${one.calls.toFixed(1)} (${one.callsMax})`,
-    `${(one.latencyMs / 1_000).toFixed(1)} s`,
-    String(one.notComplete),
+      : `${percent(summary.difference.mean)} (${percent(summary.difference.low)} to ${percent(summary.difference.high)})`,
+    summary.tokens.toFixed(0),
+    `${summary.calls.toFixed(1)} (${summary.callsMax})`,
+    `${(summary.latencyMs / 1_000).toFixed(1)} s`,
+    String(summary.notComplete),
   ]);
   const paired = `points vs ${summaries[0]!.strategy}`;
   return table(

@@ -50,7 +50,7 @@ const examples = `Examples:
   ampmesh flow suggest "route tickets to the right team"
   ampmesh flow plan "publish a report on tea" --must "person before publish"
 `;
-const several = (one: string, all: readonly string[] = []) => [...all, one];
+const several = (value: string, all: readonly string[] = []) => [...all, value];
 
 export function addFlowCommand(program: Command): void {
   const parent = program
@@ -170,8 +170,9 @@ export function addFlowCommand(program: Command): void {
     'wake <run> [event]',
     'run a recurring workflow now, without waiting for its next trigger',
     async ({ flows, shown: { id, order }, word, flags }) => {
-      if (order.flow.on === undefined)
+      if (order.flow.on === undefined) {
         throw new AmpError('AMP-1502', `${id} is not a recurring workflow, because it has no "on" field.`);
+      }
       await flows.wake(id, word);
       print(flags.json === true ? json({ id }) : `${id} was triggered and starts a new round.`);
     },
@@ -256,7 +257,7 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
     ({ id, step }) => word === undefined || word === id || word === step,
   );
   if (asked === undefined || other !== undefined) {
-    for (const one of shown.questions) note(...describeFlowQuestion(shown, one));
+    for (const flowQuestion of shown.questions) note(...describeFlowQuestion(shown, flowQuestion));
     throw new AmpError(
       'AMP-1502',
       other
@@ -269,11 +270,12 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
     verdict === 'approve' &&
     (options ?? flags.option) !== undefined &&
     !options?.includes(flags.option ?? '')
-  )
+  ) {
     throw new AmpError(
       'AMP-1502',
       options ? `--option must be one of ${options.join(', ')}.` : 'The question has no options.',
     );
+  }
   await flows.answer(
     shown.id,
     asked.id,
@@ -281,11 +283,12 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
     flags.option ?? flags.reason,
     process.env.USER ?? process.env.USERNAME,
   );
-  if (needsOperator && (await flows.show(shown.id)).questions.some(({ id }) => id === asked.id))
+  if (needsOperator && (await flows.show(shown.id)).questions.some(({ id }) => id === asked.id)) {
     throw new AmpError(
       'AMP-1212',
       "The workflow policy requires an operator's approval. Repeat the command with --operator on a machine that runs a node.",
     );
+  }
   print(
     flags.json === true
       ? json({ ...asked, verdict })

@@ -30,7 +30,7 @@ export function addGraphLinks(graph: Command): void {
 async function showLinks(text: string | undefined, flags: LinksFlags): Promise<void> {
   const init = {
     limit: readWhole('--limit', flags.limit),
-    owners: flags.owner?.split(',').map((one) => one.trim()),
+    owners: flags.owner?.split(',').map((name) => name.trim()),
   };
   await asAgent(flags, flags.asMe === true ? await openPersonKey() : undefined, async (agent) => {
     const result = await findLinks(agent, text, init);
@@ -45,7 +45,8 @@ async function showLinks(text: string | undefined, flags: LinksFlags): Promise<v
     if (rows.length === 0) process.exitCode = exitCodes.failure;
     if (flags.json === true) return print(json(result));
     print(rows.length === 0 ? 'none' : table(['name', 'owner', 'files'], rows));
-    for (const { name, reason } of result.unanswered)
+    for (const { name, reason } of result.unanswered) {
       note(printableLine(`${name} is left out: ${reason}.`, 300));
+    }
   });
 }

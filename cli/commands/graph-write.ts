@@ -38,8 +38,9 @@ export function addGraphWriting(graph: Command): void {
     );
   };
   add('claim <text>', 'add a statement (a claim) that later jobs can use', async (agent, flags, text) => {
-    if (text.trim() === '')
+    if (text.trim() === '') {
       throw new AmpError('AMP-1502', 'Give the text of the claim: ampmesh graph claim "The shop opens at 9"');
+    }
 
     const lifeMs = readLifeMs(flags.expires);
     const claim = {
@@ -49,12 +50,13 @@ export function addGraphWriting(graph: Command): void {
     } as const;
     await showStanding(agent, flags, await openMemory(agent, flags.space).claim(claim));
   }).option('--expires <time>', 'erase the claim on every node after this time, such as "12h" or "30d"');
-  for (const stance of ['support', 'dispute'] as const)
+  for (const stance of ['support', 'dispute'] as const) {
     add(`${stance} <entity>`, `${stance} a claim`, async (agent, flags, said) => {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).attest(id, { stance, evidence: flags.evidence ?? [] });
       await showStanding(agent, flags, id);
     }).option('--evidence <source...>', 'sources that show why the claim is true or false');
+  }
   add(
     'retract <entity>',
     'withdraw a claim or a relation that you made. A claim stays readable, unless you erase it. Cached answers that relied on the claim become invalid',
@@ -88,11 +90,12 @@ export function addGraphWriting(graph: Command): void {
 /** Reads the flag `--expires`. */
 export function readLifeMs(expires: string | undefined): number | undefined {
   const lifeMs = expires === undefined ? undefined : (parseDurationMs(expires) ?? 0);
-  if (lifeMs !== undefined && lifeMs < 1_000)
+  if (lifeMs !== undefined && lifeMs < 1_000) {
     throw new AmpError(
       'AMP-1502',
       `--expires takes a time of at least 1s, like 12h or 30d, not "${expires}".`,
     );
+  }
   return lifeMs;
 }
 
@@ -149,12 +152,12 @@ async function settle(agent: Agent, flags: Flags, said: string): Promise<void> {
     onRound: (opinions, round) => note(`round ${round}`, ...opinions.map(describe)),
   });
   const { probability, spread, isSettled, rounds, failed } = result;
-  for (const one of failed) note(`${nameOf(one.agent)} dropped out: ${one.reason}`);
+  for (const failure of failed) note(`${nameOf(failure.agent)} dropped out: ${failure.reason}`);
   const text = `${isSettled ? 'Converged' : 'Not converged'} after ${countOf(rounds.length, 'round')}: probability ${probability.toFixed(2)}, with a spread of ${spread.toFixed(2)}.`;
   print(flags.json === true ? json({ entity: id, ...result }) : text);
   const memory = openMemory(agent, flags.space);
   const trail = rounds.map((round) =>
-    round.map((one) => [nameOf(one.agent), one.probability, ...one.movedBy.map(nameOf)]),
+    round.map((opinion) => [nameOf(opinion.agent), opinion.probability, ...opinion.movedBy.map(nameOf)]),
   );
   await memory.relate(
     'about',

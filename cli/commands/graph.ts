@@ -145,8 +145,9 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
     ...(flags.asOf === undefined ? {} : { asOfMs: readEarlierTime(flags.asOf) }),
   };
   const limit = Number(flags.limit);
-  if (!Number.isSafeInteger(limit) || limit < 1)
+  if (!Number.isSafeInteger(limit) || limit < 1) {
     throw new AmpError('AMP-1502', `"${flags.limit}" is not a count.`, { flag: '--limit' });
+  }
   const question = { filter, limit, ...(text === undefined ? {} : { text }) };
   const cutNotice = 'More may match. Raise --limit, or add a filter.';
   const found = await askSpace(flags, 'graph', question, cutNotice);
@@ -163,20 +164,22 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
 
 function explainNoMatch({ status, asOf }: QueryFlags): void {
   const statuses: readonly string[] = [...unretracted, 'retracted'];
-  const unknown = status?.split(',').find((one) => !statuses.includes(one));
+  const unknown = status?.split(',').find((given) => !statuses.includes(given));
   if (unknown !== undefined) note(`"${unknown}" is not a status. Use one of: ${statuses.join(', ')}.`);
-  if (asOf !== undefined)
+  if (asOf !== undefined) {
     note('A node lacks old versions after "compact --history", under keepGraphDays, or if it joined later.');
+  }
 }
 
 function readEarlierTime(text: string): number {
   const atMs = /^\d{4}-\d\d-\d\d/.test(text)
     ? Date.parse(text)
     : Date.now() - (parseDurationMs(text) ?? Number.NaN);
-  if (Number.isNaN(atMs))
+  if (Number.isNaN(atMs)) {
     throw new AmpError('AMP-1502', `--as-of takes a time like 2026-03-01T12:00Z or 7d, not "${text}".`, {
       flag: '--as-of',
     });
+  }
   return Math.max(0, atMs);
 }
 
@@ -197,8 +200,9 @@ function showEntities(found: SpaceAnswer, flags: MemoryFlags): void {
 /** Prints what the graph knows about a problem. It exits with 1 if nothing is known, so that scripts can test this. */
 async function showKnown(problem: string, flags: MemoryFlags & { readonly min: string }): Promise<void> {
   const min = Number(flags.min);
-  if (!(min >= 0 && min <= 1))
+  if (!(min >= 0 && min <= 1)) {
     throw new AmpError('AMP-1502', `"${flags.min}" is not a similarity from 0 to 1.`, { flag: '--min' });
+  }
   const found = await askSpace(flags, 'known', { filter: { min }, text: problem });
   showEntities(found, flags);
   if (found.items.length === 0) process.exitCode = exitCodes.failure;
@@ -211,8 +215,9 @@ async function showOpen(flags: MemoryFlags): Promise<void> {
 async function show(entity: string, flags: MemoryFlags): Promise<void> {
   const { items, explain } = await askSpace(flags, 'graph', { filter: { ids: [entity] } });
   const [one] = items;
-  if (one === undefined)
+  if (one === undefined) {
     throw new AmpError('AMP-1706', `The space ${flags.space} has no ${entity}.`, { entity });
+  }
   if (flags.json === true) return print(json({ ...one, conflicts: explain.conflicts }));
   print(json({ ...one, conflicts: explain.conflicts }, 2));
 }
@@ -232,10 +237,12 @@ async function history(entity: string | undefined, flags: MemoryFlags): Promise<
 }
 
 async function exportGraph(flags: MemoryFlags & { readonly format: string }): Promise<void> {
-  if (!(formats as readonly string[]).includes(flags.format))
+  if (!(formats as readonly string[]).includes(flags.format)) {
     throw new AmpError('AMP-1502', `"${flags.format}" is not a known format. Use ${formats.join(', ')}.`);
-  if (flags.format === 'yjs' && process.stdout.isTTY)
+  }
+  if (flags.format === 'yjs' && process.stdout.isTTY) {
     throw new AmpError('AMP-1502', 'The format yjs is binary. Add "> graph.yjs" to the command.');
+  }
 
   const graph = await readGraph(flags);
   if (flags.format === 'graphml') print(file(toGraphml(graph), 'xml'));
@@ -261,8 +268,9 @@ async function readGraph(flags: MemoryFlags): Promise<ExportedGraph & { readonly
 async function readAll(flags: MemoryFlags, what: 'graph' | 'relations'): Promise<SpaceAnswer['items']> {
   let page = await askSpace(flags, what, { limit: pageItems }, false);
   // An older node does not say whether it has more.
-  if (page.items.length === pageItems && page.explain.isCut !== true)
+  if (page.items.length === pageItems && page.explain.isCut !== true) {
     return (await askSpace(flags, what, { limit: exportMax })).items;
+  }
 
   const items = [...page.items];
   while (page.explain.isCut === true) {

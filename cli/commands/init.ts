@@ -56,12 +56,14 @@ export function addInitCommand(program: Command): void {
 async function runInit(flags: InitFlags): Promise<void> {
   const { toPeerId } = await import('../../node/adapters/node-id.ts');
   const port = Number(flags.port);
-  if (!Number.isSafeInteger(port) || port < 1 || port > 65_535)
+  if (!Number.isSafeInteger(port) || port < 1 || port > 65_535) {
     throw new AmpError('AMP-1502', `--port must be from 1 to 65535, not "${flags.port}".`);
+  }
   const folder = resolve(flags.dir);
   const file = join(folder, 'ampmesh.yaml');
-  if (existsSync(file))
+  if (existsSync(file)) {
     throw new AmpError('AMP-1502', `${file} already exists. Remove it, or choose another --dir.`, { file });
+  }
   const announce = (flags.address ?? '127.0.0.1').split(',').map((host) => toMultiaddr(host.trim(), port));
   const data = join(folder, '.ampmesh', flags.name);
   const did = openNodeKey(data);
@@ -93,11 +95,14 @@ async function runInit(flags: InitFlags): Promise<void> {
     operators,
     ...(swarmKey === undefined ? {} : { swarmKey }),
   });
-  if (flags.json === true)
+  if (flags.json === true) {
     return print(json({ config: file, did, address: bootstrap[0], link, recoveryKey: recoveryFile }));
+  }
   const others = Object.values(networkInterfaces())
     .flat()
-    .flatMap((one) => (one?.internal === false && one.family === 'IPv4' ? [one] : []));
+    .flatMap((networkInterface) =>
+      networkInterface?.internal === false && networkInterface.family === 'IPv4' ? [networkInterface] : [],
+    );
   print(
     `Wrote ${file}${swarmKey === undefined ? '' : ' (it holds the swarm key: keep it private)'}.`,
     `This node is ${did}.`,
@@ -125,10 +130,11 @@ async function runInit(flags: InitFlags): Promise<void> {
 
 /** Loopback listens on loopback alone. Any other address may be a router's, so its whole family is listened on. */
 export function listenFor(announce: readonly string[], port: number): readonly string[] {
-  const everywhere = (one: string) => `${one.startsWith('/ip6/') ? '/ip6/::' : '/ip4/0.0.0.0'}/tcp/${port}`;
-  const all = announce.map((one) => one.replace(/^\/dns\/localhost\//i, '/ip4/127.0.0.1/'));
-  const open = all.filter((one) => !/^\/(ip4\/127\.|ip6\/[0:]+:0*1\/)/.test(one)).map(everywhere);
-  return [...new Set([...open, ...all.filter((one) => !open.includes(everywhere(one)))])];
+  const everywhere = (address: string) =>
+    `${address.startsWith('/ip6/') ? '/ip6/::' : '/ip4/0.0.0.0'}/tcp/${port}`;
+  const all = announce.map((address) => address.replace(/^\/dns\/localhost\//i, '/ip4/127.0.0.1/'));
+  const open = all.filter((address) => !/^\/(ip4\/127\.|ip6\/[0:]+:0*1\/)/.test(address)).map(everywhere);
+  return [...new Set([...open, ...all.filter((address) => !open.includes(everywhere(address)))])];
 }
 
 export function toMultiaddr(host: string, port: number): string {

@@ -74,8 +74,9 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
   );
   add('rollback', 'resume a job from an earlier checkpoint', async (jobs, id, flags) => {
     printJob(await jobs.rollback(id, readWhole('--to', flags.to)!), flags);
-    if (flags.json !== true)
+    if (flags.json !== true) {
       note('The job is running again from that checkpoint.', command('ampmesh', 'jobs', 'follow', id));
+    }
   }).requiredOption(
     '--to <number>',
     'number of the checkpoint (saved state) to resume from. Give 0 to restart from the beginning',
@@ -109,8 +110,9 @@ export async function fetchResult(
   agent: Agent,
 ): Promise<void> {
   const job = await jobs.show(id);
-  if (job.endedAt === undefined)
+  if (job.endedAt === undefined) {
     note(`The job is ${describeTaskState(job)}. Waiting for it; it keeps running if you press Ctrl-C.`);
+  }
   const result = await fetchAndCache(agent, jobs, id);
   const intent = result.view.goal;
   const outcome = { result, ...(await deliver(agent, result, { intent, out: flags.out })) };

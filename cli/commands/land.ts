@@ -44,8 +44,9 @@ export function addLandCommand(program: Command): void {
 
 async function land(flags: LandFlags): Promise<void> {
   const { test, setup, once: isOnce = false } = flags;
-  if (test.trim() === '')
+  if (test.trim() === '') {
     throw new AmpError('AMP-1502', '--test needs a command. To land without tests, give --test true.');
+  }
   const timeoutMs = readSpanMs('--timeout', flags.timeout)!;
   const { repository, name } = await findBoard('.');
   const localBranch = await openLocalBranch(repository, flags.branch);
@@ -56,20 +57,25 @@ async function land(flags: LandFlags): Promise<void> {
   const { onWarning } = watchQueueRequests(agent, flags);
   const board = new Board(name, { agent: async () => agent, owner: await openPersonKey(), onWarning });
   const stop = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM'])
+  for (const signal of ['SIGINT', 'SIGTERM']) {
     process.on(signal, () => (stop.signal.aborted ? agent.close() : stop.abort()));
+  }
 
   let hasHandledTask = false;
   function onEvent(event: MergeQueueEvent): void {
     hasHandledTask ||= event.type !== 'notice';
     if (event.type === 'reopened' && isOnce) process.exitCode = exitCodes.failure;
-    if (event.type === 'notice') note(event.text);
-    else if (flags.json === true) print(json(event));
-    else if (event.type === 'landed')
+    if (event.type === 'notice') {
+      note(event.text);
+    } else if (flags.json === true) {
+      print(json(event));
+    } else if (event.type === 'landed') {
       print(
         `${event.id} landed as ${event.commit.slice(0, 12)} (${oneLine(event.files.join(', '), 200) || 'no file changed'})`,
       );
-    else print(`${event.id} reopened: ${event.reason}`);
+    } else {
+      print(`${event.id} reopened: ${event.reason}`);
+    }
   }
 
   try {
@@ -86,8 +92,9 @@ async function land(flags: LandFlags): Promise<void> {
       onEvent,
       signal: stop.signal,
     });
-    if (isOnce && !hasHandledTask && !stop.signal.aborted)
+    if (isOnce && !hasHandledTask && !stop.signal.aborted) {
       note(`Nothing landed, because no task was handed in: ${countTasks(await listBoardTasks(board))}.`);
+    }
   } finally {
     agent.close();
   }

@@ -92,7 +92,7 @@ function withLog(flags: LogFlags, run: (log: Log, space: string) => SpaceReport)
     const mesh = spaces.length === 0 ? '' : findMesh(store, file);
     const log = { store, keys: createCheckingKeys(store), mesh };
     const reports = spaces.map((space) => run(log, space));
-    const isGood = reports.every((one) => one.problems.length === 0);
+    const isGood = reports.every((report) => report.problems.length === 0);
     if (flags.json === true) print(json({ ok: isGood, spaces: reports }));
     else for (const report of reports) show(report);
     if (flags.json !== true && reports.length === 0) print('no knowledge graph is stored here');
@@ -118,8 +118,9 @@ function show({ space, frames, problems, ...facts }: SpaceReport): void {
 /** Finds the mesh id in the stored attachments, because the log rows do not contain it. */
 function findMesh(store: SqliteStore, file: string): string {
   const [agent] = store.scan(agentsBucket, '', '', 1);
-  if (agent !== undefined)
+  if (agent !== undefined) {
     return (JSON.parse(agent.value as string) as { attachment: Attachment }).attachment.mesh;
+  }
   const [voucher] = store.scan(voucherBucket, '', '', 1);
   if (voucher !== undefined) return (JSON.parse(voucher.value as string) as Attachment).mesh;
   throw new AmpError(
@@ -137,12 +138,18 @@ function membersOf(store: SqliteStore, space: string): Members | undefined {
 function verifyLog({ store, keys, mesh }: Log, space: string): SpaceReport {
   const { frames, proofs, checkpoints, damaged } = readStoredLog(store, { mesh, space, hash: keys.hash });
   const problems = damaged.map((key) => `the row ${key} is damaged`);
-  for (const one of proofs)
-    if (!forkProofSignatures(one).every((claim) => checkSignature(keys, claim)))
-      problems.push(`the fork proof of ${one.left.author} ${one.left.epoch} has a wrong signature`);
-  for (const one of checkpoints)
-    if (!checkSignature(keys, checkpointSignature(one)))
-      problems.push(`the checkpoint of ${one.author} at ${one.next.epoch} has a wrong signature`);
+  for (const proof of proofs) {
+    if (!forkProofSignatures(proof).every((claim) => checkSignature(keys, claim))) {
+      problems.push(`the fork proof of ${proof.left.author} ${proof.left.epoch} has a wrong signature`);
+    }
+  }
+  for (const checkpoint of checkpoints) {
+    if (!checkSignature(keys, checkpointSignature(checkpoint))) {
+      problems.push(
+        `the checkpoint of ${checkpoint.author} at ${checkpoint.next.epoch} has a wrong signature`,
+      );
+    }
+  }
   const vouched = new Map<string, boolean>();
   const isVouched = (frame: Frame): boolean => {
     const id = `${frame.author}/${frame.key}`;
@@ -157,12 +164,15 @@ function verifyLog({ store, keys, mesh }: Log, space: string): SpaceReport {
     const isSameChain = before?.author === frame.author && before.epoch === frame.epoch;
     if (!isSameChain) chainCount += 1;
     const expected = isSameChain ? before!.seq + 1 : 0;
-    if (frame.seq !== expected) problems.push(`${place} is out of sequence: #${expected} is missing`);
-    else if (isSameChain && frame.prev !== frameName(before!))
+    if (frame.seq !== expected) {
+      problems.push(`${place} is out of sequence: #${expected} is missing`);
+    } else if (isSameChain && frame.prev !== frameName(before!)) {
       problems.push(`${place} does not refer to the previous frame`);
+    }
     if (!checkSignature(keys, frameSignature(frame))) problems.push(`${place} has a wrong signature`);
-    if (frame.key !== undefined && !isVouched(frame))
+    if (frame.key !== undefined && !isVouched(frame)) {
       problems.push(`${place} is signed by a key that its author has not authorized`);
+    }
     before = frame;
   }
   return { space, frames: frames.length, chains: chainCount, checkpoints: checkpoints.length, problems };
@@ -181,8 +191,8 @@ function readDecided(store: SqliteStore, space: string): readonly DecisionOutcom
   return store
     .scan(decisionBucket, '', '', Number.MAX_SAFE_INTEGER)
     .map((row) => (JSON.parse(row.value as string) as { outcome?: DecisionOutcome }).outcome)
-    .filter((one) => one !== undefined)
-    .filter((one) => one.space === space);
+    .filter((outcome) => outcome !== undefined)
+    .filter((outcome) => outcome.space === space);
 }
 
 function replayLog({ store, keys, mesh }: Log, space: string): SpaceReport {
@@ -194,7 +204,9 @@ function replayLog({ store, keys, mesh }: Log, space: string): SpaceReport {
   const nodes = new Map(vouchers.map(({ agent, sessionKey, node }) => [`${agent} ${sessionKey}`, node]));
   const ownerOfKey = (author: string, key: string) => nodes.get(`${author} ${key}`);
   const members = membersOf(store, space);
-  const certified = readDecided(store, space).flatMap((one) => readCertified(one, members, hash) ?? []);
+  const certified = readDecided(store, space).flatMap(
+    (outcome) => readCertified(outcome, members, hash) ?? [],
+  );
   const place = { mesh, space, hash, members, owners, ownerOfKey, certified, digest };
   const stateOf = (frames: readonly Frame[]): string => {
     const { replica, graph } = replayChanges(place, { ...log, frames });
@@ -203,8 +215,9 @@ function replayLog({ store, keys, mesh }: Log, space: string): SpaceReport {
   const byChain = stateOf(log.frames);
   const inTime = stateOf(byTime(log.frames));
   const problems = damaged.map((key) => `the row ${key} is damaged`);
-  if (byChain !== inTime)
+  if (byChain !== inTime) {
     problems.push(`the state differs by replay order: ${byChain} in chain order, ${inTime} in time order`);
+  }
   const { checkpoints, frames } = log;
   return { space, frames: frames.length, checkpoints: checkpoints.length, state: byChain, problems };
 }

@@ -123,12 +123,14 @@ async function restore(
   const data = resolve(flags.data ?? list.data);
   await restoreBackup(folder, list, data);
   const skipped = restoreAgents(data, folderOfAgents());
-  if (skipped.length > 0)
+  if (skipped.length > 0) {
     note(`These agents exist on this machine and were not replaced: ${skipped.join(', ')}.`);
+  }
   for (const warning of restoreDeployKeys(data, folder)) note(`Warning: ${warning}`);
   // Restore the settings file only if it is missing.
-  if (list.config !== undefined && data === list.data && !existsSync(list.config))
+  if (list.config !== undefined && data === list.data && !existsSync(list.config)) {
     cpSync(join(data, savedConfigFile), list.config);
+  }
   const isServiceReady = restoreService(list, data);
   if (flags.json === true) return print(json({ data, name: list.name, atMs: list.atMs }));
   const config =
@@ -159,9 +161,11 @@ function restoreService(list: BackupList, data: string): boolean {
   }
   const isReady = isInPlace && readFileSync(serviceFile(), 'utf8') === text;
   if (!isReady) note(`${serviceFile()} was not changed. What the service ran is listed in ${saved}.`);
-  if (existsSync(files)) note(`Its secrets are in ${join(files, 'service.env')}.`);
-  else if (!existsSync(environmentFile()))
+  if (existsSync(files)) {
+    note(`Its secrets are in ${join(files, 'service.env')}.`);
+  } else if (!existsSync(environmentFile())) {
     note(`This backup lacks ${environmentFile()}. Put the service's secrets there before you start it.`);
+  }
   return isReady;
 }
 
@@ -175,12 +179,13 @@ async function compact(flags: OperatorFlags & { readonly history?: boolean }): P
   print(
     `From ${showSize(done.bytesBefore)} to ${showSize(done.bytesAfter)}. Removed: ${countOf(done.fileCount, 'old file')}, ${countOf(done.agentCount, 'stale agent')}, ${countOf(done.frameCount, 'frame')} of history.`,
   );
-  if (done.keptEpochCount)
+  if (done.keptEpochCount) {
     print('Some history was kept, because it holds lost writes. "ampmesh doctor" lists them.');
-  else if (flags.history && done.frameCount === 0)
+  } else if (flags.history && done.frameCount === 0) {
     print(
       'Retracted claims and the earlier values of facts stay in the graph. The setting keepGraphDays deletes them.',
     );
+  }
 }
 
 async function purge(flags: OperatorFlags): Promise<void> {
@@ -192,16 +197,18 @@ async function purge(flags: OperatorFlags): Promise<void> {
   if (done.runningCount + done.unheard.length > 0) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(done));
   print(`This node erased ${countOf(done.erasedCount, 'private job')} and rewrote its databases.`);
-  if (done.runningCount > 0)
+  if (done.runningCount > 0) {
     print(`It left ${countOf(done.runningCount, 'running private job')} alone. Run the command again later.`);
+  }
   if (done.unheard.length === 0) print('All other current members of the mesh have done the same.');
   if (done.removed?.length) print(describeUnerased(done.removed));
-  for (const { did, name = `…${did.slice(-8)}`, why } of done.unheard)
+  for (const { did, name = `…${did.slice(-8)}`, why } of done.unheard) {
     print(
       why === 'silent'
         ? `${name} did not reply. Run the command again when it is back.`
         : `${name} is not purged: a private job runs there, this node is not its operator, or it runs an older release. Run the command there.`,
     );
+  }
   note(
     'Not changed: jobs that used only open folders, the index of a stopped `share`, backups, saved answers, and the logs of LLM servers.',
   );

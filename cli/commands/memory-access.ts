@@ -54,16 +54,19 @@ export async function askSpace(
 export function noteLag(explain: SpaceAnswer['explain'], cutNotice: string | false): void {
   const { missingFrames, missingTexts, pendingEmbeddings, isCut } = explain;
   if (isCut === true && cutNotice !== false) note(cutNotice);
-  if (missingTexts !== undefined)
+  if (missingTexts !== undefined) {
     note(`This node still lacks the texts of ${countOf(Number(missingTexts), 'claim')}.`);
-  if (pendingEmbeddings !== undefined)
+  }
+  if (pendingEmbeddings !== undefined) {
     note(
       `Up to ${countOf(Number(pendingEmbeddings), 'claim')} can be found only by words until the node has embedded them.`,
     );
-  if (missingFrames !== undefined)
+  }
+  if (missingFrames !== undefined) {
     note(
       `This node is still catching up: it lacks ${countOf(Number(missingFrames), 'edit')}, so the result may be incomplete.`,
     );
+  }
 }
 
 export function createEnvironmentOption(): Option {
@@ -81,11 +84,12 @@ export function readGraphEnvironment({ environment }: { readonly environment?: s
 
 function chooseEnvironment(command: Command): void {
   const environment = readGraphEnvironment(command.opts());
-  if (environment !== '' && command.opts().space === 'commons')
+  if (environment !== '' && command.opts().space === 'commons') {
     command.setOptionValue(
       'space',
       ownGraphOf(environment, (bytes) => hash('sha256', bytes, 'buffer')),
     );
+  }
 }
 
 /** Shortens an entity id to its distinguishing end. `--json` has the full id. */

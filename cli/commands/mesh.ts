@@ -63,10 +63,11 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
   if (flags.json === true) return print(json(changed));
   printMembers(changed);
   printUnheard(changed.unheard);
-  if ('change' in wanted && wanted.change === 'remove')
+  if ('change' in wanted && wanted.change === 'remove') {
     print(
       'If the removed node stored jobs and queues, the mesh now tolerates fewer failures. Check with "ampmesh queue keepers".',
     );
+  }
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {
@@ -85,8 +86,9 @@ function printMembers({ nodes, invitedOnly }: MeshMembers): void {
       ? 'The mesh is invite-only: a new node needs the join link and "ampmesh mesh invite DID".'
       : 'Anyone with the join link may join.',
   );
-  if (nodes.some(({ name, state }) => name === undefined && state === 'asks to join'))
+  if (nodes.some(({ name, state }) => name === undefined && state === 'asks to join')) {
     print(
       'A node that asks to join has no name until it is invited. To identify it, compare its DID with "ampmesh status" on that machine.',
     );
+  }
 }

@@ -84,16 +84,17 @@ async function change(
   const changed = await callAsOperator<MeshChanged>(flags, 'POST /members', wanted);
   if (flags.json === true) return print(json(changed));
   print(operatorTable(changed));
-  if (changed.tokens?.length)
+  if (changed.tokens?.length) {
     print(
       `Its tokens ${flags.keepTokens === true ? 'stay valid' : 'are revoked'}: ${changed.tokens.join(', ')}.`,
     );
+  }
   printUnheard(changed.unheard);
 }
 
 function operatorTable({ nodes, operators }: MeshMembers) {
   const rows = operators.map((did) => {
-    const node = nodes.find((one) => one.did === did);
+    const node = nodes.find((member) => member.did === did);
     const state =
       node === undefined ? 'recovery key, or never seen here' : node.answers ? 'answers' : 'does not answer';
     return [node?.name ?? '', `…${did.slice(-8)}`, state];

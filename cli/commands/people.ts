@@ -89,8 +89,9 @@ async function add(name: string, flags: AddFlags): Promise<void> {
   await admitFirstPerson(name, flags);
   if (flags.reuse === true) await callAsOperator(flags, 'POST /people', { change: 'reuse', name });
   if ((machine ?? key) === undefined) return createToken({ ...flags, name, may: 'join', person: name });
-  if (key !== undefined && !isDid(key))
+  if (key !== undefined && !isDid(key)) {
     throw new AmpError('AMP-1502', '--key takes a DID, as `ampmesh whoami` prints it.');
+  }
   const wanted = { change: 'add-keys', name, keys: key === undefined ? [] : [key], machine };
   await change(flags, wanted, `${machine ?? key} now acts for ${name}.`);
 }
@@ -120,40 +121,45 @@ async function remove(
     'Removed machines': machines.map(showMachine),
   };
   print(operators.length === 0 ? `Removed ${name}.` : `${name} still has access.`);
-  for (const [what, items] of Object.entries(lists))
+  for (const [what, items] of Object.entries(lists)) {
     if (items.length > 0) print(`  ${what}: ${items.join(', ')}`);
-  if (machines.length > 0)
+  }
+  if (machines.length > 0) {
     print(
       'The folders and models of those machines have left too. "ampmesh queue keepers" shows who stores the queues now.',
       describeUnerased(machines),
     );
+  }
   print(
     `${name} keeps the answers, passages and files that they received. To list those of a machine, run there: ampmesh access log --person ${name}`,
     `Audiences that name ${name} are not changed, so the name is retired, and no newcomer can get it.`,
   );
-  for (const one of [...machines, ...kept]) {
-    const work = trusted.some(({ did }) => did === one.did)
+  for (const machine of [...machines, ...kept]) {
+    const work = trusted.some(({ did }) => did === machine.did)
       ? 'It was trusted, so it may also hold everybody’s stored jobs, queues, state and deployed code.'
       : 'While it was personal, it stored nobody else’s jobs, queues, state or deployed code.';
     print(
-      `The disk of ${showMachine(one)} keeps the mesh's recent questions, the commons, and the work of its own agents. ${work}`,
+      `The disk of ${showMachine(machine)} keeps the mesh's recent questions, the commons, and the work of its own agents. ${work}`,
     );
   }
-  for (const one of kept)
+  for (const machine of kept) {
     print(
-      `${showMachine(one)} stays in the mesh. Whoever has it can still read every folder that is not private, and keeps the ended private jobs until "ampmesh purge".`,
-      `  To end that, run: ampmesh purge; ampmesh mesh remove ${one.did.slice(-8)}`,
+      `${showMachine(machine)} stays in the mesh. Whoever has it can still read every folder that is not private, and keeps the ended private jobs until "ampmesh purge".`,
+      `  To end that, run: ampmesh purge; ampmesh mesh remove ${machine.did.slice(-8)}`,
     );
-  for (const one of operators)
+  }
+  for (const operator of operators) {
     print(
-      `NOT ENDED: ${showMachine(one)} is an operator, and keeps all access. On another operator node, run:`,
-      `  ampmesh mesh operators remove ${one.did.slice(-8)} && ampmesh mesh remove ${one.did.slice(-8)}`,
+      `NOT ENDED: ${showMachine(operator)} is an operator, and keeps all access. On another operator node, run:`,
+      `  ampmesh mesh operators remove ${operator.did.slice(-8)} && ampmesh mesh remove ${operator.did.slice(-8)}`,
     );
-  if (unassigned.length > 0)
+  }
+  if (unassigned.length > 0) {
     print(
       `These machines belong to no person, and stay: ${unassigned.slice(0, listedMax).map(showMachine).join(', ')}${unassigned.length > listedMax ? ', …' : ''}.`,
       `If ${name} uses one, run: ampmesh mesh remove NODE`,
     );
+  }
   // If nothing was left to revoke, other nodes may not have been contacted, so report no confirmation.
   if (done.unheard.length + Object.values(lists).flat().length > 0) printUnheard(done.unheard);
 }
@@ -165,10 +171,14 @@ async function joinGroup(
 ): Promise<void> {
   await refuseBreakingChange(flags, planGroup(name, members), flags.force !== true);
   const known = await callAsOperator<ShownName[]>(flags, 'GET /people');
-  const group = known.some((one) => one.name === name.toLowerCase()) ? name : `the new group ${name}`;
-  const guests = known.filter((one) => members.includes(one.name) && one.limits !== undefined);
+  const group = known.some((shownName) => shownName.name === name.toLowerCase())
+    ? name
+    : `the new group ${name}`;
+  const guests = known.filter(
+    (shownName) => members.includes(shownName.name) && shownName.limits !== undefined,
+  );
   const limits = guests.map(
-    (one) => ` The guest ${one.name} still reaches only the folders that the token names.`,
+    (guest) => ` The guest ${guest.name} still reaches only the folders that the token names.`,
   );
   await change(
     flags,
@@ -185,16 +195,17 @@ async function change(flags: OperatorFlags, wanted: object, summary: string): Pr
 }
 
 async function list(kind: ShownName['kind'], flags: OperatorFlags): Promise<void> {
-  const all = (await callAsOperator<ShownName[]>(flags, 'GET /people')).filter((one) => one.kind === kind);
+  const all = (await callAsOperator<ShownName[]>(flags, 'GET /people')).filter((name) => name.kind === kind);
   if (flags.json === true) return print(json(all));
   if (all.length === 0) return print('none');
-  if (kind === 'group')
+  if (kind === 'group') {
     return print(
       table(
         ['group', 'people'],
         all.map(({ name, members }) => [name, members.join(', ')]),
       ),
     );
+  }
   const rows = all.map(({ name, limits, groups, tokens, keys }) => [
     limits === undefined ? name : `${name} (guest)`,
     groups.join(', '),

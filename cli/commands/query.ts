@@ -62,8 +62,9 @@ export function addQueryCommand(program: Command): void {
 async function query(words: readonly string[], flags: QueryFlags): Promise<void> {
   const { whole, explain, merge, contains } = flags;
   if (words.length === 0) {
-    if ((whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined)
+    if ((whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined) {
       throw new AmpError('AMP-1502', '--whole, --explain, --merge, --contains and --csv need a query.');
+    }
     const catalogue = await runOperation(flags, 'catalogue', readScope(flags));
     const { describeCatalogue } = await import('../../apps/sources/client/catalogue.ts');
     print(flags.json === true ? json(catalogue) : block(describeCatalogue(catalogue)));
@@ -73,10 +74,13 @@ async function query(words: readonly string[], flags: QueryFlags): Promise<void>
   const request = { sql: readQueries(words), whole, explain, merge, contains, ...readScope(flags) };
   const window = readWindow(request, Date.now());
   const result = await runOperation(flags, 'query', request, (early) => printRows(early, flags));
-  if (flags.json === true) print(json(result));
-  else if (explain && !flags.csv)
+  if (flags.json === true) {
+    print(json(result));
+  } else if (explain && !flags.csv) {
     for (const [name, place, sql] of result.rows) print(`${name}, at ${place}:`, block(String(sql), '  '));
-  else printRows(result, flags);
+  } else {
+    printRows(result, flags);
+  }
   if (explain && result.coverage.isComplete) return;
 
   const { sources } = result.coverage;
@@ -109,7 +113,8 @@ function printRows({ columns, rows, coverage }: QueryResult, { csv }: QueryFlags
     for (const line of lack) note(line);
     return;
   }
-  for (let at = 0; at === 0 || at < cells.length; at += alignedRowsMax)
+  for (let at = 0; at === 0 || at < cells.length; at += alignedRowsMax) {
     print(table(head, cells.slice(at, at + alignedRowsMax)));
+  }
   for (const line of lack) print(line);
 }

@@ -285,17 +285,17 @@ function listQueues(flags: QueueFlags): Promise<void> {
     const all = await Array.fromAsync(new QueueLink(agent, undefined, init).page<QueueStats>('stats', {}));
     if (flags.json === true) return void all.map((stats) => print(json(stats)));
     if (all.length === 0) return print('none');
-    const rows = all.map((one) => [
-      `${one.queue}${one.settings.isPaused ? ' (paused)' : ''}`,
+    const rows = all.map((stats) => [
+      `${stats.queue}${stats.settings.isPaused ? ' (paused)' : ''}`,
       ...[
-        one.waiting,
-        showSpan(one.oldestMs),
-        one.working,
-        one.done,
-        one.donePerSecond,
-        one.totals.errors,
-        one.dead,
-        one.workers,
+        stats.waiting,
+        showSpan(stats.oldestMs),
+        stats.working,
+        stats.done,
+        stats.donePerSecond,
+        stats.totals.errors,
+        stats.dead,
+        stats.workers,
       ].map(String),
     ]);
     print(
@@ -304,11 +304,13 @@ function listQueues(flags: QueueFlags): Promise<void> {
     for (const stats of all) if (stats.partitions !== undefined) print(describePartitions(stats));
     all.forEach(noteFullStore);
     printProblems(all.flatMap(({ avoided, queue }) => noteAvoided(avoided, queue)));
-    for (const { queue, schedules } of all)
-      for (const { name, cron, timezone, nextAt, skippedCount } of schedules)
+    for (const { queue, schedules } of all) {
+      for (const { name, cron, timezone, nextAt, skippedCount } of schedules) {
         print(
           `${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}${skippedCount ? `; skipped ${countOf(skippedCount, 'time')}` : ''}`,
         );
+      }
+    }
   });
 }
 
@@ -329,14 +331,16 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
       else if (++count > shownMax) break;
       else tasks.push(task);
     }
-    if (count > shownMax)
+    if (count > shownMax) {
       note(`Showing only the first ${shownMax} tasks that are ${state}. --json lists all.`);
+    }
   }
   if (tasks.length === 0) await checkQueueExists({ agent, queue });
   if (flags.errors === true && flags.json !== true) printErrors(tasks);
   else printTasks(await labelByValues(queue, tasks), flags);
-  if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true)
+  if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true) {
     note('Add --operator to list the calls of all callers, including those of "tools call".');
+  }
 }
 
 /** A call that has failed is `done`, because its result is the error. */
@@ -384,10 +388,11 @@ async function retry(asked: Asked): Promise<void> {
     },
     'failed',
   );
-  if (hasFiles)
+  if (hasFiles) {
     note(
       'A retry uses the original version of the file. To use a corrected file, add it as a new task, and dismiss the old task with "queue cancel".',
     );
+  }
 }
 
 async function changeTasks(
@@ -395,11 +400,12 @@ async function changeTasks(
   change: Queue['retry'],
   state: 'dead' | 'failed' = 'dead',
 ): Promise<void> {
-  if ((id === '') !== (flags.dead === true))
+  if ((id === '') !== (flags.dead === true)) {
     throw new AmpError('AMP-1502', 'Name one task, or use --dead for all dead letters.');
+  }
   const ids = id === '' ? await Array.fromAsync(listInState(queue, state), (task) => task.id) : [id];
   if (ids.length === 0) await checkQueueExists({ agent, queue });
-  do printTasks(await Promise.all(ids.splice(0, shownMax).map((one) => change(one))), flags);
+  do printTasks(await Promise.all(ids.splice(0, shownMax).map((id) => change(id))), flags);
   while (ids.length > 0);
 }
 
@@ -456,6 +462,7 @@ async function clearTasks(
   print(flags.json === true ? json({ [verb]: count }) : `Tasks ${verb}: ${count}.`);
   const stats = flags.json === true || flags.operator === true ? undefined : await readStats(queue);
   const leftCount = states.reduce((sum, state) => sum + (stats?.[state] ?? 0), 0);
-  if (leftCount > 0)
+  if (leftCount > 0) {
     note(`Not ${verb}: ${leftCount} that are newer or belong to other users. --operator includes all users.`);
+  }
 }

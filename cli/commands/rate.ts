@@ -90,11 +90,12 @@ cases.yaml is a list; a good answer contains the words in "expect" and none of t
     )
     .action(async (first: string | undefined, second: string | undefined, flags: TrialFlags) => {
       if (first === undefined) return (await import('../eval/trial-of-all.ts')).runTrialOfAll(flags);
-      if (second === undefined || (flags.agent ?? flags.question ?? flags.options) !== undefined)
+      if (second === undefined || (flags.agent ?? flags.question ?? flags.options) !== undefined) {
         throw new AmpError(
           'AMP-1502',
           'Name two agents to compare, without --agent, --question or --options. To score any number of agents, name none, or use --agent.',
         );
+      }
       return runTrial(first, second, flags);
     });
 }
@@ -134,8 +135,9 @@ async function rateCompletion(given: string | undefined, flags: RateFlags): Prom
 }
 
 async function resetRecords(given: string | undefined, flags: RateFlags): Promise<void> {
-  if (flags.reset === undefined || (given ?? flags.job ?? flags.completion ?? flags.answer) !== undefined)
+  if (flags.reset === undefined || (given ?? flags.job ?? flags.completion ?? flags.answer) !== undefined) {
     throw new AmpError('AMP-1502', 'Give --reset a skill, optionally --agent, and no score.');
+  }
 
   const wanted = { name: flags.reset, agent: flags.agent };
   const done = await callAsOperator<{ reset: readonly SkillRecord[] }>(
@@ -154,31 +156,36 @@ async function rate(given: string | undefined, flags: RateFlags): Promise<void> 
   if (
     (given === undefined) === (flags.answer === undefined) ||
     (flags.completion === undefined ? flags.answer : flags.job) !== undefined
-  )
+  ) {
     throw new AmpError(
       'AMP-1502',
       'Give a score: good, bad or a number from 0 to 1. With --completion, give either a score or --answer, and no --job.',
     );
+  }
   if (flags.completion !== undefined) return rateCompletion(given, flags);
   const score = readScore(given!);
   const found = findAsked(flags.job);
   await asAgent(flags, found && (await readAgentKey(found.key)), async (agent) => {
-    if (found?.mesh !== agent.mesh)
+    if (found?.mesh !== agent.mesh) {
       throw new AmpError(
         'AMP-2404',
         `You have no ${flags.job === undefined ? 'last job' : `job ${flags.job}`} in the mesh ${agent.mesh}.`,
       );
+    }
     const { job, asked } = found;
-    if (job.contributions.length === 0)
+    if (job.contributions.length === 0) {
       throw new AmpError('AMP-2404', `The job ${job.id} has no answer to rate.`);
+    }
     await rateAnswer(agent, job, score, { ...asked, answers: openAnswerFiles() });
     addFeedback(job.id, { rating: score });
-    if (flags.json === true) print(json({ job: job.id, score }));
-    else
+    if (flags.json === true) {
+      print(json({ job: job.id, score }));
+    } else {
       print(
         `Rated ${score}${score < 0.5 ? ', and removed from the cache' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
         ...(score < 0.5 ? ['If the wrong agent answered, ask again with --agent NAME.'] : []),
       );
+    }
   });
 }
 
@@ -193,29 +200,31 @@ async function runTrial(
   let failureCount = 0;
   await asAgent(flags, undefined, async (agent) => {
     const sides = await Promise.all(names.map((name) => findMembers(agent, [name])));
-    for (const one of cases) {
+    for (const example of cases) {
       const score = (side: 0 | 1) =>
-        scoreCase(agent, sides[side]!, one, (problem) => {
+        scoreCase(agent, sides[side]!, example, (problem) => {
           failureCount += 1;
           note(`${names[side]}: ${problem}`);
         });
       const pair = await Promise.all([score(0), score(1)]);
       pairs.push(pair);
       note(
-        `${pairs.length}/${cases.length}  ${first} ${pair[0].toFixed(2)}  ${second} ${pair[1].toFixed(2)}  ${one.ask.slice(0, 80)}`,
+        `${pairs.length}/${cases.length}  ${first} ${pair[0].toFixed(2)}  ${second} ${pair[1].toFixed(2)}  ${example.ask.slice(0, 80)}`,
       );
     }
   });
-  if (failureCount === 2 * cases.length)
+  if (failureCount === 2 * cases.length) {
     throw new AmpError(
       'AMP-1407',
       `Neither ${first} nor ${second} answered a case, so nothing was compared.`,
     );
+  }
   const { better, ...figures } = judgeTrial(pairs);
-  if (flags.json === true)
+  if (flags.json === true) {
     return print(
       json({ agents: names, scores: pairs, ...figures, better: better === undefined ? null : names[better] }),
     );
+  }
   const { means, wins, interval } = figures;
   print(
     `Mean score: ${first} ${means[0].toFixed(2)}, ${second} ${means[1].toFixed(2)}.`,

@@ -37,13 +37,15 @@ async function read(path: string, flags: ReadFlags): Promise<void> {
     skipsHidden: flags.hidden !== true,
     converters,
   });
-  if (unread.some((notice) => !('isHidden' in notice) && notice.isMinor !== true))
+  if (unread.some((notice) => !('isHidden' in notice) && notice.isMinor !== true)) {
     process.exitCode = exitCodes.failure;
+  }
   if (flags.json === true) return print(json({ passages: excerpts, unread }));
   for (const [at, excerpt] of excerpts.entries()) {
     const { file, title, date, parentHeadings = [], heading, text } = excerpt;
-    if (file !== excerpts[at - 1]?.file && (title ?? date))
+    if (file !== excerpts[at - 1]?.file && (title ?? date)) {
       print([title, date].filter(Boolean).join(', '), '');
+    }
     print(
       `[${citePassage({ ...excerpt, heading: undefined })}] ${[...parentHeadings, heading ?? ''].join(' > ')}`.trimEnd(),
       block(text, ''),
@@ -52,8 +54,9 @@ async function read(path: string, flags: ReadFlags): Promise<void> {
   }
   if (excerpts.length + unread.length === 0) note(`${basename(path)} has no text.`);
   for (const { file, reason } of unread) note(`${file} ${reason}.`);
-  if (unread.some(({ reason }) => reason.includes('Tesseract is not installed')))
+  if (unread.some(({ reason }) => reason.includes('Tesseract is not installed'))) {
     note((await import('../../apps/documents/host/extract/run-tool.ts')).ocrAdvice);
+  }
 }
 
 async function load(path: string): Promise<Buffer> {

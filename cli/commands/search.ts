@@ -86,21 +86,23 @@ async function search(words: readonly string[], flags: SearchFlags, command: Com
   const { notes, ...result } = (await searchInService(text, flags)) ?? (await searchAsAgent(text, flags));
   const isFound = result.passages.some(({ isWeak }) => !isWeak);
   if (!isFound) process.exitCode = exitCodes.failure;
-  if (flags.json === true)
+  if (flags.json === true) {
     return print(
       json({
         ...result,
         passages: result.passages.map(({ citation, details, isWeak, ...passage }) => passage),
       }),
     );
+  }
   if (!isFound && result.passages.length > 0) note('The nearest passages are weak matches:', '');
-  for (const passage of result.passages.slice(0, isFound ? undefined : weakShownMax))
+  for (const passage of result.passages.slice(0, isFound ? undefined : weakShownMax)) {
     print(
       `${passage.score.toFixed(2)}  ${passage.citation}${passage.isWeak ? ' (weak match)' : ''}`,
       ...passage.details.map((line) => block(`(${line})`, '      ')),
       block(passage.text, '      '),
       '',
     );
+  }
   note(`Asked ${result.asked} of ${countOf(result.owners, 'owner')}.`, ...notes);
   if (!isFound && result.owners > 0) note(aboutMasked);
 }
@@ -111,7 +113,7 @@ const readScope = ({ all, on, owner, follow, path, since, until }: SearchFlags) 
   path,
   since,
   until,
-  owners: owner?.split(',').map((one) => one.trim()),
+  owners: owner?.split(',').map((name) => name.trim()),
   followLinks: follow,
 });
 

@@ -168,12 +168,13 @@ export function addServiceCommands(program: Command): void {
       'encoding zone time-format log-format accept convert summary embeddings embeddings-model',
     'Commands, tools and models': 'source mcp env key only',
   });
-  for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
+  for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' })) {
     addPart
       .command(`${name} [words...]`)
       .summary(`keep "ampmesh ${what} …" running in the current folder`)
       .allowUnknownOption()
       .action(async () => (await import('../service/add.ts')).addCommand(name, addPart.opts()));
+  }
   add(
     'remove <name>',
     "stop a part and take it off this machine's service. A folder's index is deleted, and its files are not touched",
@@ -197,8 +198,9 @@ export function addServiceCommands(program: Command): void {
   ).action(async (home: string | undefined) => {
     if (home !== undefined) process.env.AMPMESH_HOME = home;
     // Success keeps the service manager from starting it again.
-    if (existsSync(hostFolder()) && !hasService())
+    if (existsSync(hostFolder()) && !hasService()) {
       return note('The service in this home folder belongs to another machine.');
+    }
     await (await import('../../server/service/run-service.ts')).runService();
   });
 }

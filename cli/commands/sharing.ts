@@ -102,10 +102,11 @@ async function listModels(flags: NodeChoice): Promise<void> {
   const all = await readView<readonly SharedModel[]>(node, '/shared-models?load&down');
   const models = all.toSorted((a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine));
   if (flags.json === true) return print(json(models.map(({ credential: _, ...model }) => model)));
-  if (models.length === 0)
+  if (models.length === 0) {
     return print(
       `No model is shared. ${suggestProvider(node.token) ?? 'On a machine with an LLM, run: ampmesh add ollama'}`,
     );
+  }
   const rows = models.map(
     ({ name, machine, kind, tools, images, window, slots, running, waiting, ...model }) => [
       name,
@@ -122,7 +123,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
         model.price && `price ${model.price.in}/${model.price.out}`,
         model.price?.cacheRead !== undefined && `cached input ${model.price.cacheRead}`,
         ...(model.budgets ?? []).map(
-          (one) => `${describeLeft(one)} ${one.isPersonal ? 'for you' : 'for all'}`,
+          (budget) => `${describeLeft(budget)} ${budget.isPersonal ? 'for you' : 'for all'}`,
         ),
         !model.mayCall && 'not shared with you',
       ]
@@ -132,12 +133,14 @@ async function listModels(flags: NodeChoice): Promise<void> {
   );
   print(table(['model', 'machine', 'abilities', 'window', 'calls', 'notes'], rows));
   const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
-  for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine)))
+  for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine))) {
     note(`Start the model server on ${machine}. Its models return by themselves.`);
-  if (best !== undefined)
+  }
+  if (best !== undefined) {
     note(
       `Without an LLM agent, "ampmesh ask" uses ${best.name}, until a trial or ratings show which model is best.`,
     );
+  }
   note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);
 }
 
@@ -176,8 +179,9 @@ function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
       ? shared.listTools(agent, { onProblem })
       : shared.searchTools(agent, text, { onProblem }));
     if (flags.json === true) return print(json(tools));
-    if (tools.length === 0)
+    if (tools.length === 0) {
       return print('No tool is shared with you. To share some, run: ampmesh add --mcp "COMMAND"');
+    }
     const rows = tools.map(({ id, description, isReadOnly, needsApproval }) => [
       id,
       oneLine(description, 100),

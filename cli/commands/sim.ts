@@ -88,7 +88,7 @@ function addList(sim: Command): void {
     .option('--json', 'print JSON')
     .action((flags: { json?: boolean }) => {
       const files = listScenarios();
-      if (flags.json === true)
+      if (flags.json === true) {
         return print(
           json(
             files.map(({ name, question, model, parameters, sweep, seeds }) => ({
@@ -101,6 +101,7 @@ function addList(sim: Command): void {
             })),
           ),
         );
+      }
       const width = Math.max(...files.map(({ name }) => name.length));
       for (const file of files) print(`${file.name.padEnd(width)}  ${file.question}`);
     });
@@ -159,14 +160,15 @@ function addRuns(sim: Command): void {
       .action((scenario: string, { seed, ...flags }: RunFlags) =>
         runScenario(scenario, { ...flags, ...(seed !== undefined && { seeds: seed }) }, name),
       );
-    if (name !== 'ablate')
+    if (name !== 'ablate') {
       command.addOption(
         new Option(
           '--estimate',
           'estimate the LLM calls, tokens and cost from a few real calls, and exit',
         ).conflicts(['live', 'shard']),
       );
-    if (name === 'ablate')
+    }
+    if (name === 'ablate') {
       command
         .option(
           '--without <mechanisms>',
@@ -178,7 +180,8 @@ function addRuns(sim: Command): void {
           collect,
           [],
         );
-    if (name === 'run')
+    }
+    if (name === 'run') {
       command
         .option('--rules <module>', 'a module that replaces rules of the nodes', collect, [])
         .addOption(
@@ -191,6 +194,7 @@ function addRuns(sim: Command): void {
           '--live',
           'also run the scenario on real nodes on this machine, and compare the results. The scenario must simulate gossipsub or have a behaviour or a team without LLMs',
         );
+    }
   }
 }
 
@@ -207,11 +211,12 @@ async function runScenario(
   const opened = openScenario(scenario, { isOverridden: flags.set.length > 0 });
   const own = resolveKeys(parseGrid(flags.set), opened.parameters);
   const tooMany = isSweep ? undefined : Object.keys(own).find((key) => own[key]!.length > 1);
-  if (tooMany !== undefined)
+  if (tooMany !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `\`sim ${command}\` takes only one value for ${tooMany}. Use \`sim sweep\` for several values.`,
     );
+  }
   if (flags.live === true) {
     refuseWithLive({ shard: flags.shard });
     return runLive(scenario, {
@@ -229,8 +234,9 @@ async function runScenario(
   const file = { ...opened, sweep: {} };
   const code = fingerprintCode(file, grid);
   for (const warning of listUnknownMetrics(file, grid)) note(`Warning: ${warning}`);
-  if (flags.estimate === true)
+  if (flags.estimate === true) {
     return printEstimate(file, planRuns(file, grid, parseSeeds(seeds), code), flags);
+  }
   noteOtherCode(folder, code);
   const abort = new AbortController();
   const stop = () => abort.abort();
@@ -283,8 +289,9 @@ async function printEstimate(file: ScenarioFile, tasks: readonly RunTask[], flag
   note(
     `It is based on ${countOf(sampledCalls, 'real call')}. One command makes at most \`callsMax\` calls to an LLM, by default 1,000.`,
   );
-  if (isUpperBound)
+  if (isUpperBound) {
     note('`until` can end the runs much earlier. To see when, run a few seeds, which the sweep reuses.');
+  }
 }
 
 /** Warns that the stored runs cannot be reused. */

@@ -60,7 +60,7 @@ async function list(flags: OperatorFlags): Promise<void> {
   if (flags.json === true) return print(json(spaces));
   if (spaces.length === 0) return print('none');
   // Print lines instead of a table, because a narrow terminal would wrap the ids that users need to copy.
-  for (const one of spaces) print(headOf(one));
+  for (const space of spaces) print(headOf(space));
 }
 
 function headOf({ id, members, closed, quarantine, goal = '' }: ShownSpace): string {

@@ -172,17 +172,19 @@ More: docs/build.md
   for (const [verb, summary] of [
     ['retry', 'reopen a failed or cancelled task'],
     ['cancel', 'cancel a task'],
-  ] as const)
+  ] as const) {
     add(`${verb} <id>`, summary, async ({ board }, [id], flags) => {
-      if ((await board.find(id!))?.state === 'done')
+      if ((await board.find(id!))?.state === 'done') {
         throw new AmpError(
           'AMP-1502',
           `Task ${id} has already landed. To change or revert it, add a new task.`,
         );
+      }
       await board.call(verb, { id: id! });
       const task = await showBoardTask(board, id!);
       report(flags, task, [`Task ${id} is ${task.state}.`]);
     });
+  }
 }
 
 /** A holder uses one key per clone, so that a later command can continue its lease. */
@@ -196,8 +198,9 @@ async function withSession(
   const clone = await findGitFolder(repository);
   const homeName = `task-${createHash('sha256').update(clone).digest('hex').slice(0, 12)}`;
   const home = isHolder ? await openWhenFree(homeName, Date.now() + lockMs) : undefined;
-  if (isHolder && home === undefined)
+  if (isHolder && home === undefined) {
     throw new AmpError('AMP-1523', 'Another "ampmesh task" command is still running in this clone.');
+  }
   let agent: Agent | undefined;
   try {
     const key: AgentKey = home === undefined ? await createAgentKey() : await keepKey(home);
@@ -231,8 +234,9 @@ async function listTasks(session: BoardSession, _args: readonly string[], flags:
   const { name, commit, mergeQueue, tasks: all } = await session.list();
   const tasks = all.filter(({ state }) => state === (flags.state ?? state));
   if (flags.json === true) return void tasks.map((task) => print(json(task)));
-  if (commit === undefined)
+  if (commit === undefined) {
     return print(`The board ${name} has no tasks yet. Add one: ampmesh task add "TEXT"`);
+  }
   print(
     `${name} at ${commit.slice(0, 12)} (ampmesh/board): ${countTasks(all)}; merge queue: ${mergeQueue ?? 'none is running'}`,
   );
@@ -263,11 +267,12 @@ async function addTasks(session: BoardSession, texts: readonly string[], flags: 
     );
   }
   const given = [...texts.map((text) => ({ text })), ...list.tasks];
-  if (given.length === 0)
+  if (given.length === 0) {
     throw new AmpError(
       'AMP-1502',
       from === undefined ? 'Give the text of a task, or --from FILE.' : `${from} has no open task.`,
     );
+  }
   const tasks = given.map((task, at) => {
     const { data, error } = newTaskSchema.safeParse({ id, after, paths, ...task });
     if (data !== undefined) return data;
@@ -291,12 +296,13 @@ async function takeTask(session: BoardSession, [id]: readonly string[], flags: T
     waitMs: readSpanMs('--wait', flags.wait),
     leaseMs: readSpanMs('--lease', flags.lease),
   });
-  if (task !== undefined)
+  if (task !== undefined) {
     return report(
       flags,
       task,
       describeTaken(task, `run: ampmesh task hand-in ${task.id} --fencing ${task.fencing}`),
     );
+  }
   const { state, reason } = id === undefined ? {} : await showBoardTask(session.board, id);
   note(id === undefined ? 'No task is ready.' : `Task ${id} is ${state}${reason ? `: ${reason}` : ''}.`);
   process.exitCode = exitCodes.failure;

@@ -88,13 +88,14 @@ Permissions: ask, join, watch, approve, operate; docs/reference/permissions.md d
 /** A person's further token is like the one from `people add`, with a name of its own. */
 function addDefaults(flags: Partial<TokenFlags>): TokenFlags {
   const { person, name, until } = flags;
-  if (person !== undefined)
+  if (person !== undefined) {
     return {
       ...flags,
       name: name ?? `${person}-${randomBytes(3).toString('hex')}`,
       may: flags.may ?? (flags.skills === undefined ? 'join' : 'ask'),
       until: until ?? '365d',
     };
+  }
   if (name !== undefined && until !== undefined) return { ...flags, name, until };
   throw new AmpError(
     'AMP-1502',
@@ -105,11 +106,12 @@ function addDefaults(flags: Partial<TokenFlags>): TokenFlags {
 export async function createToken(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
   const limits = await readLimits(flags);
-  if ((flags.may ?? flags.skills ?? limits) === undefined)
+  if ((flags.may ?? flags.skills ?? limits) === undefined) {
     throw new AmpError(
       'AMP-1502',
       'Give the token’s permissions with --may, its skills with --skills, or a guest’s folders with --folders.',
     );
+  }
   const may = splitList(flags.may ?? 'ask');
   const made = await callAsOperator<
     ShownToken & { readonly token: string; readonly isSignedByOperator?: boolean }
@@ -140,29 +142,35 @@ async function readBudget({ budget, per }: TokenFlags) {
 
   const { parseBudget } = await import('../ask/budget.ts');
   const { calls, ...limits } = parseBudget(budget);
-  if (calls !== undefined)
+  if (calls !== undefined) {
     throw new AmpError('AMP-1502', 'A token’s --budget limits cost or tokens, and not calls.');
+  }
   return { ...limits, per: per ?? 'day' };
 }
 
 /** Names are resolved now, so that an agent that takes such a name later is not included. */
 async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
   if ((flags.folders ?? flags.agents ?? flags.tools) === undefined) return undefined;
-  const online = (await callAsOperator<AttachedAgent[]>(flags, 'GET /agents')).filter((one) => one.isOnline);
+  const online = (await callAsOperator<AttachedAgent[]>(flags, 'GET /agents')).filter(
+    (agent) => agent.isOnline,
+  );
   const find = (wanted: string): readonly string[] => {
     const named = online.filter(({ did, name }) => did === wanted || isAgentNamed(name, wanted));
     // The replicas of an agent are one agent, also those that start later.
-    const lasting = named.map((one) =>
-      one.identity && one.did !== wanted ? { did: one.identity, name: one.identityName ?? one.name } : one,
+    const lasting = named.map((agent) =>
+      agent.identity && agent.did !== wanted
+        ? { did: agent.identity, name: agent.identityName ?? agent.name }
+        : agent,
     );
-    const found = [...new Map(lasting.map((one) => [one.did, one])).values()];
+    const found = [...new Map(lasting.map((agent) => [agent.did, agent])).values()];
     const names = found.map(({ name }) => name);
     if (
       found.length > 0 &&
       new Set(names).size === names.length &&
       (found.length === 1 || !names.join().includes('/'))
-    )
+    ) {
       return found.map(({ did }) => did);
+    }
     const problem =
       found.length === 0
         ? 'is no running share or agent. A subfolder needs its own `ampmesh add`'

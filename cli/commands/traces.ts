@@ -59,16 +59,17 @@ const shownMax = 1_000;
 async function showTraces(location: string | undefined, flags: MemoryFlags): Promise<void> {
   const filter = { location: location ?? '', prefix: true };
   const { items } = await askSpace(flags, 'traces', { filter, limit: shownMax });
-  if (items.length === shownMax)
+  if (items.length === shownMax) {
     note(`Only the ${shownMax} strongest traces are shown. Name a longer location to see others.`);
+  }
   if (flags.json === true) return print(json(items));
   if (items.length === 0) return print('none');
   const found = items as { location: string; kind: string; amount: number; authors: string[] }[];
-  const rows = found.map((one) => [
-    one.location,
-    one.kind,
-    one.amount.toFixed(3),
-    String(one.authors.length),
+  const rows = found.map((trace) => [
+    trace.location,
+    trace.kind,
+    trace.amount.toFixed(3),
+    String(trace.authors.length),
   ]);
   print(table(['location', 'kind', 'strength', 'agents'], rows));
 }
@@ -76,13 +77,14 @@ async function showTraces(location: string | undefined, flags: MemoryFlags): Pro
 async function leaveTrace(location: string, flags: LeaveFlags): Promise<void> {
   const { kind, space } = flags;
   const amount = Number(flags.amount);
-  if (!Number.isFinite(amount) || amount === 0)
+  if (!Number.isFinite(amount) || amount === 0) {
     throw new AmpError('AMP-1502', `--amount must be a number other than 0, not "${flags.amount}".`);
+  }
   const halfLifeMs = readSpanMs('--half-life', flags.halfLife)!;
   await asAgent(flags, undefined, async (agent) => {
     const memory = openMemory(agent, space);
     await memory.deposit({ location, kind, amount, halfLifeMs });
-    const strength = (await memory.sense(location)).find((one) => one.kind === kind)?.amount ?? 0;
+    const strength = (await memory.sense(location)).find((mark) => mark.kind === kind)?.amount ?? 0;
     print(
       flags.json === true
         ? json({ location, kind, amount: strength })

@@ -41,18 +41,20 @@ export async function asAgent<Result>(
 
 /** The agents that are online under each name or DID, with one instance of each. @throws AmpError AMP-1502 for a name that none has. */
 export async function findNamed(agent: Agent, names: readonly string[]): Promise<Did[][]> {
-  const online = (await agent.listAgents()).filter((one) => one.isOnline);
+  const online = (await agent.listAgents()).filter((attachedAgent) => attachedAgent.isOnline);
   return names.map((name) => {
-    const found = onePerAgent(online.filter((one) => isAddressed(one, name))).map((one) => one.did);
+    const found = onePerAgent(online.filter((attachedAgent) => isAddressed(attachedAgent, name))).map(
+      (attachedAgent) => attachedAgent.did,
+    );
     if (found.length > 0) return found;
     // "books" for "books-0".
-    const ofKind = online.find((one) => isAgentNamed(one.name, name));
+    const ofKind = online.find((attachedAgent) => isAgentNamed(attachedAgent.name, name));
     if (ofKind !== undefined) return [ofKind.did];
     throw new AmpError(
       'AMP-1502',
       `No agent called "${name}" is online. See \`ampmesh agents\`.${suggest(
         name,
-        online.map((one) => one.name),
+        online.map((attachedAgent) => attachedAgent.name),
       )}`,
     );
   });
@@ -64,15 +66,20 @@ export async function findMembers(
   names: readonly string[] | undefined,
 ): Promise<{ readonly only?: readonly Did[]; readonly models?: readonly string[] }> {
   if (names === undefined) return {};
-  const able = (await agent.listAgents()).filter((one) => one.isOnline && one.capabilities.length > 0);
+  const able = (await agent.listAgents()).filter(
+    (attachedAgent) => attachedAgent.isOnline && attachedAgent.capabilities.length > 0,
+  );
   const unknown = names.filter(
-    (name) => !able.some((one) => isAddressed(one, name) || isAgentNamed(one.name, name)),
+    (name) =>
+      !able.some(
+        (attachedAgent) => isAddressed(attachedAgent, name) || isAgentNamed(attachedAgent.name, name),
+      ),
   );
   const shared = unknown.length === 0 ? [] : await listModels(agent, { wantsDown: true });
-  const models = unknown.filter((name) => shared.some((one) => one.name === name));
+  const models = unknown.filter((name) => shared.some((model) => model.name === name));
   for (const name of models) {
-    const servers = shared.filter((one) => one.name === name);
-    if (servers.every(({ isDown }) => isDown))
+    const servers = shared.filter((model) => model.name === name);
+    if (servers.every(({ isDown }) => isDown)) {
       throw new AmpError(
         'AMP-1406',
         `The server of ${name} on ${servers[0]!.machine} does not answer.`,
@@ -80,6 +87,7 @@ export async function findMembers(
         undefined,
         'Start it, or leave that model out of --agent.',
       );
+    }
   }
   const only = await findNamed(
     agent,

@@ -62,13 +62,14 @@ export function findNodes(
       .map(({ link: _, ...mark }) => mark);
     return own.map((node) => ({ ...accessOf(node, speaker, token), ...(mayMove ? { foundAmong } : {}) }));
   }
-  const all = named.split(',').map((one) => one.trim());
-  const up = all.filter((one) => one.includes('://') || running.some(({ name }) => name === one));
-  if (up.length > 0 && up.length < all.length)
+  const all = named.split(',').map((entry) => entry.trim());
+  const up = all.filter((entry) => entry.includes('://') || running.some(({ name }) => name === entry));
+  if (up.length > 0 && up.length < all.length) {
     noteOnce(
-      `Not running on this machine: ${all.filter((one) => !up.includes(one)).join(', ')}. Continuing with ${up.join(', ')}.`,
+      `Not running on this machine: ${all.filter((entry) => !up.includes(entry)).join(', ')}. Continuing with ${up.join(', ')}.`,
     );
-  return (up.length > 0 ? up : all).map((one) => toAccess(one, running, speaker, token));
+  }
+  return (up.length > 0 ? up : all).map((entry) => toAccess(entry, running, speaker, token));
 }
 
 /**
@@ -86,8 +87,9 @@ export function findServiceNode(
   const own = running.find(({ pid }) => pid === service?.node.pid);
   const isNamed = (choice.node ?? process.env.AMPMESH_NODE) !== undefined;
   const isInProject = running.some((node) => node !== own && node.folder === process.cwd());
-  if (!isNamed && !isInProject && (service !== undefined || running.length === 0))
+  if (!isNamed && !isInProject && (service !== undefined || running.length === 0)) {
     return own && findNodes({ ...choice, node: own.httpUrl }, 'operator')[0];
+  }
   const chosen = findNodes(choice, 'operator')[0]!;
   return chosen.httpUrl === own?.httpUrl ? chosen : 'other';
 }
@@ -96,7 +98,7 @@ export function findServiceNode(
  * Waits while a node is starting, because it may be the intended one. It does not wait if a matching node already runs.
  */
 export function waitForStartingNode(named?: string): void {
-  const names = named?.split(',').map((one) => one.trim());
+  const names = named?.split(',').map((entry) => entry.trim());
   const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
   const isStarting = () => listStarting().some(isAlive);
   const canStart = () => describeFullDisk(homeFolder(), homeFolder('node')) === undefined;
@@ -129,16 +131,18 @@ function toAccess(
   const [local, ...others] = running.filter(
     (node) => node.name === named || (origin !== undefined && originOf(node.httpUrl) === origin),
   );
-  if (others.length > 0)
+  if (others.length > 0) {
     noteOnce(
       `${others.length + 1} nodes here are called "${named}": this is ${local!.httpUrl}. Choose another by its address: ${others.map((node) => node.httpUrl).join(', ')}.`,
     );
+  }
   if (local !== undefined) return accessOf(local, speaker, token);
   const match = /^(?:ws|http)(s?):\/\/([^/]+)/.exec(named);
-  if (match === null)
+  if (match === null) {
     throw new AmpError('AMP-1503', `"${named}" is neither a running node's name nor an address.`, {
       node: named,
     });
+  }
   const [, secure, host] = match;
   return {
     agentUrl: `ws${secure}://${host}/amp/mesh`,

@@ -10,12 +10,13 @@ import { callAsOperator, type OperatorFlags } from './operator-calls.ts';
 
 export function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string } {
   const { httpUrl } = findNodes(flags, 'operator')[0]!;
-  const node = listLocalNodes().find((one) => one.httpUrl === httpUrl);
-  if (node?.link === undefined)
+  const node = listLocalNodes().find((localNode) => localNode.httpUrl === httpUrl);
+  if (node?.link === undefined) {
     throw new AmpError(
       'AMP-1502',
       `Run this command on the machine of ${httpUrl}, as the user who runs that node. The node must run this release.`,
     );
+  }
   return { ...node, link: node.link };
 }
 
@@ -38,8 +39,10 @@ export async function findJoinFacts(flags: OperatorFlags): Promise<JoinFacts> {
 /** If the output goes to a file, only this user can read it. */
 export function printSecret(link: string): void {
   const output = process.platform === 'win32' ? undefined : fstatSync(1);
-  if (output?.isFile() && [0, output.uid].includes(process.geteuid!())) fchmodSync(1, 0o600);
-  else if (output?.isFile())
+  if (output?.isFile() && [0, output.uid].includes(process.geteuid!())) {
+    fchmodSync(1, 0o600);
+  } else if (output?.isFile()) {
     note('The output file belongs to another account. Make sure that nobody else can read it.');
+  }
   print(file(link, 'json'));
 }

@@ -20,8 +20,9 @@ export async function readFirstView<T>(node: NodeAccess, path: string, timeoutMs
     const what = `The node ${node.name} at ${node.httpUrl} does not answer. Its process ${pid} exists, but ${state}.`;
     return new AmpError('AMP-1503', what, { node: node.name, pid }, undefined, todo);
   };
-  if (pid !== undefined && (await staysSuspended(pid)))
+  if (pid !== undefined && (await staysSuspended(pid))) {
     throw silent('is suspended', `Resume it with "kill -CONT ${pid}", or with "fg" in its terminal.`);
+  }
   const signal = AbortSignal.timeout(timeoutMs);
   return readView<T>(node, path, { signal }).catch((error: unknown) => {
     if (pid === undefined || !signal.aborted || !isAlive(pid)) throw error;

@@ -25,9 +25,10 @@ export function listReplicas(
 /** For a change that keeps the code. The hosts refuse new code themselves. @throws AmpError AMP-1502 */
 export function checkReplicaCount(deployment: Deployment, replicas: readonly ReplicaReport[]): void {
   const latest = replicas.filter(({ version }) => version === deployment.releases[0]?.version);
-  const undecided = latest.find((one) => one.undecided !== undefined)?.undecided;
-  if (undecided !== undefined && deployment.needsRunOnce && hasSeveralReplicas(deployment))
+  const undecided = latest.find((report) => report.undecided !== undefined)?.undecided;
+  if (undecided !== undefined && deployment.needsRunOnce && hasSeveralReplicas(deployment)) {
     throw new AmpError('AMP-1502', `Nothing was changed. ${undecided}`);
+  }
 }
 
 /** Only running code knows the versions of its states, so the plan keeps them for a later rollback. */
@@ -40,11 +41,12 @@ export function noteStateVersions(
       ({ version, state }) => version === release.version && state === 'running',
     );
     const states = running.flatMap(({ skills = [] }) => skills.flatMap(({ state }) => state ?? []));
-    if (running.length > 0)
+    if (running.length > 0) {
       release.states = {
         ...release.states,
-        ...Object.fromEntries(states.map((one) => [one.name, one.version])),
+        ...Object.fromEntries(states.map((state) => [state.name, state.version])),
       };
+    }
   }
 }
 
@@ -68,8 +70,9 @@ export async function checkRollback(
   const faults: string[] = [];
   for (const state of new Set(migrated)) {
     let count = 0;
-    for await (const version of readKeyVersions(agent, owner, deployment, state))
+    for await (const version of readKeyVersions(agent, owner, deployment, state)) {
       if (version > readable(state)) count += 1;
+    }
     if (count > 0) faults.push(`${countOf(count, 'key')} of the state ${state}`);
   }
   if (faults.length === 0) return;
@@ -98,6 +101,7 @@ export async function* readKeyVersions(
 ): AsyncIterable<number> {
   const { parseState } = await import('../../client/define/index.ts');
   const link = new QueueLink(agent, `${stateQueuePrefix}${qualify('state', state, environment)}`, { owner });
-  for await (const stored of link.page<KeyShown>('keys', { withStates: true }))
+  for await (const stored of link.page<KeyShown>('keys', { withStates: true })) {
     yield parseState(await link.unpack(stored)).version;
+  }
 }

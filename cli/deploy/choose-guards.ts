@@ -40,7 +40,7 @@ export function listTakenNames({
   const byTitle = listRunningNames(plan, reports);
   const own = byTitle.get(deployment.name) ?? new Set();
   // The hosts may not have noticed a removal yet.
-  const removed = plan.deployments.filter((one) => !listDeployments(plan).includes(one));
+  const removed = plan.deployments.filter((deployment) => !listDeployments(plan).includes(deployment));
 
   return [...byTitle]
     .filter(([title]) => !removed.some(({ name }) => name === title))
@@ -77,8 +77,8 @@ async function listStoredStates({
   const stored: Guards['storedStates'] = [];
   for (const [name, highest] of Object.entries(listKnownStates(deployment))) {
     let version = 1;
-    for await (const one of readKeyVersions(agent, await readAgentKey(stateKey), deployment, name)) {
-      version = Math.max(version, one);
+    for await (const keyVersion of readKeyVersions(agent, await readAgentKey(stateKey), deployment, name)) {
+      version = Math.max(version, keyVersion);
       if (version >= highest) break;
     }
     if (version > 1) stored.push({ name, version });

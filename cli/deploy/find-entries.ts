@@ -39,11 +39,12 @@ export function findEntries(paths: readonly string[]): Entries {
   ];
   const entries = files.map((path) => relative(folder, resolve(path)).replaceAll(sep, '/')).sort();
   const outside = entries.find((path) => path.startsWith('../') || isAbsolute(path));
-  if (outside !== undefined)
+  if (outside !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `${outside} is outside the current folder. Run this command in the project's folder.`,
     );
+  }
   if (entries.length === 0) {
     const todo =
       'Name the files, as in "ampmesh deploy src/agents.ts", or write some with "ampmesh agent new".';

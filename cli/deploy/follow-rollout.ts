@@ -39,19 +39,20 @@ export async function followRollout(
   jsonFacts: object = {},
 ): Promise<void> {
   const { lastVersion: version } = findDeployment(plan, name);
-  if (flags.wait === false)
+  if (flags.wait === false) {
     return print(
       flags.json === true
         ? json({ name, version, ...jsonFacts })
         : `Stored version ${version} of ${name}. "ampmesh deploy status" shows its progress.`,
     );
+  }
   const shown = await awaitRollout(deployer.survey, plan, name, flags);
-  const rejection = shown.rejected.find((one) => one.version === version);
+  const rejection = shown.rejected.find((rejected) => rejected.version === version);
   const ok = shown.state === 'ready' && shown.version === version;
   if (!ok) process.exitCode = exitCodes.failure;
-  if (ok && shown.wanted > 0)
+  if (ok && shown.wanted > 0) {
     await deployer.change(({ deployments }) => {
-      const deployment = deployments.find((one) => one.name === name);
+      const deployment = deployments.find((deployment) => deployment.name === name);
       const [latest, earlier] = deployment?.releases ?? [];
       if (earlier === undefined || latest?.version !== version) return;
 
@@ -59,11 +60,14 @@ export async function followRollout(
       // Hosts that all restart with empty disks, as in a Slurm job, would otherwise repeat the trial.
       if (!shown.isOnProbation) latest.isProven = true;
     });
+  }
   if (flags.json === true) return print(json({ ok, ...shown, ...jsonFacts }));
   const stranded = shown.environment === undefined ? [] : await describeStrandedTasks(deployer.agent);
   for (const notice of [...shown.notices, ...stranded]) note(`Warning: ${notice}`);
-  const running = shown.replicas.filter((one) => one.state === 'running' && one.version === shown.version);
-  const undecided = running.find((one) => one.undecided !== undefined)?.undecided;
+  const running = shown.replicas.filter(
+    (replica) => replica.state === 'running' && replica.version === shown.version,
+  );
+  const undecided = running.find((replica) => replica.undecided !== undefined)?.undecided;
   if (undecided !== undefined && running.length > 1) note(`Warning: ${undecided}`);
   if (shown.environment !== undefined) note(describeEnvironment(shown.environment, 'NAME'));
   const machines = [...new Set(running.map(({ machine }) => machine))];
@@ -72,22 +76,26 @@ export async function followRollout(
   const isUncalled =
     version > 1 && running.length > 0 && running.every(({ done, failed }) => done + failed === 0);
   const caution = isUncalled ? ['It has had no call yet, so the trial has only shown that it starts.'] : [];
-  if (shown.isOnProbation)
+  if (shown.isOnProbation) {
     caution.push(
       `Until ${probationCallCount} calls have ended, the hosts roll it back if it fails too many.`,
     );
+  }
   if (ok) return print(`Version ${version} of ${name} runs: ${where}.`, ...caution);
-  if (rejection !== undefined)
+  if (rejection !== undefined) {
     return print(
       `Version ${version} of ${name} is rejected. ${rejection.reason}`,
       `Version ${shown.version} stays: ${where}. ${logs}`,
     );
-  if (shown.problem !== undefined)
+  }
+  if (shown.problem !== undefined) {
     return print(`Version ${version} of ${name} does not work. ${shown.problem}`, logs);
-  if (shown.replicas.length === 0)
+  }
+  if (shown.replicas.length === 0) {
     return print(
       `Version ${version} of ${name} is stored, but no admitted host with free memory answers. It starts when one does.`,
     );
+  }
   print(`Version ${version} of ${name} has ${where}, of ${shown.wanted}. The hosts keep trying. ${logs}`);
 }
 
@@ -103,7 +111,9 @@ export async function awaitRollout(
     const reports = await survey.listDetailed();
     const shown = describeDeployment(plan, deployment, reports);
     const now = new Set(
-      shown.replicas.map((one) => `${one.machine}: version ${one.version} is ${describeReplica(one)}`),
+      shown.replicas.map(
+        (replica) => `${replica.machine}: version ${replica.version} is ${describeReplica(replica)}`,
+      ),
     );
     const news = [...now].filter((line) => !lines.has(line));
     if (news.length > 0 || now.size !== lines.size) changedAtMs = performance.now();
@@ -116,7 +126,7 @@ export async function awaitRollout(
       const latest =
         (await survey.describe()).plans.find(({ deployer }) => deployer === plan.deployer) ?? plan;
       const same = latest.deployments.find(
-        (one) => one.name === name && one.lastVersion === deployment.lastVersion,
+        (candidate) => candidate.name === name && candidate.lastVersion === deployment.lastVersion,
       );
       if (!same?.releases.length) return shown;
       if (latest.serial > plan.serial) return awaitRollout(survey, latest, name, flags);

@@ -37,7 +37,8 @@ export async function inviteHosts(
   flags: NodeChoice & { readonly label: readonly string[] },
 ): Promise<void> {
   checkName('the name of a pass', name);
-  const labels = flags.label.length === 0 ? undefined : flags.label.map((one) => checkName('a label', one));
+  const labels =
+    flags.label.length === 0 ? undefined : flags.label.map((label) => checkName('a label', label));
   const link = await asDeployer(flags, (deployer) => issuePass(deployer, name, labels));
   if (flags.json === true) return print(json({ name, link }));
   print(link);
@@ -51,13 +52,14 @@ export async function inviteHosts(
 export async function dismissHosts(name: string, flags: NodeChoice): Promise<void> {
   await asDeployer(flags, ({ change }) =>
     change((plan) => {
-      const names = plan.passes.map((one) => one.name);
-      if (!names.includes(name))
+      const names = plan.passes.map((pass) => pass.name);
+      if (!names.includes(name)) {
         throw new AmpError(
           'AMP-1502',
           `You have no pass "${name}".${suggest(name, names)} You have: ${names.join(', ') || 'none'}.`,
         );
-      plan.passes = plan.passes.filter((one) => one.name !== name);
+      }
+      plan.passes = plan.passes.filter((pass) => pass.name !== name);
     }),
   );
   if (flags.json === true) return print(json({ dismissed: name }));
@@ -69,8 +71,9 @@ export async function dismissHosts(name: string, flags: NodeChoice): Promise<voi
 /** Lets the deployer of a link run code on this machine. Its earlier pass is replaced. @throws AmpError AMP-1502 */
 export async function allowLink(link: PassLink): Promise<PartStatus> {
   const [parts, service] = await Promise.all([listParts(), askService()]);
-  if (parts === undefined)
+  if (parts === undefined) {
     throw new AmpError('AMP-1502', 'This machine has no service yet. Run "ampmesh up" first.');
+  }
   const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
   const status =
     node &&
@@ -78,7 +81,7 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
       accessOf(node, 'operator', undefined),
       '/status',
     ));
-  if (status !== undefined && status.meshId !== link.mesh)
+  if (status !== undefined && status.meshId !== link.mesh) {
     throw new AmpError(
       'AMP-1502',
       'The link is for another mesh.',
@@ -86,6 +89,7 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
       undefined,
       'Join the deployer\'s mesh first, with a link from "ampmesh invite".',
     );
+  }
   if (status?.isPersonal === true) {
     const todo = 'To trust it, run on an operator node: ampmesh access tighten MACHINE --undo';
     throw new AmpError(

@@ -72,25 +72,31 @@ export function printDeployments({ deployments, problems }: Survey, usage: reado
     isOnProbation,
     graph,
   } of deployments) {
-    const runningCount = replicas.filter((one) => one.state === 'running').length;
+    const runningCount = replicas.filter((replica) => replica.state === 'running').length;
     const where = label === undefined ? '' : ` on hosts with the label ${label}`;
     print(
       '',
       `${name}${environment ? ` (environment ${environment}${graph === 'own' ? ', own graph' : ''})` : ''}: ${state}, version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas${where}`,
     );
-    const rows = replicas.map((one) =>
-      [one.machine, one.version, describeReplica(one), one.done + one.failed, one.failed, one.crashCount].map(
-        String,
-      ),
+    const rows = replicas.map((replica) =>
+      [
+        replica.machine,
+        replica.version,
+        describeReplica(replica),
+        replica.done + replica.failed,
+        replica.failed,
+        replica.crashCount,
+      ].map(String),
     );
     if (rows.length > 0) print(table(['machine', 'version', 'health', 'calls', 'failed', 'crashes'], rows));
     printWork(replicas);
     printSharedUsage(replicas, usage);
-    if (problem !== undefined)
+    if (problem !== undefined) {
       print(replicas.length === 0 ? problem : `${problem} "ampmesh deploy rollback ${name}" goes back.`);
+    }
     if (isOnProbation) print(`Version ${version} is on probation, because too few of its calls have ended.`);
     for (const notice of notices) print(`note   ${notice}`);
-    for (const one of rejected) print(`Version ${one.version} was rejected. ${one.reason}`);
+    for (const rejection of rejected) print(`Version ${rejection.version} was rejected. ${rejection.reason}`);
   }
   for (const problem of problems) print(`note   ${problem}`);
 }
@@ -124,28 +130,30 @@ function printSharedUsage(replicas: readonly ShownReplica[], usage: readonly Mod
 /** Each skill and each agent's LLM calls, summed over the replicas since their latest start. */
 function printWork(replicas: readonly ShownReplica[]): void {
   const skills = Map.groupBy(
-    replicas.flatMap((one) => one.skills ?? []),
+    replicas.flatMap((replica) => replica.skills ?? []),
     nameSkill,
   );
   const work = [...skills].map(([name, all]) => {
     const { open, done, failed } = sumWork(all);
-    const oldest = open === 0 ? '' : `${Math.round(Math.max(...all.map((one) => one.oldestMs)) / 1_000)} s`;
+    const oldest =
+      open === 0 ? '' : `${Math.round(Math.max(...all.map((queue) => queue.oldestMs)) / 1_000)} s`;
     return [name, done + failed, failed, open, oldest].map(String);
   });
   if (work.length > 0) print(table(['skill', 'calls', 'failed', 'open', 'oldest'], work));
 
   const agents = Map.groupBy(
-    replicas.flatMap((one) => one.llm ?? []),
+    replicas.flatMap((replica) => replica.llm ?? []),
     ({ agent }) => agent,
   );
   const usage = [...agents].map(([name, all]) => {
-    const sum = (what: 'calls' | 'tokens' | 'cost') => all.reduce((total, one) => total + one[what], 0);
+    const sum = (what: 'calls' | 'tokens' | 'cost') => all.reduce((total, usage) => total + usage[what], 0);
     return [name, sum('calls'), sum('tokens'), sum('cost') === 0 ? '' : sum('cost').toFixed(4)].map(String);
   });
   if (usage.length > 0) print(table(['agent', 'LLM calls since its start', 'tokens', 'cost'], usage));
 
-  for (const { machine, state, problem } of replicas)
+  for (const { machine, state, problem } of replicas) {
     if (state === 'running' && problem !== undefined) print(`Latest problem on ${machine}: ${problem}`);
+  }
 }
 
 /** Prints the lines of all hosts in the order of their times. Returns false if no deployment has this name. */
@@ -154,13 +162,15 @@ export function showReplicaLogs(name: string, count: number, isFollowing: boolea
     await survey.callRoll();
     const { plans } = await survey.describe();
     const found = plans.flatMap((plan) =>
-      listDeployments(plan).flatMap((one) => (one.name === name ? { plan, one } : [])),
+      listDeployments(plan).flatMap((deployment) =>
+        deployment.name === name ? { plan, one: deployment } : [],
+      ),
     );
     if (found.length === 0) return false;
     const [cursors, failures] = [new Map<string, number>(), new Set<string>()];
     for (let wanted = count; ; wanted = Number.MAX_SAFE_INTEGER) {
       const hosts = found.flatMap(({ plan, one }) => listHosts(plan, one, survey.watch.list()));
-      if (hosts.length === 0 && !isFollowing)
+      if (hosts.length === 0 && !isFollowing) {
         throw new AmpError(
           'AMP-1408',
           `No host of ${name} answers, and only they have its log.`,
@@ -168,12 +178,14 @@ export function showReplicaLogs(name: string, count: number, isFollowing: boolea
           undefined,
           'See "ampmesh deploy status".',
         );
+      }
 
       const reading = hosts.map(async ({ host, machine }) => {
         const request = { name, proofs, after: cursors.get(host) ?? 0, count: Math.max(1, wanted) };
         const lines = await fetchLogs(agent, host, request).catch((error: unknown) => {
-          if (!failures.has(host))
+          if (!failures.has(host)) {
             note(`The lines of ${machine} are missing. ${reasonOf(error).replace(host, machine)}`);
+          }
           failures.add(host);
           process.exitCode = exitCodes.failure;
           return [];
@@ -182,8 +194,9 @@ export function showReplicaLogs(name: string, count: number, isFollowing: boolea
         return lines.map((line) => ({ ...line, machine }));
       });
       const lines = (await Promise.all(reading)).flat().sort((a, b) => a.atMs - b.atMs);
-      for (const { atMs, machine, version, text } of lines.slice(Math.max(0, lines.length - wanted)))
+      for (const { atMs, machine, version, text } of lines.slice(Math.max(0, lines.length - wanted))) {
         print(`${new Date(atMs).toLocaleString('sv')} ${machine} v${version}: ${text}`);
+      }
       if (!isFollowing) return true;
       await sleep(followMs);
     }

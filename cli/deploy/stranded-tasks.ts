@@ -48,7 +48,7 @@ export function listAbandoned(all: readonly QueueStats[], agents: readonly strin
 /** Tasks that wait under a queue's plain name, while its only workers serve that name in an environment. */
 export function listStranded(all: readonly QueueStats[]): readonly string[] {
   return all.flatMap(({ queue, waiting, workers, schedules }) => {
-    const twin = all.find((one) => one.workers > 0 && one.queue.startsWith(`${queue}--`));
+    const twin = all.find((stats) => stats.workers > 0 && stats.queue.startsWith(`${queue}--`));
     if (twin === undefined || workers > 0 || waiting + schedules.length === 0) return [];
 
     const environment = twin.queue.slice(`${queue}--`.length);

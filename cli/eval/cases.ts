@@ -7,8 +7,8 @@ import { checkAttachments } from '../../apps/documents/files/attachments.ts';
 /** @throws AmpError AMP-1502 for invalid cases, or for a file that cannot be attached */
 export function readCases(path: string): readonly EvalCase[] {
   const cases = parseCases(path);
-  const isFolder = (one: string) => statSync(one, { throwIfNoEntry: false })?.isDirectory() === true;
-  for (const { attach } of cases) checkAttachments(attach.filter((one) => !isFolder(one)));
+  const isFolder = (path: string) => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  for (const { attach } of cases) checkAttachments(attach.filter((path) => !isFolder(path)));
   return cases;
 }
 

@@ -20,8 +20,9 @@ export function openRecording(
   model: Model | undefined,
   modelName: string,
 ): Recording {
-  if (model === undefined && !existsSync(file ?? ''))
+  if (model === undefined && !existsSync(file ?? '')) {
     throw new AmpError('AMP-1502', `There is no recording ${file}.`);
+  }
   const calls = new Map<string, RecordedAnswer>(file === undefined ? [] : readAnswers(file));
   const used = { calls: 0, tokens: 0, replayedMs: 0, unrecorded: 0 };
   /** A replay must take the same path as the recorded run, so the server's reply is recorded too. */

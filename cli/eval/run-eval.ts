@@ -50,11 +50,12 @@ export async function runEval({
           if (!(error instanceof AmpError)) throw error;
           return { text: '', end: error.message };
         });
-        if (used.unrecorded > 0)
+        if (used.unrecorded > 0) {
           throw new AmpError(
             'AMP-1502',
             `The recording lacks a call for "${one.ask}" (${strategy}). Add it with --record.`,
           );
+        }
         // A vote delivers its winning reply as it is, with the final answer last.
         const isVotedRight = strategy.startsWith('vote') && scoreReply(one, text) === 1;
         answers.push({
@@ -85,11 +86,11 @@ export function summariseEval(answers: readonly EvalAnswer[]) {
   const groups = [...Map.groupBy(answers, ({ strategy }) => strategy)];
   const baseline = groups[0]![1];
   return groups.map(([strategy, own]) => {
-    const right = own.filter((one) => one.isRight).length;
+    const right = own.filter((answer) => answer.isRight).length;
     const { difference, interval } = comparePairs(
-      own.map((one, at) => [Number(baseline[at]!.isRight), Number(one.isRight)]),
+      own.map((answer, at) => [Number(baseline[at]!.isRight), Number(answer.isRight)]),
     );
-    const tokens = meanOf(own.map((one) => one.tokens));
+    const tokens = meanOf(own.map((answer) => answer.tokens));
     return {
       strategy,
       questions: own.length,
@@ -99,10 +100,10 @@ export function summariseEval(answers: readonly EvalAnswer[]) {
       difference: { mean: difference, low: Math.max(-1, interval.low), high: Math.min(1, interval.high) },
       notComplete: own.filter(({ end }) => end !== 'complete').length,
       tokens,
-      calls: meanOf(own.map((one) => one.calls)),
-      callsMax: Math.max(...own.map((one) => one.calls)),
+      calls: meanOf(own.map((answer) => answer.calls)),
+      callsMax: Math.max(...own.map((answer) => answer.calls)),
       latencyMs: quantileOf(
-        own.map((one) => one.latencyMs).sort((a, b) => a - b),
+        own.map((answer) => answer.latencyMs).sort((a, b) => a - b),
         0.5,
       ),
     };

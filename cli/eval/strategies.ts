@@ -23,7 +23,7 @@ import { note } from '../terminal/screen.ts';
 import { startOwnNode } from './own-node.ts';
 
 export interface Strategy {
-  answer(one: EvalCase): Promise<{ readonly text: string; readonly end?: string }>;
+  answer(evalCase: EvalCase): Promise<{ readonly text: string; readonly end?: string }>;
   stop(): Promise<void>;
 }
 
@@ -49,9 +49,10 @@ export function readStrategy(
 ): (modelFor: ModelFor) => Promise<Strategy> {
   const [, kind, count] = /^(\w+)(?::(\d+))?$/.exec(name) ?? [];
   const size = Number(count ?? (kind === 'vote' ? 5 : 1));
-  if ((kind === 'one' || kind === 'facts') && count === undefined)
+  if ((kind === 'one' || kind === 'facts') && count === undefined) {
     return async (modelFor) => callPlainly(modelFor('plain'), kind === 'facts');
-  if (kind === 'vote' && size >= 2 && size <= 32)
+  }
+  if (kind === 'vote' && size >= 2 && size <= 32) {
     return (modelFor) =>
       startTeam(modelFor, { vote: size }, ({ facts }) =>
         Array.from({ length: size }, (_, at) => ({
@@ -60,8 +61,10 @@ export function readStrategy(
           instructions: facts.join('\n\n') || undefined,
         })),
       );
-  if (kind === 'team' && size >= 1 && size <= agentsMax)
+  }
+  if (kind === 'team' && size >= 1 && size <= agentsMax) {
     return (modelFor) => startTeam(modelFor, {}, ({ facts }) => describeTeam(facts, size));
+  }
   const chosen =
     kind === 'owners' && count === undefined ? owners : kind === 'owner' ? owners.slice(size - 1, size) : [];
   const roles = chosen.map((folder) => ({
@@ -92,7 +95,7 @@ async function quoteFile(path: string): Promise<string> {
   const [name, bytes] = [basename(path), readFileSync(path)];
   const file = { name, mediaType: mediaTypeOfName(name), sha256: hash('sha256', bytes), bytes: bytes.length };
   const { block, unread } = await readAttachment(file, async () => bytes, { models: [], attachmentReader });
-  for (const one of unread) if (!one.isMinor) note(`${one.file} ${one.reason}.`);
+  for (const unreadFile of unread) if (!unreadFile.isMinor) note(`${unreadFile.file} ${unreadFile.reason}.`);
   return block === undefined ? describeUnread(file) : `${name}:\n${block.text}`;
 }
 
@@ -121,7 +124,7 @@ function describeTeam(facts: readonly string[], size: number): readonly Role[] {
 export async function startTeam(
   modelFor: ModelFor,
   options: Pick<AskInit, 'vote' | 'offerWindowMs' | 'quietMs' | 'isPrivate'>,
-  rolesFor: (one: EvalCase) => readonly Role[],
+  rolesFor: (evalCase: EvalCase) => readonly Role[],
 ): Promise<Strategy> {
   const { connect, stop, data } = await startOwnNode();
   const asker = await connect('asker');
@@ -161,11 +164,11 @@ export async function startTeam(
   }
 
   return {
-    async answer(one) {
-      await staff(rolesFor(one));
-      const attached = await readAttachFlag(one.attach);
+    async answer(evalCase) {
+      await staff(rolesFor(evalCase));
+      const attached = await readAttachFlag(evalCase.attach);
       const files = await Promise.all(attached.map((file) => upload(asker, file)));
-      const result = await ask(asker, { query: one.ask, files, ...options, firstOfferMs: 30_000 });
+      const result = await ask(asker, { query: evalCase.ask, files, ...options, firstOfferMs: 30_000 });
       // Without the list of sources and the dissent, which may contain the expected words by themselves.
       const parts = composeAnswer(result).parts.filter(({ isInAnswer }) => isInAnswer);
       return { text: parts.map(({ text }) => text).join('\n\n'), end: result.end };

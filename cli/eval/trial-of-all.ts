@@ -34,15 +34,17 @@ const failuresMax = 8;
 export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
   const learned = flags.learn === true ? openLearnedRows(flags.cases) : undefined;
   const { cases, isOnlyCorrections, skippedCount } = readTrialCases(flags, learned?.has);
-  if (skippedCount > 0)
+  if (skippedCount > 0) {
     note(
       `Skipping ${countOf(skippedCount, 'row')} that the mesh has learned already. To teach them to a new agent, delete ${learned?.path}.`,
     );
-  if (cases.length === 0)
+  }
+  if (cases.length === 0) {
     throw new AmpError(
       'AMP-1502',
       `${flags.cases} has no ${skippedCount > 0 ? 'new ' : ''}cases. Correct the column "label" where it is wrong, and put an x under "checked" where it is right.`,
     );
+  }
   const source = flags.learn !== true ? undefined : isOnlyCorrections ? 'correction' : 'known';
   const tell = (line: string) => void (flags.json === true || note(line));
   const scored: Scored[] = [];
@@ -81,8 +83,9 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
         for (const { name, problem } of scores) if (problem !== undefined) report(`${name}: ${problem}`);
         failures = scores.some(({ score }) => score !== undefined) ? 0 : failures + 1;
         if (failures === 0) learned?.add(one);
-        if (failures === 0 && ++answeredCount % 10 === 0)
+        if (failures === 0 && ++answeredCount % 10 === 0) {
           tell(`${answeredCount} of ${cases.length} cases are answered.`);
+        }
       }
     }
     await Promise.all(Array.from({ length: casesAtOnce }, work));
@@ -93,7 +96,7 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
   process.exitCode = stop.signal.aborted ? exitCodes.interrupted : isWhole ? exitCodes.ok : exitCodes.failure;
   const isLearned = source !== undefined && answeredCount > 0;
   const verdict = isOnlyCorrections ? undefined : judgeTrialVote(tried);
-  if (flags.json === true)
+  if (flags.json === true) {
     return print(
       json({
         caseCount: cases.length,
@@ -104,10 +107,13 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
         problems: [...problems],
       }),
     );
+  }
   if (agents.length > 0) printScores(agents);
-  if (verdict !== undefined) print('', printableLine(describeVerdict(verdict), 1_000));
-  else if (agents.length > 1 && !isOnlyCorrections)
+  if (verdict !== undefined) {
+    print('', printableLine(describeVerdict(verdict), 1_000));
+  } else if (agents.length > 1 && !isOnlyCorrections) {
     note(`A verdict on voting needs ${verdictCasesMin} cases that several LLM agents have all answered.`);
+  }
   note(
     `${answeredCount} of ${countOf(cases.length, 'case')} got an answer. ${isLearned ? 'The mesh has recorded the scores; `ampmesh agents` shows them.' : answeredCount > 0 ? 'Nothing was recorded: add --learn.' : ''}`,
     ...(isOnlyCorrections
@@ -120,24 +126,25 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
 
 function readTrialCases(
   { cases: path, question, options }: TrialFlags,
-  isLearned?: (one: EvalCase) => boolean,
+  isLearned?: (evalCase: EvalCase) => boolean,
 ) {
   if (isTableName(path)) return readLabelCases(path, { question, options }, isLearned);
-  const cases = readCases(path).map((one, at): EvalCase => {
-    const labels = options ?? one.options;
-    const answers = one.answers.map(
+  const cases = readCases(path).map((example, at): EvalCase => {
+    const labels = options ?? example.options;
+    const answers = example.answers.map(
       (answer) => labels?.find((label) => label.toLowerCase() === answer.toLowerCase()) ?? answer,
     );
-    if (labels !== undefined && answers.length > 0 && !answers.some((answer) => labels.includes(answer)))
+    if (labels !== undefined && answers.length > 0 && !answers.some((answer) => labels.includes(answer))) {
       throw new AmpError(
         'AMP-1502',
         `Case ${at + 1} of ${path} has the answer "${answers[0]}". The options are ${labels.join(', ')}.`,
       );
+    }
     return {
-      ...one,
+      ...example,
       answers,
       options: labels,
-      ask: question === undefined ? one.ask : `${question}\n\n${one.ask}`,
+      ask: question === undefined ? example.ask : `${question}\n\n${example.ask}`,
     };
   });
   return { cases, isOnlyCorrections: false, skippedCount: 0 };
@@ -174,10 +181,12 @@ function printScores(agents: ReturnType<typeof summarise>): void {
     ...[String(count), String(unansweredCount)],
   ]);
   print(table(['agent', 'right', '95 % interval', 'answered', 'failed'], rows));
-  const subjects = [...new Set(agents.flatMap((one) => one.subjects.map(({ subject }) => subject)))].sort();
+  const subjects = [
+    ...new Set(agents.flatMap((agent) => agent.subjects.map(({ subject }) => subject))),
+  ].sort();
   if (subjects.length === 0) return;
   const bySubject = subjects.map((subject) => {
-    const cells = agents.map((one) => one.subjects.find((own) => own.subject === subject));
+    const cells = agents.map((agent) => agent.subjects.find((own) => own.subject === subject));
     return [
       printableLine(subject),
       String(Math.max(...cells.map((cell) => cell?.count ?? 0))),

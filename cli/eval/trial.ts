@@ -15,15 +15,21 @@ import { readAttachFlag } from '../ask/attach.ts';
 export async function scoreCase(
   agent: Agent,
   members: Pick<AskInit, 'only' | 'models'>,
-  one: EvalCase,
+  evalCase: EvalCase,
   onProblem: (problem: string) => void,
 ): Promise<number> {
-  const attached = await readAttachFlag(one.attach);
+  const attached = await readAttachFlag(evalCase.attach);
   const files = await Promise.all(attached.map((file) => upload(agent, file)));
   try {
-    const result = await ask(agent, { query: one.ask, files, ...members, offerWindowMs: 0, quietMs: 200 });
+    const result = await ask(agent, {
+      query: evalCase.ask,
+      files,
+      ...members,
+      offerWindowMs: 0,
+      quietMs: 200,
+    });
     const { text, open } = composeAnswer(result);
-    const checks = checkAnswer(one, text);
+    const checks = checkAnswer(evalCase, text);
     if (result.end !== 'complete') onProblem(`${result.end}. ${open.join(' ')}`);
     const score = result.end === 'complete' ? meanOf(checks.map(Number)) : 0;
     await rateAnswer(agent, result, score);
@@ -40,7 +46,7 @@ export async function scoreCase(
 async function refuseStateSkills(agent: Agent, dids: readonly Did[]): Promise<void> {
   for (const { did, name } of dids.length === 0 ? [] : await agent.listAgents(dids)) {
     const { contracts } = await findContracts(agent, undefined, environmentOf(name));
-    const own = contracts.filter((one) => one.agent === did);
+    const own = contracts.filter((contract) => contract.agent === did);
     if (own.length === 0 || own.some(({ state }) => state === undefined)) continue;
 
     throw new AmpError(

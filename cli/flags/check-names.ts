@@ -19,8 +19,8 @@ export async function resolveMachines(
   readers: string | undefined,
   flags: NodeChoice = {},
 ): Promise<string | undefined> {
-  const given = readers?.split(',').map((one) => one.trim()) ?? [];
-  if (given.every((one) => one === '' || isDid(one)) || listLocalNodes().length === 0) return readers;
+  const given = readers?.split(',').map((name) => name.trim()) ?? [];
+  if (given.every((name) => name === '' || isDid(name)) || listLocalNodes().length === 0) return readers;
   const known = await Promise.all([
     callAsOperator<readonly ShownName[]>(flags, 'GET /people'),
     callAsOperator<MeshMembers>(flags, 'GET /members'),
@@ -29,13 +29,14 @@ export async function resolveMachines(
   const [people, { nodes }] = known;
   const members = nodes.filter(({ state }) => state === 'member' || state === 'operator');
   const resolve = (name: string) => {
-    const dids = members.filter((one) => one.name === name).map(({ did }) => did);
-    if (dids.length === 0 || people.some((one) => one.name === name)) return name;
-    if (dids.length > 1)
+    const dids = members.filter((member) => member.name === name).map(({ did }) => did);
+    if (dids.length === 0 || people.some((person) => person.name === name)) return name;
+    if (dids.length > 1) {
       throw new AmpError(
         'AMP-1502',
         `Several machines are called "${name}". Give one of: ${dids.join(', ')}.`,
       );
+    }
     note(`${name} is the machine ${dids[0]}. Whoever runs that machine can see the passages that it reads.`);
     return dids[0];
   };
@@ -47,7 +48,7 @@ export async function resolveMachines(
  * that name goes first.
  */
 export async function resolveSelf(audience: string, flags: NodeChoice = {}): Promise<string> {
-  const given = audience.split(',').map((one) => one.trim());
+  const given = audience.split(',').map((name) => name.trim());
   if (!given.includes('me') || (await describeUnknownNames(['me'], flags)) === undefined) return audience;
 
   const machine = await callAsOperator<{ did: string }>(flags, 'GET /status');
@@ -62,11 +63,12 @@ export async function describeUnknownNames(
 ): Promise<string | undefined> {
   const names = [...new Set(given)].filter((name) => !isDid(name));
   let unknown = names;
-  if (names.length > 0)
+  if (names.length > 0) {
     await asPerson(flags, async (agent) => {
       const { items } = await agent.askNode({ type: 'query', what: 'people', filter: { names } });
       unknown = names.filter((name) => !(items as { name: string }[]).some((item) => item.name === name));
     });
+  }
   if (unknown.length === 0) return undefined;
   return `The mesh has no person or group "${unknown.join('", "')}". Check the spelling with \`ampmesh people\` and \`ampmesh group\`.`;
 }

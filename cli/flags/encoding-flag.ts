@@ -12,7 +12,8 @@ export async function readEncodingFlag(name: string | undefined): Promise<string
   if (name === undefined) return undefined;
 
   const { encodingAdvice, isEncoding } = await import('../../protocol/text/decode-text.ts');
-  if (!isEncoding(name))
+  if (!isEncoding(name)) {
     throw new AmpError('AMP-1502', `--encoding does not know "${name}". ${encodingAdvice}.`);
+  }
   return name;
 }

@@ -43,7 +43,9 @@ export const createConvertOption = () =>
 
 export async function readConverters(given: readonly string[] = []): Promise<Converters> {
   const { checkConverters } = await import('../../apps/documents/host/extract/run-tool.ts');
-  return checkConverters(given.map((one) => [one.replace(/=.*/s, ''), one.replace(/^[^=]*=?/, '')]));
+  return checkConverters(
+    given.map((converter) => [converter.replace(/=.*/s, ''), converter.replace(/^[^=]*=?/, '')]),
+  );
 }
 
 export function addFolderFlags(command: Command): Command {
@@ -127,8 +129,9 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
   if (
     keepLogDays !== undefined &&
     !(Number.isInteger(keepLogDays) && keepLogDays >= 1 && keepLogDays <= 36_500)
-  )
+  ) {
     throw new AmpError('AMP-1502', '--keep-log must be from 1 to 36500 days.');
+  }
   return {
     share: flags.files === true ? ('files' as const) : undefined,
     with: readAudienceFlag('--with', flags.with),
@@ -153,11 +156,12 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
 /** @throws AmpError AMP-1502 */
 function readUnmasked(given: string | undefined): string[] | undefined {
   const fields = given === 'none' ? [] : given?.split(',').map((field) => field.trim());
-  if (fields?.some((field) => field === '' || field.includes('*')))
+  if (fields?.some((field) => field === '' || field.includes('*'))) {
     throw new AmpError(
       'AMP-1502',
       '--unmask takes names such as sync_token or orders.token, without wildcards.',
     );
+  }
   return fields;
 }
 
@@ -166,8 +170,9 @@ async function readTimeFlags({ zone, timeFormat }: FolderFlags) {
     '../../apps/sources/kinds/log/time-formats.ts'
   );
   const { isTimeZone } = await import('../../apps/sources/kinds/log/time-zones.ts');
-  if (zone !== undefined && !isTimeZone(zone))
+  if (zone !== undefined && !isTimeZone(zone)) {
     throw new AmpError('AMP-1502', `--zone takes a name such as UTC or Europe/Berlin, not "${zone}".`);
+  }
   if (timeFormat?.every(compileTimeFormat) === false) throw new AmpError('AMP-1502', `${timeFormatAdvice}.`);
   return { zone, timeFormats: timeFormat && [...timeFormat] };
 }
@@ -184,10 +189,13 @@ async function readLogFormats(given: readonly string[]): Promise<string[]> {
 function readInclusions(given: string): Inclusion[] {
   const names = given === 'none' ? [] : given.split(',').map((name) => name.trim());
   const unknown = names.find((name) => !inclusions.includes(name as Inclusion));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new AmpError('AMP-1502', `--include takes ${inclusions.join(', ')} or none, not "${unknown}".`);
+  }
   const needsHistory = names.includes('deleted') && !names.includes('repositories');
-  return inclusions.filter((one) => names.includes(one) || (one === 'history' && needsHistory));
+  return inclusions.filter(
+    (inclusion) => names.includes(inclusion) || (inclusion === 'history' && needsHistory),
+  );
 }
 
 /** @throws AmpError AMP-1502 for a pattern that matches nothing, because a typo would leave its files shared */
@@ -199,21 +207,21 @@ async function readExclusions(given: readonly string[], folder: string, isForced
     const rules = ignore({ allowRelativePaths: true }).add(patterns);
     return files.length > checkedFilesMax || files.some(({ file }) => rules.ignores(file));
   }
-  return given.flatMap((one) => {
+  return given.flatMap((pattern) => {
     // A Mac can save "ä" as two code points, while a keyboard types one.
-    const spellings = [...new Set([one, one.normalize('NFC'), one.normalize('NFD')])];
+    const spellings = [...new Set([pattern, pattern.normalize('NFC'), pattern.normalize('NFD')])];
     const matching = spellings.map((spelling) => readExclusion(spelling, folder)).filter(mayMatch);
-    if (matching.length === 0 && !one.startsWith('!') && !isForced) {
+    if (matching.length === 0 && !pattern.startsWith('!') && !isForced) {
       const todo = 'Correct it. If it is for files that come later, add --force.';
       throw new AmpError(
         'AMP-1502',
-        `--exclude "${one}" matches no file, so it would hide nothing.`,
+        `--exclude "${pattern}" matches no file, so it would hide nothing.`,
         {},
         undefined,
         todo,
       );
     }
-    return [...new Set([...readExclusion(one, folder), ...matching.flat()])];
+    return [...new Set([...readExclusion(pattern, folder), ...matching.flat()])];
   });
 }
 
@@ -233,7 +241,8 @@ function readExclusion(given: string, folder: string): readonly string[] {
 
 function readEmbeddings({ embeddings: url, embeddingsModel: model }: FolderFlags) {
   if (url === undefined && model === undefined) return undefined;
-  if (url !== undefined && model !== undefined && /^https?:$/.test(URL.parse(url)?.protocol ?? ''))
+  if (url !== undefined && model !== undefined && /^https?:$/.test(URL.parse(url)?.protocol ?? '')) {
     return { url, model };
+  }
   throw new AmpError('AMP-1502', 'Give both --embeddings, an http or https URL, and --embeddings-model.');
 }

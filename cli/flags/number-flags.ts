@@ -13,7 +13,8 @@ export function readWhole(flag: string, text: string | undefined): number | unde
 export function readSpanMs(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const ms = parseDurationMs(text, 's');
-  if (ms === undefined)
+  if (ms === undefined) {
     throw new AmpError('AMP-1502', `${flag} must be a time like 30s, 5m, 2h or 7d, not "${text}".`);
+  }
   return ms;
 }

@@ -12,11 +12,13 @@ const isList = ({ flags, description }: Option) =>
   listValue.test(flags) || otherLists.includes(flags) || /\bcommas\b/.test(description);
 
 export function joinRepeatedLists(command: Command): void {
-  for (const option of command.options)
-    if (isList(option) && option.parseArg === undefined)
+  for (const option of command.options) {
+    if (isList(option) && option.parseArg === undefined) {
       option.argParser((value: string, earlier: string) =>
         command.getOptionValueSource(option.attributeName()) === 'cli' ? join(option, earlier, value) : value,
       );
+    }
+  }
   command.commands.forEach(joinRepeatedLists);
 }
 

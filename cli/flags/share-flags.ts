@@ -85,7 +85,7 @@ export function isModelServer(target: string): boolean {
   return knownServers.has(target) || hostedProviders.has(target) || /^https?:\/\//.test(target);
 }
 
-const listOf = (text: string | undefined) => text?.split(',').map((one) => one.trim());
+const listOf = (text: string | undefined) => text?.split(',').map((item) => item.trim());
 const numberOf = (text: string | undefined) => (text === undefined ? undefined : Number(text));
 
 /** Returns the settings, and a default name for the share. @throws AmpError AMP-1502 */
@@ -126,11 +126,12 @@ function readPrice(text: string | undefined): object | undefined {
     return [name, value === '' ? Number.NaN : Number(value)];
   });
   const price = entries && Object.fromEntries(entries);
-  if (price !== undefined && !(price.in >= 0 && price.out >= 0))
+  if (price !== undefined && !(price.in >= 0 && price.out >= 0)) {
     throw new AmpError(
       'AMP-1502',
       `--price takes two numbers, for a million input and a million output tokens, such as 3,15. It got "${text}".`,
     );
+  }
   return price;
 }
 
@@ -146,9 +147,9 @@ function readOllamaHost(value: string): string | undefined {
 export async function readToolShare(mcp: string, flags: ShareFlags) {
   const { toolShareSchema } = await import('../../apps/llm/sharing/share-settings.ts');
   const { approve, env = [] } = flags;
-  const variables = env.map((one) => [
-    one.split('=')[0],
-    one.includes('=') ? one.slice(one.indexOf('=') + 1) : `env:${one}`,
+  const variables = env.map((assignment) => [
+    assignment.split('=')[0],
+    assignment.includes('=') ? assignment.slice(assignment.indexOf('=') + 1) : `env:${assignment}`,
   ]);
   const settings = check(toolShareSchema, {
     mcp,

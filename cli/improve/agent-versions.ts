@@ -40,8 +40,9 @@ export async function restoreAgent(
   flags: { readonly yes?: boolean },
 ): Promise<void> {
   const current = readSaved(path, 'The agent’s file');
-  if (named === undefined && findLatestNumber(path) === 0)
+  if (named === undefined && findLatestNumber(path) === 0) {
     throw new AmpError('AMP-1502', `There is no earlier version of ${path}, such as ${path}.1.`);
+  }
   const source = named ?? `${path}.${findLatestNumber(path)}`;
   const text = readSaved(source, 'The version');
   readAgentFile(source, text);

@@ -30,8 +30,9 @@ export async function collectFeedback(
       return !unseen.some((ask) => asked.includes(ask));
     })
     .sort((a, b) => b.at - a.at);
-  if (all.length > feedbackMax)
+  if (all.length > feedbackMax) {
     note(`Using the newest ${feedbackMax} of ${all.length} ratings and corrections.`);
+  }
   return all.slice(0, feedbackMax);
 }
 
@@ -39,12 +40,13 @@ async function readChats(choice: NodeChoice): Promise<readonly Feedback[]> {
   const node = findNode(choice);
   if (node === undefined) return [];
   const found: Feedback[] = [];
-  for (const { id } of await readView<ChatHead[]>(node, '/page/chats'))
+  for (const { id } of await readView<ChatHead[]>(node, '/page/chats')) {
     for await (const [chat] of followChat(await request(node, `/page/chats/${id}`))) {
       found.push(...listChatFeedback(chat));
       // Further events belong to a running turn, which has no feedback yet.
       break;
     }
+  }
   return found;
 }
 

@@ -38,8 +38,9 @@ const unusedFields = ['tools', 'code', 'search', 'mesh', 'divide', 'memory', 'wo
 
 export async function improveAgent(path: string, flags: ImproveFlags): Promise<void> {
   const rounds = Number(flags.rounds);
-  if (!Number.isInteger(rounds) || rounds < 1 || rounds > roundsMax)
+  if (!Number.isInteger(rounds) || rounds < 1 || rounds > roundsMax) {
     throw new AmpError('AMP-1502', `--rounds must be a whole number from 1 to ${roundsMax}.`);
+  }
   const file = readAgentFile(path, readSaved(path, 'The agent’s file'), note);
   const saved = readForEditing(path);
   const knowledge = findKnowledge(path, file);
@@ -60,8 +61,9 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
     `This takes at most ${plan.answersMax} answers and ${countOf(rounds, 'proposal')}.`,
     ...describeUnused(file),
   );
-  if (flags.dryRun === true)
+  if (flags.dryRun === true) {
     return flags.json === true ? print(json({ ...plan, feedback })) : showFeedback(feedback);
+  }
 
   const llm = await openMeteredLlm(path, file, flags.record);
   const proposer = await openMeteredLlm(flags.proposer ?? path, proposerFile, flags.record);
@@ -69,9 +71,9 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
   const agent = await openTrialAgent(file, knowledge, llm);
   const result = await searchInstructions({
     ...{ instructions: file.instructions ?? '', split, rounds, hasFeedback: feedback.length > 0 },
-    answer(instructions, one) {
-      progress(oneLine(one.ask, 70));
-      return agent.answer(instructions, one).finally(() => progress(''));
+    answer(instructions, evalCase) {
+      progress(oneLine(evalCase.ask, 70));
+      return agent.answer(instructions, evalCase).finally(() => progress(''));
     },
     propose: (instructions, attempts, round) =>
       proposeInstructions(proposer.modelFor(`proposer-${round}`), {
@@ -92,8 +94,9 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
   const text = winner && withInstructions(path, saved.text, winner.instructions);
   const diff = text && describeChange(path, saved.text, text);
   const isReliable = winner?.verdict.isReliable === true;
-  if (flags.json !== true)
+  if (flags.json !== true) {
     print(...(diff ? [block(diff), ''] : []), ...describeResult(result), ...describeCosts(costs));
+  }
   if (failures.length > 0) {
     note(
       `${failures.length} of the answers and proposals failed, which never counts as a gain. The first: ${failures[0]}`,
@@ -103,8 +106,9 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
   const files = isReliable
     ? await offerChange(path, saved.text, saved.encode(text!), flags)
     : { isApplied: false };
-  if (flags.json === true)
+  if (flags.json === true) {
     print(json({ ...plan, feedbackCount: feedback.length, isReliable, ...result, diff, costs, ...files }));
+  }
 }
 
 /** Finds out before the first LLM call whether the result could be saved. */
@@ -154,22 +158,24 @@ function describeUnused(file: AgentFile): readonly string[] {
 }
 
 function showFeedback(feedback: readonly Feedback[]): void {
-  for (const { question, answer, rating, correction } of feedback)
+  for (const { question, answer, rating, correction } of feedback) {
     print(
       `Question: ${question}`,
       block(answer, '  > '),
       correction === undefined ? `Rating: ${rating}` : `Correction: ${correction}`,
       '',
     );
+  }
 }
 
 function describeResult({ winner, proposalCount }: SearchResult): readonly string[] {
-  if (winner === undefined)
+  if (winner === undefined) {
     return [
       proposalCount === 0
         ? 'No reliable gain: no training case was answered wrongly, so nothing was proposed.'
         : `No reliable gain: ${countOf(proposalCount, 'proposal')} did not beat the current instructions on the validation cases.`,
     ];
+  }
   const { cases, rightBefore, rightAfter, repaired, broken, gain, isReliable } = winner.verdict;
   const [mean, low, high] = [gain.mean, gain.low, gain.high].map((share) => Math.round(share * 100));
   return [

@@ -53,8 +53,9 @@ export async function openMeteredLlm(path: string, file: AgentFile, record: stri
 export function findKnowledge(path: string, { knowledge }: AgentFile): Knowledge | undefined {
   if (knowledge === undefined) return undefined;
   const folder = checkFolder(resolve(dirname(path), knowledge.folder));
-  if (knowledge.with === undefined && findEnclosingRule(folder) === undefined)
+  if (knowledge.with === undefined && findEnclosingRule(folder) === undefined) {
     return { folder, share: knowledge.share, exclude: knowledge.exclude };
+  }
   throw new AmpError(
     'AMP-1502',
     `${folder} is a private folder, and its content could end up in the instructions, which serve everybody. Improve a copy of ${path} whose \`knowledge\` is an open folder.`,
@@ -72,11 +73,14 @@ export async function openTrialAgent(
     { name, can, instructions: current || undefined, knowledge },
   ]);
 
-  async function answer(instructions: string, one: EvalCase): Promise<Reply> {
+  async function answer(instructions: string, evalCase: EvalCase): Promise<Reply> {
     current = instructions;
     llm.errors.length = 0;
     try {
-      const { text, end } = await team.answer({ ...one, ask: [...one.facts, one.ask].join('\n\n') });
+      const { text, end } = await team.answer({
+        ...evalCase,
+        ask: [...evalCase.facts, evalCase.ask].join('\n\n'),
+      });
       // An agent that asks back, or says that it lacks something, has answered.
       const isOwnChoice = (end === 'incomplete' || end === 'needs-input') && llm.errors.length === 0;
       if (text !== '' && (end === 'complete' || isOwnChoice)) return { text };

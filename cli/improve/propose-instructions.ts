@@ -95,7 +95,8 @@ function readProposal({ text, isCutOff }: ModelAnswer, { instructions }: Proposa
   const inner = opening && depth === 0 ? text.slice(opening.index + opening[0].length, tags[0]!.index) : '';
   const proposed = revealHidden(inner).replace(/\r\n?/g, '\n').normalize().trim();
   if (proposed === '') return { failure: 'the reply has no text between <instructions> and </instructions>' };
-  if (proposed.length > instructions.length + addedCharsMax)
+  if (proposed.length > instructions.length + addedCharsMax) {
     return { failure: `the proposal adds more than ${addedCharsMax} characters` };
+  }
   return { text: proposed };
 }

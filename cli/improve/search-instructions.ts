@@ -25,7 +25,7 @@ export interface SearchInit {
   readonly rounds: number;
   /** The proposer has users' feedback, so it has something to work on even if no training case is wrong. */
   readonly hasFeedback: boolean;
-  answer(instructions: string, one: EvalCase): Promise<Reply>;
+  answer(instructions: string, evalCase: EvalCase): Promise<Reply>;
   propose(instructions: string, attempts: readonly Attempt[], round: number): Promise<Reply>;
   onProgress(line: string): void;
 }
@@ -78,8 +78,9 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
 
   async function tryProposal(parent: Candidate, round: number): Promise<string> {
     const before = await findMistakes(parent);
-    if (!hasMistake(before) && !(init.hasFeedback && parent === original))
+    if (!hasMistake(before) && !(init.hasFeedback && parent === original)) {
       return 'no training case is answered wrongly';
+    }
     const answered = before.filter(({ result }) => result !== 'failed');
     const reply = await init.propose(parent.instructions, answered, round);
     if ('failure' in reply) {
@@ -91,7 +92,7 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
     if (pool.some(({ instructions }) => instructions === reply.text)) return 'the proposal is not new';
     const after = await run(
       reply.text,
-      before.map((one) => one.case),
+      before.map((attempt) => attempt.case),
     );
     const change = `${describeScore(after)} training cases are right (before: ${countRight(before)})`;
     if (netGain(before, after) < (hasMistake(before) ? 1 : 0)) return `proposal dropped, ${change}`;
@@ -108,7 +109,7 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
     const front = rank(findParetoFront(pool));
     onProgress(`Round ${round}/${init.rounds}: ${await tryProposal(front[round % front.length]!, round)}.`);
   }
-  if (proposalCount === 0 && proposalFailure !== undefined)
+  if (proposalCount === 0 && proposalFailure !== undefined) {
     throw new AmpError(
       'AMP-1507',
       `The proposer gave no instructions: ${proposalFailure}`,
@@ -116,6 +117,7 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
       undefined,
       'Check the proposer’s LLM, or choose a more capable one with --proposer.',
     );
+  }
 
   const best = rank(pool)[0]!;
   if (gainOf(best) <= 0) return { proposalCount, failures };
@@ -132,28 +134,32 @@ function createRunner({ answer }: SearchInit, failures: string[]) {
   const known = new Map<string, Map<EvalCase, Attempt>>();
   let failuresInRow = 0;
 
-  async function attempt(instructions: string, one: EvalCase): Promise<Attempt> {
-    const reply = await answer(instructions, one);
+  async function attempt(instructions: string, evalCase: EvalCase): Promise<Attempt> {
+    const reply = await answer(instructions, evalCase);
     failuresInRow = 'failure' in reply ? failuresInRow + 1 : 0;
-    if ('text' in reply)
-      return { case: one, text: reply.text, result: isRight(one, reply.text) ? 'right' : 'wrong' };
+    if ('text' in reply) {
+      return { case: evalCase, text: reply.text, result: isRight(evalCase, reply.text) ? 'right' : 'wrong' };
+    }
     failures.push(reply.failure);
-    if (failuresInRow < failuresInRowMax) return { case: one, text: '', result: 'failed' };
+    if (failuresInRow < failuresInRowMax) return { case: evalCase, text: '', result: 'failed' };
     throw new AmpError('AMP-1507', `The agent failed on ${failuresInRow} cases in a row: ${reply.failure}`);
   }
 
   return async (instructions: string, cases: readonly EvalCase[]): Promise<readonly Attempt[]> => {
     const own = known.get(instructions) ?? new Map<EvalCase, Attempt>();
     known.set(instructions, own);
-    for (const one of cases) if (!own.has(one)) own.set(one, await attempt(instructions, one));
-    return cases.map((one) => own.get(one)!);
+    for (const example of cases) {
+      if (!own.has(example)) own.set(example, await attempt(instructions, example));
+}
+    return cases.map((example) => own.get(example)!);
   };
 }
 
 function* cycleBatches(cases: readonly EvalCase[]): Generator<readonly EvalCase[], never> {
   const length = Math.min(batchSize, cases.length);
-  for (let from = 0; ; from += length)
+  for (let from = 0; ; from += length) {
     yield Array.from({ length }, (_, at) => cases[(from + at) % cases.length]!);
+  }
 }
 
 /** The candidates that no other one matches in every case. Of equal ones, the latest stays. */
@@ -161,7 +167,8 @@ function findParetoFront(pool: readonly Candidate[]): readonly Candidate[] {
   const covers = (a: Candidate, b: Candidate) =>
     b.validation.every(({ result }, at) => result !== 'right' || a.validation[at]!.result === 'right');
   return pool.filter(
-    (one, at) => !pool.some((other, place) => covers(other, one) && (place > at || !covers(one, other))),
+    (candidate, at) =>
+      !pool.some((other, place) => covers(other, candidate) && (place > at || !covers(candidate, other))),
   );
 }
 

@@ -26,13 +26,16 @@ export const normalizeQuestion = (text: string) => text.normalize().toLowerCase(
 export function splitCases(cases: readonly EvalCase[]): CaseSplit {
   const questionOf = ({ ask, facts }: EvalCase) =>
     hash('sha256', JSON.stringify([normalizeQuestion(ask), facts]));
-  const distinct = new Map(cases.map((one) => [`${questionOf(one)} ${one.attach.join('\n')}`, one]));
+  const distinct = new Map(
+    cases.map((example) => [`${questionOf(example)} ${example.attach.join('\n')}`, example]),
+  );
   const ordered = [...distinct.keys()].sort().map((key) => distinct.get(key)!);
-  if (ordered.length < casesMin)
+  if (ordered.length < casesMin) {
     throw new AmpError(
       'AMP-1502',
       `There are ${ordered.length} different cases, but no gain can be shown with fewer than ${casesMin}. Write 50 or more if you can.`,
     );
+  }
   const trainingEnd = Math.round(ordered.length * trainingShare);
   const testStart = ordered.length - Math.round(ordered.length * testShare);
   return {

@@ -6,11 +6,12 @@ export function describeLookups(
   lookups: readonly BucketLookup[],
   nameOf: (node: string) => string,
 ): readonly Line[] {
-  if (lookups.length === 0)
+  if (lookups.length === 0) {
     return [
       '',
       'The search finished no DHT lookup. In a mesh of up to 16 nodes, it asks each node directly.',
     ];
+  }
 
   return lookups.flatMap(({ bucket, hops, holders }) => [
     '',

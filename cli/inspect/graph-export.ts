@@ -30,20 +30,27 @@ export interface ExportedGraph {
   readonly relations: readonly ExportedRelation[];
 }
 
-const fields: readonly (readonly [string, 'string' | 'double' | 'long', (one: ExportedEntity) => unknown])[] =
+const fields: readonly (readonly [
+  string,
+  'string' | 'double' | 'long',
+  (entity: ExportedEntity) => unknown,
+])[] = [
+  ['type', 'string', (entity) => entity.body.type],
+  ['text', 'string', (entity) => entity.body.text],
+  ['status', 'string', (entity) => entity.status],
+  ['author', 'string', (entity) => entity.author],
+  ['at', 'long', (entity) => entity.at],
+  ['support', 'double', (entity) => entity.support],
+  ['dispute', 'double', (entity) => entity.dispute],
+  ['subject', 'string', (entity) => entity.body.subject],
+  ['predicate', 'string', (entity) => entity.body.predicate],
   [
-    ['type', 'string', (one) => one.body.type],
-    ['text', 'string', (one) => one.body.text],
-    ['status', 'string', (one) => one.status],
-    ['author', 'string', (one) => one.author],
-    ['at', 'long', (one) => one.at],
-    ['support', 'double', (one) => one.support],
-    ['dispute', 'double', (one) => one.dispute],
-    ['subject', 'string', (one) => one.body.subject],
-    ['predicate', 'string', (one) => one.body.predicate],
-    ['value', 'string', (one) => (one.body.value === undefined ? undefined : JSON.stringify(one.body.value))],
-    ['confidence', 'double', (one) => one.body.confidence],
-  ];
+    'value',
+    'string',
+    (entity) => (entity.body.value === undefined ? undefined : JSON.stringify(entity.body.value)),
+  ],
+  ['confidence', 'double', (entity) => entity.body.confidence],
+];
 
 /** @see Brandes, Eiglsperger, Lerner, Pich, "Graph Markup Language (GraphML)", 2013 */
 export function toGraphml({ space, entities, relations }: ExportedGraph): string {
@@ -57,16 +64,16 @@ export function toGraphml({ space, entities, relations }: ExportedGraph): string
     '  <key id="by" for="edge" attr.name="by" attr.type="string"/>',
     `  <graph id="${escapeXml(space)}" edgedefault="directed">`,
   ];
-  for (const one of entities) {
-    lines.push(`    <node id="${escapeXml(one.id)}">`);
+  for (const entity of entities) {
+    lines.push(`    <node id="${escapeXml(entity.id)}">`);
     for (const [name, , read] of fields) {
-      const value = read(one);
+      const value = read(entity);
       if (value !== undefined) lines.push(`      <data key="${name}">${escapeXml(String(value))}</data>`);
     }
     lines.push('    </node>');
   }
   // An edge needs both ends: relations may name entities that are not known here.
-  const known = new Set(entities.map((one) => one.id));
+  const known = new Set(entities.map((entity) => entity.id));
   for (const { author, kind, from, to } of relations) {
     if (!known.has(from) || !known.has(to)) continue;
     lines.push(
@@ -94,17 +101,18 @@ function hasPlaceInXml(code: number): boolean {
 /** @see Beckett, Berners-Lee, Prud'hommeaux, Carothers, "RDF 1.1 Turtle", W3C 2014 */
 export function toTurtle({ entities, relations }: ExportedGraph): string {
   const lines = ['@prefix amp: <urn:ampmesh:> .', '@prefix xsd: <http://www.w3.org/2001/XMLSchema#> .', ''];
-  for (const one of entities) {
+  for (const entity of entities) {
     const facts = fields.flatMap(([name, type, read]) => {
-      const value = read(one);
+      const value = read(entity);
       if (value === undefined || name === 'type') return [];
       const literal = type === 'string' ? turtleText(String(value)) : `"${value}"^^xsd:${type}`;
       return [`    amp:${name} ${literal}`];
     });
-    lines.push(`${turtleName(one.id)} a amp:${one.body.type} ;\n${facts.join(' ;\n')} .`);
+    lines.push(`${turtleName(entity.id)} a amp:${entity.body.type} ;\n${facts.join(' ;\n')} .`);
   }
-  for (const { kind, from, to } of relations)
+  for (const { kind, from, to } of relations) {
     lines.push(`${turtleName(from)} amp:${kind} ${turtleName(to)} .`);
+  }
   return `${lines.join('\n')}\n`;
 }
 

@@ -28,8 +28,9 @@ const labels: Readonly<Record<UsageGroup, (row: ModelUsage) => string | undefine
 export function readModelUsage(flags: OperatorFlags, terms: UsageTerms): Promise<UsageReport> {
   const given = Object.entries(terms).filter((entry): entry is [string, string] => entry[1] !== undefined);
   const read = matchSchema(usageQuerySchema, Object.fromEntries(given));
-  if (!read.ok)
+  if (!read.ok) {
     throw new AmpError('AMP-1502', `--${read.refusal.path.split(/[.[]/)[0]}: ${read.refusal.message}`);
+  }
 
   return callAsOperator<UsageReport>(flags, `GET /shared-models/usage?${new URLSearchParams(given)}`);
 }
@@ -61,9 +62,11 @@ export async function showModelUsage(flags: OperatorFlags & UsageTerms): Promise
 
   for (const { server, machine, budgets } of servers) {
     if (budgets.length === 0) note(`${server} on ${machine} has no budget.`);
-    for (const one of budgets) {
-      const left = one.isPersonal ? '' : `, with ${describeLeft(one)}`;
-      note(`The budget of ${server} on ${machine} is ${describeLimit(one)}${left}. ${describeReset(one)}`);
+    for (const budget of budgets) {
+      const left = budget.isPersonal ? '' : `, with ${describeLeft(budget)}`;
+      note(
+        `The budget of ${server} on ${machine} is ${describeLimit(budget)}${left}. ${describeReset(budget)}`,
+      );
     }
   }
 }

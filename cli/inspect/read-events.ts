@@ -15,9 +15,11 @@ export async function readEvents(all: readonly NodeAccess[]) {
   const answers = await Promise.allSettled(probes);
   clearTimeout(timer);
 
-  for (const [at, answer] of answers.entries())
-    if (answer.status === 'rejected')
+  for (const [at, answer] of answers.entries()) {
+    if (answer.status === 'rejected') {
       note(`The events of ${all[at]!.name} are missing. ${answer.reason.what ?? answer.reason}`);
+    }
+  }
 
   const nodes = all.filter((_, at) => answers[at]!.status === 'fulfilled');
   const logs = await Promise.all(

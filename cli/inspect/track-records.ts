@@ -23,9 +23,9 @@ export function describeTrackRecords(records: readonly (TrackRecord & { readonly
         .join(', ')})`,
       curve.map((share) => bars[Math.min(bars.length - 1, Math.floor(share * bars.length))]).join(''),
       subjects
-        .filter((one) => one.evidence >= subjectEvidenceMin && one.quality >= quality)
+        .filter((subject) => subject.evidence >= subjectEvidenceMin && subject.quality >= quality)
         .slice(0, subjectsShown)
-        .map((one) => `${printableLine(one.subject, 24)} ${percent(one.quality)}`)
+        .map((subject) => `${printableLine(subject.subject, 24)} ${percent(subject.quality)}`)
         .join(', '),
     ]);
   return table(['agent', 'right', 'evidence', 'learning curve', 'best at'], rows);
@@ -38,7 +38,7 @@ export function describeChoice(team: NonNullable<EarlierJob['team']>) {
   const voted = vote?.options.flatMap(({ statedBy, voters }) => voters ?? statedBy) ?? [];
   const describePart = (name: string) =>
     [
-      failedLeads.some((one) => one.name === name) ? 'failed to lead' : leads.includes(name) && 'led',
+      failedLeads.some((lead) => lead.name === name) ? 'failed to lead' : leads.includes(name) && 'led',
       facts.some(({ by }) => by === name) && 'gave facts',
       voted.includes(name) ? 'voted' : coalition.some(({ doneBy }) => doneBy === name) && 'did a subtask',
     ]

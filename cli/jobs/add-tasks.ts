@@ -52,18 +52,21 @@ const progressMs = 3_000;
 /** Warns about values that are probably not what the user meant to add. */
 function warnAboutValues(said: readonly string[], texts: readonly string[]): void {
   const [only = ''] = said;
-  if (texts.length === 1 && /\.(csv|tsv|txt|jsonl)$/i.test(only) && existsSync(only))
+  if (texts.length === 1 && /\.(csv|tsv|txt|jsonl)$/i.test(only) && existsSync(only)) {
     note(
       `Warning: the task's value is the file name "${only}", not the file's content. Use --from to add a task for each line, or --files to attach the file.`,
     );
+  }
   const rounded = texts.find((text) => /^\d[.,]\d+E\+\d\d$/.test(text));
-  if (rounded !== undefined)
+  if (rounded !== undefined) {
     note(
       `Warning: "${rounded}" looks like a long id that a spreadsheet rounded. Export that column as text.`,
     );
+  }
   const padded = texts.filter((text) => text !== text.trim()).length;
-  if (padded > 0)
+  if (padded > 0) {
     note(`Warning: there are spaces at the start or end of ${padded} of the values. The spaces are kept.`);
+  }
 }
 
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
@@ -72,24 +75,29 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     ...(flags.from === undefined ? [] : await readTaskLines(flags.from, flags.encoding)),
   ];
   const { id, key, after, keys, cron, timezone, overlap } = flags;
-  if (texts.length === 0)
+  if (texts.length === 0) {
     throw new AmpError(
       'AMP-1502',
       'There is nothing to add. Pass values, or read them from a file with --from FILE.',
     );
-  if (texts.length > 1 && (id ?? cron) !== undefined)
+  }
+  if (texts.length > 1 && (id ?? cron) !== undefined) {
     throw new AmpError(
       'AMP-1502',
       '--id and --cron take one value. To add each value only once, use --unique.',
     );
-  if (flags.unique === true && (id ?? flags.files) !== undefined)
+  }
+  if (flags.unique === true && (id ?? flags.files) !== undefined) {
     throw new AmpError('AMP-1502', '--unique cannot be combined with --id or --files.');
+  }
   if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
   if (overlap !== undefined && cron === undefined) throw new AmpError('AMP-1502', '--overlap needs --cron.');
-  if (cron !== undefined && (after ?? keys ?? flags.on) !== undefined)
+  if (cron !== undefined && (after ?? keys ?? flags.on) !== undefined) {
     throw new AmpError('AMP-1502', '--cron cannot be combined with --after, --keys or --on.');
-  if (flags.files === true && (flags.parse ?? cron) !== undefined)
+  }
+  if (flags.files === true && (flags.parse ?? cron) !== undefined) {
     throw new AmpError('AMP-1502', '--files cannot be combined with --parse or --cron.');
+  }
   if (flags.files !== true) warnAboutValues(said, texts);
   const ownFiles = flags.files === true ? checkTaskFiles(texts) : [];
   const tasks = texts.map((text, at) => ({
@@ -140,22 +148,24 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
           queue.add(value, { ...terms, id: own, after, keys, delayMs, files: carried[at], label }),
         ),
       );
-      const ids = added.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-      const failure = added.find((one) => one.status === 'rejected');
-      if (id !== undefined && failure === undefined)
+      const ids = added.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+      const failure = added.find((outcome) => outcome.status === 'rejected');
+      if (id !== undefined && failure === undefined) {
         await refuseOtherValue(new QueueLink(agent, queue.name, init), queue, id, some[0]!.value);
+      }
       if (flags.wait === true) awaited.push(...ids);
       const shown = flags.wait !== true ? ids : failure === undefined ? [] : awaited;
-      for (const one of shown) print(flags.json === true ? json({ id: one }) : one);
+      for (const taskId of shown) print(flags.json === true ? json({ id: taskId }) : taskId);
       if (failure === undefined) continue;
       const storedCount = texts.length - tasks.length - some.length + ids.length;
       const doubt = isPassing(failure.reason)
         ? ' Up to 500 more may have been stored without a confirmation.'
         : '';
-      if (texts.length > 1)
+      if (texts.length > 1) {
         note(
           `Stored ${storedCount} of ${texts.length} tasks, whose ids are printed. Value number ${texts.length - tasks.length - some.length + added.indexOf(failure) + 1} is the first that failed.${doubt} ${flags.unique === true ? 'Repeat the command to add the rest. A value whose task you have deleted would be added again, so leave those out.' : 'Repeating the command would add the stored tasks again; --unique prevents that from the start.'}`,
         );
+      }
       throw failure.reason;
     }
     const stored =
@@ -165,9 +175,9 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     if (flags.wait === true) note(`${stored}; waiting for workers. They stay in the queue if you stop here.`);
     else if (toldAtMs !== beganAtMs) note(`Added ${texts.length} of ${texts.length}.`);
     const labels = texts.values();
-    while (awaited.length > 0)
+    while (awaited.length > 0) {
       for (const ended of await Promise.allSettled(
-        awaited.splice(0, fetchedAtOnce).map((one) => fetchEnded(queue, one)),
+        awaited.splice(0, fetchedAtOnce).map((taskId) => fetchEnded(queue, taskId)),
       )) {
         const label = labels.next().value!.slice(0, 200);
         if (ended.status === 'fulfilled') await printEnded(agent, ended.value, flags);
@@ -177,6 +187,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
           process.exitCode = exitCodes.failure;
         }
       }
+    }
   });
 }
 
@@ -205,11 +216,12 @@ export async function checkCapacity(
   if (openCount + tasks.length <= limit) return;
   const ids = tasks.flatMap(({ id }) => id ?? []);
   const count = tasks.length - ids.length + (await countUnknown(link, [...new Set(ids)]));
-  if (openCount + count > limit)
+  if (openCount + count > limit) {
     throw new AmpError(
       'AMP-2005',
       `Nothing was added: ${count} new and ${countOf(openCount, 'open task')} exceed the limit of ${limit}.`,
     );
+  }
 }
 
 /** `results` answers in order, leaves out open tasks, and stops when its page is full. */

@@ -8,8 +8,9 @@ import { note, noteService } from '../terminal/screen.ts';
 
 /** Starts a node unless one is running or named, as `ampmesh mcp` does. */
 export async function ensureNode(flags: NodeChoice): Promise<void> {
-  if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0)
+  if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0) {
     note(await startLastingNode());
+  }
 }
 
 /** The name of the node that a command uses, if that runs on this machine and was given one. Otherwise the host's name. */

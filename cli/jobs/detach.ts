@@ -25,11 +25,12 @@ export async function detachJob(
   const priority = readWhole('--priority', flags.priority);
   await asPerson(flags, async (agent, init) => {
     const { only, models } = await findMembers(agent, flags.agents);
-    if (models !== undefined)
+    if (models !== undefined) {
       throw new AmpError(
         'AMP-1502',
         `With --detach, --agent cannot name a shared model such as ${models[0]}.`,
       );
+    }
     const files = await Promise.all(attached.map((file) => upload(agent, file)));
     const started = await startWithCache(
       agent,

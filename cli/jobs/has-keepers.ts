@@ -6,5 +6,5 @@ export async function hasKeepers(nodes: readonly NodeAccess[]): Promise<boolean>
   const answers = await Promise.allSettled(
     nodes.map((node) => readView<{ hasQueues: boolean }>(node, '/access')),
   );
-  return answers.some((one) => one.status === 'rejected' || one.value.hasQueues);
+  return answers.some((answer) => answer.status === 'rejected' || answer.value.hasQueues);
 }

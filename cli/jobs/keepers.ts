@@ -31,8 +31,9 @@ export function addKeepersCommand(parent: Command): void {
     )
     .option('--yes', 'run --recover without asking for confirmation')
     .action(async (flags: KeeperFlags) => {
-      if (flags.dryRun === true && flags.recover !== true)
+      if (flags.dryRun === true && flags.recover !== true) {
         throw new AmpError('AMP-1502', '--dry-run needs --recover.');
+      }
       if (flags.recover !== true || (await reviewRecovery(flags))) await listKeepers(flags);
     });
   addPersonCommand(
@@ -60,12 +61,14 @@ async function migrate(to: WorkStoreKind, flags: PersonFlags): Promise<void> {
       },
     );
     if (state === 'done') return listKeepers(flags, to);
-    if (state === 'running') heardAtMs = Date.now();
-    else if (Date.now() - heardAtMs > noLeaderMs)
+    if (state === 'running') {
+      heardAtMs = Date.now();
+    } else if (Date.now() - heardAtMs > noLeaderMs) {
       throw new AmpError(
         'AMP-2001',
         'No leader answers. If the migration has begun, it continues when there is a leader again.',
       );
+    }
     if (problem === undefined || problem === shown) continue;
     shown = problem;
     note(`The migration is waiting. ${problem}`);
@@ -75,8 +78,9 @@ async function migrate(to: WorkStoreKind, flags: PersonFlags): Promise<void> {
 /** Shows what a recovery keeps and loses. Returns whether to carry it out. */
 async function reviewRecovery(flags: KeeperFlags): Promise<boolean> {
   const replica = await callAsOperator<ReplicaShown>(flags, 'POST /upkeep', { chore: 'replica' });
-  if (replica.hasGroup && !replica.hasCopy)
+  if (replica.hasGroup && !replica.hasCopy) {
     throw new AmpError('AMP-2011', 'This node has no copy of the jobs and queues. Nothing was changed.');
+  }
   if (flags.dryRun === true) {
     print(...(flags.json === true ? [json(replica)] : describeRecovery(replica)));
     return false;
@@ -98,7 +102,7 @@ function describeRecovery({
   partitionedQueues = [],
 }: ReplicaShown): readonly string[] {
   const tasks = Object.entries(openTasks).map(([queue, count]) => `${count} in ${queue}`);
-  if (isExternal)
+  if (isExternal) {
     return [
       `Kept: this node's copy, which ends at entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
       ...(partitionedQueues.length === 0
@@ -109,6 +113,7 @@ function describeRecovery({
       'Abandoned: the log in NATS. The work continues in a new Raft group.',
       'Possibly lost: later entries that only NATS has. If NATS is reachable and there is still a leader, the recovery changes only queues that have lost a partition.',
     ];
+  }
   const names = otherKeepers.map(({ name, isHeard }) => `${name} (${isHeard ? 'connected' : 'unreachable'})`);
   return [
     `Kept: this node's log, which ends at term ${last.term}, entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
@@ -126,8 +131,9 @@ function listKeepers(flags: KeeperFlags, migratedTo?: WorkStoreKind): Promise<vo
   const verb = flags.recover === true ? 'recover' : 'keepers';
   return asPerson({ ...flags, operator: verb === 'recover' }, async (agent, init) => {
     const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>(verb, {});
-    if (flags.json === true)
+    if (flags.json === true) {
       return print(json({ keepers: items, leader: explain.leader, external: explain.external }));
+    }
     const describe = (node: string) =>
       `${node === explain.leader ? 'leads' : 'answers'}${node === agent.node ? ' (this node)' : ''}`;
     print(
@@ -137,14 +143,16 @@ function listKeepers(flags: KeeperFlags, migratedTo?: WorkStoreKind): Promise<vo
       ),
     );
     // The other nodes are still catching up, so a count of them would be too low.
-    if (migratedTo !== undefined)
+    if (migratedTo !== undefined) {
       return note(
         `The migration is complete. ${migratedTo === 'nats' ? 'Stored in NATS JetStream' : "Stored on the mesh's own nodes"}.`,
         'Other nodes need a few seconds to catch up. "ampmesh queue keepers" then shows how many nodes can fail.',
       );
+    }
     const silentCount = items.filter(({ isHeard }) => !isHeard).length;
     note(describeRedundancy({ keeperCount: items.length, silentCount, external: explain.external }));
-    if (silentCount > 0)
+    if (silentCount > 0) {
       note('A keeper that is unreachable for a minute is replaced, if another node is available.');
+    }
   });
 }

@@ -26,7 +26,9 @@ test.each([
       new Promise((resolve, reject) => setTimeout(() => (error ? reject(error) : resolve({})), afterMs)),
   };
   watchQueueRequests(agent, { json });
-  const replies = Promise.all([message, message].map((one) => agent.askNode(one).catch((cause) => cause)));
+  const replies = Promise.all(
+    [message, message].map((request) => agent.askNode(request).catch((cause) => cause)),
+  );
   await vi.runAllTimersAsync();
   expect(await replies).toEqual([error ?? {}, error ?? {}]);
   expect(stderr).toHaveBeenCalledTimes(lines);

@@ -31,9 +31,11 @@ export async function printResults(asked: Asked): Promise<void> {
   let printedCount = 0;
 
   async function printNew(done: readonly string[]): Promise<void> {
-    for (const ids = done.filter((one) => !kept.has(one)); ids.length > 0;) {
+    for (const ids = done.filter((taskId) => !kept.has(taskId)); ids.length > 0;) {
       const some = ids.splice(0, fetchedAtOnce);
-      const fetching = some.filter((one) => !printed.has(one)).map((one) => fetchEnded(queue, one));
+      const fetching = some
+        .filter((taskId) => !printed.has(taskId))
+        .map((taskId) => fetchEnded(queue, taskId));
       for (const ended of await Promise.all(fetching)) {
         await printEnded(agent, ended, flags);
         if (ended.task.failure !== undefined) {
@@ -46,17 +48,19 @@ export async function printResults(asked: Asked): Promise<void> {
       if (flags.delete !== true) continue;
       await flushOutput();
       const left = await queue.remove(some);
-      if (left.length > 0 && kept.size === 0 && flags.wait === true)
+      if (left.length > 0 && kept.size === 0 && flags.wait === true) {
         note(`Some results are printed but not deleted. ${keptReason}`);
-      for (const one of left) kept.add(one);
-      for (const one of some) printed.delete(one);
+      }
+      for (const taskId of left) kept.add(taskId);
+      for (const taskId of some) printed.delete(taskId);
     }
   }
 
   if (id !== '') await printNew([id]);
   else {
-    if (flags.wait === true)
+    if (flags.wait === true) {
       await untilAllEnded(queue, async () => flags.delete && printNew(await listIds(queue, 'done')));
+    }
     const missing: string[] = [];
     for (const state of ['waiting', 'working', 'dead'] as const) {
       const { length } = await listIds(queue, state);
@@ -78,7 +82,7 @@ export async function printResults(asked: Asked): Promise<void> {
 }
 
 function reportMissing({ name }: Queue, doneCount: number, missing: readonly string[]): void {
-  const advice = missing.every((one) => one.endsWith('dead'))
+  const advice = missing.every((problem) => problem.endsWith('dead'))
     ? `Retry them with "queue retry ${name} --dead", or dismiss them with "queue cancel ${name} --dead".`
     : 'Add --wait to wait for open tasks.';
   note(`Some results are missing: ${doneCount} done, ${missing.join(', ')}. ${advice}`);
@@ -135,11 +139,12 @@ export async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | '
     },
   );
   const names = all
-    ?.filter((one) => one.totals.added + one.workers + one.schedules.length > 0 || one.partitions)
-    .map((one) => one.queue);
-  if (names?.includes(queue.name) === false)
+    ?.filter((stats) => stats.totals.added + stats.workers + stats.schedules.length > 0 || stats.partitions)
+    .map((stats) => stats.queue);
+  if (names?.includes(queue.name) === false) {
     throw new AmpError(
       'AMP-1502',
       `There is no queue "${queue.name}". In use: ${names.slice(0, 20).join(', ') || 'none'}.`,
     );
+  }
 }

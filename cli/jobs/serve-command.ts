@@ -24,22 +24,26 @@ async function hasBoardHere(flags: ServeFlags): Promise<boolean> {
   const branch = await findBranch(new Board(found.name, { agent: async () => agent })).finally(() =>
     agent.close(),
   );
-  if (branch === undefined)
+  if (branch === undefined) {
     note(
       `This repository has no task board yet, so "board" is a plain queue. To wait for board tasks, serve ${found.name}.`,
     );
+  }
   return branch !== undefined;
 }
 
 export async function serveCommand(name: string, words: readonly string[], flags: ServeFlags): Promise<void> {
   const hasBoardFlags = (flags.acp ?? flags.agent ?? flags.setup ?? flags.timeout) !== undefined;
-  if (hasBoardFlags || boardNamePattern.test(name) || (name === 'board' && (await hasBoardHere(flags))))
+  if (hasBoardFlags || boardNamePattern.test(name) || (name === 'board' && (await hasBoardHere(flags)))) {
     return (await import('../board/serve-board.ts')).serveBoardCommand(name, words, flags);
-  if (words.length === 0)
+  }
+  if (words.length === 0) {
     throw new AmpError('AMP-1502', 'Name the program after --, or a coding agent with --acp.');
+  }
   checkStartable(words[0]!);
-  if (words.some((word) => word !== '{}' && word.includes('{}')))
+  if (words.some((word) => word !== '{}' && word.includes('{}'))) {
     note("Warning: {} is replaced by the task's value only where it is a whole argument.");
+  }
   const concurrency = readWhole('--concurrency', flags.concurrency);
   const checkpointMs = readSpanMs('--checkpoint', flags.checkpoint);
   const agent = await connectWorker(flags);
@@ -63,13 +67,15 @@ export async function serveCommand(name: string, words: readonly string[], flags
       },
     );
     let stopCount = 0;
-    for (const signal of ['SIGINT', 'SIGTERM'])
+    for (const signal of ['SIGINT', 'SIGTERM']) {
       process.on(signal, () => {
         if (++stopCount > 2) return agent.close();
-        if (stopCount === 1)
+        if (stopCount === 1) {
           note('Finishing the running tasks. Press Ctrl-C again to return them to the queue.');
+        }
         void worker.stop({ giveBack: stopCount > 1 });
       });
+    }
     note(`Serving ${name} as ${agent.name}.`);
     await worker.ended;
   } finally {

@@ -26,8 +26,9 @@ export async function labelByValues(queue: Queue, tasks: readonly TaskRecord[]):
   }
 
   const labelled: TaskRecord[] = [];
-  for (let at = 0; at < tasks.length; at += shownAtOnce)
+  for (let at = 0; at < tasks.length; at += shownAtOnce) {
     labelled.push(...(await Promise.all(tasks.slice(at, at + shownAtOnce).map(label))));
+  }
   return labelled;
 }
 
@@ -96,21 +97,29 @@ export function printTask(
     }),
     made: names(task.result),
   };
-  for (const [name, value] of Object.entries(all))
-    if (value !== undefined)
+  for (const [name, value] of Object.entries(all)) {
+    if (value !== undefined) {
       print(`${name.padEnd(11)}${typeof value === 'string' ? value : JSON.stringify(value)}`);
-  const mark = (one: { isSuperseded?: boolean }) => (one.isSuperseded === true ? ' (superseded)' : '');
-  const attempts = task.attempts.map((one) => [
-    ...[String(one.fencing), one.name, showMoment(one.startedAt), showSpan(one.endedAt - one.startedAt)],
-    `${one.end}${mark(one)}`,
+    }
+  }
+  const mark = (entry: { isSuperseded?: boolean }) => (entry.isSuperseded === true ? ' (superseded)' : '');
+  const attempts = task.attempts.map((attempt) => [
+    ...[
+      String(attempt.fencing),
+      attempt.name,
+      showMoment(attempt.startedAt),
+      showSpan(attempt.endedAt - attempt.startedAt),
+    ],
+    `${attempt.end}${mark(attempt)}`,
   ]);
   if (attempts.length > 0) print('', table(['attempt', 'by', 'began', 'took', 'end'], attempts));
-  for (const { fencing, error } of task.attempts)
+  for (const { fencing, error } of task.attempts) {
     if (error !== undefined) print(`attempt ${fencing}: ${error}`);
-  const saved = task.checkpoints.map((one) => [
-    String(one.number),
-    showMoment(one.at),
-    `${one.label ?? ''}${mark(one)}`,
+  }
+  const saved = task.checkpoints.map((checkpoint) => [
+    String(checkpoint.number),
+    showMoment(checkpoint.at),
+    `${checkpoint.label ?? ''}${mark(checkpoint)}`,
   ]);
   if (saved.length > 0) print('', table(['checkpoint', 'at', 'holds'], saved));
 }

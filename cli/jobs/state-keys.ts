@@ -83,8 +83,9 @@ async function listKeys(link: QueueLink, flags: KeyFlags): Promise<void> {
     else if (rows.push([key, String(bytes)]) > shownMax) break;
   }
 
-  if (flags.json !== true)
+  if (flags.json !== true) {
     print(rows.length === 0 ? 'none' : table(['key', 'bytes'], rows.slice(0, shownMax)));
+  }
   if (rows.length > shownMax) note(`Showing only ${shownMax} keys. --json lists all.`);
 }
 
@@ -125,7 +126,7 @@ async function eraseKey(link: QueueLink, key: string | undefined, flags: KeyFlag
   const offline = keepers.filter(({ isHeard }) => !isHeard).map(({ name }) => name);
 
   const counts = await Array.fromAsync(link.page<number>('erase', { key }));
-  const count = counts.reduce((sum, one) => sum + one, 0);
+  const count = counts.reduce((sum, count) => sum + count, 0);
   // The key may be mistyped.
   if (count === 0) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json({ erased: key, count, offline }));
@@ -134,8 +135,9 @@ async function eraseKey(link: QueueLink, key: string | undefined, flags: KeyFlag
 
   print(`Erased "${key}": ${countOf(count, 'record')}.`);
   for (const name of offline) note(`The keeper ${name} is offline, and keeps the text until it is back.`);
-  if (explain.external !== undefined)
+  if (explain.external !== undefined) {
     note('The NATS servers keep the text in their files until they free those blocks.');
+  }
   note(
     'The keepers now rewrite their files, which takes up to two minutes. One that is offline does so once it is back.',
     'Not changed: backups, logs, and the archive of an earlier Raft group, which "ampmesh compact --history" deletes.',

@@ -57,11 +57,12 @@ export async function labelUnits(units: readonly Unit[], run: LabelRun): Promise
       const missed = batch
         .filter(({ unit }) => !decided.has(unit) && (job.hasNoVoter || !job.flawed.has(unit)))
         .sort((a, b) => Number(job.flawed.has(a.unit)) - Number(job.flawed.has(b.unit)));
-      open.push(...missed.filter((one) => ++one.attempts < attemptsMax));
+      open.push(...missed.filter((unit) => ++unit.attempts < attemptsMax));
       // Voters that gave up have retried their LLMs already.
       failures = missed.length < batch.length ? 0 : job.hasNoVoter ? failuresMax : failures + 1;
-      if (failures > 0 && failures < failuresMax && !signal.aborted)
+      if (failures > 0 && failures < failuresMax && !signal.aborted) {
         await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      }
     }
   }
 
@@ -101,8 +102,9 @@ async function runBatch(
       .decode(table)
       .split('\n')
       .flatMap((line) => (line === '' ? [] : JSON.parse(line)));
-    if (rows.some(({ votes }) => votes === undefined))
+    if (rows.some(({ votes }) => votes === undefined)) {
       throw new Error('The leading agent runs an earlier release, which cannot vote on items.');
+    }
     const flawed = new Map<Unit, LabelledItem[]>();
     for (const [at, unit] of units.entries()) {
       const own =
@@ -125,7 +127,8 @@ async function runBatch(
     ];
     if (!run.signal.aborted) for (const problem of problems) run.onProblem(problem);
     const { team, gaveUps } = result.view;
-    const hasNoVoter = team?.bids.every((bid) => gaveUps.some((one) => one.agent === bid.agent)) === true;
+    const hasNoVoter =
+      team?.bids.every((bid) => gaveUps.some((gaveUp) => gaveUp.agent === bid.agent)) === true;
     return { flawed, spent: addSpending({}, result.spent ?? {}), hasNoVoter };
   } finally {
     agent.close();

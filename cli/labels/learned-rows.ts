@@ -15,7 +15,7 @@ export function openLearnedRows(csv: string) {
   const known = new Set(existsSync(path) ? readFileSync(path, 'utf8').split('\n') : []);
   return {
     path,
-    has: (one: EvalCase) => known.has(digestOf(one)),
-    add: (one: EvalCase) => appendFileSync(path, `\n${digestOf(one)}`, { mode: 0o600 }),
+    has: (evalCase: EvalCase) => known.has(digestOf(evalCase)),
+    add: (evalCase: EvalCase) => appendFileSync(path, `\n${digestOf(evalCase)}`, { mode: 0o600 }),
   };
 }

@@ -39,19 +39,25 @@ export async function listUnits(paths: readonly string[], init: UnitsInit): Prom
     if (units.push(unit) > unitsMax) throw tooMany();
   }
   for (const file of await readAttachFlag(paths, unitsMax)) {
-    if (file.bytes > fileBytesMax)
+    if (file.bytes > fileBytesMax) {
       throw new AmpError('AMP-1502', `${file.path} is larger than ${fileBytesMax / 2 ** 20} MiB. Split it.`);
+    }
     const bytes = readFileSync(file.path);
-    if (init.columns !== undefined && (init.kind !== 'line' || !isTable(file.name, bytes)))
+    if (init.columns !== undefined && (init.kind !== 'line' || !isTable(file.name, bytes))) {
       throw new AmpError(
         'AMP-1502',
         `--columns needs --each line and a table, which ${file.name} is not read as.`,
       );
-    if (init.kind !== 'line') add({ place: file.name, digest: hash('sha256', bytes), file });
-    else
-      for await (const [place, text, cells] of listLines(file, toUtf8(file.name, bytes, init), init))
-        if (text.trim() !== '')
+    }
+    if (init.kind !== 'line') {
+      add({ place: file.name, digest: hash('sha256', bytes), file });
+    } else {
+      for await (const [place, text, cells] of listLines(file, toUtf8(file.name, bytes, init), init)) {
+        if (text.trim() !== '') {
           add({ place: `${file.name}, ${place}`, digest: hash('sha256', text), text, cells });
+        }
+      }
+    }
   }
   if (units.length === 0) throw new AmpError('AMP-1502', 'The attached files have no items.');
   return units;
@@ -81,11 +87,15 @@ function hasTooManyLines(name: string, bytes: Buffer): boolean {
   let [count, isQuoted, isFilled] = [0, false, false];
   for (let at = 0; at + step <= bytes.length && count <= 2 * unitsMax; at += step) {
     const code = step === 1 ? bytes[at]! : bytes.readUInt16LE(at);
-    if (code === quote && hasQuotes) isQuoted = !isQuoted;
-    else if ((code === 0x0a || code === 0x0d) && !isQuoted)
+    if (code === quote && hasQuotes) {
+      isQuoted = !isQuoted;
+    } else if ((code === 0x0a || code === 0x0d) && !isQuoted) {
       [count, isFilled] = [count + Number(isFilled), false];
+    }
     // Spreadsheets save empty rows as commas or semicolons.
-    else isFilled ||= code > 0x20 && code !== 0x2c && code !== 0x3b;
+    else {
+      isFilled ||= code > 0x20 && code !== 0x2c && code !== 0x3b;
+    }
   }
   return count > 2 * unitsMax;
 }
@@ -110,8 +120,9 @@ async function* listLines(
     note(
       `Each row of ${name} is one item. ${headerAt === 0 ? 'Its first row' : `Row ${headerAt + 1}`} names the columns: ${columns.join(', ').slice(0, 200)}`,
     );
-    if (totals.length > 0)
+    if (totals.length > 0) {
       note(`These rows of ${name} are totals, and no items: ${totals.join(', ').slice(0, 200)}`);
+    }
     const describe = (row: readonly string[]) =>
       (chosen ?? columns).length === 1
         ? (row[chosen?.[0] ?? 0] ?? '')
@@ -128,13 +139,14 @@ async function* listLines(
             ]),
           );
     const empty = rows.filter(({ cells }) => describe(cells).trim() === '' && cells.join('').trim() !== '');
-    if (empty.length > 0)
+    if (empty.length > 0) {
       note(
         `These rows of ${name} are empty in the chosen columns, and no items: ${empty
           .map(({ number }) => number)
           .join(', ')
           .slice(0, 200)}`,
       );
+    }
     for (const { number, cells } of rows) yield [`row ${number}`, describe(cells), cellsOf(cells)];
     return;
   }
@@ -151,8 +163,9 @@ async function* listLines(
     attachmentReader,
   });
   const problem = unread.find(({ isMinor }) => !isMinor);
-  if (block === undefined || problem !== undefined)
+  if (block === undefined || problem !== undefined) {
     throw new AmpError('AMP-1502', `${path} cannot be read whole: it ${problem?.reason ?? 'has no text'}.`);
+  }
   let number = 0;
   for (const [, text = ''] of block.text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
     number += 1;

@@ -54,7 +54,7 @@ export function readEdits(out: string, { text: question, options }: Asked) {
       const merged = fresh.map((row) => {
         const same = byText.get(keyOf(row[1]!)) ?? [];
         const old =
-          same.find((one) => cell(one, names.indexOf('item')) === row[0]) ??
+          same.find((oldRow) => cell(oldRow, names.indexOf('item')) === row[0]) ??
           (same.length === 1 ? same[0] : undefined);
         return [...row, ...added.map((at) => cell(old, at))];
       });

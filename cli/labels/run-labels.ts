@@ -51,8 +51,9 @@ export async function runLabels(
   const run = hash('sha256', JSON.stringify([intent, vote, options, each, agents]));
   const progress = openProgressFile(out, run, init.isFresh);
   const resumedCount = units.filter(progress.find).length;
-  if (resumedCount > 0)
+  if (resumedCount > 0) {
     tell(`Continuing: ${resumedCount} of ${units.length} are done already. --fresh starts again.`);
+  }
   const edits = init.isFresh ? undefined : readEdits(out, { text: intent, options });
   const checked = edits?.findChecked(units);
   if (checked?.size) tell(`Keeping ${countOf(checked.size, 'label')} that you have corrected or checked.`);
@@ -116,7 +117,7 @@ export async function runLabels(
   if (isComplete) progress.remove();
   if (init.write === undefined) print(json({ ...summary, files }));
   else {
-    if (files.length > 0)
+    if (files.length > 0) {
       print(
         table(
           ['label', 'items'],
@@ -125,6 +126,7 @@ export async function runLabels(
             .map(([label, count]) => [label, String(count)]),
         ),
       );
+    }
     note(
       `${counts.labelledCount} of ${countOf(items.length, 'item')} are labelled.${counts.labelledCount === items.length ? '' : ' Run the same command again to label the rest.'}`,
       ...(counts.problemCount > 0 && files.length > 0
@@ -210,7 +212,8 @@ async function writeResults(
     [lines, items.map(({ file: _, ...item }) => `${JSON.stringify(item)}\n`).join('')],
     [job, `${JSON.stringify({ job: makeId(), ...summary, written: [csv, lines] }, null, 2)}\n`],
   ] as const;
-  for (const [name, content] of contents)
+  for (const [name, content] of contents) {
     await writeFile(join(out, name), content, { flag: 'wx', flush: true });
+  }
   return contents.map(([name]) => join(out, name));
 }

@@ -46,13 +46,14 @@ export function watchReplies(
           if (!('text' in unit)) continue;
           const notes = items.filter((note) => note.index === index);
           const replies = voting.weights.map((_, at) => {
-            const note = notes.find((one) => one.by === bids[at]?.agent);
+            const note = notes.find((note) => note.by === bids[at]?.agent);
             return note?.isFailed ? null : note?.text;
           });
           const tally = tallyReplies(voting, { text: `${goal}\n${unit.text}`, options }, replies);
           const votes = describeVotes(tally, bids, notes);
-          if (tally.next.length === 0 && votes.result !== null && votes.problem === undefined)
+          if (tally.next.length === 0 && votes.result !== null && votes.problem === undefined) {
             decided.set(unit, [{ item: unit.place, file: 0, text: unit.text, ...votes }]);
+          }
         }
       });
     },

@@ -21,10 +21,11 @@ test.each([0, 1, 2])('removing item %i of a list keeps comments, and plain JSON 
   const rest = { list: [0, 1, 2].toSpliced(at, 1) };
   const text = editJson('{"list":[/* note0 */0, // note1\r\n1, /* note2 */2]}', ['list', at], undefined);
   expect([readJson(text), listNotes(text)?.length]).toEqual([rest, 3]);
-  for (const indent of [0, 2])
+  for (const indent of [0, 2]) {
     expect(editJson(JSON.stringify({ list: [0, 1, 2] }, null, indent), ['list', at], undefined)).toBe(
       JSON.stringify(rest, null, indent),
     );
+  }
 });
 
 test('removing a TOML table keeps the comments at the ends of its lines', () => {

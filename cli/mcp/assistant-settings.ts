@@ -184,8 +184,9 @@ export function withEntry(settings: AssistantSettings, text: string, entry: obje
     ? withoutTable(text, servers) +
       (entry === undefined ? '' : `\n${writeToml({ [servers]: { [name]: entry } })}`.replaceAll('\n', eol))
     : editJson(text, [servers, name], entry);
-  if (!isDeepStrictEqual(splitSettings(settings, changed), { ...splitSettings(settings, text), entry }))
+  if (!isDeepStrictEqual(splitSettings(settings, changed), { ...splitSettings(settings, text), entry })) {
     throw new Error('its format cannot be edited safely');
+  }
   return changed;
 }
 
@@ -265,8 +266,9 @@ function readToml(text: string): Record<string, unknown> {
 export function readJson(text: string): Record<string, unknown> {
   const errors: ParseError[] = [];
   const value: unknown = parseJson(text, errors, { allowTrailingComma: true, allowEmptyContent: true });
-  if (errors.length > 0)
+  if (errors.length > 0) {
     throw new Error(`line ${text.slice(0, errors[0]!.offset).split('\n').length} is not valid JSON`);
+  }
   return asTable(value ?? {});
 }
 

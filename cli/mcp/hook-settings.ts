@@ -33,8 +33,9 @@ export function showHookCommand(
 export function withHooks(settings: HookSettings, text: string, command: HookCommand | undefined): string {
   if (settings.format === 'text') return command === undefined ? '' : writeOpencodePlugin(command);
   let changed = text;
-  if (settings.format === 'cursor' && command !== undefined && readJson(text).version === undefined)
+  if (settings.format === 'cursor' && command !== undefined && readJson(text).version === undefined) {
     changed = editJson(changed, ['version'], 1);
+  }
   for (const [event, name] of Object.entries(settings.events)) {
     const list: unknown = Object(readJson(changed).hooks)[name] ?? [];
     if (!Array.isArray(list)) throw new Error(`hooks.${name} is not a list`);

@@ -67,8 +67,9 @@ export async function runHook(event: 'start' | 'end', flags: HookFlags): Promise
   if (lines.length === 0) return;
   const message = toMessage(lines);
   if (flags.format === 'text') return print(message);
-  if (flags.format === 'cursor')
+  if (flags.format === 'cursor') {
     return print(json(event === 'start' ? { additional_context: message } : { followup_message: message }));
+  }
   const context = { hookSpecificOutput: { hookEventName: 'SessionStart', additionalContext: message } };
   print(json(event === 'start' ? context : { decision: 'block', reason: message }));
 }
@@ -101,8 +102,10 @@ function keepNew(reminders: readonly Reminder[], session: string): string[] {
   if (fresh.length === 0) return [];
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   appendFileSync(file, fresh.flatMap(({ keys }) => keys.map((key) => `${hash(key)}\n`)).join(''));
-  for (const path of readdirSync(folder).map((name) => join(folder, name)))
-    if ((statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0) < Date.now() - sessionKeptMs)
+  for (const path of readdirSync(folder).map((name) => join(folder, name))) {
+    if ((statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0) < Date.now() - sessionKeptMs) {
       rmSync(path, { force: true });
+    }
+  }
   return fresh.map(({ line }) => line);
 }

@@ -24,14 +24,16 @@ export const isFolderShared = () => hasService() && readServiceState().parts[not
 
 export async function askForConsent(): Promise<ConsentFlags> {
   const shares: ShareKind[] = [];
-  if (await confirm('Show the mesh which repository, branch and files your assistant works on?'))
+  if (await confirm('Show the mesh which repository, branch and files your assistant works on?')) {
     shares.push('work');
+  }
   if (await confirm('Publish the lessons that it writes to the whole mesh?')) shares.push('graph');
   if (shares.includes('graph') && hasService()) shares.push('lessons');
 
   const share = shares.join() || undefined;
-  if (!(await confirm('May members of the mesh wake it when it is idle? That spends your tokens.')))
+  if (!(await confirm('May members of the mesh wake it when it is idle? That spends your tokens.'))) {
     return { share };
+  }
   const isAuto = await confirm(
     'Also in a mode that runs commands without asking you, as Codex and opencode do by default?',
   );
@@ -41,12 +43,13 @@ export async function askForConsent(): Promise<ConsentFlags> {
 /** @throws AmpError AMP-1502 for choices that would not have the effect that they state */
 export async function checkConsent(consent: Consent, audience: Audience, hasHooks: boolean): Promise<void> {
   const { shares, wakers } = consent;
-  if (audience !== undefined && (!usesFolder(consent) || shares.has('graph')))
+  if (audience !== undefined && (!usesFolder(consent) || shares.has('graph'))) {
     throw new AmpError(
       'AMP-1502',
       '--with limits --share lessons and memory. It cannot limit graph, which every node stores.',
     );
-  if (shares.has('graph') && readNotesAudience() !== undefined)
+  }
+  if (shares.has('graph') && readNotesAudience() !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `This machine's lessons are only for ${readNotesAudience()!.join(', ')}, and --share graph would publish them to every node.`,
@@ -54,9 +57,11 @@ export async function checkConsent(consent: Consent, audience: Audience, hasHook
       undefined,
       `Leave out graph, or first run "ampmesh access set ${notesPart} --open".`,
     );
-  if (!hasHooks && needsHooks(consent))
+  }
+  if (!hasHooks && needsHooks(consent)) {
     throw new AmpError('AMP-1502', '--wake, and sharing work, memory or queries, need the hooks.');
-  if (usesFolder(consent) && !hasService())
+  }
+  if (usesFolder(consent) && !hasService()) {
     throw new AmpError(
       'AMP-1502',
       'Sharing lessons or memory files needs the service, which is not set up.',
@@ -64,6 +69,7 @@ export async function checkConsent(consent: Consent, audience: Audience, hasHook
       undefined,
       'Run "ampmesh up" first.',
     );
+  }
 
   const names = [...(audience ?? []), ...wakers.filter((name) => name !== 'all' && name !== 'me')];
   if (names.length === 0 || (await askService())?.node.state !== 'running') return;

@@ -104,22 +104,25 @@ export async function installInAssistants(named: readonly string[], flags: Insta
     );
   }
 
-  if (hasHooks && chosen.includes('codex'))
+  if (hasHooks && chosen.includes('codex')) {
     print('Codex runs a new hook only after you trust it with /hooks.');
-  if (!isUndo && chosen.includes('claude'))
+  }
+  if (!isUndo && chosen.includes('claude')) {
     print(
       'Claude Code asks before it uses a tool. These only read, so you can always allow them, then or with /permissions:',
       `  ${Object.keys(readingTools)
         .map((name) => `mcp__ampmesh__${name}`)
         .join(' ')}`,
     );
-  if (consent.wakers.length > 0)
+  }
+  if (consent.wakers.length > 0) {
     print('To let it answer while you are away, always allow its tools read_inbox and send_message.');
-  else if (!isUndo && chosen.includes('claude'))
+  } else if (!isUndo && chosen.includes('claude')) {
     print(
       'To let messages wake an idle Claude Code, start it like this (channels are a research preview):',
       command('claude', '--dangerously-load-development-channels', 'server:ampmesh'),
     );
+  }
 }
 
 /** The choices in an assistant's settings, or `undefined` if ampmesh is not installed there. */
@@ -147,11 +150,12 @@ function chooseAssistants(
 ): readonly string[] {
   const known = Object.keys(assistantSettings);
   const unknown = named.find((name) => !known.includes(name));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `"${unknown}" is not one of ${known.join(', ')}.${suggest(unknown, known)}`,
     );
+  }
   if (named.length > 0) return [...new Set(named)];
   const found = known.filter((name) => existsSync(locate(name).file) || existsSync(locate(name).folder));
   if (found.length > 0) return found;
@@ -164,8 +168,9 @@ function chooseAssistants(
 /** Builds the server entry with absolute paths, because an editor starts servers in any folder and without the shell's PATH. */
 function entryOf(flags: InstallFlags): ServerEntry {
   const { name, node, token, tokenFile, files, assistant, tools, share, wake, daily, exchange } = flags;
-  if (token !== undefined)
+  if (token !== undefined) {
     throw new AmpError('AMP-1502', 'A token must not be written into the settings. Use --token-file.');
+  }
   const given = {
     name,
     node,
@@ -211,9 +216,11 @@ function showChanges(
 ) {
   const { title, file, servers, hooks, toEntry = (usual) => usual } = settings;
   const writes: (() => void)[] = [];
-  const showHooks = (one: HookSettings) =>
+  const showHooks = (hookSettings: HookSettings) =>
     print(
-      hook === undefined ? '  - the hooks of ampmesh' : `  + hooks: ${showHookCommand(hook, one, 'EVENT')}`,
+      hook === undefined
+        ? '  - the hooks of ampmesh'
+        : `  + hooks: ${showHookCommand(hook, hookSettings, 'EVENT')}`,
     );
   function plan(heading: string, show: () => (() => void) | undefined): void {
     print(heading);
@@ -231,16 +238,18 @@ function showChanges(
     for (const [sign, one] of [
       ['-', change?.before],
       ['+', change?.after],
-    ])
+    ]) {
       if (one !== undefined) print(`  ${sign} ${servers}.ampmesh = ${JSON.stringify(one)}`);
+    }
     if (change !== undefined && hook !== undefined && hooks?.file === file) showHooks(hooks);
     return change?.write;
   });
-  if (hooks !== undefined && hooks.file !== file)
+  if (hooks !== undefined && hooks.file !== file) {
     plan(`${title}, hooks: ${hooks.file}`, () => {
       const write = planHookChange(hooks, hook);
       if (write !== undefined) showHooks(hooks);
       return write;
     });
+  }
   return writes;
 }

@@ -50,8 +50,9 @@ const withoutChannels = /codex|opencode|gemini|qwen|cursor|visual studio/i;
 /** Serve until stdin ends. The client is answered at once; tools wait for the node. */
 export async function serveAssistant(flags: McpFlags): Promise<void> {
   const consent = readConsent(flags);
-  if (flags.assistant === undefined && needsHooks(consent))
+  if (flags.assistant === undefined && needsHooks(consent)) {
     throw new AmpError('AMP-1502', 'Those flags need hooks. Give them to "ampmesh mcp install".');
+  }
 
   const notices: string[] = [];
   const tell = (line: string): void => {
@@ -88,10 +89,11 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
   const peer = hasNotes
     ? await openPeer({ assistant, consent, store, onProblem }, flags.files ?? '.', flags.assistant)
     : undefined;
-  if (process.stdin.isTTY)
+  if (process.stdin.isTTY) {
     note(
       'This MCP server waits for an assistant on stdin. To add it to your assistant, run: ampmesh mcp install',
     );
+  }
   const disk = openDisk(flags.files, join(home.folder, 'files'));
   const board = workerName === undefined ? keepBoard(assistant, flags.files ?? '.') : undefined;
   const afterCall =
@@ -158,10 +160,11 @@ function keepBoard(assistant: Assistant, folder: string) {
     });
     return opening;
   }
-  if (existsSync(heldFile))
+  if (existsSync(heldFile)) {
     open()
       .then((session) => session.resume())
       .catch((error: unknown) => note(reasonOf(error)));
+  }
   return {
     open,
     /** Gives the held tasks back. If no node answers in time, their leases expire. */
@@ -200,12 +203,13 @@ function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined):
   });
   news.on('job', ({ id, state }) => {
     // A call that waits for the job shows it first.
-    if (state !== 'running')
+    if (state !== 'running') {
       setImmediate(
         () =>
           jobs.find(id).isShown ||
           wake(`Job ${id} has ended; call ${assistant.nameTool('job')} with this id.`, { job: id }),
       );
+    }
   });
   return () => {
     for (const line of describeWaiting(assistant)) wake(line, {});
@@ -223,13 +227,16 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
   return {
     findBaseCommit: () => findBaseCommit(root),
     async attach(agent, path) {
-      if (chosen === undefined && !isOutside(relative(root, homedir())))
+      if (chosen === undefined && !isOutside(relative(root, homedir()))) {
         throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is not a project.`);
+      }
       const file = checkAttachments([resolve(root, path)])[0]!;
-      if (file.path !== resolve(root, path))
+      if (file.path !== resolve(root, path)) {
         throw new AmpError('AMP-1502', `${path} is a folder: attach its files.`);
-      if (isOutside(stepsTo(file.path)))
+      }
+      if (isOutside(stepsTo(file.path))) {
         throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
+      }
 
       // A model has named the file, so it gets no exemption as a file that the user typed does.
       const [withheld] = (await releaseDocuments([file.path], { root })).withheld;

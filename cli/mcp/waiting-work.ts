@@ -45,8 +45,8 @@ export function findWaitingWork(folder: string, name: string | undefined): Waiti
   const names = existsSync(folderOfAgents()) ? readdirSync(folderOfAgents()).sort() : [];
   const inside = `${realpathSync(folder)}${sep}`;
   const all = names
-    .filter((one) => name === undefined || one === name || one.startsWith(`${name}-`))
-    .map((one) => join(folderOfAgents(), one, fileName))
+    .filter((candidate) => name === undefined || candidate === name || candidate.startsWith(`${name}-`))
+    .map((name) => join(folderOfAgents(), name, fileName))
     .filter((file) => existsSync(file))
     .map((file) => JSON.parse(readFileSync(file, 'utf8')) as WaitingWork)
     .filter(({ format, project }) => format === 1 && inside.startsWith(`${project}${sep}`));

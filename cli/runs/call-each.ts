@@ -46,17 +46,19 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
       note(...notes);
 
       if (run.kind !== 'batch') return print(flags.json === true ? json(run) : `${id} ${run.note}`);
-      if (flags.name !== undefined && run.startedAt < beganAt)
+      if (flags.name !== undefined && run.startedAt < beganAt) {
         note(`The batch ${id} exists already, so nothing new was started.`);
+      }
       if (
         run.state !== 'done' &&
         init.budget !== undefined &&
         !isDeepStrictEqual(init.budget, run.batch.budget)
-      )
+      ) {
         note(
           `It keeps its budget (${describeAmounts(run.batch.budget) || 'none'}). To change that:`,
           command('ampmesh', 'run', 'retry', id, '--budget', flags.budget!),
         );
+      }
       if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
 
       if (run.endedAt === undefined) note(`The batch ${id} continues if this command ends.`);
@@ -72,10 +74,11 @@ function checkFlags({ each, name, cron, timezone, out, detach }: BatchFlags): vo
   if (cron === undefined && timezone !== undefined) throw refuse('--timezone needs --cron.');
   if (out === undefined) return;
 
-  if (cron !== undefined || detach === true)
+  if (cron !== undefined || detach === true) {
     throw refuse(
       'This command ends before the batch, so it takes no --out. Use "ampmesh run result NAME --out FILE" later.',
     );
+  }
   if (resolve(out) === resolve(each)) throw refuse('--out would replace the file of inputs.');
   checkOutFile(out);
 }

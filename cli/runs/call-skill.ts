@@ -78,10 +78,11 @@ export async function callSkill(
 
     const hasSchema = skill.schemas.input !== undefined;
     const input = readInput(text === '-' ? await readText(process.stdin) : text, hasSchema);
-    if (!hasSchema && /^\s*\{\s*"text"\s*:/.test(text ?? ''))
+    if (!hasSchema && /^\s*\{\s*"text"\s*:/.test(text ?? '')) {
       note(
         `${name} takes plain text, so it gets this JSON as it is. To send only the text, leave out the JSON.`,
       );
+    }
     const traceId = flags.showTexts ? makeTraceId() : undefined;
     if (traceId !== undefined) note(`The trace id is ${traceId}.`);
     const extras = { traceId, isSubmitted, onItem, onAccepted, isDetached: true };
@@ -89,8 +90,9 @@ export async function callSkill(
     if (onItem === undefined) await show(isSubmitted ? 'id' : 'output', output);
   } catch (error) {
     const isNodeLost = error instanceof AmpError && error.code === 'AMP-1503';
-    if (isNodeLost && task)
+    if (isNodeLost && task) {
       note(`The call is stored, and can still finish. To cancel it: ampmesh run cancel ${task}`);
+    }
     throw error;
   } finally {
     if (signal.aborted && task) note(`The call continues. To cancel it: ampmesh run cancel ${task}`);

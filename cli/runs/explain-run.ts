@@ -35,8 +35,9 @@ export function withRuns(
 export function explainRun(id: string, flags: Flags, unknown: AmpError): Promise<void> {
   return withRuns(flags, async (runs, agent, init) => {
     const run = await runs.show(id).catch(unlessMissing);
-    if (run !== undefined)
+    if (run !== undefined) {
       return flags.json === true ? print(json(detailsOf(run))) : printRun(runs, run, flags);
+    }
 
     const queues = /^[\w.:-]{1,128}$/.test(id)
       ? new QueueLink(agent, undefined, init).page<QueueStats>('stats', {})
@@ -68,8 +69,9 @@ export async function printRun(runs: Runs, run: RunShown, flags: Flags): Promise
 
   const bill = await runs.bill(run.id);
   if (bill !== undefined) print('', `Shared models: ${describeSpent(bill)}`, ...describeBill(bill).slice(1));
-  if (run.kind === 'call' && run.call.mayRetry)
+  if (run.kind === 'call' && run.call.mayRetry) {
     print('', 'To continue it:', command('ampmesh', 'run', 'retry', run.id));
+  }
 }
 
 function printDetails(run: RunShown, flags: Flags): void {
@@ -92,12 +94,13 @@ function printDetails(run: RunShown, flags: Flags): void {
     }
     case 'batch':
       printBatch(run);
-      if (run.batch.errors.length > 0)
+      if (run.batch.errors.length > 0) {
         print(
           '',
           'To see one input:',
           command('ampmesh', 'run', 'show', run.id, '--input', String(run.batch.errors[0]!.first)),
         );
+      }
       if (run.state !== 'done') print('', ...adviseOnBatch(run));
   }
 }
@@ -118,15 +121,16 @@ function printCall(history: CallHistory, flags: Flags): void {
 }
 
 export function printSteps({ steps, warnings }: CallHistory, flags: Flags): void {
-  const rows = steps.map((one) => [
-    one.kind,
-    printableLine(one.name, cellLengthMax),
-    one.state,
-    `${one.by.join(', ')}${one.version ? ` v${one.version}` : ''}`,
-    printableLine(one.reason ?? one.text, cellLengthMax),
+  const rows = steps.map((step) => [
+    step.kind,
+    printableLine(step.name, cellLengthMax),
+    step.state,
+    `${step.by.join(', ')}${step.version ? ` v${step.version}` : ''}`,
+    printableLine(step.reason ?? step.text, cellLengthMax),
   ]);
   if (rows.length > 0) print('', table(['kind', 'step', 'state', 'by', 'output'], rows));
-  for (const { name, text, reason = text } of flags.full === true ? steps : [])
+  for (const { name, text, reason = text } of flags.full === true ? steps : []) {
     if (reason.length > cellLengthMax) print('', name, block(reason, flowMargin));
+  }
   if (warnings.length > 0) print('', ...warnings);
 }

@@ -63,16 +63,18 @@ export function describeProgress({ batch }: Pick<ShownBatch, 'batch'>): string {
 export function concludeBatch(run: ShownBatch): void {
   const { bill, budget, forfeited, pause, errors } = run.batch;
   note([run.note, bill && describeSpent(bill)].filter(Boolean).join('; '));
-  if (budget.cost !== undefined && bill !== undefined && bill.calls > 0 && bill.cost === 0)
+  if (budget.cost !== undefined && bill !== undefined && bill.calls > 0 && bill.cost === 0) {
     note(
       'Its LLM calls have no price, so its budget of cost has limited nothing. Limit calls or tokens instead.',
     );
+  }
   if (run.state === 'done') return;
 
   const isSpent = pause?.cause === 'budget' || pause?.cause === 'model';
   process.exitCode = isSpent ? exitCodes.needsInput : exitCodes.failure;
-  if (pause?.cause === 'budget' && forfeited !== undefined)
+  if (pause?.cause === 'budget' && forfeited !== undefined) {
     note(`The budget also counts ${describeForfeit(forfeited)}.`);
+  }
   if (errors.length > 0) note(describeErrors(run.batch));
   note(...adviseOnBatch(run));
 }
@@ -86,26 +88,31 @@ export function adviseOnBatch({ id, state, batch }: ShownBatch) {
   const limits = Object.keys(batch.budget).map((kind) => `${kind}=TOTAL`);
 
   if (state === 'done') return [];
-  if (state === 'running' || state === 'waiting')
+  if (state === 'running' || state === 'waiting') {
     return ['To follow it:', command('ampmesh', 'run', 'follow', id)];
-  if (batch.pause?.cause === 'budget')
+  }
+  if (batch.pause?.cause === 'budget') {
     return [...unknown, 'To continue with a larger budget:', command(...retry, '--budget', limits.join())];
-  if (state === 'paused')
+  }
+  if (state === 'paused') {
     return [
       ...unknown,
       'To continue now, or to stop:',
       command(...retry),
       command('ampmesh', 'run', 'cancel', id),
     ];
+  }
   return [...unknown, 'To run the inputs that are not done:', command(...retry)];
 }
 
 /** Call it before the batch starts. @throws AmpError AMP-1502 */
 export function checkOutFile(path: string): void {
-  if (!/\.(csv|jsonl|ndjson)$/i.test(path))
+  if (!/\.(csv|jsonl|ndjson)$/i.test(path)) {
     throw new AmpError('AMP-1502', '--out takes a file that ends with .csv or .jsonl.');
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory())
+  }
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) {
     throw new AmpError('AMP-1502', `${path} is a folder.`);
+  }
   try {
     accessSync(dirname(path), constants.W_OK);
   } catch (cause) {

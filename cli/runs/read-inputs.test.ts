@@ -27,8 +27,9 @@ async function read(name: string, content: string, isTyped: boolean, init: ReadI
   const found = toInputs(await readInputFile(join(folder, name)), { name: 'ship', schemas }, init);
 
   const findProblem = openInputCheck(schemas.input);
-  for (const [at, input] of found.inputs.entries())
+  for (const [at, input] of found.inputs.entries()) {
     if (findProblem(input) !== undefined) throw new Error(`${found.nameInput(at)}: ${findProblem(input)}`);
+  }
   return found;
 }
 

@@ -54,8 +54,9 @@ export async function readInputFile(path: string, encoding?: string): Promise<In
           (info) => info.size,
           (error: Error) => refuse(`${path} cannot be read: ${error.message}.`),
         );
-  if (size > batchLimits.bytesMax)
+  if (size > batchLimits.bytesMax) {
     refuse(`${path} is larger than ${batchLimits.bytesMax / 2 ** 20} MiB.`, 'Split it.');
+  }
 
   if (isTableName(path)) {
     const table = readItemRows(
@@ -75,8 +76,9 @@ export async function readInputFile(path: string, encoding?: string): Promise<In
 
 /** @throws AmpError AMP-1502, which names the first bad line or row */
 export function toInputs(file: InputFile, skill: Skill, init: ReadInputsInit): ReadInputs {
-  if (init.column !== undefined && skill.schemas.input !== undefined)
+  if (init.column !== undefined && skill.schemas.input !== undefined) {
     refuse(`The skill ${skill.name} has an input schema, which picks its columns, so it takes no --column.`);
+  }
   return file.table
     ? readTable(file.path, file.table, skill, init)
     : readLines(file.path, file.lines!, skill, init);
@@ -145,9 +147,11 @@ function readTable(
 
   /** A header matches a field whatever its case, spaces, dashes and underscores. */
   function findColumn(name: string): number | undefined {
-    const exact = columns.flatMap((one, at) => (one === name ? at : []));
+    const exact = columns.flatMap((column, at) => (column === name ? at : []));
     const [at, second] =
-      exact.length > 0 ? exact : columns.flatMap((one, at) => (simplify(one) === simplify(name) ? at : []));
+      exact.length > 0
+        ? exact
+        : columns.flatMap((column, at) => (simplify(column) === simplify(name) ? at : []));
     if (second !== undefined) refuse(`${path} has several columns "${name}".`);
     if (at !== undefined) used.add(at);
     return at;
@@ -162,11 +166,12 @@ function readTable(
   function readTexts(): readonly string[] {
     if (init.column !== undefined) return readColumn(requireColumn(init.column));
     const [only, second] = [...columns.keys()].filter((at) => !used.has(at));
-    if (only === undefined || second !== undefined)
+    if (only === undefined || second !== undefined) {
       refuse(
         `The skill ${skill.name} takes one text, and ${path} has the columns ${columns.join(', ')}.`,
         'Name one with --column.',
       );
+    }
     used.add(only);
     return readColumn(only);
   }
@@ -180,8 +185,9 @@ function readTable(
       if (doubt !== undefined) refuse(`The column "${name}" of ${path} cannot be read reliably. ${doubt}`);
       return at === undefined ? [] : { name, cells: readColumn(at) };
     });
-    for (const [at, name] of takesAnyField(schema) ? columns.entries() : [])
+    for (const [at, name] of takesAnyField(schema) ? columns.entries() : []) {
       if (!used.has(at) && name !== '') fields.push({ name, cells: readColumn(requireColumn(name)) });
+    }
     if (fields.length === 0) refuse(`${path} has none of the columns ${Object.keys(properties).join(', ')}.`);
 
     return rows.map((_, row) =>
@@ -196,11 +202,12 @@ function readTable(
   }
 
   const wide = rows.findIndex(({ cells }) => cells.slice(columns.length).some((cell) => cell.trim() !== ''));
-  if (wide >= 0)
+  if (wide >= 0) {
     refuse(
       `${nameInput(wide)} has more cells than the header.`,
       'Put quotes around a text that has the separator.',
     );
+  }
 
   const keys = init.key === undefined ? undefined : readColumn(requireColumn(init.key));
   const kept = readKept(init.keep, rows.length, (name) => readColumn(requireColumn(name)));
@@ -251,7 +258,7 @@ function listTypes(root: JsonSchema, schema: JsonSchema, depth = 0): readonly st
   const inner =
     depth > 8 ? [] : [...referred, ...(schema.anyOf ?? (schema.oneOf as JsonSchema['anyOf']) ?? [])];
   const own = [schema.type ?? []].flat().map(String);
-  return [...own, ...inner.flatMap((one) => listTypes(root, one, depth + 1))];
+  return [...own, ...inner.flatMap((child) => listTypes(root, child, depth + 1))];
 }
 
 const isRecord = (value: unknown): value is Record<string, unknown> =>

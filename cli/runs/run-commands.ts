@@ -99,8 +99,9 @@ async function compare(first: ShownBatch, other: string, { runs, flags }: Opened
 }
 
 async function showInput({ id, batch }: ShownBatch, number: number, { runs, flags }: Opened): Promise<void> {
-  if (number < 1 || number > batch.count)
+  if (number < 1 || number > batch.count) {
     throw new AmpError('AMP-1502', `The inputs of ${id} have the numbers 1 to ${batch.count}.`);
+  }
 
   for await (const input of runs.results(id, { after: number - 1 })) {
     const stored = input.call === undefined ? undefined : await readCall(runs, input.call);
@@ -127,8 +128,9 @@ export const followRun = (said: string, flags: RunFlags) => withRun(said, flags,
 async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opened): Promise<void> {
   const { runs, agent, init, flags } = opened;
   if (kind === 'job') return followJob(openJobs(agent, init), id, flags);
-  if (kind === 'workflow')
+  if (kind === 'workflow') {
     return deliverFlow(agent, await followFlow(openFlows(agent, init), id, init.owner?.did), flags);
+  }
   if (kind === 'call') return followCall(id, opened);
 
   await followBatch(runs, id, async () => {
@@ -138,7 +140,7 @@ async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opene
 }
 
 async function followCall(id: string, { runs, agent, flags }: Opened): Promise<void> {
-  const run = await runs.follow(id, { onProgress: (one) => progress(one.note) });
+  const run = await runs.follow(id, { onProgress: (runShown) => progress(runShown.note) });
   progress('');
   if (run.state !== 'done') {
     process.exitCode = exitCodes.failure;
@@ -152,8 +154,9 @@ async function followCall(id: string, { runs, agent, flags }: Opened): Promise<v
 export function printResult(said: string, flags: RunFlags): Promise<void> {
   return withRun(said, flags, flags.failed === true ? ['batch'] : startedKinds, async (run, opened) => {
     const { runs, agent, init } = opened;
-    if (run.kind === 'job')
+    if (run.kind === 'job') {
       return fetchResult(openJobs(agent, init), run.id, { out: 'ampmesh-out', ...flags }, agent);
+    }
     if (run.kind !== 'batch') return follow(run, opened);
 
     await writeResults(
@@ -169,10 +172,11 @@ export function cancelRun(said: string, flags: RunFlags): Promise<void> {
     const { id, kind, endedAt } = await runs.cancel(said);
 
     if (flags.json === true) return print(json({ id }));
-    if (kind === 'schedule')
+    if (kind === 'schedule') {
       return print(
         `The schedule ${id} is removed. To stop a batch that it has started, repeat this command.`,
       );
+    }
     if (kind !== 'batch') return print(`${id} is stopping. Finished steps that have an undo will be undone.`);
 
     if (endedAt === undefined) note('No further input starts. Waiting for those that cannot be interrupted.');

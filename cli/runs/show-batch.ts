@@ -84,9 +84,11 @@ export function printInput({
     call,
     bill: bill && describeSpent(bill),
   });
-  for (const [name, value] of Object.entries({ input, output, error }))
-    if (value !== undefined)
+  for (const [name, value] of Object.entries({ input, output, error })) {
+    if (value !== undefined) {
       print('', name, block(typeof value === 'string' ? value : JSON.stringify(value, null, 2), '  '));
+    }
+  }
   if (bill !== undefined) print(...describeBill(bill));
 }
 

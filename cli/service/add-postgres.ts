@@ -76,7 +76,7 @@ export async function addPostgres(
   const parts = hasService() ? readServiceState().parts : {};
   const name =
     flags.name ??
-    Object.keys(parts).find((one) => parts[one]!.postgres === url) ??
+    Object.keys(parts).find((key) => parts[key]!.postgres === url) ??
     toPartName(databaseNameOf(url));
   const earlier = parts[name]?.postgres === url ? parts[name] : undefined;
 
@@ -90,7 +90,7 @@ export async function addPostgres(
 
   const server = { url, password: await readPassword(place) };
   const wanted =
-    flags.tables?.split(',').map((one) => one.trim()) ?? (earlier?.tables as string[] | undefined);
+    flags.tables?.split(',').map((table) => table.trim()) ?? (earlier?.tables as string[] | undefined);
   const isAsked = mayAsk(flags) && (earlier ?? flags.with ?? flags.open) === undefined;
   const tables = await chooseTables(server, wanted ?? (isAsked || flags.dryRun ? ['all'] : []));
   const { with: audience, readers, hosted, unmask, include } = await readFolderFlags(flags);
@@ -116,7 +116,7 @@ export async function addPostgres(
     () => undefined,
   );
   if (flags.mask !== undefined) checkChoices(await previewShare(share, 0), { mask: flags.mask });
-  if (flags.dryRun === true)
+  if (flags.dryRun === true) {
     return void showPreview(
       {
         target: url,
@@ -127,6 +127,7 @@ export async function addPostgres(
       },
       flags,
     );
+  }
   if (isAsked) {
     const chosen = await askForChoices(await previewShare(share, shortFormMs), flags, true);
     return void (await addAgain({ ...chosen, tables: chosen.tables ?? 'all' }));
@@ -152,11 +153,12 @@ export async function addPostgres(
 /** The readers get no environment, so the URL must name the user. */
 function splitPassword(target: string): Server {
   const url = URL.parse(target);
-  if (url === null || /%(?![\da-f]{2})/i.test(target) || url.hash !== '')
+  if (url === null || /%(?![\da-f]{2})/i.test(target) || url.hash !== '') {
     throw new AmpError(
       'AMP-1502',
       'Write the database as postgres://USER@HOST:PORT/NAME, and put its password into PGPASSWORD.',
     );
+  }
 
   const { PGPASSWORD, PGUSER = userInfo().username, PGHOST, PGPORT, PGSSLMODE } = process.env;
   const password = decodeURIComponent(url.password) || url.searchParams.get('password') || PGPASSWORD;
@@ -168,8 +170,9 @@ function splitPassword(target: string): Server {
     port: !url.port && PGPORT,
     sslmode: PGSSLMODE,
   };
-  for (const [field, value] of Object.entries(defaults))
+  for (const [field, value] of Object.entries(defaults)) {
     if (value && !url.searchParams.has(field)) url.searchParams.set(field, value);
+  }
   return { url: url.href, password };
 }
 
@@ -188,8 +191,9 @@ async function chooseTables(server: Server, wanted: readonly string[]): Promise<
   const names = relations.map(({ name }) => name);
   const chosen = wanted.join() === 'all' ? names : wanted.map((name) => name.replace(/^public\./, ''));
   const unknown = chosen.filter((name) => !names.includes(name));
-  for (const relation of relations.filter(({ name }) => chosen.includes(name)))
+  for (const relation of relations.filter(({ name }) => chosen.includes(name))) {
     for (const text of describeNarrowing({ ...relation, standby: null })) note(`${relation.name}: ${text}`);
+  }
   if (chosen.length > 0 && unknown.length === 0) return chosen;
 
   const problem =

@@ -48,14 +48,16 @@ export function refuseServerFlags(flags: object): void {
  */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
   const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : [...toolFlags, 'daily'])];
-  if (flags.mcp === undefined && flags.daily !== undefined)
+  if (flags.mcp === undefined && flags.daily !== undefined) {
     refuseFlag('daily', 'a model server. Use --person-budget with --per day');
+  }
   refuseFlag(
     listGiven(flags).find((name) => !own.includes(name)),
     'this kind of server',
   );
-  if (flags.mcp !== undefined && target !== undefined)
+  if (flags.mcp !== undefined && target !== undefined) {
     throw new AmpError('AMP-1502', 'Put the whole command after --mcp in quotes.');
+  }
   const { usual, given } = await readGiven(target, flags);
   const [name, earlier] = findEarlier(given, flags.name) ?? [flags.name ?? usual];
   // A provider's usual variable must not replace a key that was named earlier.
@@ -63,10 +65,11 @@ export async function readServerPart(target: string | undefined, flags: ServerFl
   const entry = earlier === undefined ? given : keepOptions(name, earlier, { ...given, ...keptKey });
   await tryServer(name, entry);
   const kept = Object.keys(earlier ?? {}).filter((field) => own.includes(field) && !(field in given));
-  if (kept.length > 0 && flags.json !== true)
+  if (kept.length > 0 && flags.json !== true) {
     note(
       `${name} keeps its ${kept.map(toFlag).join(', ')}. To drop an option, run "ampmesh remove ${name}" and add it again.`,
     );
+  }
   return { name, entry };
 }
 
@@ -114,8 +117,9 @@ function keepOptions(name: string, earlier: PartEntry, { cwd, ...given }: PartEn
 
 async function tryServer(name: string, entry: PartEntry): Promise<void> {
   // A key that was given earlier may be known only to the service.
-  for (const [variable, value] of Object.entries(readServiceVariables()))
+  for (const [variable, value] of Object.entries(readServiceVariables())) {
     if (JSON.stringify(entry).includes(`"env:${variable}"`)) process.env[variable] ??= value;
+  }
   const { openSecrets } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const secrets = openSecrets('The command');
   const { models, daily: _, cwd = '.', ...options } = (await openPart(entry)).settings as PartEntry;

@@ -68,15 +68,16 @@ export async function addSource(
     .replaceAll(/"[^"]*"|'[^']*'/g, '')
     .split(/\s+/)
     .find((word) => shellSigns.includes(word));
-  if (sign !== undefined)
+  if (sign !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `A source runs without a shell, so "${sign}" does not work. Put the command into a script.`,
     );
+  }
 
   const parts = existsSync(serviceFile()) ? readServiceState().parts : {};
-  const isSame = (one: string) =>
-    parts[one]?.source !== undefined && describeEntry(parts[one]).target === words.join(' ');
+  const isSame = (partName: string) =>
+    parts[partName]?.source !== undefined && describeEntry(parts[partName]).target === words.join(' ');
   const name = flags.name ?? Object.keys(parts).find(isSame) ?? toPartName(basename(words[0] ?? ''));
   const given = await readSettings(words, flags);
   const entry = {
@@ -97,12 +98,13 @@ export async function addSource(
   const isOpen = entry.with === undefined && wouldBeOpen(name);
   if (isOpen && !flags.open && !isSame(name)) await refuseOpenShare(name);
   await saveSecrets(JSON.stringify(entry));
-  if (parts[name] === undefined || isSame(name))
+  if (parts[name] === undefined || isSame(name)) {
     changeAudienceFile(folderOfAgent(`${name}-0`), {
       audience: given.with,
       readers: given.readers,
       allowsHosted: given.hosted,
     });
+  }
   return addPart(name, {
     ...entry,
     open: (isOpen && (flags.open || entry.open)) || undefined,
@@ -146,8 +148,9 @@ async function trySource(name: string, settings: SourceSettings): Promise<string
       return '';
     }
     // A program may refuse an identifier that it does not know.
-    if (!takesIdentifier(settings.source) || !cause)
+    if (!takesIdentifier(settings.source) || !cause) {
       throw new AmpError('AMP-1502', `${name} was not added, because ${reason}`);
+    }
     note(`Warning: with a made-up identifier, ${reason}`);
     return '';
   } finally {

@@ -87,14 +87,16 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
     flags.source === undefined &&
     (isAgent || isServer) &&
     (flags.dryRun ?? flags.tables ?? flags.mask) !== undefined
-  )
+  ) {
     throw new AmpError(
       'AMP-1502',
       '--dry-run, --tables and --mask are for a folder, a file of data or a database.',
     );
+  }
   if (flags.source !== undefined) {
-    if (target !== undefined)
+    if (target !== undefined) {
       throw new AmpError('AMP-1502', 'Put the whole command after --source in quotes.');
+    }
     const { addSource } = await import('./add-source.ts');
     if (!flags.dryRun) await saveVariables(flags.env);
     const added = await addSource(flags.source, flags, saveSecretsNamedIn);
@@ -109,11 +111,12 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
     if (typeof entry.provider === 'string' && part.state === 'running') await awaitProvider(entry.provider);
     return report(part, flags);
   }
-  if (target === undefined)
+  if (target === undefined) {
     throw new AmpError(
       'AMP-1502',
       'Name a folder, a file, a database or a model server, or give --mcp or --source.',
     );
+  }
   refuseServerFlags(flags);
   if (!flags.dryRun) await saveVariables(flags.env);
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
@@ -127,8 +130,9 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
     tables: readNames(flags.tables),
     mask: readNames(flags.mask),
   };
-  if ((flags.tables ?? flags.mask) !== undefined)
+  if ((flags.tables ?? flags.mask) !== undefined) {
     checkChoices(await previewFolder(target, choices, 0), flags);
+  }
   if (flags.dryRun === true) return showPreview(await previewFolder(target, choices), flags);
 
   const plan = mayAsk(flags) ? await planShare(target, choices) : undefined;
@@ -136,7 +140,7 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
     plan?.isNew &&
     plan.with === undefined &&
     !flags.open &&
-    plan.include.some((one) => reviewed.includes(one))
+    plan.include.some((inclusion) => reviewed.includes(inclusion))
   ) {
     const preview = await previewFolder(target, choices, shortFormMs);
     return add(target, {
@@ -160,22 +164,28 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
     added.state === 'running'
       ? await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs)
       : undefined;
-  if (added.movedFrom !== undefined && flags.json !== true)
+  if (added.movedFrom !== undefined && flags.json !== true) {
     print(
       `${added.name} has moved from ${added.movedFrom}. It keeps its name, its audience and the corrections of unchanged passages.`,
     );
+  }
   report(added, flags);
   const { parts } = readServiceState();
-  if (added.unmatchedExclusions !== undefined)
+  if (added.unmatchedExclusions !== undefined) {
     note(`Warning: these exclusions match no file in the new place: ${added.unmatchedExclusions.join(', ')}`);
+  }
   const patterns = exclusionsOf(parts[added.name]);
   if (added.state === 'running') await noteLeftOut(added.name, parts[added.name] as FolderSettings);
   if (flags.json === true) return;
-  if (patterns.length > 0)
+  if (patterns.length > 0) {
     note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
-  const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map((one) => inclusionWords[one]);
-  if (included.length > 0)
+  }
+  const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map(
+    (inclusion) => inclusionWords[inclusion],
+  );
+  if (included.length > 0) {
     note(`Included: ${included.join(', ')}. To leave them out, add it again with --include none.`);
+  }
   const notice = status?.parts.find(isRead)?.notice;
   if (notice !== undefined) note(notice);
   adviseOnTeam(added.name);
@@ -202,16 +212,18 @@ async function noteLeftOut(name: string, settings: FolderSettings): Promise<void
 /** An earlier share admits no other machine, so its answers would be bare passages. */
 function adviseOnTeam(name: string): void {
   const rule = readAudienceFile(folderOfAgent(`${name}-0`))?.rule;
-  if (rule?.audience !== undefined && !rule.admitsTeam)
+  if (rule?.audience !== undefined && !rule.admitsTeam) {
     note(
       `To use it yourself, and with the team's servers and LLMs, run: ampmesh access set "${name}" --team`,
     );
+  }
 }
 
 /** Ignoring a flag such as `--hosted` would leave open what the user meant to restrict. */
 async function refuseFolderFlags({ with: _, ...flags }: AddFlags, advice: string): Promise<void> {
-  if (Object.values(await readFolderFlags(flags)).some((value) => value !== undefined))
+  if (Object.values(await readFolderFlags(flags)).some((value) => value !== undefined)) {
     throw new AmpError('AMP-1502', `Those flags are for a folder. ${advice}`);
+  }
 }
 
 async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {
@@ -242,7 +254,7 @@ async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
       readServiceVariables(),
     );
     const { problem } = await host.load([path]).finally(host.kill);
-    if (problem !== undefined)
+    if (problem !== undefined) {
       throw new AmpError(
         'AMP-1502',
         `${basename(path)} does not load, so its earlier code keeps running. ${problem}`,
@@ -250,6 +262,7 @@ async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
         undefined,
         'Correct it, and add it again.',
       );
+    }
   }
   await addWords(words, basename(path, extname(path)), flags, running);
 }
@@ -262,16 +275,21 @@ export async function addCommand(first: string, typed: AddFlags): Promise<void> 
   const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
   const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
   const [, verb, subject] = own;
-  if (first !== 'land' && verb !== 'serve' && !(first === 'agent' && verb === 'run'))
+  if (first !== 'land' && verb !== 'serve' && !(first === 'agent' && verb === 'run')) {
     throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
-  if (own.some((word) => /^--(env|with|daily|token)(=|$)/.test(word)))
+  }
+  if (own.some((word) => /^--(env|with|daily|token)(=|$)/.test(word))) {
     throw new AmpError(
       'AMP-1502',
       `Put --env, --with and --daily before "${first}", and give a token as --token-file.`,
     );
+  }
   // The flags after `first` belong to that command.
-  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted|dry-run|tables|mask)(=|$)/.test(word)))
+  if (
+    given.slice(0, -words.length).some((word) => /^--(readers|hosted|dry-run|tables|mask)(=|$)/.test(word))
+  ) {
     throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
+  }
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));
   const base = first === 'land' ? 'land' : subject?.startsWith('-') === false ? basename(subject) : first;
@@ -299,7 +317,7 @@ async function addWords(
   });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   if (outdated.some(({ pid }) => pid === added.pid)) {
-    if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid)
+    if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid) {
       throw new AmpError(
         'AMP-1502',
         `The service is of an earlier release, so ${added.name} keeps its earlier code.`,
@@ -307,6 +325,7 @@ async function addWords(
         undefined,
         'Run "ampmesh up".',
       );
+    }
     await awaitService((now) => find(now?.parts).state !== 'starting', 2 * stopMs);
     if (flags.json !== true) note(`Restarted ${added.name} with its current code.`);
   }
@@ -324,12 +343,13 @@ export async function remove(name: string): Promise<void> {
 export async function saveSecretsNamedIn(settingsJson: string): Promise<void> {
   const names = [...settingsJson.matchAll(/"env:(\w+)"/g)].map(([, name]) => name!);
   // A hosted service that this shell reaches through a proxy is out of reach without it.
-  if (/https:|"provider"/.test(settingsJson))
+  if (/https:|"provider"/.test(settingsJson)) {
     names.push(
       ...Object.keys(process.env).filter(
         (name) => proxyVariable.test(name) || name === 'NODE_EXTRA_CA_CERTS',
       ),
     );
+  }
   await saveVariables(names.filter((name) => process.env[name] !== undefined));
 }
 
@@ -339,36 +359,45 @@ function report(part: PartStatus, flags: AddFlags): void {
   if (problem !== undefined) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(part));
   const inMesh = agents.map((agent) => agent.name).join(', ') || name;
-  if (problem !== undefined)
+  if (problem !== undefined) {
     return note(
       `${name} was added, but it fails: ${problem}`,
       `The service keeps trying. To take it off again, run: ampmesh remove "${name}"`,
     );
-  if (state === 'stopped') print(`Added ${name}. It starts with the service: run "ampmesh up".`);
-  else if (state === 'starting') print(`Added ${name}. It has not started yet: see "ampmesh status".`);
-  else if (kind === 'folder') print(`Sharing ${target} as ${inMesh}. "ampmesh status" shows the indexing.`);
-  else
+  }
+  if (state === 'stopped') {
+    print(`Added ${name}. It starts with the service: run "ampmesh up".`);
+  } else if (state === 'starting') {
+    print(`Added ${name}. It has not started yet: see "ampmesh status".`);
+  } else if (kind === 'folder') {
+    print(`Sharing ${target} as ${inMesh}. "ampmesh status" shows the indexing.`);
+  } else {
     print(
       `${inMesh} is running, and will restart with the service. "ampmesh logs ${name}" shows what it does.`,
     );
+  }
   const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
   if (rule !== undefined) print(`It ${describeRule(rule)}.`);
   else if (kind !== 'folder' && summary !== undefined) print(summary);
-  if (flags.open && !wouldBeOpen(name))
+  if (flags.open && !wouldBeOpen(name)) {
     note(`It stays private. To open it, run: ampmesh access set "${name}" --open`);
+  }
   const { with: audience, daily, mask } = readServiceState().parts[name] ?? {};
   // The other kinds have stated their audience above.
   for (const line of describePartRule({
     with: kind === 'agent' || kind === 'run' ? audience : undefined,
     daily,
-  }))
+  })) {
     print(line);
-  if (Array.isArray(mask) && mask.length > 0)
+  }
+  if (Array.isArray(mask) && mask.length > 0) {
     note(`Masked: ${mask.join(', ')}. --mask none ends these masks.`);
-  if (readAudienceFile(folderOfAgent(`${name}-0`))?.rule.admitsTeam)
+  }
+  if (readAudienceFile(folderOfAgent(`${name}-0`))?.rule.admitsTeam) {
     note(
       `Every program with this machine's token can read it too, such as a chat page. To prevent that, run: ampmesh access set "${name}" --no-team`,
     );
+  }
   if (warning !== undefined && warning.atMs >= performance.timeOrigin) note(`Warning: ${warning.text}`);
 }
 
@@ -381,9 +410,10 @@ async function refuseUnknownNames({ with: audience, readers, force }: AddFlags):
       `Warning: the names could not be checked, and an unknown one gives nobody access. ${reasonOf(error)}`,
     ),
   );
-  if (problem !== undefined)
+  if (problem !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `Nothing was added. ${problem} To name yourself, give --with me. --force skips this check.`,
     );
+  }
 }

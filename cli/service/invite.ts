@@ -29,10 +29,12 @@ interface InviteFlags extends OperatorFlags {
 export async function invite(label: string | undefined, flags: InviteFlags): Promise<void> {
   if (flags.revoke !== undefined) await revoke(flags.revoke, flags);
   if (flags.list === true || flags.revoke !== undefined) return list(flags);
-  if (!/^[1-9]\d{0,3}$/.test(flags.uses))
+  if (!/^[1-9]\d{0,3}$/.test(flags.uses)) {
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
-  if ((flags.person ?? flags.serveOnly ?? flags.trusted) === undefined)
+  }
+  if ((flags.person ?? flags.serveOnly ?? flags.trusted) === undefined) {
     return invite(label, { ...flags, ...(await askForFlag(flags)) });
+  }
 
   const labels = readServerLabels(flags) ?? [];
   if (flags.person !== undefined) await admitFirstPerson(flags.person, flags);
@@ -57,17 +59,20 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
     `This link admits ${countOf(made.usesMax, 'machine')} until ${showMinute(made.expiresAt)}. Treat it like a password.`,
     'On the other machine, while this one is running: ampmesh up "LINK"',
   );
-  if ((made.usesHere ?? made.usesMax) < made.usesMax)
+  if ((made.usesHere ?? made.usesMax) < made.usesMax) {
     note(`The operator nodes share these uses. While it reaches no other, this one admits ${made.usesHere}.`);
-  else if (made.usesMax > 1)
+  } else if (made.usesMax > 1) {
     note(
       'No other operator node has this invitation. If it must outlast this machine, run "ampmesh mesh operators add MACHINE", and invite again.',
     );
+  }
   note(...(await describeGrant(flags)));
-  if (hasClosedMesh)
+  if (hasClosedMesh) {
     note('The mesh is now invite-only. Its members stay, and "ampmesh link" alone admits nobody.');
-  if (facts.bootstrap.every(isLoopbackAddress))
+  }
+  if (facts.bootstrap.every(isLoopbackAddress)) {
     note('Only this machine can reach this node. To change that, run: ampmesh up --address ADDRESS');
+  }
 }
 
 async function askForFlag(flags: InviteFlags): Promise<Partial<InviteFlags>> {
@@ -81,23 +86,26 @@ async function revoke(id: string, flags: InviteFlags): Promise<void> {
     change: 'revoke',
     id,
   });
-  for (const { did, name = did } of unheard)
+  for (const { did, name = did } of unheard) {
     note(
       `Warning: the operator node ${name} did not confirm. It honours the link until it reaches another one.`,
     );
+  }
 }
 
 async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonly string[]> {
-  if (flags.trusted)
+  if (flags.trusted) {
     return ['The machine will be trusted: it may store, read, delete and approve everybody’s work.'];
+  }
 
   const { nodes } = await callAsOperator<MeshMembers>(flags, 'GET /members');
-  if (flags.serveOnly)
+  if (flags.serveOnly) {
     return [
       `The machine will only answer from its own sources. It may have ${flags.label?.length ? `the labels ${flags.label.join(', ')}` : 'no labels, unless you add --label'}.`,
       serverSight,
       ...describeWeakSpots(nodes),
     ];
+  }
 
   return [
     `The machine will act for ${person}. It may use what is open or shared with ${person}, share its own parts, and see the mesh's questions. It will neither store nor administer other people’s work.`,
@@ -108,11 +116,13 @@ async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonl
 async function list(flags: InviteFlags): Promise<void> {
   const all = await callAsOperator<readonly ShownInvitation[]>(flags, 'GET /invitations');
   if (flags.json === true) return print(json(all));
-  const rows = all.map((one) => [
-    one.id,
-    describeInvitee(one),
-    describeState(one),
-    one.uses.map(({ name, node, at }) => `${name} (…${node.slice(-8)}) at ${showMinute(at)}`).join(', '),
+  const rows = all.map((invitation) => [
+    invitation.id,
+    describeInvitee(invitation),
+    describeState(invitation),
+    invitation.uses
+      .map(({ name, node, at }) => `${name} (…${node.slice(-8)}) at ${showMinute(at)}`)
+      .join(', '),
   ]);
   print(
     rows.length === 0

@@ -11,12 +11,14 @@ const verdictMs = 6_000;
 
 /** @throws AmpError AMP-1305 if a neighbour proves that the original of a node which has just started runs too */
 export async function refuseCopy(data: string): Promise<void> {
-  for (const untilMs = performance.now() + verdictMs; performance.now() < untilMs; await sleep(200))
-    if (isCopiedFolder(data))
+  for (const untilMs = performance.now() + verdictMs; performance.now() < untilMs; await sleep(200)) {
+    if (isCopiedFolder(data)) {
       throw new AmpError(
         'AMP-1305',
         'This machine has a copy of the key of a running node, so its own has stopped. "ampmesh up LINK --name NAME" joins it as a new machine.',
       );
+    }
+  }
 }
 
 /**

@@ -18,10 +18,11 @@ export async function showLogs(
   flags: { readonly follow?: boolean; readonly lines?: string },
 ): Promise<void> {
   const count = Number(flags.lines ?? linesDefault);
-  if (flags.lines !== undefined && !/^\d+$/.test(flags.lines))
+  if (flags.lines !== undefined && !/^\d+$/.test(flags.lines)) {
     throw new AmpError('AMP-1502', `--lines must be a whole number, not "${flags.lines}".`);
+  }
   if (name !== undefined && (await showDeployedLogs(name, count, flags.follow === true))) return;
-  if (!existsSync(logFile()))
+  if (!existsSync(logFile())) {
     throw new AmpError(
       'AMP-1503',
       'The service has not run on this machine.',
@@ -29,6 +30,7 @@ export async function showLogs(
       undefined,
       'Run "ampmesh up".',
     );
+  }
   const read = (file: string) => (existsSync(file) ? readFileSync(file) : Buffer.alloc(0));
   const select = (...pieces: readonly Buffer[]) =>
     Buffer.concat(pieces)
@@ -43,8 +45,9 @@ export async function showLogs(
     flags.lines === undefined
       ? chooseLines(earlier, count)
       : { lines: earlier.slice(Math.max(0, earlier.length - count)), skippedCount: 0 };
-  if (shown.skippedCount > 0)
+  if (shown.skippedCount > 0) {
     note(`${shown.skippedCount} routine lines are left out. Use --lines to see them.`);
+  }
   shown.lines.forEach(printLogLine);
   if (flags.follow !== true) return;
   watchFile(logFile(), { interval: pollMs }, ({ ino }) => {

@@ -7,9 +7,10 @@ export function hasBattery(): boolean {
   const ask = (program: string, ...args: string[]) =>
     spawnSync(program, args, { encoding: 'utf8', timeout: 10_000, windowsHide: true }).stdout ?? '';
   if (process.platform === 'darwin') return ask('pmset', '-g', 'batt').includes('InternalBattery');
-  if (process.platform === 'win32')
+  if (process.platform === 'win32') {
     return (
       ask('powershell', '-NoProfile', '-Command', '(Get-CimInstance Win32_Battery).DeviceID').trim() !== ''
     );
+  }
   return globSync('/sys/class/power_supply/BAT*').length > 0;
 }

@@ -27,7 +27,7 @@ const filesShownMax = 40;
 export const noFiles = { fileCount: 0, files: [], withheld: [] } as const;
 
 export function readNames(text: string | undefined): string[] | undefined {
-  return text === 'none' ? [] : text?.split(',').map((one) => one.trim());
+  return text === 'none' ? [] : text?.split(',').map((item) => item.trim());
 }
 
 export function mayAsk({ yes, json: isJson, dryRun }: ReviewFlags): boolean {
@@ -46,25 +46,27 @@ export function showPreview(preview: SharePreview, flags: ReviewFlags): void {
   const mark = (file: string) => (waiting.has(file) ? `${file} (waits for consent)` : file);
 
   print(`${printableLine(target)} would be shared with ${audience?.join(', ') ?? 'the whole mesh'}.`);
-  if (fileCount > 0)
+  if (fileCount > 0) {
     print(
       '',
       `${countOf(fileCount, 'file')}:`,
       ...files.slice(0, filesShownMax).map(({ file }) => `  ${printableLine(mark(file))}`),
     );
+  }
   if (fileCount > filesShownMax) print(`  and ${fileCount - filesShownMax} more. --json lists up to 1,000.`);
   for (const { path, reason } of withheld) print(printableLine(`Left out: ${path} ${reason}.`));
 
   for (const { name, sample } of logs) print('', printableLine(`Log ${name}:`), `  ${printableLine(sample)}`);
-  for (const { name, file, columns, samples } of tables)
+  for (const { name, file, columns, samples } of tables) {
     print(
       '',
       printableLine(`Table ${name} in ${mark(file)}:`),
       table(
-        columns.map((one) => one.name),
+        columns.map((column) => column.name),
         samples.map((row) => row.map((cell) => cell ?? 'NULL')),
       ),
     );
+  }
 
   print(
     '',
@@ -91,7 +93,7 @@ export async function askForAudience(): Promise<{ readonly with: string } | { re
   const answer = await askLine(
     'Who may read it? Name people or groups, or type "me", or "all" for the whole mesh:',
   );
-  if (answer === '')
+  if (answer === '') {
     throw new AmpError(
       'AMP-1502',
       'Nothing was added.',
@@ -99,13 +101,14 @@ export async function askForAudience(): Promise<{ readonly with: string } | { re
       undefined,
       'Give --with, or --open for the whole mesh.',
     );
+  }
   return answer === 'all' ? { open: true } : { with: answer };
 }
 
 /** Shows the short form, and returns the flags that the answers stand for. @throws AmpError AMP-1502 without an answer */
 export async function askForChoices(preview: RecordsPreview, given: ReviewFlags, hasDatabase: boolean) {
   for (const { name, file, columns } of preview.tables) {
-    const names = columns.map((one) => (one.isMasked ? `${one.name} (masked)` : one.name));
+    const names = columns.map((column) => (column.isMasked ? `${column.name} (masked)` : column.name));
     note(printableLine(`Table ${name} in ${file}: ${names.join(', ')}`));
   }
   note(
@@ -126,24 +129,27 @@ export async function askForChoices(preview: RecordsPreview, given: ReviewFlags,
 /** A mistyped column would stay readable. @throws AmpError AMP-1502 */
 export function checkChoices({ tables }: RecordsPreview, flags: ReviewFlags): void {
   // In SQL, namesakes have their file's name as a prefix. The choices use a table's own name.
-  const named = tables.map((one) => ({ ...one, name: ownNameOf(one) }));
+  const named = tables.map((preview) => ({ ...preview, name: ownNameOf(preview) }));
   const known = {
     tables: ['all', ...named.map(({ name }) => name)],
     mask: [
       'none',
-      ...named.flatMap(({ name, columns }) => columns.flatMap((one) => [one.name, `${name}.${one.name}`])),
+      ...named.flatMap(({ name, columns }) =>
+        columns.flatMap((column) => [column.name, `${name}.${column.name}`]),
+      ),
     ],
   };
 
   for (const flag of ['tables', 'mask'] as const) {
     const unknown = readNames(flags[flag])?.find(
-      (one) => !known[flag].some((name) => normalizeField(name) === normalizeField(one)),
+      (candidate) => !known[flag].some((name) => normalizeField(name) === normalizeField(candidate)),
     );
-    if (unknown !== undefined)
+    if (unknown !== undefined) {
       throw new AmpError(
         'AMP-1502',
         `Nothing was added. --${flag}: it shares no ${flag === 'mask' ? 'column' : 'table'} "${unknown}".${suggest(unknown, known[flag])}`,
       );
+    }
   }
 }
 

@@ -9,13 +9,15 @@ import { note } from '../terminal/screen.ts';
 export async function saveVariables(names: readonly string[]): Promise<void> {
   const values = { ...readServiceVariables(), ...process.env };
   const missing = names.find((name) => values[name] === undefined);
-  if (missing !== undefined)
+  if (missing !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `--env takes the name of a variable, and ${missing.split('=')[0]} is not set.`,
     );
+  }
   if (names.length === 0) return;
   const saved = await saveServiceVariables(Object.fromEntries(names.map((name) => [name, values[name]])));
-  if (saved.length > 0 && existsSync(environmentFile()))
+  if (saved.length > 0 && existsSync(environmentFile())) {
     note(`Saved ${saved.join(', ')} in ${environmentFile()}, which only you can read.`);
+  }
 }

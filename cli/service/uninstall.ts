@@ -31,13 +31,14 @@ const ownEntries = [
 export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<void> {
   const home = homeFolder();
   const question = `Delete this machine's keys, queues, indexes, corrections and access logs in ${home}? Shared folders stay as they are.`;
-  if (yes !== true && !(await confirm(question)))
+  if (yes !== true && !(await confirm(question))) {
     throw new AmpError('AMP-1502', 'Nothing was deleted.', {}, undefined, 'Answer "y", or add --yes.');
+  }
   const { data } = readMachineMesh() ?? {};
   const hadData = globSync(ownEntries, { cwd: home }).length > 0;
   const { hadService, warnings } = await retireAndStop();
   const [other] = listLocalNodes();
-  if (other !== undefined)
+  if (other !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `Nothing was deleted, because the node ${describeNode(other)} still runs.`,
@@ -45,15 +46,18 @@ export async function uninstall({ yes }: { readonly yes?: boolean }): Promise<vo
       undefined,
       'Stop it, and run this command again.',
     );
+  }
   await releaseModels(home);
-  for (const entry of globSync(ownEntries, { cwd: home }))
+  for (const entry of globSync(ownEntries, { cwd: home })) {
     rmSync(join(home, entry), { recursive: true, maxRetries: 3 });
+  }
   if (home === hostFolder()) rmSync(hostMarkFile(), { force: true });
   const alias = join(dirname(hostFolder()), machineName());
   if (alias !== hostFolder()) unlinkSync(alias);
   const kept = existsSync(home) ? readdirSync(home).map((entry) => join(home, entry)) : [];
-  if (kept.length === 0 && existsSync(home) && !lstatSync(home).isSymbolicLink())
+  if (kept.length === 0 && existsSync(home) && !lstatSync(home).isSymbolicLink()) {
     rmdirSync(realpathSync(home));
+  }
   if (data !== undefined && existsSync(data)) kept.push(data);
   const releases = removeReleases();
   print(

@@ -17,16 +17,18 @@ export function listVariants(
   point: Point,
   { without, rules = [] }: AblateFlags,
 ): string[] {
-  if (file.model !== peersModel)
+  if (file.model !== peersModel) {
     throw new AmpError(
       'AMP-1502',
       `An ablation needs \`model: peers\`, but ${file.name} has ${file.model.name}.`,
     );
-  if ('variant' in file.parameters || 'variant' in point)
+  }
+  if ('variant' in file.parameters || 'variant' in point) {
     throw new AmpError(
       'AMP-1502',
       'An ablation sets the parameter `variant` itself. Remove or rename yours.',
     );
+  }
   const {
     agents,
     program,
@@ -40,11 +42,12 @@ export function listVariants(
   ];
   const removed = without?.split(',').map((name) => name.trim()) ?? (rules.length > 0 ? [] : usual);
   const unknown = removed.find((name) => !Object.hasOwn(mechanisms, name));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `There is no mechanism "${unknown}". There are ${Object.keys(mechanisms).join(', ')}.`,
     );
+  }
   return [...new Set([baseline, ...removed.map((name) => `no-${name}`), ...rules])];
 }
 

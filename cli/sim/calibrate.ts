@@ -82,11 +82,12 @@ async function calibrate(scenario: string, flags: CalibrateFlags): Promise<void>
 /** A gossip scenario at one point. @throws AmpError AMP-1903 for another model. */
 export function planLive(scenario: string, point: Point, seed: number): LivePlan {
   const file = openScenario(scenario, { isOverridden: true });
-  if (file.model !== gossipModel)
+  if (file.model !== gossipModel) {
     throw new AmpError(
       'AMP-1903',
       `Live mode runs gossip scenarios; ${file.name} uses the model ${file.model.name}.`,
     );
+  }
   return planGossip(resolveScenario(file, point) as GossipScenario, seed);
 }
 
@@ -114,7 +115,8 @@ export function noteProgress(words: string): void {
 
 function countOf(text: string, flag: string, least: number): number {
   const count = Number(text);
-  if (!Number.isInteger(count) || count < least)
+  if (!Number.isInteger(count) || count < least) {
     throw new AmpError('AMP-1502', `${flag} ${text} must be a whole number of at least ${least}.`);
+  }
   return count;
 }

@@ -23,7 +23,8 @@ test('a server that keeps calls waiting is named once, and its failure gets advi
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
   const call = createModelCaller('town.yaml', 1);
   const ask = (prompt: string) => call({ url, name: 'm' }, { model: 'm', prompt }).catch(String);
-  for (const failure of await Promise.all(['a', 'b'].map(ask)))
+  for (const failure of await Promise.all(['a', 'b'].map(ask))) {
     expect(failure).toMatch(/AMP-1507 (?!.*agent file).*must stream.*`languageModels`/);
+  }
   expect(stderr.mock.calls.filter(([text]) => String(text).includes(url))).toHaveLength(1);
 });

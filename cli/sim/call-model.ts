@@ -34,18 +34,22 @@ export function createModelCaller(scenario: string, slowMs = 30_000): CallModel 
   const { signal } = new AbortController();
 
   async function open({ url, name, key, agentFile }: SimModelSettings): Promise<OpenedModel> {
-    if (url === undefined)
+    if (url === undefined) {
       return openMeshModel(
         { url: meshUrl, name: name.slice(meshModelPrefix.length), ...defaults },
         findLocalAccess,
       );
+    }
     const secrets = openSecrets(agentFile ?? scenario);
-    if (agentFile === undefined)
+    if (agentFile === undefined) {
       return {
         call: await openModel({ url, name, ...defaults }, secrets.read(key)),
         ...(await lookUpModel(url, name)),
       };
-    const choice = listModels(readAgentFile(agentFile)).find((one) => one.url === url && one.name === name)!;
+    }
+    const choice = listModels(readAgentFile(agentFile)).find(
+      (model) => model.url === url && model.name === name,
+    )!;
     const headers = Object.entries(choice.headers ?? {}).map(([header, value]) => [
       header,
       secrets.read(value) ?? value,
@@ -80,8 +84,9 @@ export function createModelCaller(scenario: string, slowMs = 30_000): CallModel 
 
   const call: CallModel = async (settings, question) => {
     const { temperature, seed, system = '', prompt, more } = question;
-    if (settings.agentFile !== undefined && question.model === toolsModel)
+    if (settings.agentFile !== undefined && question.model === toolsModel) {
       return useTools(settings.agentFile, question);
+    }
     const named = JSON.stringify(settings);
     if (!models.has(named)) models.set(named, open(settings));
     const sampling = {
@@ -106,7 +111,9 @@ export function createModelCaller(scenario: string, slowMs = 30_000): CallModel 
   call.close = async () => {
     const opened = await Promise.allSettled(toolboxes.values());
     toolboxes.clear();
-    await Promise.all(opened.map((one) => (one.status === 'fulfilled' ? one.value.close() : undefined)));
+    await Promise.all(
+      opened.map((outcome) => (outcome.status === 'fulfilled' ? outcome.value.close() : undefined)),
+    );
   };
   return call;
 }

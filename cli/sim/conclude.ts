@@ -37,7 +37,7 @@ export function conclude(results: OpenedResults, folder: string, summary: Summar
   if (isAllRefused(results.runs)) note(warnings.shift()!);
   const ablation = findAblation(results.record.about, summary, results.runs);
   const llmUsage = findUsage(results.runs);
-  if (isJson)
+  if (isJson) {
     print(
       json({
         ...withReleasedNames(summary),
@@ -46,13 +46,16 @@ export function conclude(results: OpenedResults, folder: string, summary: Summar
         ...(ablation && { ablation: ablation.comparisons }),
       }),
     );
-  else print(block(renderSummary(results, summary, ablation).join('\n')));
+  } else {
+    print(block(renderSummary(results, summary, ablation).join('\n')));
+  }
   if (llmUsage) note(`LLM usage: ${describeUsage(llmUsage)} Transcript: ${join(folder, 'calls.jsonl')}`);
   note(`Report: ${join(folder, 'report.html')}`);
   for (const warning of warnings) note(warning);
   if (!summary.thresholds.every(({ ok }) => ok)) process.exitCode = thresholdFailedStatus;
-  for (const { task, what } of findMisses(results).slice(0, shownMax))
+  for (const { task, what } of findMisses(results).slice(0, shownMax)) {
     note(`${what}; again: ${replayCommand(results.record.scenario, task)}`);
+  }
   nameFailed(results);
   // These come last, so that a long output cannot hide a misspelt name.
   for (const caveat of unrecorded) note(`Warning: ${caveat}`);
@@ -98,8 +101,9 @@ function renderSummary(
       const found = metrics[metric];
       if (found === undefined || !isKnown(runs, metric)) return `${metric} was never measured`;
       const { mean, interval, count, censored, method, unit } = found;
-      if (censored !== undefined)
+      if (censored !== undefined) {
         return `${metric} at least ${short(mean)} (${censored} of ${count} runs censored)`;
+      }
       if (method === 'none') return `${metric} ${short(mean)} (one ${unit ?? 'run'})`;
       const part =
         unit !== undefined
@@ -113,9 +117,9 @@ function renderSummary(
     return `${describePoint(point)}${degree}\n    ${cells.join('\n    ')}`;
   });
   const modes = listModes(runs).join(' and ');
-  const verdicts = summary.thresholds.map((one) => {
-    const verdict = `${one.ok ? 'met   ' : 'FAILED'} ${describeThreshold(one)} at ${describePoint(one.point)}`;
-    return `${verdict}: ${short(one.value)} (${describeSight(one)} is detectable with 80 % power)`;
+  const verdicts = summary.thresholds.map((threshold) => {
+    const verdict = `${threshold.ok ? 'met   ' : 'FAILED'} ${describeThreshold(threshold)} at ${describePoint(threshold.point)}`;
+    return `${verdict}: ${short(threshold.value)} (${describeSight(threshold)} is detectable with 80 % power)`;
   });
   return [
     summary.question,

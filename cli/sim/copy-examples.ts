@@ -20,14 +20,15 @@ export function copyExamples(folder: string): readonly string[] {
   if (!existsSync(source)) throw missingExtrasError('The example studies');
   const names = [...readdirSync(source).filter((name) => /^[\w-]+\.(yaml|ts|csv)$/.test(name)), ...others];
   const targets = names.map((name) => join(folder, basename(name)));
-  for (const name of readdirSync(join(source, onCall)).filter((one) => one.endsWith('.ts'))) {
+  for (const name of readdirSync(join(source, onCall)).filter((file) => file.endsWith('.ts'))) {
     names.push(join(onCall, name));
     targets.push(join(folder, basename(onCall), name));
   }
 
   const taken = targets.find((path) => existsSync(path));
-  if (taken !== undefined)
+  if (taken !== undefined) {
     throw new AmpError('AMP-1502', `${taken} exists already. Name another folder.`, { path: taken });
+  }
   for (const [at, name] of names.entries()) {
     const text = readFileSync(join(source, name), 'utf8');
     mkdirSync(dirname(targets[at]!), { recursive: true });

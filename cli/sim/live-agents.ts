@@ -34,18 +34,24 @@ export interface LiveAgentsInit extends LiveInit {
 export function checkLiveAgents(scenario: PeersScenario): void {
   const { behaviour, peers, network } = scenario;
   const refuse = (what: string) => new AmpError('AMP-1903', `--live does not support ${what}.`);
-  if (scenario.program !== undefined)
+  if (scenario.program !== undefined) {
     throw refuse('a `program:`; call its function with the address of a node');
-  if (scenario.agents?.some(({ file }) => file !== undefined))
+  }
+  if (scenario.agents?.some(({ file }) => file !== undefined)) {
     throw refuse('a team of `agents:` with LLMs; use `ampmesh eval`');
-  if (scenario.steps !== undefined)
+  }
+  if (scenario.steps !== undefined) {
     throw refuse('a stepped model; use `mode: full` to run it on simulated nodes');
-  if ((behaviour ?? scenario.agents) === undefined)
+  }
+  if ((behaviour ?? scenario.agents) === undefined) {
     throw refuse('the standard workload; name a `behaviour:`');
-  if (peers > nodesMax)
+  }
+  if (peers > nodesMax) {
     throw refuse(`more than ${nodesMax} peers on one machine, and this scenario has ${peers}`);
-  if ((network.lossShare ?? 0) > 0)
+  }
+  if ((network.lossShare ?? 0) > 0) {
     throw refuse('packet loss, because TCP resends lost packets. Use --set to set the loss to 0');
+  }
   const virtual = virtualOnly.find((key) => scenario[key] !== undefined);
   if (virtual !== undefined) throw refuse(`\`${virtual}\``);
 }

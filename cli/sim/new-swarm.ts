@@ -15,11 +15,12 @@ export function writeNewSwarm(
   name: string,
   template: keyof typeof templates = 'behaviour',
 ): readonly string[] {
-  if (!/^[a-z][a-z0-9-]{0,62}$/.test(name))
+  if (!/^[a-z][a-z0-9-]{0,62}$/.test(name)) {
     throw new AmpError(
       'AMP-1502',
       `"${name}" is not a valid name; write lower-case letters, digits and dashes.`,
     );
+  }
   const files = [
     [`${name}.yaml`, templates[template].scenario(name)],
     [`${name}.${template === 'python' ? 'py' : 'ts'}`, templates[template].code(name)],

@@ -17,8 +17,9 @@ export function replaySeed(file: ScenarioFile, point: Point, seed: number, repea
     const scenario = settings as PeersScenario;
     const outcome = compareRuns((log) => {
       const { result, world } = runPeers(scenario, seed, { log });
-      for (const [figure, value] of Object.entries(result.metrics))
+      for (const [figure, value] of Object.entries(result.metrics)) {
         log.add(world.nowMs, `${figure} is ${value}`);
+      }
     }, repeats);
     if (!outcome.isEqual) return { isEqual: false, text: describeDifference(outcome) };
     return {

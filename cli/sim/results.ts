@@ -26,8 +26,9 @@ export function addResults(sim: Command): void {
       refuseMixture(folders);
       keepEarlierResults(flags.out, readRecord(folders[0]!)!, note);
       mkdirSync(join(flags.out, 'runs'), { recursive: true });
-      for (const folder of folders)
+      for (const folder of folders) {
         cpSync(join(folder, 'runs'), join(flags.out, 'runs'), { recursive: true });
+      }
       cpSync(join(folders[0]!, 'experiment.json'), join(flags.out, 'experiment.json'));
       return writeAgain(flags.out, flags.json === true);
     });
@@ -71,15 +72,17 @@ function refuseMixture(folders: readonly string[]): void {
   });
   for (const { folder, record } of others) {
     const what = `${folder} was produced by different code than ${first!.folder}. Run it again with the same version.`;
-    if (record.code !== first!.record.code)
+    if (record.code !== first!.record.code) {
       throw new AmpError('AMP-1903', what, { codes: [first!.record.code, record.code] });
+    }
     if (
       JSON.stringify([record.grid, record.seeds]) !==
       JSON.stringify([first!.record.grid, first!.record.seeds])
-    )
+    ) {
       throw new AmpError('AMP-1903', `${folder} has other seeds or parameters than ${first!.folder}.`, {
         folder,
       });
+    }
   }
 }
 
@@ -104,16 +107,18 @@ function compareFolders(
   right: string | undefined,
   flags: { metric?: string; by?: string; json?: boolean },
 ): void {
-  if (right !== undefined && flags.by !== undefined)
+  if (right !== undefined && flags.by !== undefined) {
     throw new AmpError('AMP-1502', '--by needs exactly one folder.');
+  }
   const { record, runs } = openResults(left);
   const metrics = flags.metric === undefined ? record.about.metrics : [flags.metric];
   const comparisons =
     right === undefined
       ? compareLevels(runs, flags.by ?? '', metrics)
       : compareExperiments(runs, openResults(right).runs, metrics);
-  if (comparisons.length === 0)
+  if (comparisons.length === 0) {
     throw new AmpError('AMP-1903', `${left} has fewer than two seeds to compare.`);
+  }
   if (flags.json === true) print(json(comparisons));
   else for (const { verdict } of comparisons) print(verdict);
 }

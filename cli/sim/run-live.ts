@@ -35,8 +35,9 @@ export interface RunLiveInit {
 /** @throws AmpError AMP-1903 for what real nodes cannot do or cannot be watched doing. */
 export async function runLive(scenario: string, { point, seeds, isJson, out }: RunLiveInit): Promise<void> {
   const file = openScenario(scenario, { isOverridden: true });
-  if (out !== undefined && !(file.model === peersModel && file.tree.entries.has('agents')))
+  if (out !== undefined && !(file.model === peersModel && file.tree.entries.has('agents'))) {
     refuseWithLive({ out });
+  }
   const numbers = parseSeeds(seeds ?? file.seeds);
   if (file.model === peersModel) return runBoth(file, { point, seeds: numbers, isJson, out });
   const plans = numbers.map((seed) => planLive(scenario, point, seed));
@@ -138,7 +139,7 @@ async function runTeamBoth(
     thresholds: file.thresholds.filter(({ metric }) => isSeen(metric)),
   };
   const unwatched = [...new Set([...file.metrics, ...file.thresholds.map(({ metric }) => metric)])].filter(
-    (one) => !isSeen(one),
+    (metricName) => !isSeen(metricName),
   );
   const { points, thresholds } = summarise(about, real);
   const { metrics, seeds } = points[0]!;
@@ -148,8 +149,8 @@ async function runTeamBoth(
   const differences = testContrasts(contrastRuns(simulated, real, about.metrics));
   const teams = teamsOf(simulated);
   const sameTeamCount = teamsOf(real).filter((team, at) => team === teams[at]).length;
-  const ok = thresholds.every((one) => one.ok);
-  if (isJson)
+  const ok = thresholds.every((threshold) => threshold.ok);
+  if (isJson) {
     print(
       json({
         scenario: file.name,
@@ -164,7 +165,7 @@ async function runTeamBoth(
         ok,
       }),
     );
-  else
+  } else {
     print(
       `${file.question} ${countOf(seeds.length, 'seed')}, with 95 % intervals:`,
       ...about.metrics.map((name) => `    ${name}: ${describeOverlap(metrics[name]!, beside[name]!)}`),
@@ -174,19 +175,24 @@ async function runTeamBoth(
       ),
       `The same agents worked on ${sameTeamCount} of ${countOf(teams.length, 'question')}.`,
       ...thresholds.map(
-        (one) => `${one.ok ? 'met   ' : 'FAILED'} ${describeThreshold(one)}: ${short(one.value)}`,
+        (threshold) =>
+          `${threshold.ok ? 'met   ' : 'FAILED'} ${describeThreshold(threshold)}: ${short(threshold.value)}`,
       ),
       ...unwatched.map((metric) => `${metric} cannot be measured on real nodes.`),
     );
+  }
   note(`Answers of both runs: ${path}`);
-  if (seeds.length < pairsMin)
+  if (seeds.length < pairsMin) {
     note(`Warning: With fewer than ${pairsMin} seeds, overlapping intervals say little.`);
-  if (sameTeamCount < sameTeamShareMin * teams.length)
+  }
+  if (sameTeamCount < sameTeamShareMin * teams.length) {
     note(
       'Warning: The real nodes often chose other agents. Compare the answers: a close choice can depend on timing, and changes all later records.',
     );
-  for (const warning of new Set(real.flatMap(({ result }) => result.notes ?? [])))
+  }
+  for (const warning of new Set(real.flatMap(({ result }) => result.notes ?? []))) {
     note(`Warning: ${warning}`);
+  }
   if (!ok) process.exitCode = exitCodes.threshold;
 }
 
@@ -235,7 +241,7 @@ function conclude(
     return { ...threshold, value, ok: value >= atLeast && value <= atMost };
   });
   const unwatched = file.thresholds.filter((threshold) => !isWatched(threshold)).map(({ metric }) => metric);
-  const ok = thresholds.every((one) => one.ok);
+  const ok = thresholds.every((threshold) => threshold.ok);
   const summary = {
     scenario: file.name,
     mode: 'live',
@@ -255,8 +261,8 @@ function conclude(
         return `    ${name} ${middle} (${low} to ${high})${describeBeside(beside[name])}`;
       }),
       ...thresholds.map(
-        (one) =>
-          `${one.ok ? 'met   ' : 'FAILED'} ${describeThreshold(one)}: ${Number(one.value.toPrecision(4))}`,
+        (threshold) =>
+          `${threshold.ok ? 'met   ' : 'FAILED'} ${describeThreshold(threshold)}: ${Number(threshold.value.toPrecision(4))}`,
       ),
       ...unwatched.map((metric) => `not checked: ${metric} cannot be measured on real nodes`),
     ];
@@ -271,8 +277,9 @@ function describeBeside(found: SampleComparison | undefined): string {
   const [own, apart, low, high] = [mean, difference, interval.low, interval.high].map((value) =>
     Number(value.toPrecision(3)),
   );
-  if (pairCount < 2)
+  if (pairCount < 2) {
     return `; simulated ${own}: a difference of ${apart} (one seed, so there is no interval)`;
+  }
   const verdict = isClear ? 'a clear difference' : 'no clear difference';
   return `; simulated ${own}: ${verdict}, ${apart} [${low}, ${high}]; equal in ${equalCount} of ${countOf(pairCount, 'seed')}`;
 }
@@ -280,9 +287,10 @@ function describeBeside(found: SampleComparison | undefined): string {
 /** What belongs to runs in a folder, not to real nodes. @throws AmpError AMP-1502 */
 export function refuseWithLive(flags: { readonly out?: string; readonly shard?: string | undefined }): void {
   const refused = (['out', 'shard'] as const).find((flag) => flags[flag] !== undefined);
-  if (refused !== undefined)
+  if (refused !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `--${refused} cannot be used with --live, which writes no results folder.`,
     );
+  }
 }

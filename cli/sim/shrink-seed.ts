@@ -29,11 +29,12 @@ export function shrinkSeed(
   const failureOf = (tried: Settings) =>
     findFailure(file, tried, { seed, thresholds: thresholdsAt(file, point) });
   const first = failureOf(settings);
-  if (first === undefined)
+  if (first === undefined) {
     throw new AmpError(
       'AMP-1502',
       `${file.name} does not fail with seed ${seed}: there is nothing to shrink.`,
     );
+  }
   const isSame = (tried: Settings) => failureOf(tried)?.kind === first.kind;
   const size = sizeKeys.find((key) => typeof settings[key] === 'number');
   if (size !== undefined) {
@@ -63,8 +64,9 @@ function findFailure(
     const { metrics } = file.model.run(settings, seed);
     for (const { metric, atLeast, atMost } of thresholds) {
       const value = readAliased(metrics, metric)!;
-      if (value < (atLeast ?? value) || value > (atMost ?? value))
+      if (value < (atLeast ?? value) || value > (atMost ?? value)) {
         return { kind: metric, text: `${metric} is ${value} with seed ${seed}` };
+      }
     }
     return undefined;
   } catch (error) {

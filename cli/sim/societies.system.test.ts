@@ -26,7 +26,7 @@ const server = createServer(async (request, response) => {
   if (messages === undefined) return void response.writeHead(404).end();
   if (stall !== undefined && answered.length >= stall.count) return stall.onCall();
   const content = JSON.stringify({ argument: `<b>${'so '.repeat(seed % 20)}</b>`, opinion: 1 + (seed % 5) });
-  const [read, written] = [JSON.stringify(messages), content].map((one) => one.split(/\W+/).length);
+  const [read, written] = [JSON.stringify(messages), content].map((text) => text.split(/\W+/).length);
   answered.push({ seed, tokens: read! + written! });
   const usage = { prompt_tokens: read, completion_tokens: written };
   const chunk = { choices: [{ delta: { content }, finish_reason: 'stop' }], usage };

@@ -76,11 +76,12 @@ async function grep(filter: LineFilter, flags: LineFlags): Promise<void> {
 async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: LineFlags): Promise<never> {
   // A silent host keeps its place in the cursor, so the others need not wait for it.
   const { since, until, ...scope } = { ...readScope(flags), silenceMs: 2_000 };
-  if (hasBound({ since, until }) || (flags.context ?? flags.limit) !== undefined)
+  if (hasBound({ since, until }) || (flags.context ?? flags.limit) !== undefined) {
     throw new AmpError(
       'AMP-1502',
       '--tail prints only new lines. Use --grep for --since, --until, --context or --limit.',
     );
+  }
 
   const { repeatIfNodeLost } = await import('../../client/define/index.ts');
   const ended = new AbortController();
@@ -97,8 +98,9 @@ async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: L
       (gap) => `${gap.severity === 'cut'}`,
     );
     const state = [`Following. ${describeMachines(result.coverage)}`, ...describeGapLines(lasting)];
-    for (const line of [...state.filter((one) => !reported.includes(one)), ...describeGapLines(lost)])
+    for (const line of [...state.filter((line) => !reported.includes(line)), ...describeGapLines(lost)]) {
       note(line);
+    }
     for (const record of result.records) print(flags.json === true ? json(record) : showRecord(record));
 
     await flushOutput();

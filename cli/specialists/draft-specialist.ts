@@ -38,15 +38,15 @@ const task = `Nobody answered these requests well. Define an AI agent for their 
 
 /** @throws Error if there is no LLM, or its reply is no valid agent */
 export async function draftSpecialist(agent: Agent, { folder, requests, cases, signal }: DraftInit) {
-  const isCaseOf = (request: string) => (one: EvalCase) =>
-    normalizeQuestion(one.ask) === normalizeQuestion(request);
+  const isCaseOf = (request: string) => (evalCase: EvalCase) =>
+    normalizeQuestion(evalCase.ask) === normalizeQuestion(request);
   const unknown = requests.filter((request) => !cases.some(isCaseOf(request)));
   const examples = [...new Set([...unknown, ...requests])].slice(
     0,
     Math.min(examplesMax, Math.max(examplesMin, unknown.length)),
   );
   const unseen = cases
-    .filter((one) => !examples.some((request) => isCaseOf(request)(one)))
+    .filter((example) => !examples.some((request) => isCaseOf(request)(example)))
     .slice(0, casesMax);
 
   const path = join(folder, 'specialist.yaml');
@@ -66,8 +66,9 @@ export async function draftSpecialist(agent: Agent, { folder, requests, cases, s
     signal,
   });
   const written = replySchema.safeParse(readOutputData(reply.text)).data;
-  if (written === undefined)
+  if (written === undefined) {
     throw new Error('The LLM did not reply with a name, a capability and instructions.');
+  }
 
   const folders = await findFolders(agent, examples);
   const tools = offered.map(({ id }) => id).filter((id) => written.tools.includes(id));
@@ -129,12 +130,12 @@ async function tryDraft(
   const trial = await openTrialAgent(file, undefined, llm);
   const counts = { draft: 0, plain: 0, failed: 0 };
   try {
-    for (const one of cases) {
-      const facts = [...one.facts, ...(await findPassages(agent, one.ask)).map(({ text }) => text)];
+    for (const example of cases) {
+      const facts = [...example.facts, ...(await findPassages(agent, example.ask)).map(({ text }) => text)];
       for (const arm of ['draft', 'plain'] as const) {
-        const reply = await trial.answer(arm === 'draft' ? file.instructions! : '', { ...one, facts });
+        const reply = await trial.answer(arm === 'draft' ? file.instructions! : '', { ...example, facts });
         if ('failure' in reply) counts.failed += 1;
-        else if (isRight(one, reply.text)) counts[arm] += 1;
+        else if (isRight(example, reply.text)) counts[arm] += 1;
       }
     }
   } finally {

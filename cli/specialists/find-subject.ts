@@ -7,7 +7,7 @@ export const subjectSizeMin = 11;
 const linkMin = 0.25;
 
 export function belongsTo(request: string, subject: readonly string[], similarity: TextSimilarity): boolean {
-  return subject.reduce((sum, one) => sum + similarity(request, one), 0) >= linkMin * subject.length;
+  return subject.reduce((sum, other) => sum + similarity(request, other), 0) >= linkMin * subject.length;
 }
 
 /** Returns the requests on the subject of `latest`, if they are enough. */
@@ -17,11 +17,11 @@ export function findSubject(
   similarity: TextSimilarity,
 ): readonly string[] | undefined {
   const subject = [latest];
-  const sums = new Map(earlier.filter((one) => one !== latest).map((one) => [one, 0]));
+  const sums = new Map(earlier.filter((other) => other !== latest).map((other) => [other, 0]));
 
   while (sums.size > 0) {
     for (const [text, sum] of sums) sums.set(text, sum + similarity(text, subject.at(-1)!));
-    const [nearest, sum] = [...sums].reduce((best, one) => (one[1] > best[1] ? one : best));
+    const [nearest, sum] = [...sums].reduce((best, sum) => (sum[1] > best[1] ? sum : best));
     if (sum < linkMin * subject.length) break;
 
     subject.push(nearest);

@@ -33,15 +33,18 @@ export function openProposalFile(folder: string) {
   const path = homeFolder('supply-1', `proposals-${hash('sha256', resolve(folder))}.json`);
   const empty: z.infer<typeof fileSchema> = { format: 1, unmet: [], specialists: [] };
   const state = existsSync(path) ? readLine(fileSchema, readFileSync(path, 'utf8')) : empty;
-  if (state === undefined)
+  if (state === undefined) {
     throw new AmpError('AMP-1502', `${path} is damaged. Delete it to count the requests anew.`);
+  }
 
   return {
     state,
     save(): void {
       const isRecent = ({ at }: { readonly at: number }) => at > Date.now() - keptMs;
       state.unmet = state.unmet.filter(isRecent).slice(-unmetMax);
-      state.specialists = state.specialists.filter((one) => one.state !== 'ended' || isRecent(one));
+      state.specialists = state.specialists.filter(
+        (specialist) => specialist.state !== 'ended' || isRecent(specialist),
+      );
       writePrivateFile(path, JSON.stringify(state));
     },
   };

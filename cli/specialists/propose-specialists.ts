@@ -47,31 +47,41 @@ export async function proposeSpecialists({ folder, nodes, cases, unusedMs, note 
   actOnlyForOthers(agent);
 
   async function count(request: string): Promise<void> {
-    if (signal.aborted || state.specialists.some(({ requests }) => belongsTo(request, requests, similarity)))
+    if (
+      signal.aborted ||
+      state.specialists.some(({ requests }) => belongsTo(request, requests, similarity))
+    ) {
       return;
-    state.unmet = [...state.unmet.filter((one) => one.request !== request), { request, at: Date.now() }];
+    }
+    state.unmet = [...state.unmet.filter((unmet) => unmet.request !== request), { request, at: Date.now() }];
     save();
 
     const requests = findSubject(
       request,
-      state.unmet.map((one) => one.request),
+      state.unmet.map((unmet) => unmet.request),
       similarity,
     );
-    if (requests === undefined)
+    if (requests === undefined) {
       return note(
         `Unmet requests so far: ${state.unmet.length}. A proposal needs more than ten on one subject.`,
       );
+    }
     if (asking.size >= proposedMax) return note(`No draft is written while ${proposedMax} proposals wait.`);
 
     note(`Drafting a specialist from ${requests.length} similar requests …`);
     const known = cases.filter(({ ask }) => belongsTo(ask, requests, similarity));
     const draft = await draftSpecialist(agent, { folder, requests, cases: known, signal });
     let { name } = draft;
-    for (let number = 2; ['', '.proposed', '.removed'].some((end) => existsSync(pathOf(name, end))); number++)
+    for (
+      let number = 2;
+      ['', '.proposed', '.removed'].some((end) => existsSync(pathOf(name, end)));
+      number++
+    ) {
       name = `${draft.name}${number}`;
+    }
 
     writeFileSync(pathOf(name, '.proposed'), draft.text, { flag: 'wx' });
-    state.unmet = state.unmet.filter((one) => !requests.includes(one.request));
+    state.unmet = state.unmet.filter((unmet) => !requests.includes(unmet.request));
     state.specialists.push({ name, requests, trial: draft.trial, state: 'proposed', at: Date.now() });
     review();
   }
@@ -103,8 +113,9 @@ export async function proposeSpecialists({ folder, nodes, cases, unusedMs, note 
       !(await isApproved(
         `Remove the specialist ${name}? It has had no work since ${new Date(at).toISOString().slice(0, 10)}.`,
       ))
-    )
+    ) {
       return 'running';
+    }
 
     renameSync(pathOf(name), pathOf(name, '.removed'));
     return 'ended';
@@ -118,14 +129,14 @@ export async function proposeSpecialists({ folder, nodes, cases, unusedMs, note 
 
   function review(): void {
     save();
-    for (const one of state.specialists) {
-      const isUnused = one.state === 'running' && Date.now() - one.at > unusedMs;
-      if (asking.has(one) || !(isUnused || one.state === 'proposed')) continue;
+    for (const specialist of state.specialists) {
+      const isUnused = specialist.state === 'running' && Date.now() - specialist.at > unusedMs;
+      if (asking.has(specialist) || !(isUnused || specialist.state === 'proposed')) continue;
 
-      asking.add(one);
-      void decide(one)
+      asking.add(specialist);
+      void decide(specialist)
         .catch(report)
-        .finally(() => asking.delete(one));
+        .finally(() => asking.delete(specialist));
     }
   }
 
@@ -142,7 +153,7 @@ export async function proposeSpecialists({ folder, nodes, cases, unusedMs, note 
 
   return {
     noteWork(name: string): void {
-      for (const one of state.specialists) if (one.name === name) one.at = Date.now();
+      for (const specialist of state.specialists) if (specialist.name === name) specialist.at = Date.now();
     },
 
     /** Withdraws the open questions. The next start asks them again. */

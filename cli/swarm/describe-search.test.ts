@@ -9,11 +9,12 @@ function viewOf(
   attempts: readonly (readonly [id: string, worker: string, parent?: string | undefined, score?: number])[],
 ) {
   const view = new SwarmView({ goal: 'minimize', startScore: 400 } as SwarmTerms, originOf('start'));
-  for (const [idea, worker, parent = view.start.id, score] of attempts)
+  for (const [idea, worker, parent = view.start.id, score] of attempts) {
     view.add(
       { kind: 'attempt', idea, worker, parents: [parent], score, failure: 'boom' } as Entry,
       originOf(idea),
     );
+  }
   return view;
 }
 

@@ -40,8 +40,8 @@ const showStep = (before: number, after: number) =>
   showChange(before, after, 6)
     .map((text, at) => (Number.isInteger([before, after][at]) ? [before, after][at] : Number(text)))
     .join(' → ');
-const findReason = (view: SwarmView, one: Attempt) =>
-  one.failure ?? view.verdictsOn(one.id).find(({ reason }) => reason)?.reason;
+const findReason = (view: SwarmView, attempt: Attempt) =>
+  attempt.failure ?? view.verdictsOn(attempt.id).find(({ reason }) => reason)?.reason;
 
 /** Names the workers that used up several attempts without one score. */
 export function listFailingWorkers({ attempts }: SwarmView): string[] {
@@ -53,17 +53,22 @@ export function listFailingWorkers({ attempts }: SwarmView): string[] {
 }
 
 export function summariseSearch({ id, view }: Swarm, { best, certificate, ...result }: SwarmResult) {
-  const brief = (one: Attempt) => ({ id: one.id, worker: one.worker, idea: one.idea, lesson: one.lesson });
+  const brief = (attempt: Attempt) => ({
+    id: attempt.id,
+    worker: attempt.worker,
+    idea: attempt.idea,
+    lesson: attempt.lesson,
+  });
   const unverified = view.attempts.filter(
     ({ status, score }) => (status === 'hypothesis' || status === 'local') && view.beats(score, best.score),
   );
-  const droppedIds = new Set(result.dropped.map((one) => one.id));
-  const dropped = result.dropped.map((one) => {
-    const attempt = view.find(one.id)!;
+  const droppedIds = new Set(result.dropped.map((dropped) => dropped.id));
+  const dropped = result.dropped.map((dropped) => {
+    const attempt = view.find(dropped.id)!;
     const isInherited = [...view.lineage([attempt])].some(
       (other) => other !== attempt && droppedIds.has(other.id),
     );
-    return { ...one, worker: attempt.worker, score: attempt.score, isInherited };
+    return { ...dropped, worker: attempt.worker, score: attempt.score, isInherited };
   });
   return {
     search: id,
@@ -72,19 +77,19 @@ export function summariseSearch({ id, view }: Swarm, { best, certificate, ...res
     isCertified: certificate !== undefined,
     nodeCount: new Set([...view.members.values()].map(({ node }) => node)).size,
     failedCount: view.attempts.filter(({ status }) => status === 'failed').length,
-    unverifiedCount: unverified.filter((one) => !droppedIds.has(one.id)).length,
+    unverifiedCount: unverified.filter((attempt) => !droppedIds.has(attempt.id)).length,
     helped: [...view.lineage([best])]
-      .filter((one) => one !== view.start && !one.isMerge)
+      .filter((attempt) => attempt !== view.start && !attempt.isMerge)
       .sort((a, b) => a.at - b.at)
-      .map((one) => ({
-        ...brief(one),
-        before: (view.find(one.parents[0]!) ?? view.start).score,
-        after: one.score,
+      .map((attempt) => ({
+        ...brief(attempt),
+        before: (view.find(attempt.parents[0]!) ?? view.start).score,
+        after: attempt.score,
       }))
       .filter(({ id: own, before, after }) => own === best.id || view.beats(after, before)),
     rejected: view.attempts
       .filter(isRejected)
-      .map((one) => ({ ...brief(one), reason: findReason(view, one) })),
+      .map((attempt) => ({ ...brief(attempt), reason: findReason(view, attempt) })),
   };
 }
 
@@ -137,7 +142,7 @@ export function describeSearch(report: SearchReport, { canContinue = true } = {}
       'What helped, the most first',
       report.helped
         .toSorted((a, b) => size(b) - size(a))
-        .map((one) => `${showStep(one.before, one.after)}  ${one.idea} (${one.worker})`),
+        .map((step) => `${showStep(step.before, step.after)}  ${step.idea} (${step.worker})`),
     ),
     ...list(
       'Rejected by verifiers',
@@ -146,7 +151,10 @@ export function describeSearch(report: SearchReport, { canContinue = true } = {}
     ...list('Better scores that failed the final checks', [
       ...report.dropped
         .filter(({ isInherited }) => !isInherited)
-        .map((one) => `${showScore(one.score)}  ${oneLine(one.idea, 100)} (${one.worker}), ${one.reason}`),
+        .map(
+          (attempt) =>
+            `${showScore(attempt.score)}  ${oneLine(attempt.idea, 100)} (${attempt.worker}), ${attempt.reason}`,
+        ),
       ...present(inheritedCount > 0 && `and ${countOf(inheritedCount, 'attempt')} that built on those`),
     ]),
     ...section(
@@ -186,25 +194,27 @@ export function showProgress(
     const best = view.best(agent.node);
     shownCount += fresh.length;
     const isFast = fresh.length > attemptLinesMax;
-    for (const { worker, isMerge, idea, failure, claimed } of isFast ? [] : fresh)
+    for (const { worker, isMerge, idea, failure, claimed } of isFast ? [] : fresh) {
       write(
         `${oneLine(worker, 64)} ${isMerge ? 'merged' : 'tried'}: ${oneLine(idea, 100)} → ${failure === undefined ? showScore(claimed) : `failed: ${oneLine(failure, 300)}`}`,
       );
-    for (const one of view.attempts.filter(
-      (one) => (isRejected(one) || one.status === 'no-gain') && !refused.has(one),
+    }
+    for (const attempt of view.attempts.filter(
+      (candidate) => (isRejected(candidate) || candidate.status === 'no-gain') && !refused.has(candidate),
     )) {
-      refused.add(one);
+      refused.add(attempt);
       write(
         oneLine(
-          `Rejected "${oneLine(one.idea, 60)}" of ${one.worker}. ${findReason(view, one) ?? 'It does not beat the best by more than the noise.'}`,
+          `Rejected "${oneLine(attempt.idea, 60)}" of ${attempt.worker}. ${findReason(view, attempt) ?? 'It does not beat the best by more than the noise.'}`,
           400,
         ),
       );
     }
-    if (isFast || best !== shownBest)
+    if (isFast || best !== shownBest) {
       write(
         `Best after ${countOf(view.attemptCount, 'attempt')}: ${showScore(best.score)}${best === view.start ? '' : ` by ${oneLine(best.worker, 64)}, ${best.status === 'local' ? 'measured on its own node only' : 'reproduced on another node'}`}`,
       );
+    }
     shownBest = best;
   }
   const timer = setInterval(show, everyMs);

@@ -36,13 +36,14 @@ const listNamedPaths = (command?: string) => listPaths(command).filter((path) =>
 /** The real path of each data folder by its name in the repository. `top` is where a bare name lies. */
 export function readMounts({ mount = [] }: SearchFlags, top = '.'): Record<string, string> {
   return Object.fromEntries(
-    mount.map((one) => {
-      const [given, ...source] = one.split('=');
+    mount.map((entry) => {
+      const [given, ...source] = entry.split('=');
       const name = readPath(given!);
       const path =
         source.length > 0 ? resolve(source.join('=').replace(/^~(?=\/)/, homedir())) : resolve(top, name);
-      if (/^\.(git(\/|$)|$)/.test(name) || !statSync(path, { throwIfNoEntry: false })?.isDirectory())
-        throw new AmpError('AMP-1502', `--mount needs a data folder, which ${one} is not.`);
+      if (/^\.(git(\/|$)|$)/.test(name) || !statSync(path, { throwIfNoEntry: false })?.isDirectory()) {
+        throw new AmpError('AMP-1502', `--mount needs a data folder, which ${entry} is not.`);
+      }
       return [name, realpathSync(path)];
     }),
   );
@@ -72,35 +73,41 @@ export async function openMachine(
     });
   const opened = await open();
   const workspace = { ...opened, timeoutMs: Math.max(opened.timeoutMs, readTimeoutMs(flags) ?? 0) };
-  if (flags.mount !== undefined && workspace.sandbox === undefined)
+  if (flags.mount !== undefined && workspace.sandbox === undefined) {
     throw new AmpError(
       'AMP-1502',
       '--mount needs the sandbox. Without it, name the data by its absolute path.',
     );
+  }
   const visible = [...shared, ...Object.values(mounts), ...listNamedPaths(flags.worker)].filter((path) =>
     existsSync(path),
   );
   const leaked = listNamedPaths(holdout).find((path) =>
-    visible.some((one) => (realpathSync(path) + sep).startsWith(realpathSync(one) + sep)),
+    visible.some((visiblePath) => (realpathSync(path) + sep).startsWith(realpathSync(visiblePath) + sep)),
   );
-  if (leaked !== undefined)
+  if (leaked !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `Workers could read ${leaked}, which --holdout names. Keep it out of --read, --mount and --worker.`,
     );
-  for (const path of listPaths(flags.worker).filter((one) => !existsSync(one)))
+  }
+  for (const path of listPaths(flags.worker).filter((path) => !existsSync(path))) {
     note(`Warning: --worker names ${path}, which does not exist.`);
-  if (/(?:^|[\s"'])\.\.\//.test(flags.worker ?? ''))
+  }
+  if (/(?:^|[\s"'])\.\.\//.test(flags.worker ?? '')) {
     note(
       'Warning: --worker runs in a fresh checkout. Name files outside the repository by their absolute paths.',
     );
+  }
   let stop = (): void => undefined;
 
   async function openEditor(): Promise<Editor> {
-    if (flags.worker !== undefined)
+    if (flags.worker !== undefined) {
       return editWithProgram(expandHome(flags.worker), (await open(flags.worker)).sandbox);
-    if (flags.acp !== undefined)
+    }
+    if (flags.acp !== undefined) {
       return checkAcpCommand(flags.acp, agent.name).then(() => editWithAcp(flags.acp!, note));
+    }
     const builder = await openBuilder(agent, file, {
       ...workspace,
       path: flags.agent,

@@ -42,8 +42,9 @@ export function listWarnings({ terms, readStart }: RepositorySearch): string[] {
 }
 
 function listTestWarnings({ tests }: RepositoryTerms): string[] {
-  if (tests.length === 0)
+  if (tests.length === 0) {
     return ['There is no --test, so only the scorer checks that the program still works.'];
+  }
   return listUnguarded(tests).map(
     (command) => `No tests were counted in the output of "${command}", so skipped tests go unnoticed.`,
   );
@@ -81,18 +82,20 @@ export async function planSearch(
   if (
     target !== undefined &&
     (goal === 'minimize' ? measured.startScore <= target : measured.startScore >= target)
-  )
+  ) {
     throw refuse(
       `The last commit scores ${measured.startScore}, which reaches the target already.`,
       'Change --target.',
     );
-  if (holdout !== undefined)
+  }
+  if (holdout !== undefined) {
     await search.score(start, holdout).catch((error: unknown) => {
       throw refuse(
         `The holdout fails on the last commit: ${reasonOf(error)}`,
         'Name its files by their absolute paths.',
       );
     });
+  }
   const isHoldoutVisible = holdout !== undefined && (sandbox === undefined || flags.acp !== undefined);
   const ends = [
     duration,
@@ -134,7 +137,7 @@ export async function planSearch(
       : `Commands run in a sandbox (network: ${terms.network}).`,
     'The history of this repository and all attempts are copied into the mesh, where its members can read them.',
   ];
-  if (flags.dryRun === true)
+  if (flags.dryRun === true) {
     print(
       ...(flags.json === true
         ? [
@@ -152,9 +155,12 @@ export async function planSearch(
           ]
         : plan),
     );
-  else note(...plan);
-  if (flags.dryRun === true || !(flags.yes === true || (await confirm('Start the search?'))))
+  } else {
+    note(...plan);
+  }
+  if (flags.dryRun === true || !(flags.yes === true || (await confirm('Start the search?')))) {
     return undefined;
+  }
   const init = {
     ...limits,
     ...readMinGain(flags),
@@ -172,8 +178,9 @@ export async function planSearch(
 export async function checkBranch(clone: string, branch: string | undefined): Promise<void> {
   if (branch === undefined) return;
   await openLocalBranch(clone, branch);
-  if (await tryGit(clone, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`]))
+  if (await tryGit(clone, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`])) {
     throw refuse(`The branch ${branch} exists already.`, 'Give --branch a new name.');
+  }
 }
 
 async function readTerms(
@@ -192,23 +199,26 @@ async function readTerms(
   const files = (await git(clone, ['ls-tree', '-r', '-z', '--name-only', base])).split('\0').filter(Boolean);
   const given = flags.protect?.map(readPath);
   const unknown = [...(given ?? []), ...(edit ?? [])].find(
-    (one) => !files.some((path) => isProtected(path, [one])),
+    (pattern) => !files.some((path) => isProtected(path, [pattern])),
   );
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw refuse(
       `The last commit has no ${unknown}.`,
       "Give --protect and --edit a path from the repository's top folder.",
     );
+  }
   const mounts = flags.mount && [...workspace.sandbox!.mounts];
   const hidden = files.find((path) => isProtected(path, mounts ?? []));
-  if (hidden !== undefined)
+  if (hidden !== undefined) {
     throw refuse(`--mount would hide the committed file ${hidden}.`, 'Name a folder that git ignores.');
+  }
   const editable = files.filter((path) => mayChange(path, protect, edit));
-  if (editable.length === 0)
+  if (editable.length === 0) {
     throw refuse(
       'All files are protected, because they are tests or your commands name them.',
       'Name the files to improve with --edit, or only the scorer and the tests with --protect.',
     );
+  }
   note('Measuring the last commit.');
   const results = await withWorkingCopy(clone, base, signal, (copy) =>
     runChecksAt(copy, base, test, { ...workspace, gpus, setup, signal }),

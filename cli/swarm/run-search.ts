@@ -47,7 +47,7 @@ export async function runSearch(
     saved !== undefined &&
     saved.report === undefined &&
     flags.dryRun !== true
-  )
+  ) {
     throw new AmpError(
       'AMP-1523',
       'This repository has an unfinished search.',
@@ -55,6 +55,7 @@ export async function runSearch(
       undefined,
       'Resume it with "ampmesh build", or end it with "ampmesh build --cancel".',
     );
+  }
   const clone = flags.join === true ? undefined : (await findBoard('.')).repository;
   await ensureNode(flags);
   const agent = await connectWorker(flags, { isLasting: clone === undefined });
@@ -75,8 +76,9 @@ export async function runSearch(
     if (goal === undefined) {
       const isContinued = flags.continue === true;
       let swarm = await reopen(agent, saved!, flags);
-      if (!isContinued && saved!.isFinal && saved!.report?.attemptCount === swarm.view.attemptCount)
+      if (!isContinued && saved!.isFinal && saved!.report?.attemptCount === swarm.view.attemptCount) {
         return showReport(saved!.report, flags);
+      }
       const isOver = !isContinued && swarm.view.endReason(Date.now()) !== undefined;
       await checkBranch(clone, flags.branch);
       const editor =
@@ -127,7 +129,7 @@ function toSaved({ id }: Swarm, flags: SearchFlags, clone: string): SavedSearch 
   const paths = {
     agent: flags.agent && resolve(flags.agent),
     read: flags.read?.map((path) => resolve(path)),
-    gpu: flags.gpu?.map((one) => (/^\d+$/.test(one) ? one : resolve(one))),
+    gpu: flags.gpu?.map((gpu) => (/^\d+$/.test(gpu) ? gpu : resolve(gpu))),
     mount: flags.mount && Object.entries(readMounts(flags, clone)).map((pair) => pair.join('=')),
   };
   return {
@@ -188,10 +190,11 @@ async function finish(
   const isFinal =
     result.certificateFailure === undefined && !result.dropped.some(({ outcome }) => outcome === 'unable');
   if (!isFinal) warnings.push('Not all final checks could run. "ampmesh build" repeats them.');
-  if (await swarm.isBehind())
+  if (await swarm.isBehind()) {
     warnings.push(
       'Not all machines have reported their last attempts. If more arrive, "ampmesh build" updates the result.',
     );
+  }
   let report: SearchReport = { ...summariseSearch(swarm, result), warnings };
   if (result.measured !== undefined) {
     const { commit } = result.best.candidate;

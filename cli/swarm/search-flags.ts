@@ -37,7 +37,7 @@ const startFlags = [
   'timing',
   'thorough',
 ] as const;
-const collect = (one: string, all: string[] = []) => [...all, one];
+const collect = (value: string, all: string[] = []) => [...all, value];
 
 export function addSearchFlags(command: Command): Command {
   const option = (flags: string, text: string, ...conflicts: string[]) =>
@@ -150,23 +150,28 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
       ? (['test', 'setup', 'protect', 'budget', 'branch', 'dryRun'] as const)
       : (['worker', 'acp', 'timeout', 'gpu', 'mount'] as const)),
   ];
-  if (flags.continue === true && (goal !== undefined || !isSearch))
+  if (flags.continue === true && (goal !== undefined || !isSearch)) {
     throw refuse(
       goal === undefined ? 'This repository has no search to continue.' : '--continue takes no goal.',
     );
+  }
   const renewed: readonly string[] =
     flags.continue === true ? ['for', 'attempts', 'target', 'budget', 'branch'] : [];
   const stray = unused.find((name) => flags[name] !== undefined && !renewed.includes(name));
-  if (!isNew && stray !== undefined)
+  if (!isNew && stray !== undefined) {
     throw refuse(
       `--${stray.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies to a new search: give a goal, and --minimize or --maximize.`,
     );
-  if (isNew && !(goal?.trim() && goal.length <= 5_000))
+  }
+  if (isNew && !(goal?.trim() && goal.length <= 5_000)) {
     throw refuse('Give a goal of up to 5,000 characters, such as "make the parser faster".');
+  }
   if (flags.join === true && goal !== undefined) throw refuse('--join takes no goal.');
-  for (const name of ['minimize', 'maximize', 'holdout', 'worker', 'acp', 'test'] as const)
-    if ([flags[name] ?? []].flat().some((one) => one.trim() === ''))
+  for (const name of ['minimize', 'maximize', 'holdout', 'worker', 'acp', 'test'] as const) {
+    if ([flags[name] ?? []].flat().some((value) => value.trim() === '')) {
       throw refuse(`--${name} needs a command.`);
+    }
+  }
   if (flags.metric?.trim() === '') throw refuse('--metric needs a name.');
   readLimits(flags);
   readTimeoutMs(flags);
@@ -176,8 +181,9 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
 /** @throws AmpError AMP-1502 */
 export function readTimeoutMs({ timeout }: SearchFlags): number | undefined {
   const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout);
-  if (timeout !== undefined && !timeoutMs)
+  if (timeout !== undefined && !timeoutMs) {
     throw new AmpError('AMP-1502', '--timeout takes a duration, such as 30s or 20m.');
+  }
   return timeoutMs;
 }
 
@@ -185,8 +191,9 @@ export function readTimeoutMs({ timeout }: SearchFlags): number | undefined {
 export function readMinGain({ minGain }: SearchFlags): { minGain?: number; minGainShare?: number } {
   if (minGain === undefined) return {};
   const amount = Number(minGain.replace(/%$/, '').trim() || Number.NaN);
-  if (!(amount >= 0 && amount < Infinity))
+  if (!(amount >= 0 && amount < Infinity)) {
     throw new AmpError('AMP-1502', '--min-gain takes a number or a percentage, such as 0.01 or 2%.');
+  }
   return minGain.endsWith('%') ? { minGainShare: amount / 100 } : { minGain: amount };
 }
 
@@ -195,8 +202,9 @@ export function readLimits(flags: SearchFlags) {
   const duration = flags.for ?? ((flags.attempts ?? flags.target) === undefined ? '1h' : '24h');
   const forMs = parseDurationMs(duration);
   if (!forMs) throw new AmpError('AMP-1502', '--for takes a duration, such as 90s, 20m or 2h.');
-  if (flags.attempts !== undefined && !/^[1-9]\d{0,8}$/.test(flags.attempts))
+  if (flags.attempts !== undefined && !/^[1-9]\d{0,8}$/.test(flags.attempts)) {
     throw new AmpError('AMP-1502', '--attempts takes a whole number above 0.');
+  }
   const [attempts, target] = [flags.attempts, flags.target].map((text) =>
     text === undefined ? undefined : Number(text.trim() || Number.NaN),
   );

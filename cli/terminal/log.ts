@@ -70,9 +70,11 @@ export function createNodeLog(level: string, node: string): NodeLog {
     warn: (facts, message) => log.warn(facts, message),
     fatal: (facts, message) => log.fatal(facts, message),
     event({ kind, seq: _seq, atMs: _atMs, node: _node, ...facts }) {
-      if (quietKinds.has(kind)) log.debug(facts, kind);
-      else if (log.isLevelEnabled('debug') || isWithinBurst(kind))
+      if (quietKinds.has(kind)) {
+        log.debug(facts, kind);
+      } else if (log.isLevelEnabled('debug') || isWithinBurst(kind)) {
         log[facts.isFault === true ? 'warn' : 'info'](withoutPayload(facts), kind);
+      }
     },
   };
 }
@@ -90,8 +92,9 @@ function describeRecord(line: string): readonly Line[] {
   const { level, time, node, msg, ...facts } = JSON.parse(line) as Record<string, unknown>;
   const clock = new Date(Number(time)).toTimeString().slice(0, 8);
   const name = (pino.levels.labels[Number(level)] ?? '').toUpperCase();
-  if (msg === 'problem')
+  if (msg === 'problem') {
     return [`${clock} ${name} ${String(node)}: ${String(facts.what)}`, `    ${String(facts.todo)}`];
+  }
   if (msg === 'problem-over') return [`${clock} ${name} ${String(node)}: resolved: ${String(facts.what)}`];
   return [
     `${clock} ${name} ${String(node)}: ${String(msg)}`,

@@ -138,7 +138,7 @@ function write(stream: NodeJS.WriteStream, lines: readonly Line[]): void {
     if (typeof line === 'string') return wrap(printableRow(line), columns, '', goesOn);
     const { margin } = line;
     if (margin === undefined) return line.lines;
-    return line.lines.flatMap((one) => wrap(one, columns, margin, margin));
+    return line.lines.flatMap((line) => wrap(line, columns, margin, margin));
   });
   const below = liveRows;
   drawLive([]);
@@ -155,7 +155,7 @@ function wrap(text: string, columns: number | undefined, first: string, next: st
   );
   if (rest.length === 0) return [`${first}${head}`.trimEnd()];
   const more = wrapAnsi(text.slice(head.length), columns - next.length, { hard: true, trim: false });
-  return [`${first}${head}`, ...more.split('\n').map((one) => `${next}${one.trimStart()}`)];
+  return [`${first}${head}`, ...more.split('\n').map((line) => `${next}${line.trimStart()}`)];
 }
 
 const noted = new Set<string>();
@@ -168,8 +168,9 @@ export function noteOnce(line: string): void {
 
 /** Tells a person who runs a command in the foreground how to keep it running. */
 export function noteService(): void {
-  if (process.stderr.isTTY)
+  if (process.stderr.isTTY) {
     noteOnce('This runs until Ctrl-C. "ampmesh add" keeps it running, also after a reboot.');
+  }
 }
 
 /** Writes a binary file to stdout. The caller must check that this is no terminal. */

@@ -56,7 +56,7 @@ function fitWidths(
   capacity: number,
   isWord: readonly boolean[],
 ): readonly number[] {
-  const sumOf = (widths: readonly number[]) => widths.reduce((all, one) => all + one, 0);
+  const sumOf = (widths: readonly number[]) => widths.reduce((all, width) => all + width, 0);
   const others = wanted.filter((_, at) => !isWord[at]);
   const left = capacity - (sumOf(wanted) - sumOf(others));
   if (left < others.length * cellCharsMin) return narrow(wanted, capacity);
@@ -65,15 +65,15 @@ function fitWidths(
 }
 
 function narrow(widths: readonly number[], capacity: number): readonly number[] {
-  const sum = widths.reduce((all, one) => all + one, 0);
+  const sum = widths.reduce((all, width) => all + width, 0);
   const widest = Math.max(...widths);
   if (sum <= capacity || widest <= cellCharsMin) return widths;
   // Down to the next widest at once, or by what is missing, shared among the widest.
-  const many = widths.filter((one) => one === widest).length;
-  const next = Math.max(cellCharsMin, ...widths.filter((one) => one < widest));
+  const many = widths.filter((width) => width === widest).length;
+  const next = Math.max(cellCharsMin, ...widths.filter((width) => width < widest));
   const less = Math.max(1, Math.min(widest - next, Math.ceil((sum - capacity) / many)));
   return narrow(
-    widths.map((one) => (one === widest ? one - less : one)),
+    widths.map((width) => (width === widest ? width - less : width)),
     capacity,
   );
 }

@@ -37,9 +37,10 @@ export function expandGoal(
   /** A method cannot be a part of itself. */
   function listFitting({ goal, method: name }: typeof wanted, path: readonly Method[]): readonly Method[] {
     const free = methods.filter((method) => !path.includes(method));
-    const fitOf = (method: Method) => Math.max(0, ...method.for.map((one) => similarity(goal, one)));
-    if (name === undefined)
-      return free.filter((one) => fitOf(one) >= similarityMin).sort((a, b) => fitOf(b) - fitOf(a));
+    const fitOf = (method: Method) => Math.max(0, ...method.for.map((example) => similarity(goal, example)));
+    if (name === undefined) {
+      return free.filter((method) => fitOf(method) >= similarityMin).sort((a, b) => fitOf(b) - fitOf(a));
+    }
 
     const named = free.filter((method) => method.name === name);
     const names = methods.map((method) => method.name);
@@ -59,8 +60,9 @@ export function expandGoal(
   ): AsyncGenerator<Expansion> {
     for (const method of fitting) {
       expandedCount += 1;
-      if (expandedCount > expandedMax)
+      if (expandedCount > expandedMax) {
         throw new AmpError('AMP-2604', `The methods expand more than ${expandedMax} times.`);
+      }
 
       const start = { steps: {}, set: method.set ?? {}, sources: [`the method ${method.name}`] };
       yield* expandSteps(goal, Object.entries(method.steps), start, [...path, method]);
@@ -106,7 +108,8 @@ export function expandGoal(
 
 function joinSteps(first: MethodSteps, second: MethodSteps): MethodSteps {
   const twice = Object.keys(second).find((name) => Object.hasOwn(first, name));
-  if (twice !== undefined)
+  if (twice !== undefined) {
     throw new AmpError('AMP-2604', `Two steps would be named ${twice}. Rename one in its method.`);
+  }
   return { ...first, ...second };
 }

@@ -49,15 +49,17 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
   const set = readSetFlags(flags.set);
   const flow = file.located((written) => checkFlow(written, { set }));
   const unused = checkSetNames(set, file.written);
-  for (const warning of [...file.warnings, ...unused, ...listApprovalWarnings(flow)])
+  for (const warning of [...file.warnings, ...unused, ...listApprovalWarnings(flow)]) {
     note(`Warning: ${warning}`);
+  }
   const isInteractive = process.stdin.isTTY && process.stderr.isTTY && flags.yes !== true;
   if (
     listIgnoredApprovals(flow).length > 0 &&
     isInteractive &&
     !(await confirm('Start the workflow anyway?'))
-  )
+  ) {
     throw new AmpError('AMP-2601', 'The workflow was not started.');
+  }
   const attached = await readAttachFlag(flags.attach ?? []);
   await asPerson(flags, async (agent, init) => {
     const flows = openFlows(agent, init);
@@ -66,7 +68,7 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
     for (const { lack } of await listStaff(agent, flow)) {
       if (lack !== undefined) note(`So far, ${lack}`);
     }
-    const files = await Promise.all(attached.map((one) => upload(agent, one)));
+    const files = await Promise.all(attached.map((attachedFile) => upload(agent, attachedFile)));
     const id = await flows.start(
       { name: parse(path).name.slice(0, 100), ...file.written },
       {
@@ -76,17 +78,19 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
         baseCommit: file.written.on === undefined ? await findBaseCommit('.') : undefined,
       },
     );
-    if (flow.on?.files !== undefined)
+    if (flow.on?.files !== undefined) {
       note('Files are watched only while `flow run` or `flow follow` is running in this folder.');
+    }
     const earlier = flags.id === undefined ? undefined : await flows.show(id);
     if (earlier?.end !== undefined) {
       note(`Nothing was started: the run ${id} has already ended (${earlier.end}).`);
       if (earlier.end !== 'complete') process.exitCode = exitCodes.failure;
-    } else
+    } else {
       note(
         `The run ${id} is stored in the mesh and continues without this terminal:`,
         ...['follow', 'cancel'].map((verb) => command('ampmesh', 'flow', verb, id)),
       );
+    }
     if (flags.detach === true) print(flags.json === true ? json({ id }) : id);
     else await deliverFlow(agent, await followFlow(flows, id, init.owner?.did), flags);
   });
@@ -119,10 +123,11 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   const lacks = staff.flatMap(({ lack }) => lack ?? []);
   const warnings = [...file.warnings, ...unused, ...listApprovalWarnings(flow)];
   if (flags.json === true) return print(json({ steps, lacks, warnings }));
-  for (const { name } of flow.steps.filter((step) => 'each' in step))
+  for (const { name } of flow.steps.filter((step) => 'each' in step)) {
     note(
       `${name} sends all its items at once, but an LLM agent works on one at a time unless you raise its \`budget.callsAtOnce\`.`,
     );
+  }
   const rows = steps.map(({ name, kind, after, agents }) => [
     name,
     kind,
@@ -131,7 +136,9 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   ]);
   print(
     table(['step', 'kind', 'after', 'would go to'], rows),
-    ...(warnings.length === 0 ? [`${path} has no mistakes.`] : warnings.map((one) => `Warning: ${one}`)),
+    ...(warnings.length === 0
+      ? [`${path} has no mistakes.`]
+      : warnings.map((warning) => `Warning: ${warning}`)),
     ...lacks.map((lack) => `So far, ${lack}`),
   );
 }
@@ -149,12 +156,15 @@ export async function planFlowFile(
   },
 ): Promise<void> {
   const { must = [], by, save } = flags;
-  for (const one of must)
-    if (!mustForm.test(one))
-      throw new AmpError('AMP-1502', `--must "${one}" is not a valid condition. ${mustAdvice}.`);
+  for (const condition of must) {
+    if (!mustForm.test(condition)) {
+      throw new AmpError('AMP-1502', `--must "${condition}" is not a valid condition. ${mustAdvice}.`);
+    }
+  }
   if (goal.trim() === '') throw new AmpError('AMP-1502', 'Give the goal in one sentence.');
-  if (existsSync(save))
+  if (existsSync(save)) {
     throw new AmpError('AMP-1502', `${save} already exists. Name another file with --save.`);
+  }
   await asPerson(flags, async (agent) => {
     const plan = await planFlow(agent, {
       goal,
@@ -171,17 +181,28 @@ export async function planFlowFile(
     );
     note(`Planned by ${plan.source}; checked, and saved as ${save}.`);
   });
-  if (flags.run === true) await runFlowFile(save, flags);
-  else note(command('ampmesh', 'flow', 'run', save, ...(flags.set ?? []).flatMap((one) => ['--set', one])));
+  if (flags.run === true) { await runFlowFile(save, flags);
+}
+  else {
+    note(
+      command(
+        'ampmesh',
+        'flow',
+        'run',
+        save,
+        ...(flags.set ?? []).flatMap((assignment) => ['--set', assignment]),
+      ),
+    );
+}
 }
 
 export function printPlans(flags: FlowFlags): void {
   const plans = listPlans(listPastRuns());
-  const rows = plans.map((one) => [
-    one.goals[0]!,
-    Object.keys(one.flow.steps ?? {}).join(', '),
-    `${one.complete} of ${one.runs}`,
-    describeFlowCost(one.spent),
+  const rows = plans.map((plan) => [
+    plan.goals[0]!,
+    Object.keys(plan.flow.steps ?? {}).join(', '),
+    `${plan.complete} of ${plan.runs}`,
+    describeFlowCost(plan.spent),
   ]);
   if (flags.json === true) for (const plan of plans) print(json(plan));
   else print(plans.length === 0 ? 'none' : table(['last goal', 'steps', 'complete', 'last cost'], rows));
@@ -212,13 +233,16 @@ export async function showOrSetRules(path: string | undefined, flags: FlowFlags)
       rules === undefined
         ? await readMeshRules(agent)
         : await setMeshRules(agent, rules, await openPersonKey());
-    if (flags.json === true) print(json(signed ?? null));
-    else if (signed === undefined) print('The mesh has no rules for workflows.');
-    else
+    if (flags.json === true) {
+      print(json(signed ?? null));
+    } else if (signed === undefined) {
+      print('The mesh has no rules for workflows.');
+    } else {
       print(
         block(
           `# For all flows since ${showMoment(signed.at)}, signed by ${signed.by}\n${stringify(signed.rules).trimEnd()}`,
         ),
       );
+    }
   });
 }

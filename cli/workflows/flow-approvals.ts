@@ -34,8 +34,8 @@ export async function listFlowApprovals(
     await runEach(open, { concurrency: readAtOnce }, async ({ id: run, label, owner }) => {
       const { questions, entries } = await flows.show(run);
       for (const { id, question, options = [], step } of questions) {
-        const asked = entries.filter((one) => one.type === 'asked' && one.id === id);
-        if (asked.some((one) => one.type === 'asked' && known.has(one.message))) continue;
+        const asked = entries.filter((entry) => entry.type === 'asked' && entry.id === id);
+        if (asked.some((entry) => entry.type === 'asked' && known.has(entry.message))) continue;
 
         const why = `the step ${step} of the run ${run} waits`;
         listed.push({
@@ -52,8 +52,9 @@ export async function listFlowApprovals(
     });
   }).catch((error: unknown) => {
     // A token that may only approve has no runs, and neither has a serve-only machine.
-    if (!(error instanceof AmpError && ['AMP-1202', 'AMP-1212', 'AMP-1222'].includes(error.code)))
+    if (!(error instanceof AmpError && ['AMP-1202', 'AMP-1212', 'AMP-1222'].includes(error.code))) {
       throw error;
+    }
   });
   return listed.sort((a, b) => a.at - b.at);
 }
@@ -75,11 +76,12 @@ export async function answerInRun(
       given.option ?? given.reason,
       process.env.USER ?? process.env.USERNAME,
     );
-    if ((await flows.show(run)).questions.some((one) => one.id === id))
+    if ((await flows.show(run)).questions.some((question) => question.id === id)) {
       throw new AmpError(
         'AMP-1212',
         'The rules of the mesh want the approval of an operator on a trusted machine.',
       );
+    }
   });
   return { ...approval, answer: given };
 }

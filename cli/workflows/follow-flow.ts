@@ -42,25 +42,30 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
       now.add(mark);
       if (!before.has(mark)) for (const line of make()) note(line);
     };
-    for (const { end, name, error, fencing } of task.attempts.slice(-1))
-      if (error !== undefined)
+    for (const { end, name, error, fencing } of task.attempts.slice(-1)) {
+      if (error !== undefined) {
         say(`${fencing}`, () => [
           `The node ${name} ${end === 'silent' ? 'stopped responding' : `failed (${error})`}; the workflow continues from its last checkpoint.`,
         ]);
-    for (const entry of entries)
+      }
+    }
+    for (const entry of entries) {
       say(`${entry.type} ${entry.key} ${entry.at}`, () => describeFlowEntry(entry, entries));
+    }
     if (standing !== undefined && standing.newsCount > newsCount) {
       const missed = standing.newsCount - newsCount - standing.news.length;
-      if (missed > 0)
+      if (missed > 0) {
         note(
           `… ${countOf(missed, 'earlier line was', 'earlier lines were')} dropped. \`flow show\` prints the reports and the open items.`,
         );
+      }
       note(block(standing.news.slice(newsCount - standing.newsCount).join('\n'), flowMargin));
       newsCount = standing.newsCount;
     }
     for (const asked of questions) say(asked.id, () => describeFlowQuestion(shown, asked));
-    if (standing && !standing.current && !shown.end)
+    if (standing && !standing.current && !shown.end) {
       say(`rest ${standing.round}`, () => [`It ${describeFlowState(shown)}.`]);
+    }
     before = now;
   }
 
@@ -73,11 +78,12 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
       const changed = [...new Set([...now.keys(), ...(files?.keys() ?? [])])].filter(
         (path) => (files ?? now).get(path) !== now.get(path),
       );
-      if (changed.length > 0)
+      if (changed.length > 0) {
         await flows.wake(
           id,
           oneLine(`files changed (${changed.length}): ${changed.join(', ')}`, 990).toWellFormed(),
         );
+      }
       files = now;
       await sleep(
         shown.questions.length > 0 || (shown.standing && !shown.standing.current)
@@ -93,7 +99,7 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
 
 /** Returns the size and modification time of each file that matches a pattern or is inside a matching folder. */
 function lookAtFiles(patterns: readonly string[]): ReadonlyMap<string, string> {
-  const found = globSync(patterns.flatMap((one) => [one, join(one, '**')])).map((path) => ({
+  const found = globSync(patterns.flatMap((pattern) => [pattern, join(pattern, '**')])).map((path) => ({
     path,
     info: statSync(path, { throwIfNoEntry: false }),
   }));
@@ -110,8 +116,8 @@ export async function deliverFlow(
   const { id, end, output, reason, spent, steps, task } = shown;
   if (flags.json === true) print(json(shown));
   else if (output !== undefined) print(block(outputText(output)));
-  const undone = shown.entries.flatMap((one) =>
-    one.type === 'undone' && one.problem === undefined ? [one.key] : [],
+  const undone = shown.entries.flatMap((entry) =>
+    entry.type === 'undone' && entry.problem === undefined ? [entry.key] : [],
   );
   note(
     `The flow ${end === 'failed' ? 'has' : 'is'} ${end} after ${showSpan(task.endedAt! - task.addedAt)}; ${describeFlowCost(spent)}. ${reason ?? ''}`,
@@ -119,16 +125,18 @@ export async function deliverFlow(
   if (undone.length > 0) note(`Undone: ${undone.join(', ')}.`);
   const effects = end === 'complete' ? [] : listEffects(shown);
   const describeEffect = (name: string) =>
-    `${name} (${steps.find((one) => one.name === name)?.output === undefined ? 'may have happened' : 'happened'})`;
-  if (effects.length > 0)
+    `${name} (${steps.find((step) => step.name === name)?.output === undefined ? 'may have happened' : 'happened'})`;
+  if (effects.length > 0) {
     note(`Side effects that were not undone: ${effects.map(describeEffect).join(', ')}.`);
+  }
   note(
     ...['show', ...(end === 'failed' ? ['retry'] : [])].map((verb) => command('ampmesh', 'flow', verb, id)),
   );
   if (end !== 'complete' || shown.unread !== undefined) process.exitCode = exitCodes.failure;
   recordRun(shown);
-  if (flags.out !== undefined || steps.some(({ files }) => files.length > 0))
+  if (flags.out !== undefined || steps.some(({ files }) => files.length > 0)) {
     await saveSteps(agent, shown, flags.out ?? join('ampmesh-out', `flow-${id}`));
+  }
 }
 
 /** Saves each step's output, files and certificates in a folder of its own. Existing files are not overwritten. */
@@ -137,9 +145,13 @@ async function saveSteps(agent: Agent, { steps }: FlowShown, folder: string): Pr
   const names = createFileNames(folder);
   for (const { name, output, files, certificates, author = agent.did } of steps) {
     const place = (file: string) => join(folder, names.place(file, name));
-    const texts = certificates.map((one): [string, string] => ['certificate.json', JSON.stringify(one)]);
-    if (output !== undefined)
+    const texts = certificates.map((certificate): [string, string] => [
+      'certificate.json',
+      JSON.stringify(certificate),
+    ]);
+    if (output !== undefined) {
       texts.push([typeof output === 'string' ? 'output.md' : 'output.json', outputText(output)]);
+    }
     for (const { name: file, sha256 } of files) await saveFile(agent, { sha256, from: author }, place(file));
     for (const [file, text] of texts) {
       const path = place(file);

@@ -19,12 +19,12 @@ export function inlineSteps(parent: string, subgoal: Subgoal, steps: MethodSteps
 
   const inlined = names.map((name) => {
     const step = rewrite(steps[name], rename, subgoal.goal) as Record<string, unknown>;
-    const isFirst = [...used.get(name)!].every((one) => one === name);
+    const isFirst = [...used.get(name)!].every((stepName) => stepName === name);
 
     if (isFirst) append(step, 'after', subgoal.after);
     if (name === last && ends.length > 1) {
       const implied = step.after === undefined ? [...used.get(name)!] : [];
-      append(step, 'after', [...implied, ...ends].filter((one) => one !== name).map(rename));
+      append(step, 'after', [...implied, ...ends].filter((stepName) => stepName !== name).map(rename));
     }
     append(step, 'if', subgoal.if);
     return [rename(name), step] as const;
@@ -57,12 +57,14 @@ function listUsedSteps(step: unknown, names: readonly string[]): ReadonlySet<str
 /** Renames the steps to which a value refers, and replaces `{{goal}}`. */
 function rewrite(value: unknown, rename: (name: string) => string, goal: string, field = ''): unknown {
   // A list under `each` has items, and not names.
-  if (Array.isArray(value))
+  if (Array.isArray(value)) {
     return value.map((item) => rewrite(item, rename, goal, field === 'each' ? '' : field));
-  if (typeof value === 'object' && value !== null)
+  }
+  if (typeof value === 'object' && value !== null) {
     return Object.fromEntries(
       Object.entries(value).map(([key, one]) => [key, rewrite(one, rename, goal, key)]),
     );
+  }
   if (typeof value !== 'string') return value;
 
   const text = referringFields.includes(field) ? value.replace(leadingName, rename) : value;

@@ -44,8 +44,9 @@ const ownFolder = () => homeFolder('methods');
 
 /** Those of `folder` come first, then the user's, then the standard ones. @throws AmpError AMP-1502, AMP-2601 */
 export function readMethods(folder?: string): readonly Method[] {
-  if (folder !== undefined && !existsSync(folder))
+  if (folder !== undefined && !existsSync(folder)) {
     throw new AmpError('AMP-1502', `${folder} does not exist.`);
+  }
 
   const paths = [folder ?? [], ownFolder()].flat().flatMap((cwd) =>
     globSync('*.{yaml,yml}', { cwd })
@@ -58,8 +59,9 @@ export function readMethods(folder?: string): readonly Method[] {
 function readMethod(path: string): Method {
   return readFlowFile<unknown>(path).located((written) => {
     const { name = parse(path).name, ...method } = check(methodSchema, written, []);
-    for (const [step, fields] of Object.entries(method.steps))
+    for (const [step, fields] of Object.entries(method.steps)) {
       if ('goal' in fields) check(subgoalSchema, fields, ['steps', step]);
+    }
     return { name, ...method };
   });
 }
@@ -80,18 +82,21 @@ function check<Value>(schema: z.ZodType<Value>, value: unknown, place: readonly 
 export function saveMethod(name: string, { id, end, order }: FlowShown): string {
   const { goal, set, steps, rules, result, tell, on } = order.flow;
   const path = join(ownFolder(), `${name}.yaml`);
-  if (!flowNameForm.test(name))
+  if (!flowNameForm.test(name)) {
     throw new AmpError(
       'AMP-1502',
       'A method’s name has a letter, then up to 39 letters, digits, "-" or "_".',
     );
-  if (end !== 'complete')
+  }
+  if (end !== 'complete') {
     throw new AmpError('AMP-1502', `The run ${id} is ${end ?? 'still running'}, so it is not saved.`);
-  if ((rules ?? result ?? tell ?? on) !== undefined)
+  }
+  if ((rules ?? result ?? tell ?? on) !== undefined) {
     throw new AmpError(
       'AMP-1502',
       'A method has only steps, so this workflow would lose its "rules", "result", "tell" or "on".',
     );
+  }
   if (existsSync(path)) throw new AmpError('AMP-1502', `${path} already exists.`);
 
   mkdirSync(ownFolder(), { recursive: true, mode: 0o700 });

@@ -44,8 +44,9 @@ export function recordRun({ id, end, order, spent, task, standing }: FlowShown):
 export function listPastRuns(): readonly PastRun[] {
   return globSync('*.json', { cwd: folder() }).flatMap((name) => {
     const run = readLine(pastRunForm, readFileSync(join(folder(), name), 'utf8'));
-    if (run === undefined)
+    if (run === undefined) {
       note(`${join(folder(), name)} is damaged or from a newer release, and was skipped.`);
+    }
     return run ?? [];
   });
 }

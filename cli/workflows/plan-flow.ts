@@ -64,13 +64,13 @@ const example = `steps:
 export async function listStaff(agent: Agent, flow: Flow) {
   const { steps, loop, tell } = flow;
   const sought = [
-    ...(loop?.who.map((one) => ({ step: 'look', isStrict: false, ...one })) ?? []),
+    ...(loop?.who.map((wanted) => ({ step: 'look', isStrict: false, ...wanted })) ?? []),
     ...steps.flatMap((step) =>
-      listSought(step).map((one) => ({
+      listSought(step).map((wanted) => ({
         step: step.name,
         count: 1,
         isStrict: isStrictStep(flow, step),
-        ...one,
+        ...wanted,
       })),
     ),
     ...(tell
@@ -163,7 +163,7 @@ async function reusePlan(agent: Agent, init: PlanInit): Promise<Plan | undefined
   const similarity = createSimilarity();
   const proven = listPlans(past).map((plan) => ({
     ...plan,
-    near: Math.max(...plan.goals.map((one) => similarity(goal, one))),
+    near: Math.max(...plan.goals.map((example) => similarity(goal, example))),
   }));
   for (const plan of proven
     .filter(({ near, complete, runs }) => near >= sameGoalMin && 2 * complete > runs)
@@ -182,9 +182,11 @@ async function planByMethods(agent: Agent, init: PlanInit): Promise<Plan | undef
     const { text, source } = await askPlanner(agent, { ...init, goal, must: [] });
     const { steps } = parseFlowText<{ steps: MethodSteps }>(text, 'plan').written;
     // A step gets only the workflow's own goal as a value.
-    for (const step of Object.values(steps))
-      if (typeof step.ask === 'string')
+    for (const step of Object.values(steps)) {
+      if (typeof step.ask === 'string') {
         Object.assign(step, { ask: `${step.ask}\nThe goal of this step is: {{goal}}` });
+      }
+    }
     return { steps, set: {}, sources: [source] };
   }
 
@@ -201,7 +203,7 @@ async function planByMethods(agent: Agent, init: PlanInit): Promise<Plan | undef
     if (triedCount === expansionsMax) break;
   }
 
-  if (init.method !== undefined)
+  if (init.method !== undefined) {
     throw new AmpError(
       'AMP-2604',
       `The method ${init.method} gave no valid plan in ${countOf(triedCount, 'attempt')}.`,
@@ -209,17 +211,19 @@ async function planByMethods(agent: Agent, init: PlanInit): Promise<Plan | undef
       undefined,
       'The lines "Not taken" say what is missing, such as an agent or a value for --set.',
     );
+  }
   return undefined;
 }
 
 async function askPlanner(agent: Agent, init: PlanInit): Promise<Plan> {
   const { goal, must, by, set } = init;
   const { judge, rules } = await openJudge(agent, init);
-  if ((await findFitting(agent, { who: by })).length === 0)
+  if ((await findFitting(agent, { who: by })).length === 0) {
     throw new AmpError(
       'AMP-2604',
       `No earlier workflow or method fits "${oneLine(goal, 100)}", and no agent "${by}" is online. Start such an agent, or pass the capability of one of your LLM agents to --by.`,
     );
+  }
   const [near] = await agent.discover([oneLine(goal, 500)], { limit: agentsShownMax, similarityMin: 0 });
   const others = (await agent.listAgents()).flatMap(({ isOnline, capabilities }) =>
     isOnline ? capabilities : [],
@@ -247,8 +251,9 @@ async function askPlanner(agent: Agent, init: PlanInit): Promise<Plan> {
     // Take only the plan's steps. The planner may not set conditions, rules or a schedule.
     const { text, mistakes } = await judge(() => ({ steps: parseFlowText(said, 'plan').written?.steps }));
     if (mistakes === '') return { text, source: steps[0]!.by.join(', ') };
-    if (count === plansMax)
+    if (count === plansMax) {
       throw new AmpError('AMP-2604', `None of the ${plansMax} plans was valid. The last error: ${mistakes}`);
+    }
     note(`Plan ${count} was rejected, and the planner tries again: ${oneLine(mistakes, 300)}`);
     last = { 'last-plan': said, mistakes };
   }

@@ -21,15 +21,18 @@ const bytesMax = 2 ** 20;
 const errorsShownMax = 20;
 
 export function readFlowFile<Written = WrittenFlow>(path: string): FlowFile<Written> {
-  if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > bytesMax)
+  if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > bytesMax) {
     throw new AmpError('AMP-2601', `${path} is larger than 1 MiB. Pass long texts with --attach.`);
+  }
   return parseFlowText(readSaved(path, 'The file'), path);
 }
 
 export function parseFlowText<Written = WrittenFlow>(text: string, path: string): FlowFile<Written> {
   function fail(...problems: readonly YamlProblem[]): never {
     const mistakes = problems.toSorted((a, b) => a.line - b.line || a.col - b.col);
-    const told = mistakes.slice(0, errorsShownMax).map((one) => `\n${describeYamlProblem(path, one)}`);
+    const told = mistakes
+      .slice(0, errorsShownMax)
+      .map((mistake) => `\n${describeYamlProblem(path, mistake)}`);
     const count = mistakes.length === 1 ? 'A mistake' : `${mistakes.length} mistakes`;
     throw new AmpError('AMP-2601', `${count}:${told.join('')}\n`, { file: path, mistakes });
   }
@@ -37,13 +40,13 @@ export function parseFlowText<Written = WrittenFlow>(text: string, path: string)
   const written = yaml.toJson() as Written;
   return {
     written,
-    warnings: yaml.warnings.map((one) => describeYamlProblem(path, one)),
+    warnings: yaml.warnings.map((warning) => describeYamlProblem(path, warning)),
     located(check) {
       try {
         return check(written);
       } catch (error) {
         if (!(error instanceof FlowMistakes)) throw error;
-        return fail(...error.mistakes.map((one) => yaml.locate(one.path, one.what)));
+        return fail(...error.mistakes.map((mistake) => yaml.locate(mistake.path, mistake.what)));
       }
     },
   };
@@ -52,10 +55,11 @@ export function parseFlowText<Written = WrittenFlow>(text: string, path: string)
 /** `--set name=value`; a value is always a text. @throws AmpError AMP-1502 */
 export function readSetFlags(all: readonly string[] = []): Record<string, string> {
   return Object.fromEntries(
-    all.map((one) => {
-      const [name = '', ...value] = one.split('=');
-      if (value.length === 0 || !flowNameForm.test(name))
-        throw new AmpError('AMP-1502', `--set takes NAME=VALUE, such as version=1.4, not "${one}".`);
+    all.map((assignment) => {
+      const [name = '', ...value] = assignment.split('=');
+      if (value.length === 0 || !flowNameForm.test(name)) {
+        throw new AmpError('AMP-1502', `--set takes NAME=VALUE, such as version=1.4, not "${assignment}".`);
+      }
       return [name, value.join('=')];
     }),
   );
@@ -72,16 +76,17 @@ export function checkSetNames(
 ): readonly string[] {
   const words = new Set(JSON.stringify(written).split(/[^\p{L}\p{N}_-]+/u));
   const unset = Object.keys(written.set ?? {}).filter((name) => !Object.hasOwn(set, name));
-  const unused = Object.keys(set).filter((one) => !words.has(one));
+  const unused = Object.keys(set).filter((key) => !words.has(key));
   for (const name of unused) {
     const meant = unset.find(
       (other) => distance(name.toLowerCase(), other.toLowerCase()) <= (other.length > 3 ? 1 : 0),
     );
-    if (meant !== undefined)
+    if (meant !== undefined) {
       throw new AmpError(
         'AMP-1502',
         `The workflow does not use "${name}". Did you mean --set ${meant}? Otherwise declare "${name}" under "set:".`,
       );
+    }
   }
   if (unset.length === 0) return [];
   return unused.map(

@@ -30,11 +30,12 @@ export function showRun(
 
 /** Replays the first `count` events. `task` stays the present one. @throws AmpError AMP-1502 */
 export function rewindRun({ id, order, task, entries }: FlowShown, count: number): FlowShown {
-  if (!Number.isInteger(count) || count < 0 || count > entries.length)
+  if (!Number.isInteger(count) || count < 0 || count > entries.length) {
     throw new AmpError(
       'AMP-1502',
       `--at takes the number of an event, from 0 to ${entries.length}. --events lists them.`,
     );
+  }
 
   const journal = new FlowJournal({ entries: entries.slice(0, count) });
   return { id, order, task, ...reportFlow(checkFlow(order.flow, { ...order, isStored: true }), journal) };

@@ -29,7 +29,7 @@ export function describeFlowCost({ tasks, tokens, cost }: FlowCost): string {
 
 /** A line of the timeline; none for bookkeeping. */
 export function describeFlowEntry(entry: FlowEntry, all: readonly FlowEntry[]): readonly string[] {
-  const given = all.find((one) => one.type === 'given' && one.key === entry.key);
+  const given = all.find((flowEntry) => flowEntry.type === 'given' && flowEntry.key === entry.key);
   const words = wordsOfEntry(entry, given?.type === 'given' ? given.name : '');
   return words === undefined
     ? []
@@ -65,7 +65,7 @@ export function describeFlowQuestion(
   asked: FlowShown['questions'][number],
 ): readonly Line[] {
   const [name, value] =
-    Object.entries(steps.find((one) => one.name === asked.step)?.input ?? {}).findLast(
+    Object.entries(steps.find((step) => step.name === asked.step)?.input ?? {}).findLast(
       ([, one]) => one !== null && one !== 'approved',
     ) ?? [];
   const text = outputText(value);
@@ -91,12 +91,12 @@ export function describeFlowQuestion(
 }
 
 export function tableOfSteps({ steps }: FlowShown) {
-  const rows = steps.map((one) => [
-    one.name,
-    one.state,
-    one.by.join(', '),
-    one.spent.tasks > 0 ? describeFlowCost(one.spent) : '',
-    printableLine(one.reason ?? outputText(one.output), 60),
+  const rows = steps.map((step) => [
+    step.name,
+    step.state,
+    step.by.join(', '),
+    step.spent.tasks > 0 ? describeFlowCost(step.spent) : '',
+    printableLine(step.reason ?? outputText(step.output), 60),
   ]);
   return table(['step', 'state', 'by', 'spent', 'output'], rows);
 }
@@ -132,19 +132,21 @@ export function printFlow(shown: FlowShown): void {
 }
 
 export function printFlowStep({ steps, entries }: FlowShown, name: string, isJson: boolean): void {
-  const step = steps.find((one) => one.name === name);
-  if (step === undefined)
+  const step = steps.find((report) => report.name === name);
+  if (step === undefined) {
     throw new AmpError(
       'AMP-1502',
       `The workflow has no step "${name}".${suggest(
         name,
-        steps.map((one) => one.name),
+        steps.map((report) => report.name),
       )}`,
     );
+  }
   if (isJson) return print(json(step));
   print(`${name} is ${step.state}; ${describeFlowCost(step.spent)}`);
-  for (const [what, value] of Object.entries(step.input))
+  for (const [what, value] of Object.entries(step.input)) {
     print(`input ${what}`, block(outputText(value), flowMargin));
+  }
   for (const entry of entries.filter(({ key }) => key.split('/')[0] === name)) {
     for (const line of describeFlowEntry(entry, entries)) print(line);
     const text =

@@ -85,16 +85,18 @@ function addSafeguards(goal: string, steps: Pattern['steps']): Pattern['steps'] 
   const last = () => Object.keys(all).at(-1)!;
   const isGated = /\b(approv|sign.?off|confirm|permission|ask me|my ok)/i.test(goal);
   const isUndone = /\b(undo|roll\w* (it )?back|rollback|revers|revert|withdraw|take (it )?back)/i.test(goal);
-  if (/\b(review|proofread)/i.test(goal) && steps !== patterns.team!.steps)
+  if (/\b(review|proofread)/i.test(goal) && steps !== patterns.team!.steps) {
     all.check = { review: last(), by: 'Reviews work' };
+  }
   if (isGated) all.approve = { person: 'Go ahead?', after: last() };
-  if (isGated || isUndone)
+  if (isGated || isUndone) {
     all.act = {
       ask: 'Carry it out',
       who: 'Carries it out',
       after: last(),
       ...(isUndone && { undo: 'Take it back' }),
     };
+  }
   if (isUndone) all.next = { ask: 'Do what follows', who: 'Does what follows', after: 'act' };
   return all;
 }

@@ -46,8 +46,9 @@ export class CallMemory<Entry> {
     if (known !== undefined) return true;
     for (const [oldKey, { entries }] of this.#sessions) {
       if (this.#sessions.size < sessionsMax) break;
-      if (entries.values().every((one) => this.#finished.has(one)) && this.#sessions.delete(oldKey))
+      if (entries.values().every((entry) => this.#finished.has(entry)) && this.#sessions.delete(oldKey)) {
         this.#hasDroppedSession = true;
+      }
     }
     this.#sessions.set(key, session);
     return true;
@@ -88,8 +89,9 @@ export class CallMemory<Entry> {
   remove(from: string, id: string): void {
     const [key, number] = split(from, id);
     const session = this.#sessions.get(key);
-    if (session?.entries.delete(number) && session.entries.size + session.forgotten === 0)
+    if (session?.entries.delete(number) && session.entries.size + session.forgotten === 0) {
       this.#sessions.delete(key);
+    }
   }
 
   #release(entry: Entry): void {

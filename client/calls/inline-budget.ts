@@ -31,7 +31,7 @@ export class InlineBudget {
 
   admit(bytes: number): Passage {
     const sentAtMs = performance.now();
-    for (const one of this.#underWay) if (one.untilMs <= sentAtMs) this.#release(one);
+    for (const way of this.#underWay) if (way.untilMs <= sentAtMs) this.#release(way);
 
     const fitsMessage = bytes <= callLimits.inlineBytesMax;
     const totalBytes = this.#underWayBytes + bytes;
@@ -52,8 +52,8 @@ export class InlineBudget {
     };
   }
 
-  #release(one: UnderWay): void {
-    if (this.#underWay.delete(one)) this.#underWayBytes -= one.bytes;
+  #release(way: UnderWay): void {
+    if (this.#underWay.delete(way)) this.#underWayBytes -= way.bytes;
   }
 
   #readMovedBytes(atMs: number): number {

@@ -57,7 +57,8 @@ export class MachineWatch {
   }
 
   endUnneeded(afterMs = unneededMs): void {
-    for (const [worker, { neededAt }] of this.#watches)
+    for (const [worker, { neededAt }] of this.#watches) {
       if (Date.now() - neededAt >= afterMs) this.end(worker);
+    }
   }
 }

@@ -10,8 +10,9 @@ test('a worker that was given up after a crash keeps its next call, however long
   let state: 'offline' | 'alive' = 'offline';
   const route = { from: 'worker', to: 'caller' };
   function send(frame: CallFrame): boolean {
-    if (frame.type === 'call_probe')
+    if (frame.type === 'call_probe') {
       queueMicrotask(() => outgoing.receive({ type: 'call_status', ...route, state, ids: [] }));
+    }
     return sent.push(frame) > 0;
   }
   const watch: CallLink['watch'] = () => () => undefined;
@@ -27,7 +28,7 @@ test('a worker that was given up after a crash keeps its next call, however long
   state = 'alive';
   const second = outgoing.attempt('worker', init);
   await vi.advanceTimersByTimeAsync(10_000);
-  const { id } = sent.findLast((one) => one.type === 'call')!;
+  const { id } = sent.findLast((frame) => frame.type === 'call')!;
   outgoing.receive({ type: 'call_reply', id, ...route, value: 2 });
   expect(await second).toMatchObject({ value: 2 });
 });

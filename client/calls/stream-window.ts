@@ -40,12 +40,12 @@ export class StreamWindow {
     for (const { charCount } of taken) this.#charCount -= charCount;
     this.#roundTripMs = Math.min(this.#roundTripMs, atMs - (taken.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY));
     this.#recent = [
-      ...this.#recent.filter((one) => atMs - one.atMs < this.#roundTripMs / 2),
+      ...this.#recent.filter((sample) => atMs - sample.atMs < this.#roundTripMs / 2),
       { atMs, count },
     ];
 
     // One acknowledgement says nothing about the reader's speed.
-    const recentCount = this.#recent.reduce((sum, one) => sum + one.count, -callLimits.window / 2);
+    const recentCount = this.#recent.reduce((sum, sample) => sum + sample.count, -callLimits.window / 2);
     this.#wide = this.#roundTripMs < farMs ? 0 : Math.min(itemsMax, 4 * recentCount);
   }
 }

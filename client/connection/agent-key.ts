@@ -27,8 +27,9 @@ export async function readAgentKey(text: string): Promise<AgentKey> {
   const [publicText, privateText] = text.trim().split('.');
   const publicKey = fromBase64Url(publicText ?? '');
   const privateBytes = fromBase64Url(privateText ?? '');
-  if (publicKey?.length !== 32 || privateBytes === undefined)
+  if (publicKey?.length !== 32 || privateBytes === undefined) {
     throw new AmpError('AMP-1103', 'The text is not an agent key.');
+  }
   const privateKey = await crypto.subtle.importKey('pkcs8', privateBytes as BufferSource, algorithm, true, [
     'sign',
   ]);

@@ -3,9 +3,9 @@ import type { CapabilityAnnouncement } from './agent-types.ts';
 /** Tracks the agent's capabilities by name, to announce them at each join. */
 export function createAnnouncements(given: readonly CapabilityAnnouncement[]) {
   const known = new Map<string, readonly CapabilityAnnouncement[]>();
-  const add = (one: CapabilityAnnouncement): void => {
-    const name = one.capability ?? 'main';
-    known.set(name, [one, ...(known.get(name) ?? []).slice(0, 1)]);
+  const add = (announcement: CapabilityAnnouncement): void => {
+    const name = announcement.capability ?? 'main';
+    known.set(name, [announcement, ...(known.get(name) ?? []).slice(0, 1)]);
   };
   given.forEach(add);
   return {

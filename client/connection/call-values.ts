@@ -66,13 +66,14 @@ export function openCallValues(
     fetch: (sha256, from) =>
       transfers.download(sha256, `?from=${encodeURIComponent(from)}&value`, valueTriesMax),
     forget(sha256) {
-      const value = sent.keys().find((one) => one.sha256 === sha256);
+      const value = sent.keys().find((key) => key.sha256 === sha256);
       if (value !== undefined) forget(value);
     },
     async restore() {
       // The newest are the most likely to be unread.
-      for (const { sha256, bytes, endsAt } of [...sent.keys()].reverse())
+      for (const { sha256, bytes, endsAt } of [...sent.keys()].reverse()) {
         await transfers.upload(sha256, queryOf(endsAt), bytes);
+      }
     },
     close() {
       isClosed = true;

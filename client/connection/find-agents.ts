@@ -45,7 +45,7 @@ export async function findAgents(
   if (hits.length === 0) return Object.defineProperty([], 'isCut', { value: isCut });
   const self = hits.some((hit) => hit.identity !== undefined) ? [agent.did] : [];
   const listed = await agent.listAgents([...new Set(hits.map((hit) => hit.agent)), ...self]);
-  const known = new Map(listed.map((one) => [one.did, one]));
+  const known = new Map(listed.map((attachedAgent) => [attachedAgent.did, attachedAgent]));
   const own = known.get(agent.did)?.identity ?? agent.did;
   const online = hits
     .filter((hit) => known.get(hit.agent)?.isOnline !== false)

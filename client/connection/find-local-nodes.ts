@@ -23,8 +23,9 @@ interface FoundNode {
  */
 export function findLocalNodes(): readonly FoundNode[] {
   const fs = globalThis.process?.getBuiltinModule?.('node:fs');
-  if (fs === undefined)
+  if (fs === undefined) {
     throw new AmpError('AMP-1502', 'Outside Node.js, `connectAgent` needs `nodes: [{ url, token }]`.');
+  }
   const { AMPMESH_NODE: named, AMPMESH_TOKEN, AMPMESH_TOKEN_FILE } = process.env;
   const token = AMPMESH_TOKEN ?? (AMPMESH_TOKEN_FILE ? readToken(AMPMESH_TOKEN_FILE) : undefined);
   const running = listRunning();

@@ -11,12 +11,12 @@ export function isAddressed(
   { did, name, identity, identityName }: Pick<AttachedAgent, 'did' | 'name' | 'identity' | 'identityName'>,
   wanted: unknown,
 ): boolean {
-  return wanted !== undefined && [did, name, identity, identityName].some((one) => one === wanted);
+  return wanted !== undefined && [did, name, identity, identityName].some((alias) => alias === wanted);
 }
 
 /** The agents that a name means. A lasting identity that is online has it before a plain agent, and a server's source last. */
 export function listNamed(agents: readonly AttachedAgent[], name: string): AttachedAgent[] {
-  const named = agents.filter((one) => isAddressed(one, name));
+  const named = agents.filter((agent) => isAddressed(agent, name));
   const lasting = named.filter(({ identity, isOnline }) => identity !== undefined && isOnline);
   const members = named.filter(({ isServeOnly }) => !isServeOnly);
   return [lasting, members].find(({ length }) => length > 0) ?? named;
@@ -27,7 +27,7 @@ export function listServing(instances: readonly AttachedAgent[]): AttachedAgent[
   const rank = ({ isOnline, capabilities }: AttachedAgent) =>
     2 * Number(isOnline) + Number(capabilities.length > 0);
   const best = Math.max(...instances.map(rank));
-  return instances.filter((one) => rank(one) === best);
+  return instances.filter((instance) => rank(instance) === best);
 }
 
 /** Keeps one instance of each agent. It is drawn at random, which balances their work. */

@@ -129,5 +129,5 @@ export function createQueries(ask: Ask): Queries {
 /** The instance that the node has chosen comes first. */
 function listInstances(hit: FoundAgent): FoundAgent[] {
   const others = hit.instances?.filter(({ agent }) => agent !== hit.agent) ?? [];
-  return [hit, ...others.map((one) => ({ ...hit, ...one }))];
+  return [hit, ...others.map((agent) => ({ ...hit, ...agent }))];
 }

@@ -47,8 +47,9 @@ export function openResumeSecrets({ name, resume, store }: ResumeSecretsInit): R
   return {
     of: (url) => held.get(url) ?? resume ?? load(url),
     keep(url, secret) {
-      if (shelf !== undefined && held.get(url) !== secret)
+      if (shelf !== undefined && held.get(url) !== secret) {
         for (const place of listPlaces(url)) shelf.save(place, secret);
+      }
       held.set(url, secret);
     },
     release: () => shelf?.release(),

@@ -21,8 +21,9 @@ export async function readStateKey(environment = ''): Promise<AgentKey> {
         : cause;
     },
   );
-  if (key === undefined)
+  if (key === undefined) {
     throw new AmpError('AMP-1502', 'Outside Node.js, a skill with state needs `stateKey`.');
+  }
   return key;
 }
 

@@ -50,8 +50,9 @@ export class TopicGaps {
   see(head: TopicHead, hasArrived: boolean): void {
     const { number } = head.position;
     const stream = this.#open(head);
-    if (number > stream.highest)
+    if (number > stream.highest) {
       stream.holes.push({ first: stream.highest + 1, last: number, tick: this.#tick });
+    }
     stream.highest = Math.max(stream.highest, number);
 
     if (hasArrived) {

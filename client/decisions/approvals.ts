@@ -125,5 +125,8 @@ export function openApprovals(agent: Agent, store: ReplyStore = new Map()): Appr
 /** Returns whether `sender` is the operator agent of `node`, through which its operators answer approval requests. */
 export async function isOperatorOf(agent: Agent, sender: Did, node: string): Promise<boolean> {
   const listed = await agent.listAgents([sender]);
-  return listed.some((one) => one.did === sender && one.name === 'operator' && one.node === node);
+  return listed.some(
+    (attachedAgent) =>
+      attachedAgent.did === sender && attachedAgent.name === 'operator' && attachedAgent.node === node,
+  );
 }

@@ -38,8 +38,9 @@ export async function askPerson(agent: Agent, init: AskPersonInit): Promise<Pers
     const { id: _id, from: _from, ...answer } = await approvals.wait({ ask, signal });
     return answer;
   } catch (error) {
-    if (signal.aborted && id !== undefined)
+    if (signal.aborted && id !== undefined) {
       void sendOrReport(agent, { type: 'cancel', to: agent.did, task: id });
+    }
     throw error;
   } finally {
     clearTimeout(timer);
@@ -65,9 +66,10 @@ export async function gate<T>(
     opinions: { action: action.name, ...action.details },
     deadlineMs: action.deadlineMs,
   });
-  if (answer.verdict === 'deny')
+  if (answer.verdict === 'deny') {
     throw new AmpError('AMP-1860', `"${action.name}" was denied: ${answer.reason ?? 'no reason given'}.`, {
       action: action.name,
     });
+  }
   return act();
 }

@@ -63,11 +63,13 @@ export function openAwareness(agent: Agent, space: string): Awareness {
       };
       const voices = (stance: string) =>
         attestations
-          .filter((one) => one.stance === stance && one.author !== agent.did)
-          .map((one) => `${stance} ${one.author}`);
+          .filter((attestation) => attestation.stance === stance && attestation.author !== agent.did)
+          .map((attestation) => `${stance} ${attestation.author}`);
       const counts = {
         claim: countNew(
-          relations.filter((one) => one.to === id && one.author !== agent.did).map((one) => one.id),
+          relations
+            .filter((relation) => relation.to === id && relation.author !== agent.did)
+            .map((relation) => relation.id),
         ),
         endorsement: countNew(voices('support')),
         dispute: countNew(voices('dispute')),

@@ -37,8 +37,9 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
 
   /** Vectors of all texts that have changed since the last question. */
   function vectorsOf(text: string): { readonly index: EntityVectorIndex; readonly vector: Float32Array } {
-    if (embed === undefined)
+    if (embed === undefined) {
       throw new AmpError('AMP-1690', 'A copy supports semantic search only with `embed`.', { space: 'none' });
+    }
     const vector = embed(text);
     index ??= new EntityVectorIndex(vector.length);
     for (const id of graph.nodes.keys()) {
@@ -58,8 +59,9 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
   const say = (answers: readonly GraphAnswer[]) => answers as readonly Known[];
   return {
     query({ text, min, asOfMs, limit = 100, ...filter } = {}) {
-      if (asOfMs !== undefined)
+      if (asOfMs !== undefined) {
         throw new AmpError('AMP-1502', 'A copy keeps no history. Use `asOfMs` with `memory.query`.');
+      }
 
       const sought = text === undefined ? undefined : vectorsOf(text);
       const near = sought && { near: { vector: sought.vector, ...(min !== undefined && { min }) } };
@@ -69,7 +71,7 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
       return toListed(found.slice(0, limit), found.length > limit);
     },
     conflicts: (status) =>
-      graph.listConflicts().filter((one) => status === undefined || one.status === status),
+      graph.listConflicts().filter((conflict) => status === undefined || conflict.status === status),
     open: () => say(listOpen(graph)),
     isKnown(problem, min) {
       const { index, vector } = vectorsOf(problem);

@@ -63,8 +63,9 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
 
   function put(message: MemoryMessage, edit: Checked<Edit>): Promise<string> {
     if (!edit.ok) throw new AmpError(edit.refusal.code, edit.refusal.message, { path: edit.refusal.path });
-    if (waiting.length >= waitingMax)
+    if (waiting.length >= waitingMax) {
       throw new AmpError('AMP-1707', `At most ${waitingMax} writes can wait for a connection to a node.`);
+    }
     const one = { name: makeId(), message, edit: edit.value, done: Promise.withResolvers<string>() };
     store.commit([
       { bucket, key: `${space}/${one.name}`, value: JSON.stringify({ message, edit: edit.value }) },
@@ -100,12 +101,12 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
     isSending = false;
   }
 
-  function settle(one: Waiting, outcome: string | AmpError): void {
-    waiting.splice(waiting.indexOf(one), 1);
-    store.commit([{ bucket, key: `${space}/${one.name}`, value: null }]);
-    uncover(one.edit.key, typeof outcome !== 'string');
-    if (typeof outcome === 'string') return one.done.resolve(outcome);
-    one.done.reject(outcome);
+  function settle(edit: Waiting, outcome: string | AmpError): void {
+    waiting.splice(waiting.indexOf(edit), 1);
+    store.commit([{ bucket, key: `${space}/${edit.name}`, value: null }]);
+    uncover(edit.edit.key, typeof outcome !== 'string');
+    if (typeof outcome === 'string') return edit.done.resolve(outcome);
+    edit.done.reject(outcome);
   }
 
   /** Restores the replicated value of a key after its write has settled. A rejected new key is removed. */

@@ -48,10 +48,12 @@ export function createCopyRecords(
   const latest = new Map<string, Attachment>();
   let members: Members | undefined;
 
-  for (const { value } of store.scan(attachmentBucket, '', '', Number.MAX_SAFE_INTEGER))
+  for (const { value } of store.scan(attachmentBucket, '', '', Number.MAX_SAFE_INTEGER)) {
     keep(JSON.parse(value as string) as Attachment);
-  for (const { value } of store.scan(copyMembersBucket, space, `${space}\0`, 1))
+  }
+  for (const { value } of store.scan(copyMembersBucket, space, `${space}\0`, 1)) {
     members = JSON.parse(value as string) as Members;
+  }
 
   function keep(attachment: Attachment): void {
     const { agent, sessionKey } = attachment;
@@ -66,8 +68,9 @@ export function createCopyRecords(
       const known = byAuthor.get(agent)?.get(sessionKey);
       if (known !== undefined && known.expiresAt >= attachment.expiresAt) continue;
       const read = matchSchema(attachmentSchema, attachment as JsonObject);
-      if (!read.ok || attachment.mesh !== mesh || !(await isSigned(attachmentSignature(attachment))))
+      if (!read.ok || attachment.mesh !== mesh || !(await isSigned(attachmentSignature(attachment)))) {
         return false;
+      }
       keep(attachment);
       const value = JSON.stringify(attachment);
       store.commit([{ bucket: attachmentBucket, key: `${agent}/${sessionKey}`, value }]);
@@ -83,8 +86,9 @@ export function createCopyRecords(
     if (members !== undefined && record.version <= members.version) return true;
     const allowed = members?.owners ?? (init.founder === undefined ? record.owners : [init.founder]);
     if (!allowed.includes(record.signer) || !isMembersAuthorized(record)) return false;
-    if (record.attachment !== undefined && !(await isSigned(attachmentSignature(record.attachment))))
+    if (record.attachment !== undefined && !(await isSigned(attachmentSignature(record.attachment)))) {
       return false;
+    }
     if (!(await isSigned(membersSignature(record)))) return false;
     members = record;
     store.commit([{ bucket: copyMembersBucket, key: space, value: JSON.stringify(record) }]);

@@ -111,7 +111,7 @@ export function monitorMemory(components: MonitorComponents, init: MonitorInit):
 
   async function weigh(entity: Known): Promise<void> {
     counts.heard += 1;
-    const needs = (await memory.open()).map((one) => one.body.capability ?? one.body.text);
+    const needs = (await memory.open()).map((claim) => claim.body.capability ?? claim.body.text);
     const text = entity.body.capability ?? entity.body.text;
     const { capabilities } = init;
     const relevance = Math.max(
@@ -178,18 +178,20 @@ export function monitorMemory(components: MonitorComponents, init: MonitorInit):
   /** Finds other agents' claims and announcements that are equivalent to this text. */
   async function findSame(text: string, change: Known): Promise<readonly Known[]> {
     const found = await memory.query({ text, min: redundantAbove, types: [...saidTypes, 'intention'] });
-    return found.filter((one) => one.id !== change.id && one.author !== self && one.status !== 'retracted');
+    return found.filter(
+      (claim) => claim.id !== change.id && claim.author !== self && claim.status !== 'retracted',
+    );
   }
 
   /** Whether another agent has since made the claim, or announced it earlier in the order that all members share. */
   async function isForestalled(intention: string, text: string, change: Known): Promise<boolean> {
     const [own] = await memory.query({ ids: [intention] });
     return (await findSame(text, change)).some(
-      (one) =>
-        one.body.type !== 'intention' ||
+      (claim) =>
+        claim.body.type !== 'intention' ||
         own === undefined ||
-        one.at < own.at ||
-        (one.at === own.at && compareText(one.author, own.author) < 0),
+        claim.at < own.at ||
+        (claim.at === own.at && compareText(claim.author, own.author) < 0),
     );
   }
 

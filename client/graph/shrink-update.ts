@@ -14,8 +14,9 @@ export function shrinkUpdate(update: Uint8Array, deletions: Deletions): Uint8Arr
   const kept: Struct[] = [];
 
   for (const struct of structs) {
-    if (struct instanceof Y.Item && isGarbage(struct, deletions))
+    if (struct instanceof Y.Item && isGarbage(struct, deletions)) {
       struct.content = new Y.ContentDeleted(struct.length);
+    }
 
     const last = kept.at(-1);
     if (isTombstone(last) && isTombstone(struct) && follows(struct, last)) {
@@ -34,8 +35,9 @@ export function shrinkUpdate(update: Uint8Array, deletions: Deletions): Uint8Arr
 function isGarbage({ id, length, content }: Y.Item, deletions: Deletions): boolean {
   if (content instanceof Y.ContentType || content instanceof Y.ContentDeleted) return false;
 
-  for (let clock = id.clock; clock < id.clock + length; clock++)
+  for (let clock = id.clock; clock < id.clock + length; clock++) {
     if (!Y.isDeleted(deletions, Y.createID(id.client, clock))) return false;
+  }
   return true;
 }
 

@@ -55,8 +55,8 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
       const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, ever: 'ever' }[per]}`;
       const spent = (): Spending => rows.load(key) ?? {};
       const gone = [...reserved]
-        .filter((one) => one.key === key)
-        .map((one) => one.needed)
+        .filter((reservation) => reservation.key === key)
+        .map((reservation) => reservation.needed)
         .reduce(addSpending, spent());
       const spareOf = (kind: keyof Spending): number => {
         const own = (budget[kind] ?? Infinity) - (gone[kind] ?? 0);
@@ -85,8 +85,9 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
         settle(used) {
           reserved.delete(reservation);
           if (used === undefined) return;
-          if ((budget.tokens ?? budget.cost ?? budget.calls) !== undefined)
+          if ((budget.tokens ?? budget.cost ?? budget.calls) !== undefined) {
             rows.save(key, addSpending(spent(), used));
+          }
           callContext.spend?.(used);
         },
       };

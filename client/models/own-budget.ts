@@ -123,8 +123,9 @@ export class OwnBudget {
     for (let waitCount = 0; ; waitCount++) {
       const shared = await this.#askKeepers(period, request, tally);
       const answer = shared ?? holdIn(tally, request, Date.now());
-      if (answer.state === 'used-up')
+      if (answer.state === 'used-up') {
         throw this.#refuse(`is used up (${answer.kind}: ${this.#limit[answer.kind]})`);
+      }
 
       if (answer.state === 'open') {
         const settle = async (used: Spending) =>
@@ -151,8 +152,9 @@ export class OwnBudget {
     try {
       return (await this.#link.call<HoldAnswer>('spend', { ...request, period, known: spent })).items[0];
     } catch (error) {
-      if (!(error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do'))
+      if (!(error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do')) {
         throw error;
+      }
 
       this.#init.onProblem(
         `Until the keepers run 0.13.0, each replica of ${this.#agent.name} has the whole budget.`,

@@ -95,8 +95,9 @@ export function serveHandoffs(
   const unlisten = agent.on('message', (message) => {
     if (message.type !== 'result' && message.type !== 'failure') return;
     const wasHanded = handed.delete(`${message.from} ${message.task}`);
-    if (wasHanded && message.type === 'failure')
+    if (wasHanded && message.type === 'failure') {
       handler.onReturn?.(message.task as MessageId, message.reason);
+    }
   });
 
   return {

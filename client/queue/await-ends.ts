@@ -16,7 +16,7 @@ export function createEndWaiter(link: QueueLink): (id: string, signal?: AbortSig
       for (let open = all; open.length > 0;) {
         const said = { ids: open.map(({ id }) => id), waitMs: queueLimits.waitMsMax };
         const ended = new Map(
-          (await link.call<TaskEnded>('results', said)).items.map((one) => [one.id, one]),
+          (await link.call<TaskEnded>('results', said)).items.map((item) => [item.id, item]),
         );
         for (const { id, resolve } of open) if (ended.has(id)) resolve(ended.get(id)!);
         open = open.filter(({ id, signal }) => !ended.has(id) && signal?.aborted !== true);

@@ -25,8 +25,8 @@ export function createBatches<Part, Answer>(
   async function sendAll(): Promise<void> {
     while (waiting.length > 0) {
       let bytes = 0;
-      const beyond = waiting.findIndex((one, at) => {
-        bytes += one.bytes;
+      const beyond = waiting.findIndex((entry, at) => {
+        bytes += entry.bytes;
         return at > 0 && (at >= queueLimits.batchMax || bytes > bytesMax);
       });
       const batch = waiting.splice(0, beyond < 0 ? waiting.length : beyond);

@@ -43,8 +43,9 @@ export async function whileKeepingState<State, Result>(
     },
   };
   async function saveIfChanged(): Promise<void> {
-    if (kept.state !== undefined && JSON.stringify(kept.state) !== savedText)
+    if (kept.state !== undefined && JSON.stringify(kept.state) !== savedText) {
       await kept.checkpoint(kept.state);
+    }
   }
   const timer = setInterval(() => void saveIfChanged().catch(onProblem), everyMs);
   try {

@@ -8,8 +8,9 @@ test('without heartbeats, open questions end a hundred at a time, until one arri
   const pulses = new HeardPulses();
   const { signal } = new AbortController();
   let endedCount = 0;
-  for (let at = 0; at < 250; at++)
+  for (let at = 0; at < 250; at++) {
     void pulses.whileHeard('a', signal, (heard) => once(heard, 'abort').then(() => endedCount++));
+  }
 
   const countAfter = (ms: number) => vi.advanceTimersByTimeAsync(ms).then(() => endedCount);
   expect([await countAfter(pulseLeaseMs - 1), await countAfter(1)]).toEqual([0, 100]);

@@ -48,9 +48,11 @@ export class RunReporter {
     this.#pendingLength += length;
 
     const last = this.#pending.at(-1);
-    if (step.type === 'text' && last?.type === 'text' && last.message === step.message)
+    if (step.type === 'text' && last?.type === 'text' && last.message === step.message) {
       last.delta += step.delta;
-    else this.#pending.push({ ...step });
+    } else {
+      this.#pending.push({ ...step });
+    }
   }
 
   /** Shows the whole text so far. One that does not continue the previous text replaces it. */
@@ -98,8 +100,9 @@ export class RunReporter {
   }
 
   #endPartial(isVoid: boolean): void {
-    if (this.#partial !== undefined)
+    if (this.#partial !== undefined) {
       this.#append({ type: 'text-end', message: this.#partial.message, isVoid });
+    }
     this.#partial = undefined;
   }
 

@@ -94,7 +94,7 @@ export function signalIn(
   first: AbortSignal | undefined,
   second?: AbortSignal,
 ): AbortSignal {
-  const all = [first, scope?.signal, second].filter((one) => one !== undefined);
+  const all = [first, scope?.signal, second].filter((signal) => signal !== undefined);
   return all.length === 1 ? all[0]! : AbortSignal.any(all.map(toPlainSignal));
 }
 

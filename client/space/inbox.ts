@@ -81,8 +81,9 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
     const { space } = message;
     const isForMe = message.to === agent.did;
     if (!isForMe && (space === undefined || (init.space !== undefined && space !== init.space))) return;
-    if (message.type === 'broadcast' && message.job === true && space !== undefined)
+    if (message.type === 'broadcast' && message.job === true && space !== undefined) {
       remember(goals, space, message.query);
+    }
     if (isForMe && message.type === 'award') for (const id of [message.id, message.task]) keep(own, id);
     const text = textOf(message);
     notice({
@@ -96,13 +97,14 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   }
 
   function notice(change: Omit<ContextChange, 'relevance'>): void {
-    const capabilities = init.capabilities ?? agent.capabilities.map((one) => one.text);
+    const capabilities = init.capabilities ?? agent.capabilities.map((capability) => capability.text);
     const goal = goals.get(change.space ?? '') ?? '';
     const relevance = scoreRelevance(change.text, { goal, capabilities }, similarity);
     const { id, isPinned } = change;
     waiting.set(id, { ...change, relevance });
-    for (const effect of queue.step({ type: 'noticed', id, relevance, isPinned, atMs: Date.now() }))
+    for (const effect of queue.step({ type: 'noticed', id, relevance, isPinned, atMs: Date.now() })) {
       if (effect.type === 'drop') waiting.delete(effect.id);
+    }
     for (const listener of listeners) listener();
   }
 

@@ -57,8 +57,9 @@ export async function summariseThread(agent: Agent, init: SummariseInit): Promis
     .filter((entry) => thread === undefined || entry.thread === thread || entry.id === thread)
     .flatMap((entry) => describeEntry(entry) ?? [])
     .slice(-entriesMax);
-  if (entries.length === 0)
+  if (entries.length === 0) {
     throw new AmpError('AMP-1403', 'There is nothing to summarise.', { space, thread });
+  }
   const answer = await askFor(agent, by, { kind: 'summary-request', entries }, deadlineMs);
   const { text } = answer.content as { readonly text: string };
   const of = entries.map((entry) => entry.id);

@@ -136,14 +136,15 @@ class Validator {
   #compile(schema: unknown = true): Check {
     if (typeof schema === 'boolean') return () => (schema ? undefined : problem('it is not allowed'));
     if (this.#compiled.has(schema)) return this.#compiled.get(schema)!;
-    if (this.#compiled.size >= thinLimits.schemaPartsMax)
+    if (this.#compiled.size >= thinLimits.schemaPartsMax) {
       this.#refuse(`it has more than ${thinLimits.schemaPartsMax} parts`);
+    }
 
     // It is registered first, because a part may refer to itself.
     const checks: Check[] = [];
     const check: Check = (value) => {
       this.#spend(checks.length);
-      return findFirst(checks, (one) => one(value));
+      return findFirst(checks, (check) => check(value));
     };
     this.#compiled.set(schema, check);
 
@@ -161,12 +162,14 @@ class Validator {
 
   #readKeywords(schema: unknown): Keywords {
     const { data, error } = keywordsForm.safeParse(schema);
-    if (error !== undefined)
+    if (error !== undefined) {
       this.#refuse(`\`${error.issues[0]!.path.join('.')}\`: ${error.issues[0]!.message}`);
+    }
 
     const unsupported = Object.keys(schema as object).find((key) => unsupportedKeywords.has(key));
-    if (unsupported !== undefined)
+    if (unsupported !== undefined) {
       this.#refuse(`\`${unsupported}\` is not supported, so check that in the handler`);
+    }
     return data;
   }
 
@@ -201,7 +204,7 @@ class Validator {
   }
 
   #compileList({ minItems = 0, maxItems = Infinity, prefixItems = [], items }: Keywords): Check {
-    const first = prefixItems.map((one) => this.#compile(one));
+    const first = prefixItems.map((item) => this.#compile(item));
     const rest = this.#compile(items);
 
     return (value) => {
@@ -231,19 +234,21 @@ class Validator {
   }
 
   #compileBranches({ $ref, allOf = [], anyOf, oneOf }: Keywords): Check[] {
-    const compileAll = (branches: readonly unknown[]) => branches.map((one) => this.#compile(one));
+    const compileAll = (branches: readonly unknown[]) => branches.map((branch) => this.#compile(branch));
     const checks = compileAll($ref === undefined ? allOf : [this.#resolve($ref), ...allOf]);
 
     const fitting = (branches: readonly Check[], value: unknown) => {
       this.#spend(branches.length);
-      return branches.filter((one) => one(value) === undefined).length;
+      return branches.filter((branch) => branch(value) === undefined).length;
     };
     const any = anyOf && compileAll(anyOf);
     const one = oneOf && compileAll(oneOf);
-    if (any)
+    if (any) {
       checks.push((value) => (fitting(any, value) > 0 ? undefined : problem('it fits nothing in `anyOf`')));
-    if (one)
+    }
+    if (one) {
       checks.push((value) => (fitting(one, value) === 1 ? undefined : problem('it must fit one of `oneOf`')));
+    }
     return checks;
   }
 
@@ -287,10 +292,12 @@ function compileNumber({ minimum, maximum, exclusiveMinimum, exclusiveMaximum }:
     if (typeof value !== 'number') return undefined;
     if (minimum !== undefined && value < minimum) return problem(`expected at least ${minimum}`);
     if (maximum !== undefined && value > maximum) return problem(`expected at most ${maximum}`);
-    if (exclusiveMinimum !== undefined && value <= exclusiveMinimum)
+    if (exclusiveMinimum !== undefined && value <= exclusiveMinimum) {
       return problem(`expected more than ${exclusiveMinimum}`);
-    if (exclusiveMaximum !== undefined && value >= exclusiveMaximum)
+    }
+    if (exclusiveMaximum !== undefined && value >= exclusiveMaximum) {
       return problem(`expected less than ${exclusiveMaximum}`);
+    }
     return undefined;
   };
 }

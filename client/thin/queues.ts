@@ -102,7 +102,7 @@ export function serveQueues(
   async function stop(drainMs = drainMsDefault): Promise<void> {
     const untilMs = Date.now() + drainMs;
     const stopWorkers = (giveBack: boolean) =>
-      Promise.allSettled(workers.map((one) => one.stop({ giveBack })));
+      Promise.allSettled(workers.map((worker) => worker.stop({ giveBack })));
     await within(stopWorkers(false), drainMs);
     await within(stopWorkers(true), giveBackMs);
     await self.stop(Math.max(0, untilMs - Date.now()));

@@ -54,10 +54,11 @@ export class SkillFinder {
     if (this.#examined.has(skill.name) || this.#examined.size >= declaredMax) return;
     this.#examined.add(skill.name);
 
-    if (await this.#caller.hasBidsByInput(skill))
+    if (await this.#caller.hasBidsByInput(skill)) {
       this.#hint(
         `Agents bid for ${skill.name} by its input, but see none. Set \`bidsSeeInput\` in the part.`,
       );
+    }
   }
 
   /** A durable run records the contract, because its recorded calls must replay while their workers are away. */

@@ -19,8 +19,9 @@ export function openStateKey(publicText: string, calls: AgentCalls) {
     const signature = readBase64(String(reply)) ?? new Uint8Array();
     const key = await crypto.subtle.importKey('raw', publicKey as BufferSource, 'Ed25519', false, ['verify']);
 
-    if (await crypto.subtle.verify('Ed25519', key, signature as BufferSource, bytes as BufferSource))
+    if (await crypto.subtle.verify('Ed25519', key, signature as BufferSource, bytes as BufferSource)) {
       return signature;
+    }
     return fail(
       'The reply to `onPermit` is not the Ed25519 signature of its text by `stateKey`, in base64.',
       'any-language',

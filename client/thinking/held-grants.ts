@@ -42,8 +42,9 @@ export class HeldGrants {
 
   /** The holders that are still heard, and what they hold. */
   read(): { readonly count: number; readonly sum: Spending } {
-    for (const holder of this.#held.keys())
+    for (const holder of this.#held.keys()) {
       if (Date.now() > holder.heardAt + thinkingLimits.leaseMs) this.release(holder, false);
+    }
 
     const grants = this.#held.values().map(({ grant }): Spending => grant);
     return { count: this.#held.size, sum: grants.reduce(addSpending, {}) };

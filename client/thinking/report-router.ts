@@ -100,8 +100,9 @@ export class ReportRouter {
   }
 
   async #deliver(report: ThinkingReport, relay: Relay | undefined): Promise<ReportReply> {
-    if (relay !== undefined && relay.to.requester !== this.#agent.did)
+    if (relay !== undefined && relay.to.requester !== this.#agent.did) {
       return sendReport(this.#agent, relay.to, report);
+    }
 
     const answer = this.#open.get(report.account) ?? this.#closed.get(report.account);
     return answer?.(report) ?? (this.holdsUnknown && report.step === 'ask' ? 'wait' : 'closed');

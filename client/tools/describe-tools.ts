@@ -70,8 +70,8 @@ export function describeToolCommand({
 /** It has the quotes or brackets of the field's type, so that the user replaces only the dots. */
 function toPlaceholder(schema: unknown): string {
   const { type, anyOf = [] } = fieldForm.safeParse(schema).data ?? {};
-  const first = [type, ...anyOf.map((one) => one.type)]
+  const first = [type, ...anyOf.map((option) => option.type)]
     .flat()
-    .find((one) => one !== undefined && one !== 'null');
+    .find((name) => name !== undefined && name !== 'null');
   return placeholders.get(first ?? 'string') ?? '…';
 }

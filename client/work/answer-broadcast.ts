@@ -15,7 +15,9 @@ export async function answerBroadcast(
 ): Promise<void> {
   const head = { to: from, parent: id, thread };
   const marks = isPublic && ext?.[showMark] === true && { ext: { [showMark]: true } };
-  if (made !== undefined) await agent.send({ type: 'capability_match', ...head, ...made, ...marks });
-  else if (ext?.[declineMark] === true)
+  if (made !== undefined) {
+    await agent.send({ type: 'capability_match', ...head, ...made, ...marks });
+  } else if (ext?.[declineMark] === true) {
     await agent.send({ ...jobMessage(id, { judging: { forMs: 0 } }), ...head });
+  }
 }

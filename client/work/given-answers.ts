@@ -24,8 +24,9 @@ export function keepGivenAnswers(agent: Agent, store: AgentStore = createMemoryS
     if (
       kept.size === 0 ||
       (message.type !== 'result' && message.type !== 'failure' && message.type !== 'decline')
-    )
+    ) {
       return;
+    }
     const key = `${message.task} ${message.fencing} ${message.to}`;
     const { amp, id, mesh, from, name, at, sig, delivery, ...said } = { delivery: undefined, ...message };
     if (kept.has(key)) store.save(bucket, key, JSON.stringify(said));

@@ -17,7 +17,8 @@ function openAgent(did: string, names: readonly (string | undefined)[]) {
     did,
     capabilities: names.map((capability) => ({ capability })),
     directory: { read: (_key: string, load: () => unknown) => load() },
-    listAgents: async ([id]: string[]) => attached.filter((one) => one.did === id || one.identity === id),
+    listAgents: async ([id]: string[]) =>
+      attached.filter((agent) => agent.did === id || agent.identity === id),
     withdraw: (name: string) => withdrawn.push(name),
   });
   return { agent, withdrawn };

@@ -24,8 +24,9 @@ export async function listOtherInstances(agent: Agent): Promise<readonly Did[]> 
 
 /** Withdraws all but the proof that the agent is an instance. Searches and names then lead to the other instances. */
 export function withdrawCapabilities(agent: Agent): void {
-  for (const { capability = 'main' } of agent.capabilities)
+  for (const { capability = 'main' } of agent.capabilities) {
     if (!isProofCapability(capability)) agent.withdraw(capability);
+  }
 }
 
 /** Whether {@link withdrawCapabilities} has left an instance only its proof. */

@@ -44,8 +44,9 @@ const searchedMax = 8;
  */
 export function offerForAsks(agent: Agent, similarityMin = fitMin, isPure = false): () => void {
   return agent.on('message', (message) => {
-    if (isFittingAsk(message, similarityMin * wakeShare))
+    if (isFittingAsk(message, similarityMin * wakeShare)) {
       void offerPlainly(agent, message, similarityMin, isPure ? { pure: true } : {});
+    }
   });
 }
 
@@ -74,8 +75,9 @@ export function offerAsCoder(agent: Agent, min: number, coder: CoderState): () =
       isForAgent(agent, { ...asked, query: context.earlier }, min, false);
     if (!(await isForAgent(agent, asked, min, false)) && !(await fitsEarlier())) return;
     const trouble = await coder.findObstacle(readBaseCommit(asked));
-    if (trouble !== undefined)
+    if (trouble !== undefined) {
       return agent.send({ ...jobMessage(id, { judging: { forMs: 0, trouble } }), to, thread });
+    }
     return sendOffer(agent, asked, {
       ext: { [coderMark]: true },
       ...(coder.isBusy() && { confidence: busyConfidence }),

@@ -30,7 +30,8 @@ export function offerOwn(
   { content, skills }: WorkCall,
 ): { readonly skills: string[] } | { readonly refuse: string } {
   const own = capabilities.map(({ text, tags = [] }) => [text, ...tags].join(' '));
-  const fits = (text: string) => own.some((one) => wordSimilarity(one, text) >= similarityMin);
+  const fits = (text: string) =>
+    own.some((description) => wordSimilarity(description, text) >= similarityMin);
   const fitting = skills.filter(fits);
   const isMine = skills.length === 0 ? fits(JSON.stringify(content)) : fitting.length > 0;
   return isMine ? { skills: fitting } : { refuse: 'nothing that I announced' };

@@ -37,8 +37,9 @@ export async function askWithRequester(
   const answered = new AbortController();
   const stop = agent.on('message', (message) => {
     if (message.type !== 'answer' || message.from !== to || message.parent !== id) return;
-    if (message.content === 'deny' || (message.content === 'approve' && isTrusted))
+    if (message.content === 'deny' || (message.content === 'approve' && isTrusted)) {
       remote.resolve(message.content);
+    }
   });
   const question = isTrusted
     ? init.question

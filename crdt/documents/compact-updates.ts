@@ -78,9 +78,11 @@ function writeItems(client: number, items: readonly Item[]): Uint8Array {
   for (const item of items) {
     writeItem(writer, client, item);
     if (!item.isDead) continue;
-    if (dead.length > 0 && dead.at(-2)! + dead.at(-1)! === item.struct.clock)
+    if (dead.length > 0 && dead.at(-2)! + dead.at(-1)! === item.struct.clock) {
       dead[dead.length - 1]! += item.length;
-    else dead.push(item.struct.clock, item.length);
+    } else {
+      dead.push(item.struct.clock, item.length);
+    }
   }
   writer.varUint(dead.length === 0 ? 0 : 1);
   if (dead.length > 0) {

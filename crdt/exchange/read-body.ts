@@ -106,8 +106,9 @@ function readPage(
   const bytes = fromBase64Url(run);
   if (bytes === undefined) return refuse('AMP-1701', 'The run of frames is not valid base64url.', 'run');
   const frames = decodeRun(bytes, { mesh, space, author: author as Did, epoch }, hash);
-  if (frames instanceof Refused)
+  if (frames instanceof Refused) {
     return refuse('AMP-1701', `The run of frames is invalid: ${frames.reason}.`, 'run');
+  }
   if (!areSealedBy(frames, texts, hash)) return unsealedText();
   const input = { type: 'page-received', frames: frames as Verified<Frame>[], hasMore } as const;
   return accept({ inputs: [input], claims: frames.map(frameSignature), signers: [] });

@@ -73,7 +73,7 @@ export function writeFrameBodies(frames: readonly Frame[], place: BodyPlace): re
   return packFrames(frames).map((batch) => ({
     kind: 'frames',
     space: place.space,
-    frames: batch.map((one) => ({ ...toFrameRecord(one) })),
+    frames: batch.map((frame) => ({ ...toFrameRecord(frame) })),
     ...companionsOf(place, batch),
   }));
 }
@@ -103,9 +103,9 @@ function packFrames(frames: readonly Frame[]): Frame[][] {
     const last = batches.at(-1);
     const size = sealsIn(frame).reduce((sum, seal) => sum + seal.bytes, frame.update.length);
     bytes += size;
-    if (last !== undefined && last.length < framesPerPacketMax && bytes <= packetUpdateBytesMax)
+    if (last !== undefined && last.length < framesPerPacketMax && bytes <= packetUpdateBytesMax) {
       last.push(frame);
-    else {
+    } else {
       batches.push([frame]);
       bytes = size;
     }

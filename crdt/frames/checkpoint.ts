@@ -63,20 +63,24 @@ const fields = new Set('record v mesh space author key supersedes next at sig'.s
 export function readCheckpoint(value: unknown): Checked<Checkpoint> {
   const c = value as Partial<Checkpoint> | null;
   if (typeof c !== 'object' || c === null) return bad('', 'is not an object');
-  for (const name of Object.keys(c))
+  for (const name of Object.keys(c)) {
     if (!fields.has(name)) return bad(name, 'is not a field of a checkpoint');
+  }
   if (c.record !== 'checkpoint' || c.v !== 1) return bad('v', 'is not a checkpoint of version 1');
   if (!isLabel(c.mesh)) return bad('mesh', 'is malformed');
   if (!isLabel(c.space)) return bad('space', 'is malformed');
   if (typeof c.author !== 'string' || !isDid(c.author)) return bad('author', 'is not a DID');
   if (c.key !== undefined && (typeof c.key !== 'string' || !isDid(c.key))) return bad('key', 'is not a DID');
-  if (!Array.isArray(c.supersedes) || c.supersedes.length > supersededMax)
+  if (!Array.isArray(c.supersedes) || c.supersedes.length > supersededMax) {
     return bad('supersedes', 'is malformed');
+  }
   if (c.supersedes.length === 0 || !c.supersedes.every(isHead)) return bad('supersedes', 'is malformed');
-  if (!isHead(c.next) || c.supersedes.some((head) => head.epoch === c.next!.epoch))
+  if (!isHead(c.next) || c.supersedes.some((head) => head.epoch === c.next!.epoch)) {
     return bad('next', 'is malformed');
-  if (typeof c.at !== 'number' || !Number.isSafeInteger(c.at) || c.at < 0)
+  }
+  if (typeof c.at !== 'number' || !Number.isSafeInteger(c.at) || c.at < 0) {
     return bad('at', 'is not a valid time');
+  }
   const sig = typeof c.sig === 'string' ? fromBase64Url(c.sig) : undefined;
   return sig?.length === 64 ? accept(c as Checkpoint) : bad('sig', 'is not valid base64url of 64 bytes');
 }

@@ -53,8 +53,9 @@ export function readValue(reader: ByteReader, depth = 0): EntryJson {
 function readObject(reader: ByteReader, depth: number): EntryJson {
   if (depth > valueDepthMax) throw new Refused('depth');
   const count = reader.count(2);
-  if (reader.pool !== undefined && count > 0 && count <= shapedKeysMax)
+  if (reader.pool !== undefined && count > 0 && count <= shapedKeysMax) {
     return readShaped(reader, reader.pool, count, depth);
+  }
   const object: Record<string, EntryJson> = {};
   for (let i = 0; i < count; i++) readField(reader, object, depth);
   return object;
@@ -97,8 +98,8 @@ function readRest(
   depth: number,
 ): EntryJson {
   const object: Record<string, EntryJson> = {};
-  shapeKeysOf(shape).forEach((one, i) => {
-    object[one] = values[i]!;
+  shapeKeysOf(shape).forEach((shapeKey, i) => {
+    object[shapeKey] = values[i]!;
   });
   object[key] = readValue(reader, depth);
   for (let i = values.length + 1; i < count; i++) readField(reader, object, depth);
@@ -195,8 +196,9 @@ function normalizeObject(object: object, depth: number): EntryJson | undefined {
   for (const [key, value] of Object.entries(object)) {
     if (value === undefined) continue;
     if (forbiddenKeys.has(key) || !key.isWellFormed()) return undefined;
-    if (key.length > objectKeyBytesMax / 3 && keyEncoder.encode(key).length > objectKeyBytesMax)
+    if (key.length > objectKeyBytesMax / 3 && keyEncoder.encode(key).length > objectKeyBytesMax) {
       return undefined;
+    }
     const inner = normalizeValue(value, depth);
     if (inner === undefined) return undefined;
     normal[key] = inner;

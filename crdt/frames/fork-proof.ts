@@ -59,8 +59,9 @@ export function toForkProofRecord(proof: ForkProof): ForkProofRecord {
 /** Validates the fields of a peer's fork proof. The caller must still verify both signatures. */
 export function readForkProof(value: unknown, hash: HashBytes): Checked<ForkProof> {
   const record = value as Partial<ForkProofRecord> | null;
-  if (typeof record !== 'object' || record?.record !== 'fork' || record.v !== 1)
+  if (typeof record !== 'object' || record?.record !== 'fork' || record.v !== 1) {
     return bad('is not a fork proof');
+  }
   if (!Array.isArray(record.frames) || record.frames.length !== 2) return bad('needs two frames');
   if (Object.keys(record).length !== 3) return bad('has unknown fields');
   const left = readFrameRecord(record.frames[0], hash);

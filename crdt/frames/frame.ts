@@ -134,12 +134,14 @@ const recordKeys = new Set('record v mesh space author key epoch seq prev member
 export function readFrameRecord(value: unknown, hash: HashBytes): Checked<Frame> {
   if (typeof value !== 'object' || value === null) return bad('', 'is not an object');
   const record = value as Partial<Record<keyof FrameRecord, unknown>>;
-  for (const name of Object.keys(record))
+  for (const name of Object.keys(record)) {
     if (!recordKeys.has(name)) return bad(name, 'is not a field of a frame');
+  }
   if (record.record !== 'frame' || record.v !== 1) return bad('v', 'is not a frame of version 1');
   const { sig, update, ...rest } = record;
-  if (typeof update !== 'string' || update.length > updateTextMax)
+  if (typeof update !== 'string' || update.length > updateTextMax) {
     return bad('update', 'is not a string, or is too long');
+  }
   const updateBytes = fromBase64Url(update);
   if (updateBytes === undefined) return bad('update', 'is not valid base64url');
   const sigBytes = typeof sig === 'string' && sig.length === 86 ? fromBase64Url(sig) : undefined;

@@ -201,12 +201,14 @@ export class GrammarIndex extends ChainIndex {
   apply(checked: CheckedUpdate, mark: FrameMark): Slot[] {
     const changed: number[] = [];
     const { structs, deletes } = checked.update;
-    for (let i = 0; i < structs.length; i++)
+    for (let i = 0; i < structs.length; i++) {
       this.write(checked.keys[i]!, structs[i]!, markOfWrite(checked, i, mark), changed);
+    }
     this.endClock = checked.endClock;
     for (let i = 0; i < deletes.length; i += 2) this.delete(deletes[i]!, deletes[i + 1]!, mark, changed);
-    if (this.table !== undefined && this.table.length > 2 * this.count + 64)
+    if (this.table !== undefined && this.table.length > 2 * this.count + 64) {
       this.table.sweep((place) => this.tailAt(place));
+    }
     return changed.map((place) => this.slotAt(place));
   }
 
@@ -241,8 +243,9 @@ export class GrammarIndex extends ChainIndex {
     for (const place of known) table.places.set(this.cells[place * cellsEach] as string, place);
     // The newest key has no tail yet: its write adds it.
     known.pop();
-    for (const place of known.sort((a, b) => this.tailAt(a) - this.tailAt(b)))
+    for (const place of known.sort((a, b) => this.tailAt(a) - this.tailAt(b))) {
       table.push(this.tailAt(place), place);
+    }
     return table;
   }
 
@@ -258,11 +261,12 @@ export class GrammarIndex extends ChainIndex {
 
   /** Returns the keys whose last write lies in a range of clocks. */
   private placesBetween(clock: number, end: number): number[] {
-    if (this.table !== undefined)
+    if (this.table !== undefined) {
       return this.table.between(clock, end).filter((place) => {
         const tail = this.tailAt(place);
         return tail >= clock && tail < end;
       });
+    }
     const places: number[] = [];
     for (let place = 0; place < this.count; place++) {
       const tail = this.tailAt(place);

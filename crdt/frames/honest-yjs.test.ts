@@ -93,7 +93,7 @@ describe('Yjs and the grammar', () => {
         const { doc, map, updates } = openWriter();
         const index = new GrammarIndex(client);
         for (const [seq, batch] of batches.entries()) {
-          const edits = [...new Map(batch.map((one) => [one.key, one])).values()];
+          const edits = [...new Map(batch.map((edit) => [edit.key, edit])).values()];
           const ours = writeUpdate(index, edits);
           transact(doc, map, edits);
           const theirs = updates.splice(0);

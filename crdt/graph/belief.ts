@@ -37,7 +37,7 @@ export function aggregateBelief(
   if (opinions.length === 0) return undefined;
   const sorted = [...opinions].sort((a, b) => compareText(a.author, b.author));
   const weights = sorted.map((from) => rowOf(from, sorted, trust));
-  let values = sorted.map((one) => one.value);
+  let values = sorted.map((opinion) => opinion.value);
   let influence: number[][] = sorted.map((_, i) => sorted.map((__, j) => (i === j ? 1 : 0)));
   let roundCount = 0;
   while (roundCount < roundsMax && spreadOf(values) > enough) {
@@ -47,12 +47,15 @@ export function aggregateBelief(
     );
     roundCount += 1;
   }
-  const mean = (list: readonly number[]) => list.reduce((sum, one) => sum + one, 0) / list.length;
+  const mean = (list: readonly number[]) => list.reduce((sum, value) => sum + value, 0) / list.length;
   return {
     value: mean(values),
     spread: spreadOf(values),
     roundCount,
-    influence: sorted.map((one, k) => ({ author: one.author, share: mean(influence.map((row) => row[k]!)) })),
+    influence: sorted.map((opinion, k) => ({
+      author: opinion.author,
+      share: mean(influence.map((row) => row[k]!)),
+    })),
   };
 }
 

@@ -108,7 +108,7 @@ export class EarlierView {
       ...store.relations.at('from', id, selection),
       ...store.relations.at('to', id, selection),
     ];
-    for (const end of relations.flatMap((one) => this.#readRelation(one))) this.#readClaim(end);
+    for (const end of relations.flatMap((relation) => this.#readRelation(relation))) this.#readClaim(end);
 
     const { subject, predicate, polarity } = this.view.nodes.get(id)!.body;
     const groups = [
@@ -143,7 +143,7 @@ export class EarlierView {
     const name = `${place.author}/${place.key}`;
     if (this.#read.has(name) || this.#isSpent()) return this.#read.get(name);
 
-    const version = this.#parts.history.versions(place).findLast((one) => timeOf(one) <= this.#atMs);
+    const version = this.#parts.history.versions(place).findLast((change) => timeOf(change) <= this.#atMs);
     this.#read.set(name, version);
     if (version !== undefined) this.view.apply([this.#parts.open(version)]);
     return version;

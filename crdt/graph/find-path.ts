@@ -79,10 +79,12 @@ export function findPath(
   const open = [forward, backward];
   for (let hop = 0; ; hop++) {
     const meeting = forward.frontier.find((id) => backward.reachedBy.has(id));
-    if (meeting !== undefined)
+    if (meeting !== undefined) {
       return { steps: [...walk(forward, meeting).reverse(), ...walk(backward, meeting)], isCut: false };
-    if (forward.frontier.length === 0 || backward.frontier.length === 0)
+    }
+    if (forward.frontier.length === 0 || backward.frontier.length === 0) {
       return { steps: undefined, isCut: false };
+    }
     if (hop >= Math.min(hops, hopsMax)) return { steps: undefined, isCut: true };
 
     open.sort((a, b) => a.frontier.length - b.frontier.length);
@@ -93,8 +95,9 @@ export function findPath(
 
 function walk({ reachedBy, near }: Side, start: string): Step[] {
   const steps: Step[] = [];
-  for (let step = reachedBy.get(start); step !== undefined; step = reachedBy.get(step[near]))
+  for (let step = reachedBy.get(start); step !== undefined; step = reachedBy.get(step[near])) {
     steps.push(step);
+  }
   return steps;
 }
 

@@ -87,8 +87,9 @@ describe('the lifecycle of a claim', () => {
     const early = new GraphView({}, policy);
     early.learnOwners(owners);
     early.apply(changes);
-    for (const view of [late, early])
+    for (const view of [late, early]) {
       expect(view.find(id(ann, 'c'))).toMatchObject({ status: 'hypothesis', support: 1 });
+    }
     expect(early.viewText()).toBe(late.viewText());
   });
 
@@ -158,7 +159,7 @@ describe('a claim removed by a fork', () => {
     const [kept] = effects as unknown as [{ edit: { key: string; value: EntryValue } }];
     give([{ author: ben, ...kept.edit, mark }]);
     expect(graph.view.find(id(ann, 'c'))).toMatchObject({ status: 'author-forked', body });
-    expect(queryGraph(graph.view, { statuses: ['author-forked'] }).map((one) => one.id)).toEqual([
+    expect(queryGraph(graph.view, { statuses: ['author-forked'] }).map((answer) => answer.id)).toEqual([
       id(ann, 'c'),
     ]);
     // Removing the attestation also removes the placeholder.
@@ -178,7 +179,7 @@ describe('a claim removed by a fork', () => {
       (view) => view.markForked(ann),
       (view) => view.apply([rely]),
       (view) => view.learnCertified([certified]),
-      ...entries.map((one) => (view: GraphView) => view.apply([one])),
+      ...entries.map((change) => (view: GraphView) => view.apply([change])),
     ];
     const texts = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
@@ -245,11 +246,11 @@ describe('contradictions', () => {
     expect(
       view
         .listConflicts()
-        .map((one) => one.kind)
+        .map((conflict) => conflict.kind)
         .sort(),
     ).toEqual(['contradicts', 'opposite']);
     view.apply([entry(cat, 'x/r/1', {})]);
-    expect(view.listConflicts().map((one) => one.kind)).toEqual(['opposite']);
+    expect(view.listConflicts().map((conflict) => conflict.kind)).toEqual(['opposite']);
   });
 });
 
@@ -313,15 +314,15 @@ describe('questions', () => {
     expect(findPath(view, id(ann, 'a'), id(ann, 'c')).steps?.map((step) => step.author)).toEqual([ben, cat]);
     expect(findPath(view, id(ann, 'c'), id(ann, 'a'))).toEqual({ steps: undefined, isCut: false });
     expect(
-      queryGraph(view, { relation: { kind: 'refines', to: id(ann, 'b') } }).map((one) => one.id),
+      queryGraph(view, { relation: { kind: 'refines', to: id(ann, 'b') } }).map((answer) => answer.id),
     ).toEqual([id(ann, 'a')]);
     const vectors = new EntityVectorIndex(2);
     vectors.set(id(ann, 'a'), Float32Array.of(1, 0));
     vectors.set(id(ann, 'c'), Float32Array.of(0.6, 0.8));
     expect(
-      queryGraph(view, { near: { vector: Float32Array.of(0.8, 0.6) } }, vectors).map((one) => one.id),
+      queryGraph(view, { near: { vector: Float32Array.of(0.8, 0.6) } }, vectors).map((answer) => answer.id),
     ).toEqual([id(ann, 'c'), id(ann, 'a')]);
-    expect(isEntityKnown(view, vectors, Float32Array.of(0.6, 0.8)).map((one) => one.id)).toEqual([
+    expect(isEntityKnown(view, vectors, Float32Array.of(0.6, 0.8)).map((answer) => answer.id)).toEqual([
       id(ann, 'c'),
     ]);
   });
@@ -333,6 +334,6 @@ describe('questions', () => {
       { author: cat, value: 1, confidence: 0.25 },
     ])!;
     expect(belief.value).toBeCloseTo(0.5, 6);
-    expect(belief.influence.reduce((sum, one) => sum + one.share, 0)).toBeCloseTo(1, 6);
+    expect(belief.influence.reduce((sum, influence) => sum + influence.share, 0)).toBeCloseTo(1, 6);
   });
 });

@@ -100,8 +100,9 @@ class HeapEntities extends Map<string, EntityNode> implements EntityTable {
     const byTopic = new Map<string, string>();
     for (const id of this.select({ ...selection, isUnretracted: true })) {
       const { subject, predicate } = this.get(id)!.body;
-      if (subject !== undefined && predicate !== undefined)
+      if (subject !== undefined && predicate !== undefined) {
         byTopic.set(JSON.stringify([subject, predicate]), id);
+      }
     }
     return [...byTopic.values().take(limit)];
   }

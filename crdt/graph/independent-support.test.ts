@@ -7,7 +7,9 @@ function weighSlowly([first, ...rest]: readonly Supporter[]): number {
   if (first === undefined) return 0;
   const marksOf = ({ agent, owner, model, evidence }: Supporter) =>
     new Set([agent, owner, model, ...evidence].filter(Boolean));
-  const independent = rest.filter((one) => ![...marksOf(one)].some((mark) => marksOf(first).has(mark)));
+  const independent = rest.filter(
+    (supporter) => ![...marksOf(supporter)].some((mark) => marksOf(first).has(mark)),
+  );
   return Math.max(weighSlowly(rest), first.weight + weighSlowly(independent));
 }
 

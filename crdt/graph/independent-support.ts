@@ -25,8 +25,11 @@ export function weighIndependent(supporters: readonly Supporter[]): number {
 
 function groupLinked(supporters: readonly Supporter[]): Supporter[][] {
   const byMark = new Map<string, Supporter[]>();
-  for (const one of supporters)
-    for (const mark of marksOf(one)) if (byMark.get(mark)?.push(one) === undefined) byMark.set(mark, [one]);
+  for (const supporter of supporters) {
+    for (const mark of marksOf(supporter)) {
+      if (byMark.get(mark)?.push(supporter) === undefined) byMark.set(mark, [supporter]);
+}
+  }
 
   return supporters.flatMap((first) => {
     if (!byMark.has(first.agent)) return [];
@@ -46,7 +49,10 @@ function weighGroup(group: readonly Supporter[]): number {
 
   const models = new Map(group.map(({ agent, model }) => [agent, model]));
   const isBipartite = group.every(
-    (one) => one.weight === weight && one.evidence.length === 0 && models.get(one.agent) === one.model,
+    (supporter) =>
+      supporter.weight === weight &&
+      supporter.evidence.length === 0 &&
+      models.get(supporter.agent) === supporter.model,
   );
   return isBipartite ? weight * countMatches(group) : searchHeaviest(group);
 }
@@ -75,7 +81,9 @@ function countMatches(group: readonly Supporter[]): number {
 }
 
 function searchHeaviest(group: readonly Supporter[]): number {
-  const sorted = group.map((one) => ({ ...one, marks: marksOf(one) })).sort((a, b) => b.weight - a.weight);
+  const sorted = group
+    .map((supporter) => ({ ...supporter, marks: marksOf(supporter) }))
+    .sort((a, b) => b.weight - a.weight);
   const taken = new Set<string>();
   let choicesLeft = choicesMax + sorted.length;
 

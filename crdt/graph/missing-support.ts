@@ -16,8 +16,9 @@ export function describeMissingSupport(
   if (status === 'contested') return 'its conflict with another claim resolved';
   if (status !== 'hypothesis' && status !== 'disputed') return undefined;
   if (policy.certificate === 'required') return 'a vote with a certificate';
-  if (status === 'disputed')
+  if (status === 'disputed') {
     return `more support, or a dispute taken back (${support} for, ${dispute} against)`;
+  }
   const missing = policy.quorum.min - support;
   const voices =
     policy.quorum.by === 'weight'

@@ -83,13 +83,14 @@ function loadFrames(
       loadFrame(state, row);
     }
 
-    if (rows.length >= limit)
+    if (rows.length >= limit) {
       return loadFrames(
         state,
         [`${rows.at(-1)!.key}\0`, range[1]],
         limit === bootRows ? limit : Math.min(storedBootRows, 8 * limit),
         ready,
       );
+    }
 
     for (const author of state.authors.values()) {
       for (const epoch of [...(author.unapplied?.keys() ?? [])]) applyCheckpoints(state, author, epoch);
@@ -116,11 +117,13 @@ function loadFrame(state: ReplicaState, row: StoredRow): undefined {
   const frame = readRow(row, mesh, space, state.components.hash);
   const known = state.log(author, epoch);
   const log = known ?? state.createLog(author, epoch, frame?.key);
-  if (known?.seq === -1 && frame !== undefined && known.key !== frame.key)
+  if (known?.seq === -1 && frame !== undefined && known.key !== frame.key) {
     return dropRow(state, row, 'other-key');
+  }
   if (frame === undefined) return dropRow(state, row, 'torn-row');
-  if (log.findProblem(frame) !== undefined || frame.seq > log.limit)
+  if (log.findProblem(frame) !== undefined || frame.seq > log.limit) {
     return dropRow(state, row, 'row-out-of-chain');
+  }
   const slots = log.append(frame, state.pool);
   if (slots instanceof Refused) return dropRow(state, row, 'row-out-of-grammar');
   if (known === undefined) {

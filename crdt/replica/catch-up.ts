@@ -97,8 +97,9 @@ function isAskedElsewhere(state: ReplicaState, id: string, fromSeq: number): boo
   let firstAtMs = Number.POSITIVE_INFINITY;
   for (const { requests, timeoutMs } of state.downloads.values()) {
     const request = requests.get(id);
-    if (request?.fromSeq === fromSeq && request.dueAtMs > state.atMs)
+    if (request?.fromSeq === fromSeq && request.dueAtMs > state.atMs) {
       firstAtMs = Math.min(firstAtMs, request.sentAtMs + timeoutMs / 2);
+    }
   }
   return Number.isFinite(firstAtMs) && state.atMs < firstAtMs;
 }
@@ -135,8 +136,9 @@ export function continueDownload(state: ReplicaState, frames: readonly Frame[], 
   const isApplied = (state.log(author, epoch)?.seq ?? -1) >= frames.at(-1)!.seq;
   if (!isApplied) download.backlog.delete(id);
 
-  for (const other of download.requests.values())
+  for (const other of download.requests.values()) {
     other.dueAtMs = Math.min(other.sentAtMs + timeoutMaxMs, state.atMs + download.timeoutMs);
+  }
   for (const next of download.backlog.keys()) if (!requestNext(state, download, next)) break;
 }
 

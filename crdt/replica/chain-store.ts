@@ -99,8 +99,9 @@ export class StoredIndex extends ChainIndex {
       const earlier = [...this.#chain.slots(from, to)].filter(({ key }) => !changed.has(key));
       const fresh = to > this.endClock ? written.filter(({ tail }) => tail >= from && tail < to) : [];
 
-      for (const { key, tail, value } of [...earlier, ...fresh])
+      for (const { key, tail, value } of [...earlier, ...fresh]) {
         if (value !== undefined) changed.set(key, { key, tail, value: undefined, mark });
+      }
     }
 
     this.endClock = endClock;

@@ -28,7 +28,7 @@ export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint, isO
 }
 
 function isKnown(author: AuthorState, { sig, next, supersedes }: Checkpoint): boolean {
-  const isWaiting = author.unapplied?.get(next.epoch)?.some((one) => one.sig === sig) === true;
+  const isWaiting = author.unapplied?.get(next.epoch)?.some((checkpoint) => checkpoint.sig === sig) === true;
   return isWaiting || supersedes.every(({ epoch }) => author.replaced?.has(epoch));
 }
 
@@ -53,8 +53,8 @@ export function applyCheckpoints(state: ReplicaState, author: AuthorState, epoch
 
   const due = [epoch];
   for (const copy of due) {
-    const { complete = [], waiting } = Object.groupBy(unapplied.get(copy) ?? [], (one) =>
-      isComplete(one) ? 'complete' : 'waiting',
+    const { complete = [], waiting } = Object.groupBy(unapplied.get(copy) ?? [], (checkpoint) =>
+      isComplete(checkpoint) ? 'complete' : 'waiting',
     );
     if (waiting === undefined) unapplied.delete(copy);
     else unapplied.set(copy, waiting);

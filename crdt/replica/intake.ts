@@ -35,8 +35,9 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId, isFetched = fals
   const log = state.log(frame.author, frame.epoch);
   if (log?.isSuperseded) return state.ignore('superseded');
   if (log?.isRebuilding) return state.ignore('rebuilding');
-  if (log !== undefined && frame.seq > log.limit)
+  if (log !== undefined && frame.seq > log.limit) {
     return state.ignore(log.frozenAt === undefined ? 'removed' : 'frozen');
+  }
   const problem = (log ?? new EpochLog(frame.author, frame.epoch, frame.key)).findProblem(frame);
   if (problem !== undefined) return answerProblem(state, log, frame, from, problem);
   const author = state.author(frame.author);
@@ -66,8 +67,9 @@ function answerProblem(
     fetchChain(state, from, frame.author, frame.epoch, frame.seq - 1);
     return;
   }
-  if (problem === 'conflict' || problem === 'broken-chain')
+  if (problem === 'conflict' || problem === 'broken-chain') {
     return suspectFork(state, log!, frame, from, problem);
+  }
   return state.ignore(problem);
 }
 

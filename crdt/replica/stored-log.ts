@@ -163,20 +163,22 @@ export function replayLog(source: ReplaySource, tell: (effect: ReplayEffect) => 
   const init = { mesh, space, authorBurstBytes: Number.MAX_SAFE_INTEGER };
   const replica = createReplica({ hash, membership }, init);
   const give = (input: ReplicaInput) => {
-    for (const effect of replica.step(input))
+    for (const effect of replica.step(input)) {
       if (effect.type === 'view-changed' || effect.type === 'frozen') tell(effect);
+    }
   };
   for (const proof of source.proofs ?? []) {
     const { at, author } = proof.left;
     give({ type: 'proof-received', atMs: at, from: author, proof: proof as Verified<ForkProof> });
   }
-  for (const frame of source.frames)
+  for (const frame of source.frames) {
     give({
       type: 'frame-received',
       atMs: frame.at,
       from: frame.author,
       frame: frame as Verified<Frame>,
     });
+  }
   for (const checkpoint of source.checkpoints ?? []) {
     const { at, author } = checkpoint;
     give({

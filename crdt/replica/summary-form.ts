@@ -39,7 +39,7 @@ export function readSummary(value: unknown): Checked<ReplicaSummary> {
 
 function readHeads(fields: Fields, summary: ReplicaSummary): Checked<ReplicaSummary> {
   const { buckets, heads, isReply } = fields;
-  const isBucket = (one: unknown) => isCount(one, bucketCount);
+  const isBucket = (value: unknown) => isCount(value, bucketCount);
   const isList = Array.isArray(buckets) && buckets.length <= bucketCount && buckets.every(isBucket);
   if (buckets !== 'all' && !isList) return bad('buckets', 'is neither all nor a list of buckets');
   if (!Array.isArray(heads) || heads.length > openingHeadsMax || !heads.every(isHead)) {
@@ -63,12 +63,12 @@ function isHead(value: unknown): value is Head {
 }
 
 export function readRanges(value: unknown): Checked<readonly RangeRequest[]> {
-  const isRange = (one: RangeRequest | null) =>
-    typeof one === 'object' &&
-    one !== null &&
-    isPlace(one) &&
-    isCount(one.fromSeq, seqMax) &&
-    isCount(one.toSeq, seqMax);
+  const isRange = (request: RangeRequest | null) =>
+    typeof request === 'object' &&
+    request !== null &&
+    isPlace(request) &&
+    isCount(request.fromSeq, seqMax) &&
+    isCount(request.toSeq, seqMax);
   return Array.isArray(value) && value.length > 0 && value.length <= rangesMax && value.every(isRange)
     ? accept(value as RangeRequest[])
     : bad('ranges', `is not a list of at most ${rangesMax} ranges`);

@@ -66,8 +66,9 @@ function headsByBucket(state: ReplicaState): Buckets {
     }
   }
   for (const heads of buckets.values()) {
-    if (heads.length > 1)
+    if (heads.length > 1) {
       heads.sort((a, b) => compareText(a.author, b.author) || compareText(a.epoch, b.epoch));
+    }
   }
   return buckets;
 }
@@ -120,8 +121,9 @@ export function sendSummary(state: ReplicaState): undefined {
   dropStaleRequests(state);
   // Rounds that are already backed off keep their full fan-out.
   const heardCount = state.quietRounds === 0 ? state.heardCount : 0;
-  if (!skipsComparison(state))
+  if (!skipsComparison(state)) {
     state.effects.push({ type: 'send-summary', summary: summarize(state), heardCount });
+  }
   state.heardCount = 0;
   const { summaryIntervalMs, summaryIntervalMaxMs } = state.settings;
   setSummaryTimer(state, Math.min(summaryIntervalMaxMs, summaryIntervalMs * 2 ** state.quietRounds));
@@ -133,8 +135,9 @@ function scheduleSummary(state: ReplicaState): undefined {
   state.quietRounds = 0;
   const { summaryIntervalMs } = state.settings;
   // A replica sends no summary until it has read all its stored frames.
-  if (state.isReady && state.summaryDueAtMs > state.atMs + summaryIntervalMs)
+  if (state.isReady && state.summaryDueAtMs > state.atMs + summaryIntervalMs) {
     setSummaryTimer(state, summaryIntervalMs);
+  }
 }
 
 function setSummaryTimer(state: ReplicaState, inMs: number): undefined {
@@ -225,8 +228,9 @@ function compareHeads(state: ReplicaState, summary: HeadsSummary, from: NodeId, 
   }
   const complete = summary.buckets === 'all' ? buckets.keys() : new Set(summary.buckets);
   for (const bucket of complete) {
-    for (const head of buckets.get(bucket) ?? noHeads)
+    for (const head of buckets.get(bucket) ?? noHeads) {
       if (!named.has(logId(head.author, head.epoch))) reportMissingChain(state, head, from, answer);
+    }
   }
   if (!summary.isReply) {
     for (let at = 0; at < answer.length; at += headsMax) {
@@ -283,8 +287,9 @@ function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head
 function noteOffer(state: ReplicaState, { author, epoch, seq }: Head): undefined {
   const id = logId(author, epoch);
   const known = state.offered.get(id);
-  if (known === undefined ? state.offered.size < wantedMax : seq >= known.seq)
+  if (known === undefined ? state.offered.size < wantedMax : seq >= known.seq) {
     state.offered.set(id, { author, epoch, seq, atMs: state.atMs });
+  }
 }
 
 /** Counts the frames that peers have reported and this replica lacks. The reports are unsigned, so this is only a hint. */
@@ -306,7 +311,7 @@ function sendCheckpoints(state: ReplicaState, log: EpochLog, to: NodeId): undefi
   const cursors = state.checkpointCursors;
   const name = `${to} ${logId(log.author, log.epoch)}`;
   const sent = new Set(
-    state.effects.flatMap((one) => (one.type === 'send-checkpoint' ? one.checkpoint : [])),
+    state.effects.flatMap((effect) => (effect.type === 'send-checkpoint' ? effect.checkpoint : [])),
   );
 
   let epoch = cursors.get(name) ?? log.epoch;
@@ -316,8 +321,9 @@ function sendCheckpoints(state: ReplicaState, log: EpochLog, to: NodeId): undefi
     if (checkpoint === undefined) return;
 
     const isFollowUp = epoch !== log.epoch;
-    if (!isFollowUp || !sent.has(checkpoint))
+    if (!isFollowUp || !sent.has(checkpoint)) {
       state.effects.push({ type: 'send-checkpoint', checkpoint, to, isFollowUp });
+    }
     epoch = checkpoint.next.epoch;
   }
 
@@ -357,8 +363,9 @@ export function serveRanges(state: ReplicaState, ranges: readonly RangeRequest[]
       log.isSuperseded ||
       log.isRebuilding ||
       !(range.fromSeq >= 0 && range.fromSeq <= toSeq)
-    )
+    ) {
       continue;
+    }
     served += 1;
     const rows = frameRowRange(state.settings.space, range.author, range.epoch, range.fromSeq, toSeq);
     state.load(frameBucket, rows, pageRowsMax, (found) => sendPage(state, log, found, toSeq, to));

@@ -172,8 +172,9 @@ export class ClaimTexts {
   openCurrent(change: EntryChange): EntryChange {
     const entity = entityOfEntry(change);
     if (entity === undefined) return change;
-    if (change.key.startsWith('q/'))
+    if (change.key.startsWith('q/')) {
       this.#quoters.set(entity, (this.#quoters.get(entity) ?? new Set<Did>()).add(change.author));
+    }
 
     const opened = this.open(change);
     const place = `${change.author}/${change.key}`;

@@ -126,8 +126,9 @@ export class TraceView {
     this.noteChange(body.location);
     own.set(key, made);
     if (body.amount < 0) this.inhibited.add(body.location);
-    if (!this.byLocation.has(body.location))
+    if (!this.byLocation.has(body.location)) {
       this.locations.splice(this.placeOf(body.location), 0, body.location);
+    }
     const there = this.byLocation.get(body.location) ?? new Map<string, Mark>();
     this.byLocation.set(body.location, there.set(`${author}/${key}`, made));
   }
@@ -158,29 +159,38 @@ export class TraceView {
     const grown = [...candidates].flatMap((location) => {
       const before = this.senseAt(location, sinceMs, this.earlier.get(location));
       return this.senseAt(location, nowMs).filter(
-        ({ kind, amount }) => amount > Math.max(0, before.find((one) => one.kind === kind)?.amount ?? 0),
+        ({ kind, amount }) =>
+          amount > Math.max(0, before.find((earlier) => earlier.kind === kind)?.amount ?? 0),
       );
     });
 
     this.earlier.clear();
-    for (const location of this.inhibited)
-      if (this.marksAt(location).every(({ body }) => this.strengthAt(body, nowMs) > -vanishedBelow))
+    for (const location of this.inhibited) {
+      if (this.marksAt(location).every(({ body }) => this.strengthAt(body, nowMs) > -vanishedBelow)) {
         this.inhibited.delete(location);
+      }
+    }
     return grown.sort(compareSensed);
   }
 
   /** When a trace last got a deposit, by its author's clock. */
   findLatestDeposit({ location, kind }: Sensed): Pick<TraceBody, 'at' | 'chain'> {
     let latest: Pick<TraceBody, 'at' | 'chain'> = { at: 0 };
-    for (const { body } of this.marksAt(location))
+    for (const { body } of this.marksAt(location)) {
       if (body.kind === kind && body.at > latest.at) latest = body;
+    }
     return { at: latest.at, ...(latest.chain && { chain: latest.chain }) };
   }
 
   /** The locations that begin with `prefix` and come after `after`, in order. */
   *locationsUnder(prefix: string, after = ''): Generator<string> {
-    for (let at = this.placeOf(after > prefix ? after : prefix); this.locations[at]?.startsWith(prefix); at++)
+    for (
+      let at = this.placeOf(after > prefix ? after : prefix);
+      this.locations[at]?.startsWith(prefix);
+      at++
+    ) {
       if (this.locations[at] !== after) yield this.locations[at]!;
+    }
   }
 
   /** The index of the first location that is not before this one. */
@@ -247,7 +257,7 @@ export class TraceView {
   /** One location, or with `isPrefix` all that begin with it; strongest first. */
   sense(location: string, nowMs: number, isPrefix = false): Sensed[] {
     const there = isPrefix ? [...this.locationsUnder(location)] : [location];
-    const sensed = there.flatMap((one) => this.senseAt(one, nowMs));
+    const sensed = there.flatMap((place) => this.senseAt(place, nowMs));
     return sensed.sort(compareSensed);
   }
 
@@ -257,8 +267,8 @@ export class TraceView {
     marks.sort((a, b) => compareText(a.author, b.author) || compareText(a.key, b.key));
     const byKind = new Map<string, { amount: number; authors: Did[] }>();
     for (const own of Map.groupBy(marks, ({ author, key }) => this.identityOf(author) + key).values()) {
-      const { author, body } = own.reduce((last, one) => (one.body.at > last.body.at ? one : last));
-      const total = own.reduce((sum, one) => sum + this.strengthAt(one.body, nowMs), 0);
+      const { author, body } = own.reduce((last, mark) => (mark.body.at > last.body.at ? mark : last));
+      const total = own.reduce((sum, mark) => sum + this.strengthAt(mark.body, nowMs), 0);
       const strength = own.length === 1 ? total : Math.max(-traceAmountMax, Math.min(traceAmountMax, total));
       if (Math.abs(strength) < vanishedBelow) continue;
       const sum = byKind.get(body.kind) ?? { amount: 0, authors: [] };
@@ -284,12 +294,13 @@ export class TraceView {
     neighboursOf: (location: string) => readonly string[],
     share = 0.2,
   ): number {
-    const at = (one: string) => this.senseAt(one, nowMs).find((sensed) => sensed.kind === kind)?.amount ?? 0;
+    const at = (place: string) =>
+      this.senseAt(place, nowMs).find((sensed) => sensed.kind === kind)?.amount ?? 0;
     const given = neighboursOf(location).map(
-      (one) => (at(one) * share) / Math.max(1, neighboursOf(one).length),
+      (neighbour) => (at(neighbour) * share) / Math.max(1, neighboursOf(neighbour).length),
     );
     const kept = neighboursOf(location).length === 0 ? 1 : 1 - share;
-    return given.reduce((sum, one) => sum + one, at(location) * kept);
+    return given.reduce((sum, amount) => sum + amount, at(location) * kept);
   }
 
   /** The neighbour to go to: the strongest, if stronger than here; ties by name. */
@@ -299,7 +310,7 @@ export class TraceView {
     nowMs: number,
     neighboursOf: (location: string) => readonly string[],
   ): string | undefined {
-    const at = (one: string) => this.diffused(one, kind, nowMs, neighboursOf);
+    const at = (place: string) => this.diffused(place, kind, nowMs, neighboursOf);
     const ranked = [...neighboursOf(location)].sort((a, b) => at(b) - at(a) || compareText(a, b));
     return ranked[0] !== undefined && at(ranked[0]) > at(location) ? ranked[0] : undefined;
   }
@@ -319,8 +330,9 @@ export function traceKey(location: string, kind: string): string {
 
 /** Parses a trace. `at` is capped at the frame's timestamp, so a trace cannot be future-dated. */
 function readTrace(value: EntryValue | undefined, frameAt: number): TraceBody | undefined {
-  if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array)
+  if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array) {
     return undefined;
+  }
   const { location, kind, amount, halfLifeMs, at, chain } = value as Partial<TraceBody>;
   const isWhole =
     typeof location === 'string' &&

@@ -68,8 +68,8 @@ describe('traces', () => {
 
   test('the gradient leads over diffused neighbours to the strongest place', () => {
     const view = new TraceView();
-    const neighbours = (one: string) =>
-      [Number(one) - 1, Number(one) + 1].filter((n) => n >= 0 && n <= 3).map(String);
+    const neighbours = (place: string) =>
+      [Number(place) - 1, Number(place) + 1].filter((n) => n >= 0 && n <= 3).map(String);
     leave(view, ann, 10, 10_000, '3');
     expect(view.follow('2', 'taken', 10_000, neighbours)).toBe('3');
     expect(view.follow('1', 'taken', 10_000, neighbours)).toBe('2');

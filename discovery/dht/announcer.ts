@@ -118,7 +118,9 @@ export class Announcer {
     }
     this.#entries.set(key, entry);
     for (const bucket of buckets) {
-      let placement = this.#placements.find((one) => one.key === key && one.bucket === bucket);
+      let placement = this.#placements.find(
+        (placement) => placement.key === key && placement.bucket === bucket,
+      );
       if (placement === undefined) {
         placement = new Placement(key, bucket);
         this.#placements = this.#placements.concat(placement);
@@ -156,7 +158,7 @@ export class Announcer {
   }
 
   closestFound(request: string, nodes: readonly NodeId[], nowMs: number): readonly AnnouncerEffect[] {
-    const placement = this.#placements.find((one) => one.request === request);
+    const placement = this.#placements.find((placement) => placement.request === request);
     if (placement === undefined || placement.state !== 'looking') return [];
     const { ringSize, answerMs } = this.#components.settings;
     const ring = nodes.slice(placement.ring * ringSize, (placement.ring + 1) * ringSize);
@@ -180,7 +182,7 @@ export class Announcer {
   }
 
   putDone(from: NodeId, message: IndexMessageOf<'put-done'>, nowMs: number): readonly AnnouncerEffect[] {
-    const placement = this.#placements.find((one) => one.request === message.request);
+    const placement = this.#placements.find((placement) => placement.request === message.request);
     if (placement?.waiting.includes(from) !== true) return [];
     placement.waiting = placement.waiting.filter((node) => node !== from);
     if (message.takenCount > 0) placement.takenCount += 1;
@@ -192,8 +194,9 @@ export class Announcer {
     const { ringsMax, retryMs, ...periods } = this.#components.settings;
     const republishMs = this.#components.isReserve ? periods.reserveRepublishMs : periods.republishMs;
     const isKept = placement.takenCount >= 2 || (placement.takenCount === 1 && placement.fullCount === 0);
-    if (!isKept && placement.fullCount > 0 && placement.ring + 1 < ringsMax)
+    if (!isKept && placement.fullCount > 0 && placement.ring + 1 < ringsMax) {
       return [this.#startLookup(placement, placement.ring + 1, nowMs)];
+    }
     // Full holders will still be full a moment later, so retry early only if none replied.
     const isAnswered = placement.takenCount + placement.fullCount > 0;
     const waitMs = isAnswered ? republishMs : Math.min(republishMs, retryMs * 2 ** placement.unansweredCount);
@@ -230,7 +233,9 @@ export class Announcer {
 
   #drop(placement: Placement): void {
     placement.request = undefined;
-    this.#placements = this.#placements.filter((one) => one !== placement);
-    if (!this.#placements.some((one) => one.key === placement.key)) this.#entries.delete(placement.key);
+    this.#placements = this.#placements.filter((candidate) => candidate !== placement);
+    if (!this.#placements.some((candidate) => candidate.key === placement.key)) {
+      this.#entries.delete(placement.key);
+}
   }
 }

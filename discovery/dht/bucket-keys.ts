@@ -95,8 +95,12 @@ function flipsOf(distances: readonly number[]): { cost: number; mask: number }[]
     .sort((a, b) => a.cost - b.cost)
     .slice(0, 7);
   let flips = [{ cost: 0, mask: 0 }];
-  for (const one of nearest)
-    flips = [...flips, ...flips.map((flip) => ({ cost: flip.cost + one.cost, mask: flip.mask | one.mask }))];
+  for (const plane of nearest) {
+    flips = [
+      ...flips,
+      ...flips.map((flip) => ({ cost: flip.cost + plane.cost, mask: flip.mask | plane.mask })),
+    ];
+  }
   return flips;
 }
 

@@ -46,11 +46,13 @@ export function takeOrigins(
 ): readonly NodeId[] {
   const { unasked } = ask.census!;
   // Without a list, the nodes of the known workers are the best guess.
-  if (lacksList(ask.census!, skill))
+  if (lacksList(ask.census!, skill)) {
     for (const { capability } of skill.candidates.values()) unasked.add(capability.body.node as NodeId);
+  }
 
-  for (const node of unasked)
+  for (const node of unasked) {
     if (node === self || ask.origins.has(`${node} ${skill.skill}`)) unasked.delete(node);
+  }
   const nodes = [...unasked].slice(0, missingCount);
   for (const node of nodes) unasked.delete(node);
   return nodes;

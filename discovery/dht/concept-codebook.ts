@@ -42,7 +42,7 @@ export function createConceptKeys(vectors: VectorSource, copyCount: number): Buc
         // A query for many skills gets one bucket per skill, so start with the bucket that every release writes to.
         ...new Set([
           byLexicon[0]!,
-          ...concepts.probesFor(vector, count).flatMap((one, at) => [one, byLexicon[at]!]),
+          ...concepts.probesFor(vector, count).flatMap((probe, at) => [probe, byLexicon[at]!]),
         ]),
       ];
       return domains

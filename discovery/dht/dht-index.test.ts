@@ -115,8 +115,9 @@ describe('announcing', () => {
       'find-closest',
     )[0]!;
     const message = { kind: 'put-done' as const, request, takenCount: 0, refusedCount: 1 };
-    for (const { to } of sends(found(index, request, 3)))
+    for (const { to } of sends(found(index, request, 3))) {
       index.step({ type: 'put-done-received', atMs, from: to, message });
+    }
     const lookupsAfter = (ms: number) =>
       only(index.step({ type: 'timer-fired', atMs: atMs + ms, timer: 'dht-index' }), 'find-closest');
     expect(lookupsAfter(dhtDefaults.retryMs)).toHaveLength(0);
@@ -329,6 +330,7 @@ test("a lookup by a skill's name reads a bucket in which that skill is stored", 
   const query = { text: 'walls', similarityMin: 0, filter: { tags } };
 
   const announced = index.step({ type: 'announce', atMs, entry });
-  for (const effects of [announced, index.step({ type: 'ask', atMs, request: 'q', query })])
+  for (const effects of [announced, index.step({ type: 'ask', atMs, request: 'q', query })]) {
     expect(only(effects, 'find-closest').map(({ key }) => key)).toContainEqual(index.keyOf('skill:book'));
+  }
 });

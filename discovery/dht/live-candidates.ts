@@ -21,11 +21,12 @@ export interface OwnLoads {
 
 /** Marks the candidates that are known to be offline, so that they take no live one's place. */
 export function markAbsent(ask: DhtQuery, here: OwnLoads): void {
-  for (const { candidates } of ask.skills)
+  for (const { candidates } of ask.skills) {
     for (const candidate of candidates.values()) {
       const { agent, node } = candidate.capability.body;
       candidate.isAbsent = ask.absent.has(`${agent} ${node}`) || here.ownLoad(agent, node) === undefined;
     }
+  }
 }
 
 /** The best candidates not yet known to be alive, by node. They are marked as probed. */

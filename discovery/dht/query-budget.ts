@@ -75,9 +75,11 @@ function countAffordable(
   const queryBytes = 400 + (4 * vector.length) / 3;
   let leftBytes = ceilingBytes * Math.max(1, (ask.limit * ask.skills.length) / 10) - ask.byteCount;
   for (const { state, ring, next, waiting, wantedCount } of ask.skills.flatMap(({ searches }) => searches)) {
-    if (state === 'looking')
+    if (state === 'looking') {
       leftBytes -= estimateLookup(ring, ringSize).bytes + ringSize * (queryBytes + recordBytes);
-    else leftBytes -= waiting.size * wantedCount * recordBytes + next.length * (queryBytes + recordBytes);
+    } else {
+      leftBytes -= waiting.size * wantedCount * recordBytes + next.length * (queryBytes + recordBytes);
+    }
   }
   const affordable = Math.floor((leftBytes / holderCount - queryBytes) / recordBytes);
   return Math.max(1, affordable);

@@ -111,8 +111,9 @@ function createEmbedder(
     out.fill(0);
     reader.read(text);
     const conceptPart = out.subarray(0, dimensions);
-    for (const index of reader.touched)
+    for (const index of reader.touched) {
       addRow(conceptPart, codes, index * dimensions, reader.strength[index]!);
+    }
     const wordPart = out.subarray(dimensions);
     for (const [at, value] of reader.words.entries()) wordPart[at] = value;
     balance(conceptPart, wordPart, settings.conceptShare);
@@ -267,8 +268,9 @@ class TextReader {
       const chars = `^${meaning.stem}$`;
       if (chars.length < 6) continue;
       const each = (weight * this.#settings.trigram) / Math.sqrt(chars.length - 2);
-      for (let at = 0; at + 3 <= chars.length; at++)
+      for (let at = 0; at + 3 <= chars.length; at++) {
         hashInto(this.words, chars.slice(at, at + 3), 2, each * 2);
+      }
     }
   }
 }

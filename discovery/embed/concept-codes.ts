@@ -54,8 +54,9 @@ function assignOwn(concepts: readonly LexiconConcept[], dimensions: number): Flo
     .map(({ terms }, index) => ({ index, count: terms.length }))
     .sort((a, b) => b.count - a.count || a.index - b.index);
   const own: Float64Array[] = [];
-  for (const [rank, vector] of drawBases(concepts.length, dimensions).entries())
+  for (const [rank, vector] of drawBases(concepts.length, dimensions).entries()) {
     own[byTerms[rank]!.index] = vector;
+  }
   return own;
 }
 

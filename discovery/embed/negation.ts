@@ -46,8 +46,9 @@ const statementBefore: ReadonlySet<string> = new Set(
 
 function openerLength(tokens: readonly Token[], i: number): number {
   const [token, next, after] = [tokens[i], tokens[i + 1], tokens[i + 2]];
-  if (token === 'not')
+  if (token === 'not') {
     return !statementBefore.has(tokens[i - 1] ?? clauseMark) && next !== 'only' && next !== 'sure' ? 1 : 0;
+  }
   if (token === 'rather' && next === 'than') return 2;
   if (token === 'instead' && next === 'of') return 2;
   if (token === 'other' && next === 'than') return 2;

@@ -51,8 +51,9 @@ function kindOf(code: number): number {
 
 const asciiKinds = Uint8Array.from({ length: 128 }, (_, code) => {
   const char = String.fromCharCode(code);
-  if ((char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z') || (char >= '0' && char <= '9'))
+  if ((char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z') || (char >= '0' && char <= '9')) {
     return wordKind;
+  }
   if (char === '+' || char === '#') return signKind;
   if (char === "'") return quoteKind;
   if (char === '$') return moneyKind;

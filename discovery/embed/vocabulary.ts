@@ -46,7 +46,7 @@ export function createVocabulary(tables: Tables): Vocabulary {
   const cache = new Map<string, WordMeaning>();
   return {
     phrase: (stems) => tables.phrases.get(stems),
-    pair: (one, other) => tables.pairs.get(pairKey(one, other)),
+    pair: (first, other) => tables.pairs.get(pairKey(first, other)),
     meaningOf(word) {
       const known = cache.get(word);
       if (known !== undefined) return known;
@@ -131,8 +131,8 @@ function addPair(tables: Maps, spoken: readonly string[], concept: number, weigh
   point(tables.pairs, pairKey(one!, other!), concept, weight * rarity);
 }
 
-function pairKey(one: number, other: number): string {
-  return String(one < other ? one * 65_536 + other : other * 65_536 + one);
+function pairKey(first: number, other: number): string {
+  return String(first < other ? first * 65_536 + other : other * 65_536 + first);
 }
 
 function point(table: Map<string, number[]>, key: string, concept: number, weight: number): void {

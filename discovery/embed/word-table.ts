@@ -28,13 +28,14 @@ const repairedChars = /^[a-z]{4,16}$/;
 /** Forms that the table leaves out, since their base is in it. */
 const endings = 's: es: ies:y ied:y ed:e ed: ing:e ing: ly: ness: est: iest:y'
   .split(' ')
-  .map((one) => one.split(':') as [string, string]);
+  .map((pair) => pair.split(':') as [string, string]);
 
 /** @throws AmpError AMP-2401 for a file that is no table of this release. */
 export function readWordTable(read: ReadTable): WordTable {
   const header = read(0, headerBytes);
-  if (header.getUint32(0) !== magic || header.getUint32(4) !== 1)
+  if (header.getUint32(0) !== magic || header.getUint32(4) !== 1) {
     throw new AmpError('AMP-2401', 'The word table of the built-in embedder is not in format version 1.');
+  }
   const count = header.getUint32(8);
   const hashes = read(headerBytes, 4 * count);
   // A file that was cut short fails now, and not at some word.
@@ -62,7 +63,7 @@ export function readWordTable(read: ReadTable): WordTable {
       findRow(word) ??
       listBases(word)
         .map(findRow)
-        .find((one) => one !== undefined);
+        .find((view) => view !== undefined);
     if (row !== undefined) return addRows([row]);
     if (!repairedChars.test(word)) return undefined;
     const repaired = findCommonest(listNeighbours(word));

@@ -46,9 +46,11 @@ export function sumWords(text: string, table: WordTable): Float32Array {
   const factors = phraseScopes(tokens, builtinSettings.negated);
   discountSettings(tokens, factors, builtinSettings.ownSetting);
   const counts = new Map<string, number>();
-  for (const [at, word] of tokens.entries())
-    if (counts.size < wordsMax && weightOf(word) > 0)
+  for (const [at, word] of tokens.entries()) {
+    if (counts.size < wordsMax && weightOf(word) > 0) {
       counts.set(word, (counts.get(word) ?? 0) + factors[at]!);
+    }
+  }
   const sum = new Float32Array(wordDimensions);
   for (const [word, count] of counts) {
     const vector = table(word) ?? drawWord(word, table);

@@ -126,8 +126,9 @@ export class AntiEntropy {
     this.#isDueSooner = false;
     const nextAtMs = this.#waiting.length > 0 ? this.#nextDueAtMs : Number.POSITIVE_INFINITY;
     let dueAtMs = this.#session?.dueAtMs ?? nextAtMs;
-    if (this.#repairs !== undefined)
+    if (this.#repairs !== undefined) {
       for (const repair of this.#repairs.values()) dueAtMs = Math.min(dueAtMs, repair.dueAtMs);
+    }
     return dueAtMs;
   }
 
@@ -250,9 +251,11 @@ export class AntiEntropy {
     }
     if (!isLast) return [];
     session.isListed = true;
-    if (session.fresh.length <= discoveryLimits.pullNodesMax)
+    if (session.fresh.length <= discoveryLimits.pullNodesMax) {
       session.wanted.push(...session.fresh.flatMap((node) => this.#partsOf(node)));
-    else for (const node of session.fresh) this.#repairAt(node, nowMs + freshMs);
+    } else {
+      for (const node of session.fresh) this.#repairAt(node, nowMs + freshMs);
+    }
     return this.#pullNext(nowMs);
   }
 
@@ -313,8 +316,9 @@ export class AntiEntropy {
       haveCount += want.have.length;
       wants.push(want);
     }
-    if (wants.length > 0)
+    if (wants.length > 0) {
       return [{ type: 'send-index-message', to: session.peer, message: { kind: 'pull', wants } }];
+    }
     this.#session = undefined;
     this.#finishedCount += 1;
     this.#finishedAtMs = nowMs;
@@ -377,6 +381,8 @@ export class AntiEntropy {
 
 function sizeOf(message: IndexMessage): number {
   if (message.kind === 'records') return message.records.reduce((sum, entry) => sum + entryBytes(entry), 32);
-  if (message.kind === 'beacons') return message.beacons.reduce((sum, one) => sum + one.bytes.length, 32);
+  if (message.kind === 'beacons') {
+    return message.beacons.reduce((sum, beacon) => sum + beacon.bytes.length, 32);
+}
   return 256;
 }

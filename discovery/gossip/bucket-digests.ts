@@ -54,8 +54,9 @@ export class BucketDigests<Name extends string> {
   /** Returns the names in each wanted bucket. */
   #namesWhere(isWanted: (at: number) => boolean): readonly (Name[] | undefined)[] {
     const buckets = this.#digests.map((_, at) => (isWanted(at) ? ([] as Name[]) : undefined));
-    if (buckets.some((names) => names !== undefined))
+    if (buckets.some((names) => names !== undefined)) {
       this.#components.eachName((name) => buckets[bucketOf(name, syncBucketCount)]?.push(name));
+    }
     return buckets;
   }
 

@@ -36,8 +36,9 @@ describe('the gossip index', () => {
 
   test('gives a late joiner with one neighbour everything within 5 s: 40 nodes, 2,000 records', () => {
     const { network, nodes } = fullMesh(40);
-    for (let agent = 0; agent < 2_000; agent++)
+    for (let agent = 0; agent < 2_000; agent++) {
       announce(network, nodes[agent % 40]!, agent, `sorts mail ${agent}`);
+    }
     network.run(5_000);
     const late = network.add(99, [nodes[7]!]);
     network.run(5_000);
@@ -112,8 +113,10 @@ describe('the gossip index', () => {
     const longLived = sealedOf(1, 'books flights', { node: node!.id, nowMs: network.nowMs, seq: 1 });
     network.feed(node!, { type: 'announce', atMs: network.nowMs, entry: { capability: old! } });
     network.feed(node!, { type: 'announce', atMs: network.nowMs, entry: { capability: newer! } });
-    const bucketsOf = (one: NetworkNode) =>
-      [...one.disk.keys()].filter((path) => !path.startsWith(beaconBucket)).map((path) => path.split(' ')[0]);
+    const bucketsOf = (networkNode: NetworkNode) =>
+      [...networkNode.disk.keys()]
+        .filter((path) => !path.startsWith(beaconBucket))
+        .map((path) => path.split(' ')[0]);
     const row = (bucket: string) => [`${bucket}/${standInDid(1)}`];
     expect(bucketsOf(node!)).toEqual(row(recordBucket));
     const replay = () => ({

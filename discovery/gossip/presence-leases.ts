@@ -143,8 +143,9 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     const { body } = beacon;
     const grantedMs = leaseMsAmong(this.#upCount, body);
     // A forwarding node vouches for the remaining lease. Otherwise, an old heartbeat may be a replay.
-    if (input.remainingMs === undefined && body.at + grantedMs + limits.clockSkewMs <= atMs)
+    if (input.remainingMs === undefined && body.at + grantedMs + limits.clockSkewMs <= atMs) {
       return ignore('old-beacon');
+    }
     const known = before ?? this.#nodes.entryOf(node);
     if (last === undefined) this.#leaseCount += 1;
     const wasUp = known.isUp;
@@ -194,8 +195,9 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     }
     this.#timerDueAtMs = Number.POSITIVE_INFINITY;
     let dueAtMs = Number.POSITIVE_INFINITY;
-    for (const [, known] of this.#nodes.entries())
+    for (const [, known] of this.#nodes.entries()) {
       if (known.beacon !== undefined) dueAtMs = Math.min(dueAtMs, dueAtOf(known));
+    }
     this.#setTimer(dueAtMs, effects);
     return effects;
   }

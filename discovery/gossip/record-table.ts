@@ -221,7 +221,7 @@ function withRecord(group: RecordGroup | undefined, held: HeldRecord): RecordGro
   if (group === undefined) return held;
   summaries.delete(group);
   if (group instanceof Map) return group.set(held.key, held);
-  return new Map([group, held].map((one) => [one.key, one]));
+  return new Map([group, held].map((record) => [record.key, record]));
 }
 
 /** `undefined` when none is left. */
@@ -247,7 +247,8 @@ const bucketCharacters = 12;
 export function bucketOf(node: NodeId | string, count: number): number {
   // FNV-1a, 32 bits: spread, not security.
   let hash = 0x811c9dc5;
-  for (let i = Math.max(0, node.length - bucketCharacters); i < node.length; i++)
+  for (let i = Math.max(0, node.length - bucketCharacters); i < node.length; i++) {
     hash = Math.imul(hash ^ node.charCodeAt(i), 0x01000193);
+  }
   return (hash >>> 0) % count;
 }

@@ -53,7 +53,7 @@ describe('the playbook', () => {
     ({ body, id: `${count}`, bytes: new Uint8Array() }) as unknown as Verified<SealedTeamRecord>;
   const read = (plays: readonly Verified<SealedTeamRecord>[], atMs = 0) => {
     const book = createTeamHistory();
-    for (const one of plays) book.step({ type: 'play-received', atMs, play: one });
+    for (const play of plays) book.step({ type: 'play-received', atMs, play: play });
     return book;
   };
 
@@ -70,7 +70,7 @@ describe('the playbook', () => {
     const many = Array.from({ length: 500 }, () => play({ asker: 'did:attacker' as Did }));
     expect(read(many).expect('k', ann, 0.5, 0).evidence).toBeLessThanOrEqual(askerWeightMax);
     const own = createTeamHistory({ isOwn: (asker) => asker === 'did:attacker' });
-    for (const one of many) own.step({ type: 'play-received', atMs: 0, play: one });
+    for (const play of many) own.step({ type: 'play-received', atMs: 0, play: play });
     expect(own.expect('k', ann, 0.5, 0).evidence).toBe(500);
   });
   it('a full history goes on learning, and a flood from elsewhere spares its own records', () => {
@@ -91,8 +91,9 @@ describe('the playbook', () => {
   it('outdated records stop being recommended and are finally pruned', () => {
     const book = read(Array.from({ length: 20 }, () => play({})));
     const later = 4 * teamRecordHalfLifeMs;
-    for (let i = 0; i < 6; i++)
+    for (let i = 0; i < 6; i++) {
       book.step({ type: 'play-received', atMs: later, play: play({ score: 0, at: later }) });
+    }
     expect(book.expect('k', ann, 0.5, later).mean).toBeLessThan(book.expect('k', bob, 0.5, later).mean);
     expect(book.step({ type: 'prune', atMs: later })).toMatchObject([{ reason: 'nothing-to-prune' }]);
     const pruned = book.step({ type: 'prune', atMs: 30 * teamRecordHalfLifeMs });
@@ -142,8 +143,9 @@ describe('drift detection', () => {
         vector: draw(turn),
         score: at / 1_000,
       } as const;
-      for (const effect of machine.step(input))
+      for (const effect of machine.step(input)) {
         if (effect.type !== 'ignored') effects.push({ ...effect, at });
+      }
     });
     return effects;
   }

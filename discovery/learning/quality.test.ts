@@ -60,8 +60,9 @@ test('a decline under the same name replaces the old record, but sorted cases an
 test('a task keeps its record when another task fails, but not when it declines itself', () => {
   const book = new GradeBook();
   function rate(task: string, count: number, share: number) {
-    for (const { job, score = 0 } of grades(count, share, { task, rater: 'router' }))
+    for (const { job, score = 0 } of grades(count, share, { task, rater: 'router' })) {
       book.add(job, { source: 'rating', score, members: [{ agent: 'a', skills: [], score }] });
+    }
     const { qualities, listJudged } = book.assess([{ id: 'a' }], undefined, 0, { task: 'good' });
     return { mean: qualities[0]!.mean, judged: listJudged([0]) };
   }
@@ -121,9 +122,10 @@ test('known answers last for as long as their agent is unchanged', () => {
 
 test('a decline that only another node reports does not erase this node’s ratings', () => {
   const own = grades(200, 0.9, { rater: 'own' });
-  for (const count of [7, 8, 30])
+  for (const count of [7, 8, 30]) {
     expect(
       estimate([...own, ...grades(count, 0, { node: 'other', rater: 'other' })]).overall,
     ).toBeGreaterThan(0.75);
+  }
   expect(estimate([...own, ...grades(30, 0, { rater: 'own' })]).overall).toBeLessThan(0.2);
 });

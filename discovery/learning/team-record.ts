@@ -103,24 +103,30 @@ export function decodeTeamRecord(
   const sealed = readSigned(teamRecordForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
-  if (body.mesh !== context.mesh)
+  if (body.mesh !== context.mesh) {
     return refuse('AMP-1105', `The team record is for mesh ${body.mesh}.`, 'mesh');
-  if (body.at > context.nowMs + limits.clockSkewMs)
+  }
+  if (body.at > context.nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', 'The team record is dated in the future.', 'at');
-  if (body.at + ageMaxOf(body) <= context.nowMs)
+  }
+  if (body.at + ageMaxOf(body) <= context.nowMs) {
     return refuse('AMP-1602', 'The team record is older than 30 days.', 'at');
-  if (body.members.some((member) => member.agent === body.asker))
+  }
+  if (body.members.some((member) => member.agent === body.asker)) {
     return refuse('AMP-1603', 'An agent cannot rate its own work.', 'members');
+  }
   const signer = context.checkAuthority(body);
   if (signer === undefined) return refuse('AMP-1603', 'The key in `key` may not sign for this asker.', 'key');
-  if (!isSignedBy(context, signer, teamRecordForm.domain, body))
+  if (!isSignedBy(context, signer, teamRecordForm.domain, body)) {
     return refuse('AMP-1101', 'The signature of the team record is invalid.', 'sig');
+  }
   const { node, asker, coalition, at } = body;
   if (
     node !== undefined &&
     !isSignedBy(context, node.id as Did, nodeDomain, { ...{ asker, coalition, at }, sig: node.sig })
-  )
+  ) {
     return refuse('AMP-1101', 'The node’s signature of the team record is invalid.', 'node');
+  }
   return accept(sealed.value as Verified<SealedTeamRecord>);
 }
 

@@ -112,8 +112,9 @@ export function createDriftWatch(): DriftWatch {
   function judge(agent: Did, found: Watched): readonly DriftEffect[] {
     const factor = Math.max(0.2, 1 - found.sum / restSum);
     const stage = found.sum >= restSum ? 'rest' : found.sum >= reanchorSum ? 'reanchor' : 'steady';
-    if (stage === found.stage)
+    if (stage === found.stage) {
       return stage === 'steady' ? ignore('steady') : [{ type: 'set-rank-factor', agent, factor }];
+    }
     found.stage = stage;
     const examples = found.best.map((example) => example.output);
     const ranked: DriftEffect = { type: 'set-rank-factor', agent, factor: stage === 'steady' ? 1 : factor };

@@ -51,16 +51,18 @@ export function readLexicon(sources: readonly string[]): readonly LexiconConcept
     .filter(({ adds }) => !adds)
     .map((concept) => ({ ...concept, terms: [...concept.terms, ...(added.get(concept.name) ?? [])] }));
   const known = new Map(concepts.map((concept) => [concept.name, concept]));
-  for (const name of added.keys())
+  for (const name of added.keys()) {
     if (!known.has(name)) throw new Error(`lexicon: "+${name}" adds to nothing`);
+  }
   return concepts.map((concept) => ({ ...concept, domain: findDomain(concept, known) }));
 }
 
 /** Returns a concept's domain. Without a domain line of its own, it inherits that of its first parent. */
 function findDomain(concept: LexiconConcept, known: ReadonlyMap<string, LexiconConcept>): string {
   let at: LexiconConcept | undefined = concept;
-  for (let steps = 0; at !== undefined && at.domain === '' && steps < known.size; steps++)
+  for (let steps = 0; at !== undefined && at.domain === '' && steps < known.size; steps++) {
     at = known.get(at.parents[0]!);
+  }
   return at?.domain || concept.name;
 }
 
@@ -113,7 +115,8 @@ function parseTerms(list: string, line: number): LexiconTerm[] {
 function parseWeighted(part: string, line: number): LexiconTerm {
   const [text = '', weight = '1'] = part.trim().split('*');
   const value = Number(weight);
-  if (!(value > 0 && value <= 1))
+  if (!(value > 0 && value <= 1)) {
     throw new Error(`lexicon line ${line}: "${part.trim()}" has a wrong weight`);
+  }
   return { text: text.trim(), weight: value };
 }

@@ -62,17 +62,21 @@ export function decodeOutcome(bytes: Uint8Array, context: OutcomeContext): Check
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The outcome is for mesh ${body.mesh}.`, 'mesh');
-  if (body.at > context.nowMs + limits.clockSkewMs)
+  if (body.at > context.nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', 'The outcome is dated in the future.', 'at');
-  if (body.at + outcomeAgeMaxMs <= context.nowMs)
+  }
+  if (body.at + outcomeAgeMaxMs <= context.nowMs) {
     return refuse('AMP-1602', 'The outcome is older than 30 days.', 'at');
+  }
   if (body.rater === body.agent) return refuse('AMP-1603', 'An agent cannot rate its own work.', 'rater');
-  if (body.isSchemaBreach === true && body.score !== 0)
+  if (body.isSchemaBreach === true && body.score !== 0) {
     return refuse('AMP-1601', 'A result that does not match its schema must have the score 0.', 'score');
+  }
   const signer = context.checkAuthority(body);
   if (signer === undefined) return refuse('AMP-1603', 'The key in `key` may not sign for this rater.', 'key');
-  if (!isSignedBy(context, signer, outcomeForm.domain, body))
+  if (!isSignedBy(context, signer, outcomeForm.domain, body)) {
     return refuse('AMP-1101', 'The signature of the outcome is wrong.', 'sig');
+  }
   return accept(sealed.value as Verified<SealedOutcome>);
 }
 

@@ -164,11 +164,12 @@ describe('reputation', () => {
     refresh(book, fakeNowMs + 99);
     const again = new ReputationTable({ trusted: [me] });
     again.step({ type: 'load', atMs: fakeNowMs + 99, outcomes: [...outcomes].reverse() });
-    for (let agent = 4; agent < 9; agent++)
+    for (let agent = 4; agent < 9; agent++) {
       expect(meanOf(again, standInDid(agent), 'plan', fakeNowMs + 99)).toBeCloseTo(
         meanOf(book, standInDid(agent), 'plan', fakeNowMs + 99),
         9,
       );
+    }
     expect(again.outcomeCount).toBe(60);
   });
 

@@ -73,8 +73,9 @@ function spread(
     const has = trust.get(from) ?? 0;
     if (has === 0) continue;
     given += has;
-    for (const [agent, share] of to)
+    for (const [agent, share] of to) {
       next.set(agent, (next.get(agent) ?? 0) + (1 - returnShare) * has * share);
+    }
   }
   // The trust of agents without outgoing edges returns to the trusted set, like the return share.
   const total = [...trust.values()].reduce((sum, value) => sum + value, 0);

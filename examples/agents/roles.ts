@@ -22,7 +22,7 @@ export const editor = defineAgent({
   name: 'editor',
   async onStart(self) {
     const done = { write: new Set<string>(), draw: new Set<string>() };
-    for (const topic of ['tea', 'rain', 'maps'])
+    for (const topic of ['tea', 'rain', 'maps']) {
       for (const [key, skill] of [
         ['write', write],
         ['draw', draw],
@@ -30,6 +30,7 @@ export const editor = defineAgent({
         const { workers } = await self.formCoalition({ goal: topic, parts: { only: skill.with(topic) } });
         done[key].add(workers.only);
       }
+    }
     self.log(`writers: ${[...done.write]}; illustrators: ${[...done.draw]}`);
   },
 });

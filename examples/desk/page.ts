@@ -67,7 +67,7 @@ async function run(): Promise<void> {
   // The client demands an entry for each open interrupt, also after a stop or an error.
   const resume = agent.pendingInterrupts.map(
     ({ id }): ResumeEntry =>
-      answers.find((one) => one.interruptId === id) ?? { interruptId: id, status: 'cancelled' },
+      answers.find((answer) => answer.interruptId === id) ?? { interruptId: id, status: 'cancelled' },
   );
   questions = [];
   answers = [];
@@ -83,9 +83,9 @@ form.onsubmit = async (event) => {
   input.value = '';
   show('own', user, content);
 
-  if (question)
+  if (question) {
     answers.push({ interruptId: question.id, status: 'resolved', payload: readAnswer(question, content) });
-  else {
+  } else {
     messageId = crypto.randomUUID();
     agent.addMessage({ id: messageId, role: 'user', content });
   }

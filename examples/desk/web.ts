@@ -15,8 +15,9 @@ const readUser = ({ headers }: IncomingMessage) => /(?:^|;\s*)user=([^;]+)/.exec
 
 async function serve(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
   const { pathname, searchParams } = new URL(request.url!, NODE_URL);
-  if (pathname === '/page.js')
+  if (pathname === '/page.js') {
     return response.writeHead(200, { 'content-type': 'text/javascript' }).end(script);
+  }
   if (pathname !== '/chat') return response.writeHead(200, { 'content-type': 'text/html' }).end(page);
 
   const user = readUser(request);

@@ -59,7 +59,7 @@ export async function repair(incident: OpenIncident, remedy: string, cause: stri
     return 'no help';
   } catch (error) {
     // Nobody knows the state of the service now, so no further remedy is tried.
-    tried.push(...Object.keys(runbook.remedies).filter((one) => !tried.includes(one)));
+    tried.push(...Object.keys(runbook.remedies).filter((key) => !tried.includes(key)));
     await report(incident, `${remedy}, its check or its undo failed: ${error}`);
     return 'handed to a person';
   }

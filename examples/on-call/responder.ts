@@ -83,7 +83,9 @@ async function resolve(incident: OpenIncident, { findings }: ServiceState) {
   for await (const claims of gatherHypotheses(incident, findings[symptom])) {
     for (let remedy = await holdVote(incident, claims); remedy; remedy = await holdVote(incident, claims)) {
       tried.push(remedy);
-      const [best] = claims.filter((one) => remedyOf(one) === remedy).sort((a, b) => b.support - a.support);
+      const [best] = claims
+        .filter((claim) => remedyOf(claim) === remedy)
+        .sort((a, b) => b.support - a.support);
       const outcome = await repair(incident, remedy, best!.text);
       if (outcome === 'no help') continue;
       if (outcome !== 'repaired') return outcome;

@@ -46,7 +46,7 @@ async function findCauses(self: Self, runbook: Runbook, checks: readonly Finding
   if (findings.length === 0) findings.push(...(await askLlm(self, runbook, incident)));
   if (findings.length === 0) self.log('finds no cause in its field');
 
-  return { claims: await Promise.all(findings.map((one) => postFinding(self, incident, one))) };
+  return { claims: await Promise.all(findings.map((finding) => postFinding(self, incident, finding))) };
 }
 
 export function postFinding(self: Self, { id }: Incident, { cause, ...value }: Finding): Promise<string> {
@@ -64,8 +64,10 @@ export async function chooseRemedy(
   if (!ballot.options.includes(noRemedy)) return undefined;
   const claims = await self.graph.query({ subject: ballot.question.split(' ').at(-1)! });
 
-  for (const option of ballot.options)
-    for (const claim of claims)
+  for (const option of ballot.options) {
+    for (const claim of claims) {
       if (remedyOf(claim) === option && (await verify(self, runbook, claim))) return option;
+    }
+  }
   return noRemedy;
 }

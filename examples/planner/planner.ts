@@ -48,15 +48,17 @@ export const planner = defineAgent({
 
       const offered = new Set((await listTools(self.agent)).map(({ name }) => name));
       const missing = steps.find(({ action }) => !offered.has(action));
-      if (missing !== undefined)
+      if (missing !== undefined) {
         throw new Error(`No agent has the skill ${missing.action}, so nothing was done.`);
+      }
 
-      for (const [at, { action, objects }] of steps.entries())
+      for (const [at, { action, objects }] of steps.entries()) {
         await self.call(defineAction(action), { objects }).catch((error: Error) => {
           throw new Error(
             `Step ${at + 1} of ${steps.length} (${action} ${objects.join(' ')}) failed. The earlier steps stay done. ${error.message}`,
           );
         });
+      }
       return { steps };
     }),
   ],

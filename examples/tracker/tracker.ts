@@ -40,8 +40,9 @@ export function createClient(token: string) {
 
       const text = await response.text();
       const waitMs = findWaitMs(response, text, attempt);
-      if (waitMs === undefined || attempt === attemptsMax)
+      if (waitMs === undefined || attempt === attemptsMax) {
         throw new Error(`${method} ${url} answered ${response.status}: ${text.slice(0, 200)}`);
+      }
 
       console.error(`The tracker limits requests. Waiting ${Math.ceil(waitMs / 1_000)} s.`);
       await sleep(waitMs);
@@ -52,8 +53,9 @@ export function createClient(token: string) {
 function findWaitMs({ status, headers }: Response, text: string, attempt: number): number | undefined {
   if (status !== 403 && status !== 429) return undefined;
   if (Number(headers.get('retry-after')) > 0) return Number(headers.get('retry-after')) * 1_000;
-  if (headers.get('x-ratelimit-remaining') === '0')
+  if (headers.get('x-ratelimit-remaining') === '0') {
     return Math.max(0, Number(headers.get('x-ratelimit-reset')) * 1_000 - Date.now()) + 1_000;
+  }
 
   // Only its message tells GitHub's secondary limit from a missing permission.
   return status === 429 || text.includes('rate limit') ? 30_000 * 2 ** attempt : undefined;

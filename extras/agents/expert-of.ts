@@ -106,11 +106,13 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   async function reviseGaps(situation: Situation, { gaps }: JobMemory): Promise<readonly Action[]> {
     if (gaps.size === 0) return [];
     const outdated = new Set(listOutdated(situation.view).map(({ contribution }) => contribution));
-    const stale = situation.mine.find((one) => outdated.has(one.id) && gaps.has(kindOf(one)));
+    const stale = situation.mine.find(
+      (contribution) => outdated.has(contribution.id) && gaps.has(kindOf(contribution)),
+    );
     if (stale === undefined) return [];
     const made = await take(gaps.get(kindOf(stale))!, situation);
-    return made.flatMap((one) =>
-      one.type === 'proposal' ? [{ ...one, type: 'revise', supersedes: stale.id } as const] : [],
+    return made.flatMap((action) =>
+      action.type === 'proposal' ? [{ ...action, type: 'revise', supersedes: stale.id } as const] : [],
     );
   }
 
@@ -153,10 +155,12 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       const running = runningIntentions(situation.view, Date.now());
       if (
         !running.some(
-          (one) => one.agent !== situation.self && one.about.some((kind) => awaited.includes(kind)),
+          (intention) =>
+            intention.agent !== situation.self && intention.about.some((kind) => awaited.includes(kind)),
         )
-      )
+      ) {
         return true;
+      }
     }
   }
 
@@ -174,20 +178,21 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     // Publish the contribution again if the earlier attempt did not reach the space.
     const wasSaid = fingerprint === memory.said.fingerprint && mine?.id !== memory.said.instead;
     if (wasSaid && mine?.meets.includes(module.kind) === true) {
-      if (!knowsAll(situation, mine, ground.used))
+      if (!knowsAll(situation, mine, ground.used)) {
         await situation.confirm(
           mine.id,
-          ground.used.map((one) => one.id),
+          ground.used.map((contribution) => contribution.id),
         );
+      }
       return [];
     }
     memory.said = { fingerprint, instead: mine?.id };
     const body = {
       ...(await encodeContribution(made, keeper ?? situation)),
       meets: ground.isDraft === true ? [] : [module.kind],
-      references: ground.used.map((one) => one.id),
+      references: ground.used.map((contribution) => contribution.id),
     };
-    if (mine !== undefined)
+    if (mine !== undefined) {
       return [
         {
           ...body,
@@ -196,19 +201,22 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
           ...(ground.concern === undefined ? {} : { concern: ground.concern }),
         },
       ];
+    }
     const parent = ground.used[0]?.id;
     return [parent === undefined ? { ...body, type: 'proposal' } : { ...body, type: 'build_on', parent }];
   }
 
   /** This agent's latest contribution of this module's kind. The agent may run other modules too. */
   function mineOf(situation: Situation): JobContribution | undefined {
-    return situation.mine.findLast((one) => kindOf(one) === module.kind);
+    return situation.mine.findLast((contribution) => kindOf(contribution) === module.kind);
   }
 
   function isDoneByAnother(situation: Situation): boolean {
     return situation.standing.some(
-      (one) =>
-        one.author !== situation.self && kindOf(one) === module.kind && one.meets.includes(module.kind),
+      (contribution) =>
+        contribution.author !== situation.self &&
+        kindOf(contribution) === module.kind &&
+        contribution.meets.includes(module.kind),
     );
   }
 
@@ -216,25 +224,27 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   function groundOf(situation: Situation): JobContribution[] {
     const kinds = [...(module.needs ?? []), ...module.buildsOn, ...(module.heeds ?? [])];
     return situation.standing
-      .filter((one) => kindOf(one) !== module.kind && kinds.includes(kindOf(one)))
+      .filter((contribution) => kindOf(contribution) !== module.kind && kinds.includes(kindOf(contribution)))
       .slice(-groundMax);
   }
 
   /** Whether a contribution was built from all these inputs, or has been confirmed since. */
   function knowsAll(situation: Situation, mine: JobContribution, used: readonly JobContribution[]): boolean {
     const confirmed = situation.view.confirmations
-      .filter((one) => one.author === situation.self && one.contribution === mine.id)
-      .flatMap((one) => one.on);
+      .filter(
+        (confirmation) => confirmation.author === situation.self && confirmation.contribution === mine.id,
+      )
+      .flatMap((confirmation) => confirmation.on);
     const known = new Set([...mine.references, ...confirmed]);
-    return used.every((one) => known.has(one.id));
+    return used.every((contribution) => known.has(contribution.id));
   }
 
   /** Optional inputs that the team has promised and not yet delivered or abandoned. */
   function awaitedOf(situation: Situation): string[] {
     const givenUp = listGivenUp(situation.view);
     const promised = situation.view.requirements
-      .filter((one) => one.state === 'open' && !givenUp.has(one.id))
-      .map((one) => one.id);
+      .filter((requirement) => requirement.state === 'open' && !givenUp.has(requirement.id))
+      .map((requirement) => requirement.id);
     return missingOf(situation, module.buildsOn).filter((kind) => promised.includes(kind));
   }
 
@@ -252,7 +262,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       intent: situation.view.goal,
       attachments: await readAttachments(situation),
       contributions: await Promise.all(
-        used.map((one) => decodeContribution(one, situation, module.readsFiles ?? false)),
+        used.map((contribution) => decodeContribution(contribution, situation, module.readsFiles ?? false)),
       ),
       concerns: memory.concerns,
     };
@@ -262,15 +272,15 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   async function reviewOthers(situation: Situation, memory: JobMemory): Promise<readonly Action[]> {
     if (module.review === undefined) return [];
     const doubts: Action[] = [];
-    for (const one of situation.standing) {
-      if (one.author === situation.self || memory.raised.has(one.id)) continue;
-      const concern = await doubt(one, situation, memory);
-      memory.raised.add(one.id);
+    for (const contribution of situation.standing) {
+      if (contribution.author === situation.self || memory.raised.has(contribution.id)) continue;
+      const concern = await doubt(contribution, situation, memory);
+      memory.raised.add(contribution.id);
       if (concern === null || wasRaised(concern, situation)) continue;
       doubts.push({
         type: 'concern',
-        parent: one.id,
-        references: [one.id],
+        parent: contribution.id,
+        references: [contribution.id],
         severity: 'must',
         content: { text: concern.text, ...concern.data },
       });
@@ -279,16 +289,20 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   }
 
   /** Reviews a contribution once and caches the result. */
-  function doubt(one: JobContribution, situation: Situation, memory: JobMemory): Promise<Concern | null> {
-    const known = memory.doubts.get(one.id) ?? reviewOnce(one, situation);
-    memory.doubts.set(one.id, known);
-    known.catch(() => memory.doubts.delete(one.id));
+  function doubt(
+    contribution: JobContribution,
+    situation: Situation,
+    memory: JobMemory,
+  ): Promise<Concern | null> {
+    const known = memory.doubts.get(contribution.id) ?? reviewOnce(contribution, situation);
+    memory.doubts.set(contribution.id, known);
+    known.catch(() => memory.doubts.delete(contribution.id));
     return known;
   }
 
-  async function reviewOnce(one: JobContribution, situation: Situation): Promise<Concern | null> {
-    if (!(module.reviews ?? []).includes(kindOf(one))) return null;
-    const heard = await decodeContribution(one, situation, true);
+  async function reviewOnce(contribution: JobContribution, situation: Situation): Promise<Concern | null> {
+    if (!(module.reviews ?? []).includes(kindOf(contribution))) return null;
+    const heard = await decodeContribution(contribution, situation, true);
     const attachments = await readAttachments(situation);
     return module.review!(heard, {
       intent: situation.view.goal,
@@ -304,11 +318,13 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     async resolve(concern, situation) {
       const memory = memoryOf(situation);
       const isOfThisDomain = situation.view.contributions.some(
-        (one) => concern.about.includes(one.id) && kindOf(one) === module.kind,
+        (contribution) => concern.about.includes(contribution.id) && kindOf(contribution) === module.kind,
       );
       if (!isOfThisDomain || mineOf(situation) === undefined) return [];
       const heard = concernOf(concern);
-      const isNew = memory.concerns.every((one) => one.about !== heard.about || one.text !== heard.text);
+      const isNew = memory.concerns.every(
+        (concern) => concern.about !== heard.about || concern.text !== heard.text,
+      );
       if (isNew) memory.concerns.push(heard);
       await sleep(workMs * revisionShare, situation.signal);
       const revised = await say(situation, memory, { used: groundOf(situation), concern: concern.id });
@@ -323,10 +339,10 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     ...(module.review === undefined
       ? {}
       : {
-          async review(one: JobContribution, situation: Situation): Promise<Verdict | undefined> {
+          async review(contribution: JobContribution, situation: Situation): Promise<Verdict | undefined> {
             // Review only the kinds that this module understands.
-            if (!(module.reviews ?? []).includes(kindOf(one))) return undefined;
-            return (await doubt(one, situation, memoryOf(situation))) === null
+            if (!(module.reviews ?? []).includes(kindOf(contribution))) return undefined;
+            return (await doubt(contribution, situation, memoryOf(situation))) === null
               ? { verdict: 'accept' }
               : undefined;
           },
@@ -364,11 +380,11 @@ async function judge(module: WorkModule, intent: Intent, init: ModuleExpertInit)
 /** Whether an open concern with the same text already exists about the same contribution. */
 function wasRaised(concern: Concern, { view }: Situation): boolean {
   return view.concerns.some(
-    (one) =>
-      one.isOpen &&
-      one.about.includes(concern.about) &&
-      typeof one.content === 'object' &&
-      one.content.text === concern.text,
+    (jobConcern) =>
+      jobConcern.isOpen &&
+      jobConcern.about.includes(concern.about) &&
+      typeof jobConcern.content === 'object' &&
+      jobConcern.content.text === concern.text,
   );
 }
 

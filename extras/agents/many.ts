@@ -14,11 +14,12 @@ const named = process.argv
   );
 const modules = named.map((name) => {
   const module = catalog.get(name);
-  if (module === undefined)
+  if (module === undefined) {
     throw new AmpError(
       'AMP-1502',
       `No agent is called ${name}. There are: ${[...catalog.keys()].join(', ')}.`,
     );
+  }
   return module;
 });
 await runAgents(...modules);

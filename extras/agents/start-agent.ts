@@ -54,20 +54,20 @@ export async function startAgent(
   const modules: readonly WorkModule[] = 'judge' in module ? [module] : module;
   const agent = await connectAgent({
     nodes: init.nodes,
-    name: init.name ?? modules.map((one) => one.name).join('-'),
+    name: init.name ?? modules.map((workModule) => workModule.name).join('-'),
     key: init.key === undefined ? await createAgentKey() : await readAgentKey(init.key),
-    capabilities: modules.map((one, at) => ({
-      text: one.capability,
-      tags: [...one.tags],
-      ...(at === 0 ? {} : { capability: one.name }),
+    capabilities: modules.map((workModule, at) => ({
+      text: workModule.capability,
+      tags: [...workModule.tags],
+      ...(at === 0 ? {} : { capability: workModule.name }),
     })),
     // Receive every broadcast; the modules decide whether to offer.
     threshold: 0,
   });
   const similarity = init.similarity ?? createDomainSimilarity();
   const look = createLook(agent);
-  const experts = modules.map((one) =>
-    expertOf(one, {
+  const experts = modules.map((workModule) =>
+    expertOf(workModule, {
       similarity,
       look,
       ...(init.pace === undefined ? {} : { pace: init.pace }),
@@ -78,11 +78,11 @@ export async function startAgent(
   // Their parts depend only on the request and its files.
   const stop = runExpert(
     agent,
-    experts.map((one) => ({ ...one, isPure: true })),
+    experts.map((expert) => ({ ...expert, isPure: true })),
     { onNote: (note) => init.onNote?.(agent.name, note) },
   );
   const stopVoting = onBallot(agent, ({ question, options }) =>
-    modules.map((one) => one.votes?.(question, options)).find((choice) => choice !== undefined),
+    modules.map((workModule) => workModule.votes?.(question, options)).find((choice) => choice !== undefined),
   );
   return {
     agent,
@@ -194,12 +194,16 @@ async function readNodes(urls: readonly string[], files: readonly string[]): Pro
     urls.length > 0 || told === undefined
       ? urls.map((url, index) => ({ url, tokenFile: files[index] ?? files[0] }))
       : (JSON.parse(told) as { url: string; token?: string; tokenFile?: string }[]);
-  if (listed.length === 0)
+  if (listed.length === 0) {
     throw new AmpError('AMP-1502', 'No node is named: give --node URL --token-file FILE, or AMPMESH_NODES.');
-  return listed.map((one) => {
-    if ('token' in one && typeof one.token === 'string') return { url: one.url, token: one.token };
-    if (one.tokenFile === undefined)
-      throw new AmpError('AMP-1502', `The token of ${one.url} is missing: give --token-file.`);
-    return { url: one.url, token: readFileSync(one.tokenFile, 'utf8').trim() };
+  }
+  return listed.map((access) => {
+    if ('token' in access && typeof access.token === 'string') {
+      return { url: access.url, token: access.token };
+}
+    if (access.tokenFile === undefined) {
+      throw new AmpError('AMP-1502', `The token of ${access.url} is missing: give --token-file.`);
+    }
+    return { url: access.url, token: readFileSync(access.tokenFile, 'utf8').trim() };
   });
 }

@@ -24,8 +24,9 @@ export function fitnessOf(
 ): number | undefined {
   // The agent contributes this kind anyway, so it need not volunteer.
   if (open.kind === 'gap' && open.id === module.kind) return undefined;
-  if (open.kind === 'concern' && doubtedOf(open.concern, module, view.contributions) !== undefined)
+  if (open.kind === 'concern' && doubtedOf(open.concern, module, view.contributions) !== undefined) {
     return sameDomainFitness;
+  }
   if (module.answersAll !== true) return undefined;
   const meaning = similarity(textOf(open), module.capability);
   return meaning < meaningMin ? undefined : Math.min(1, meaning / meaningFull);
@@ -43,7 +44,7 @@ export async function takeOpenWork(
   module: WorkModule,
   { open, situation, input, keep }: TakeInit,
 ): Promise<readonly Action[]> {
-  const references = input.contributions.map((one) => one.id);
+  const references = input.contributions.map((contribution) => contribution.id);
   if (open.kind === 'gap') {
     const made = module.work({ ...input, intent: `${open.requirement.text}. ${input.intent}` });
     if (made.data.answered === false) return [];
@@ -78,7 +79,10 @@ function doubtedOf(
   contributions: readonly JobContribution[],
 ): JobContribution | undefined {
   return contributions.find(
-    (one) => concern.about.includes(one.id) && one.supersededBy === undefined && kindOf(one) === module.kind,
+    (contribution) =>
+      concern.about.includes(contribution.id) &&
+      contribution.supersededBy === undefined &&
+      kindOf(contribution) === module.kind,
   );
 }
 

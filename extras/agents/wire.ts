@@ -53,17 +53,19 @@ function countKeys(value: unknown): number {
 
 /** Decodes a contribution for a module. Its content is untrusted. */
 export async function decodeContribution(
-  one: JobContribution,
+  contribution: JobContribution,
   situation: Pick<Situation, 'read'>,
   withFiles: boolean,
 ): Promise<ReceivedContribution> {
   const content: Readonly<Record<string, unknown>> =
-    typeof one.content === 'string' ? { markdown: one.content } : one.content;
+    typeof contribution.content === 'string' ? { markdown: contribution.content } : contribution.content;
   const kind = textOf(content.kind) || 'remark';
-  const from = one.authorName ?? one.author.slice(-8);
-  const dataFile = one.attachments.find((file) => file.name === `${kind}${dataSuffix}`);
+  const from = contribution.authorName ?? contribution.author.slice(-8);
+  const dataFile = contribution.attachments.find((file) => file.name === `${kind}${dataSuffix}`);
   const data = dataFile === undefined ? content.data : await readJson(dataFile, situation);
-  const wanted = withFiles ? one.attachments.filter((file) => file !== dataFile).slice(0, filesMax) : [];
+  const wanted = withFiles
+    ? contribution.attachments.filter((file) => file !== dataFile).slice(0, filesMax)
+    : [];
   const files = await Promise.all(
     wanted.map(async (file) => ({
       name: file.name,
@@ -72,7 +74,7 @@ export async function decodeContribution(
     })),
   );
   return {
-    id: one.id,
+    id: contribution.id,
     from,
     kind,
     title: textOf(content.title) || `From ${from}`,

@@ -72,7 +72,7 @@ function runDrift(seed: number, field: readonly Did[]) {
     }
   }
   const share = (part: readonly number[]) =>
-    part.length === 0 ? 0 : part.filter((one) => one === 0).length / part.length;
+    part.length === 0 ? 0 : part.filter((delay) => delay === 0).length / part.length;
   return {
     delay: alarms.get(0) ?? Number.POSITIVE_INFINITY,
     shareBefore: share(awards.slice(0, Math.max(1, driftStart))),

@@ -161,7 +161,7 @@ function runSelection(seed: number, policy: Policy): Run {
     luck: draw.unit(),
   }));
   const asker = 'did:key:asker' as Did;
-  const book = createTeamHistory({ isOwn: (one) => one === asker });
+  const book = createTeamHistory({ isOwn: (did) => did === asker });
   const tallies = kinds.map(() => field.map(() => ({ good: 0, count: 0 })));
   const log = tasks.map(({ kind, luck }, task) => {
     const nowMs = task * minuteMs;
@@ -233,7 +233,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
   const shared: TeamRecord[] = [];
   for (let veteran = 0; veteran < 5; veteran++) {
     const asker = `did:key:veteran${veteran}` as Did;
-    const own = createTeamHistory({ isOwn: (one) => one === asker });
+    const own = createTeamHistory({ isOwn: (did) => did === asker });
     for (let job = 0; job < 40; job++) {
       const nowMs = job * minuteMs;
       for (const [skill, agent] of pickTeam(pickField(), own, nowMs)) {
@@ -248,7 +248,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
   }
   const nowMs = 41 * minuteMs;
   const [reader, blank] = [createTeamHistory(), createTeamHistory()];
-  for (const one of shared) reader.step({ type: 'play-received', atMs: nowMs, play: sealedOf(one) });
+  for (const play of shared) reader.step({ type: 'play-received', atMs: nowMs, play: sealedOf(play) });
   const totals = { withBook: 0, without: 0 };
   for (let job = 0; job < 10; job++) {
     const field = pickField();

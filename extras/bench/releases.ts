@@ -27,11 +27,12 @@ async function loadRelease(folder: string): Promise<Release> {
     existsSync(command) &&
     existsSync(manifest) &&
     JSON.parse(readFileSync(manifest, 'utf8')).exports?.['./client'];
-  if (typeof entry !== 'string')
+  if (typeof entry !== 'string') {
     throw new AmpError(
       'AMP-1502',
       `--release must name a clone or an installed package of ampmesh, and ${folder} is neither.`,
     );
+  }
   // Yjs warns when it is loaded twice, but the two releases share no document.
   Reflect.deleteProperty(globalThis, '__ $YJS$ __');
   return { command, client: await import(pathToFileURL(join(folder, entry)).href) };

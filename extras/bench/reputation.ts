@@ -110,8 +110,9 @@ function runOnce(scenario: Scenario, chooser: Chooser, settings: Settings): numb
   for (let round = 0; round < settings.roundCount; round++) {
     const nowMs = startMs + round * dayMs;
     if (scenario === 'drift' && round === settings.roundCount / 2) changeQualities(honest, random);
-    if (scenario === 'renaming' && round > 0 && round % 5 === 0)
+    if (scenario === 'renaming' && round > 0 && round % 5 === 0) {
       renameAttackers(agents, round, settings.seed);
+    }
     let rightCount = 0;
     for (let task = 0; task < settings.taskCount; task++) {
       const asker = honest[Math.floor(random() * honest.length)]!;
@@ -140,8 +141,9 @@ function createPicker(chooser: Chooser, askers: readonly Agent[], random: () => 
   if (chooser === 'ours') return createOurs(askers);
   if (chooser === 'bestSoFar') return createBestSoFar();
   const forgetful = { learn: () => undefined, endRound: () => undefined };
-  if (chooser === 'random')
+  if (chooser === 'random') {
     return { pick: (_, __, bids) => bids[Math.floor(random() * bids.length)]!, ...forgetful };
+  }
   return { pick: (_, __, bids) => bestBy(bids, (bid) => bid.confidence), ...forgetful };
 }
 
@@ -235,8 +237,9 @@ function changeQualities(honest: readonly Agent[], random: () => number): void {
 }
 
 function renameAttackers(agents: readonly Agent[], round: number, seed: number): void {
-  for (const [number, agent] of agents.entries())
+  for (const [number, agent] of agents.entries()) {
     if (agent.isAttacker) agent.did = didOf(`${seed} ${number} since ${round}`);
+  }
 }
 
 /** Each malicious agent publishes signed outcomes that praise an accomplice and blame an honest agent. */

@@ -85,14 +85,15 @@ export async function runSteppedBench({ size, part, progress }: SteppedBenchInit
   const goals: BenchGoal[] = [];
   const chosen = part?.split(',') ?? Object.keys(models);
   const unknown = chosen.find((name) => !Object.hasOwn(models, name));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `There is no part "${unknown}". There are ${Object.keys(models).join(', ')}.`,
     );
+  }
   // A run of chosen models is a quick one: 20 seeds, and only the smaller size.
   const seedCount = part === undefined ? 30 : 20;
-  for (const [study, model] of Object.entries(models).filter(([name]) => chosen.includes(name)))
+  for (const [study, model] of Object.entries(models).filter(([name]) => chosen.includes(name))) {
     for (const peers of isTiny ? [10] : part ? [1_000] : [1_000, 10_000]) {
       const seeds = isTiny ? 2 : peers === 1_000 ? seedCount : model.largeSeeds;
       const parameters = model.parameters(peers);
@@ -131,13 +132,14 @@ export async function runSteppedBench({ size, part, progress }: SteppedBenchInit
         atMost(`${name}: p with a planted change`, testDifference(mesa, planted), significance),
       );
     }
+  }
   return { bench: 'stepped', machine: describeMachine(), figures, goals: isTiny ? [] : goals };
 }
 
 /** The p-value of a t-test paired by seed, as in `ampmesh sim compare`. */
 function testDifference(mesa: MesaRun, ours: SwarmRun): number {
   const { mean, deviation, count } = describe(
-    mesa.results.map((one, at) => differenceOf([one, ours.results[at]!])),
+    mesa.results.map((result, at) => differenceOf([result, ours.results[at]!])),
   );
   return mean === 0 ? 1 : round(studentTails(mean / (deviation / Math.sqrt(count)), count - 1));
 }

@@ -50,28 +50,32 @@ export async function runTeamsBench(init: TeamsBenchInit): Promise<BenchReport> 
 
   try {
     const teams = new Map<string, Team>();
-    for (const [at, release] of (await listReleases(init.release)).entries())
+    for (const [at, release] of (await listReleases(init.release)).entries()) {
       teams.set(at === 0 ? '' : 'release.', await startTeam(release, join(folder, `${at}`), endings));
+    }
 
     for (let at = 0; at <= roundCount; at++) {
       progress?.(at === 0 ? 'warming up' : `round ${at} of ${roundCount}`);
-      for (const [prefix, { ways, pids }] of teams)
+      for (const [prefix, { ways, pids }] of teams) {
         for (const [name, way] of Object.entries(ways)) {
           const cost = await measure(way, pids, roundSize, settleMs);
-          for (const [figure, value] of at === 0 ? [] : Object.entries(cost))
+          for (const [figure, value] of at === 0 ? [] : Object.entries(cost)) {
             samples.getOrInsert(`${prefix}${name}.${figure}`, []).push(value);
+          }
         }
+      }
     }
   } finally {
     for (const end of endings.reverse()) await end();
   }
 
   const figures = Object.fromEntries([...samples].map(([name, values]) => [name, round(medianOf(values))]));
-  for (const prefix of init.release === undefined ? [''] : ['', 'release.'])
+  for (const prefix of init.release === undefined ? [''] : ['', 'release.']) {
     for (const [name, baseline] of Object.entries(baselines)) {
       const baselineMs = figures[`${prefix}${baseline}.cpuMs`]!;
       figures[`${prefix}${name}.ratio`] = round(figures[`${prefix}${name}.cpuMs`]! / (baselineMs || 1));
     }
+  }
 
   return {
     bench: 'teams',

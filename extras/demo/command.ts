@@ -107,28 +107,32 @@ export function addCommand(program: Command): void {
 async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void> {
   const starter = starters.get(names[0] ?? '');
   // Five agents of its own, kills among them: it brings its mesh along.
-  if (names.length === 1 && names[0] === 'latency')
+  if (names.length === 1 && names[0] === 'latency') {
     return runLatencyDemo({ out: resolve(flags.out), isJson: flags.json === true });
-  if (names.length === 1 && starter)
+  }
+  if (names.length === 1 && starter) {
     return starter({
       out: resolve(flags.out),
       isJson: flags.json === true,
       stopped: flags.once ? undefined : signalled(),
     });
+  }
   // `npm start -- saas` names another demo after its own.
   if (starter) return runDemo(names.slice(1), flags);
   const chosen = (names.length === 0 ? ['data', 'saas', 'team'] : names).map((name) => {
     const job = jobs[name];
-    if (job === undefined)
+    if (job === undefined) {
       throw new AmpError(
         'AMP-1502',
         `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}, company, incident, latency, on-call, swarm.`,
       );
+    }
     return job;
   });
   const nodeCount = Number(flags.nodes);
-  if (!Number.isSafeInteger(nodeCount) || nodeCount < 1 || nodeCount > 50)
+  if (!Number.isSafeInteger(nodeCount) || nodeCount < 1 || nodeCount > 50) {
     throw new AmpError('AMP-1502', `--nodes must be from 1 to 50, not "${flags.nodes}".`);
+  }
   const isJson = flags.json === true;
   const say = (line: Line): void => {
     if (!isJson) print(typeof line === 'string' ? block(line) : line);
@@ -173,7 +177,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
       if (app !== undefined) apps.push(app);
     }
     if (flags.sequential === true) summaries.push(await runBaseline(Number(flags.pace), say));
-    if (isJson)
+    if (isJson) {
       print(
         json({
           nodes: mesh.nodes.length,
@@ -182,6 +186,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
           durationMs: Date.now() - startedAtMs,
         }),
       );
+    }
     if (flags.once === true) return;
     say(describeRest(apps));
     await stopped;
@@ -205,7 +210,7 @@ Run sequentially, the same ${contributions.length} agents take ${(durationMs / 1
   return {
     name: 'saas-sequential',
     durationMs,
-    contributions: contributions.map((one) => ({ by: one.from, kind: one.kind })),
+    contributions: contributions.map((contribution) => ({ by: contribution.from, kind: contribution.kind })),
   };
 }
 
@@ -248,8 +253,9 @@ async function runJob(
   // When the deliverable is an app, it is started and called.
   const app = outcome.files.includes(join(folder, 'start.js')) ? await startAndCall(folder) : undefined;
   if (app !== undefined) say(`\nThe app was started and answers: ${app.lines.join('; ')}.`);
-  if (outcome.result.end !== 'complete' && outcome.result.end !== 'incomplete')
+  if (outcome.result.end !== 'complete' && outcome.result.end !== 'incomplete') {
     process.exitCode = exitCodes.failure;
+  }
   const summary = {
     name: job.name,
     ...summariseJob(outcome.result, job.intent, outcome.answer),

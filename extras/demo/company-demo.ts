@@ -26,8 +26,9 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
   const say = (text: string) => void (isJson || print(block(text)));
   const folder = join(out, `.mesh-${process.pid}`);
   say('Starting an invented company on this machine. Its files stay on three nodes:');
-  for (const [node, name] of Object.entries(machines))
+  for (const [node, name] of Object.entries(machines)) {
     say(`  ${node.padEnd(13)} shares examples/company/${name}`);
+  }
   // Before the demo's own nodes run, the only local node is the user's.
   const model = (await findLocalModel()) ?? (await findSharedModel().catch(() => undefined));
   const mesh = await startDemoMesh({
@@ -74,7 +75,7 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
       columns: process.stdout.columns,
       signal: interrupted.signal,
     });
-    if (isJson)
+    if (isJson) {
       print(
         json({
           nodes: 3,
@@ -82,6 +83,7 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
           jobs: [{ name: 'company', ...summariseJob(result, question, answer), files }],
         }),
       );
+    }
     // Without an LLM to combine them, each owner's passages are shown.
     const text = model ? answer.text : answer.parts.map((part) => part.text).join('\n\n');
     say(['', showMarkdown(text, process.stdout), ...answer.open].join('\n'));
@@ -102,7 +104,7 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
 async function findSharedModel() {
   const access = findLocalAccess();
   const [best] = rankChatModels(
-    (await fetchModels(access))?.filter((one) => one.mayCall && !one.isHosted) ?? [],
+    (await fetchModels(access))?.filter((model) => model.mayCall && !model.isHosted) ?? [],
   );
   // The demo's nodes inherit the variable, and would refuse a name that looks like a setting.
   process.env.COMPANY_DEMO_KEY = access.apiKey;

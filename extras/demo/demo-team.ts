@@ -99,8 +99,9 @@ export async function hostAgents(
     let count = 0;
     count < announced.timesMax && (await Promise.all(agents.map(knowsOthers))).includes(false);
     count += 1
-  )
+  ) {
     await pause(announced.everyMs);
+  }
   return async () => {
     for (const end of endings) await end();
   };

@@ -84,8 +84,9 @@ export async function runIncidentDemo(
     // Without an LLM, the answer only lists the facts of the chain.
     if (model !== undefined || chain.length === 0) show(`\n${showMarkdown(summary.answer, process.stdout)}`);
     show(['', question, ...chain, ...summary.open, ''].join('\n'));
-    if (model === undefined)
+    if (model === undefined) {
       show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
+    }
 
     const more = await opening?.conclude(machines, show);
     const jobs = [{ name: 'incident', ...summary }];
@@ -110,7 +111,7 @@ async function startMesh(machines: Machines, shares: Shares): Promise<void> {
   const { type, homeOf } = machines;
 
   async function start(machine: string, link: readonly string[] = []): Promise<void> {
-    const settings = ['port=0', 'embedder=builtin'].flatMap((one) => ['--set', one]);
+    const settings = ['port=0', 'embedder=builtin'].flatMap((setting) => ['--set', setting]);
     const address = `127.0.0.1:${await findFreePort()}`;
     await type(machine, ['up', ...link], ['--name', machine, '--detach', '--address', address, ...settings]);
     // Folders are named after their user, who is the same on all three.

@@ -118,8 +118,9 @@ export async function startLatencyJob({
         facts.push(fact);
         say(describeFact(fact));
         // The demo kills the worker from outside; it is not a team member.
-        if (fact.stage === 'awarded' && fact.fencing === 1)
+        if (fact.stage === 'awarded' && fact.fencing === 1) {
           kill(agents.get(fact.to as IncidentRole)!.process, `the ${fact.to} agent, at work`);
+        }
         onFact(fact);
         if (fact.stage === 'dissolved') resolve();
       });
@@ -151,10 +152,11 @@ export async function startLatencyJob({
           kill(mesh.nodes[homeOf.network - 1]!.process, 'a voter’s node, during the ballot');
           kill(agents.get('network')!.process, 'the voter');
         }
-        if (fact.stage === 'escalated')
+        if (fact.stage === 'escalated') {
           void approve(mesh.nodes[0]!, String(fact.decision), option).catch((error: unknown) =>
             say(String(error)),
           );
+        }
       });
     },
     async stop() {

@@ -81,8 +81,9 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     // After any other outcome, such as a late vote, the agents try again.
     const findEnd = () => /^responder: closes \S+\/(\S+): (repaired|not approved)$/m.exec(events.join('\n'));
     for (let count = 0; !findEnd(); count++) {
-      if (count === pollsMax)
+      if (count === pollsMax) {
         throw new AmpError('AMP-1505', 'The agents did not close the incident in time.');
+      }
       await sleep(pollMs, undefined, { signal });
       await answerApprovals(office, async (question) => {
         if (killed === undefined) {
@@ -127,10 +128,11 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     const link = await linkPage(findNode(machines, 'office', 'operator'), `runs/${repair!.id}`);
     const overviewLink = await linkPage(findNode(machines, 'office', 'operator'), 'now');
     const timelineLink = await linkPage(findNode(machines, repair!.killed, 'operator'), 'timeline');
-    if (stopped !== undefined)
+    if (stopped !== undefined) {
       show(
         `The mesh, whose agents keep running: ${overviewLink}\nThe bids, the dispute and the vote: ${timelineLink}\nEach step of the repair: ${link}`,
       );
+    }
     return { repair: { ...repair, link, overviewLink, timelineLink } };
   }
 

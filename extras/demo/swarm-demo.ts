@@ -46,13 +46,14 @@ export async function runSwarmDemo(init: SwarmDemoInit): Promise<void> {
     pace: 1,
   });
   try {
-    for (const [at, name] of [...names.map((one) => `ant-${one}`), 'liar'].entries()) {
+    for (const [at, name] of [...names.map((name) => `ant-${name}`), 'liar'].entries()) {
       const { agentUrl: url, agentToken: token } = mesh.nodes[at] ?? mesh.nodes[2]!;
       agents.push(await connectAgent({ name, nodes: [{ url, token }], key: await createAgentKey() }));
     }
     await search(mesh, agents, { ...init, say, signal: ended.signal });
-    if (init.stopped !== undefined)
+    if (init.stopped !== undefined) {
       say('', 'The mesh stays up, and "ampmesh open" prints another link. Ctrl-C ends it.');
+    }
     await init.stopped;
   } catch (error) {
     if (!ended.signal.aborted) throw error;

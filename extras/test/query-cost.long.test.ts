@@ -57,11 +57,12 @@ type Measure = Awaited<ReturnType<typeof startService>>;
 /** The two sides take turns, and the first round only warms up. */
 async function compare(name: string, roundCount: number, sides: readonly (() => ReturnType<Measure>)[]) {
   const runs = sides.map((): Awaited<ReturnType<Measure>>[] => []);
-  for (let round = 0; round <= roundCount; round += 1)
+  for (let round = 0; round <= roundCount; round += 1) {
     for (const [at, run] of sides.entries()) runs[at]!.push(await run());
+  }
   for (const { out } of runs.flat()) expect(out, name).toBe(runs[0]![0]!.out);
   const median = (part: 'command' | 'service') =>
-    runs.map((own) => medianOf(own.slice(1).map((one) => one[part])));
+    runs.map((own) => medianOf(own.slice(1).map((run) => run[part])));
   console.log(
     `${name}: command ${median('command').join(' / ')} ms, service ${median('service').join(' / ')} ms`,
   );
@@ -99,12 +100,13 @@ test(
     const readRows = async (...words: string[]) =>
       JSON.parse((await now(['query', '--json', '--path', 'large.log', ...words])).out).rows;
     const [[, , part]] = await readRows('--whole', '--explain', whole);
-    for (const sql of [part, atSources])
+    for (const sql of [part, atSources]) {
       console.log(
         JSON.stringify((await readRows(sql)).map((row: unknown[]) => row.slice(2).map(String))).length,
         'bytes:',
         sql,
       );
+    }
   },
   timeoutMs,
 );
@@ -115,9 +117,10 @@ test(
     const { server, psql, pid, stop } = await startPostgres();
     onTestFinished(stop);
     const sizes = { few: 10_000, many: 10_000_000 };
-    for (const [table, count] of Object.entries(sizes))
+    for (const [table, count] of Object.entries(sizes)) {
       psql(`CREATE UNLOGGED TABLE ${table} WITH (autovacuum_enabled = false) AS SELECT id, 'Item' || id % 70 AS n FROM (SELECT generate_series(1, ${count}) id) ids;
       ALTER TABLE ${table} ADD PRIMARY KEY (id); ANALYZE ${table}`);
+    }
     const share = openPostgresShare(
       { server, tables: Object.keys(sizes), allowsQueries: true },
       () => undefined,

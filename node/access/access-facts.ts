@@ -55,7 +55,7 @@ export function readAccessFacts(peer: MeshPeer, machines: Machines): AccessFacts
       return listParts(agent, peer.capabilities.capabilitiesOf(agent.did), owner);
     }),
     reserved: peer.capabilities.names.list(),
-    hosted: peer.tokens.people.listHosted().map((one) => machines.nameOf(one) ?? one),
+    hosted: peer.tokens.people.listHosted().map((did) => machines.nameOf(did) ?? did),
     hasQueues: peer.keeping.made?.machine.group !== undefined,
   };
 }
@@ -110,14 +110,19 @@ function listParts(
       parts.set(`${kind} ${own}`, { kind, name: own, did, owner, audience, isRuleUnknown, parent: agent });
     const skill = tags.find((tag) => tag.startsWith('skill:'))?.slice('skill:'.length);
 
-    if (skill !== undefined && tags.includes(sourceSkill.tag) && agent.audience !== undefined)
+    if (skill !== undefined && tags.includes(sourceSkill.tag) && agent.audience !== undefined) {
       parts.set(skill, { ...agent, kind: 'skill', name: skill, owner, admitsTeam: true });
-    else if (skill !== undefined) add('skill', skill);
-    else if (tags.includes(documentsTag)) add('folder', name);
-    else if (tags.includes(modelsTag))
+    } else if (skill !== undefined) {
+      add('skill', skill);
+    } else if (tags.includes(documentsTag)) {
+      add('folder', name);
+    } else if (tags.includes(modelsTag)) {
       for (const model of modelOfferSchema.safeParse(input).data?.models ?? []) add('model', model.name);
-    else if (!tags.includes(toolsTag)) parts.set('agent', agent);
-    else if (!hasSkills && input?.isOpen !== undefined) add('tools', name);
+    } else if (!tags.includes(toolsTag)) {
+      parts.set('agent', agent);
+    } else if (!hasSkills && input?.isOpen !== undefined) {
+      add('tools', name);
+    }
   }
   return [...parts.values()];
 }

@@ -60,8 +60,9 @@ export function gateAgent(
   } {
     const { machine } = peer.spaces;
     // This node learns a space's members only after one of its agents has joined.
-    if (type === 'invite' && space !== undefined && machine.members(space) === undefined)
+    if (type === 'invite' && space !== undefined && machine.members(space) === undefined) {
       return { requester: from, team: space };
+    }
     if (space === undefined || !machine.isMember(space, from)) return { requester: from };
     return { requester: (machine.members(space)?.owners[0] ?? from) as Did, team: space };
   }
@@ -82,8 +83,9 @@ export function gateAgent(
     const { link } = agent;
     const { requester, team } = findRequester(message);
     const access = peer.local.get(requester)?.link?.access;
-    if (isDeepStrictEqual(access?.part, rule) && access?.openKey?.().did === link?.access?.openKey?.().did)
+    if (isDeepStrictEqual(access?.part, rule) && access?.openKey?.().did === link?.access?.openKey?.().did) {
       return undefined;
+    }
 
     const isSource = message.type === 'call' && isSourceSkill(message.skill ?? '');
 

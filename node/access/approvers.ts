@@ -34,10 +34,10 @@ function listAudiences({ capabilities }: MeshPeer, { from, opinions, audience }:
 /** For an outsider, the request does not exist. */
 export async function checkApprover(peer: MeshPeer, access: Access, id: string): Promise<Checked<unknown>> {
   if (hasRight(access, 'operate')) return accept(undefined);
-  const own = peer.approvals.list().filter((one) => one.id === id);
+  const own = peer.approvals.list().filter((approval) => approval.id === id);
   const listed = own.length > 0 ? accept(own) : await listCallApprovals(peer);
   if (!listed.ok) return listed;
 
-  const isHidden = listed.value.some((one) => one.id === id && !mayApprove(peer, access, one));
+  const isHidden = listed.value.some((approval) => approval.id === id && !mayApprove(peer, access, approval));
   return isHidden ? refuse('AMP-1859', `No approval request has the id ${id}.`, 'id') : listed;
 }

@@ -61,8 +61,9 @@ export function openRequestLog(
     const writes: Write[] = [];
     if (hour.at !== at) {
       hour = { at, rowCount: 0 };
-      for (const { key } of store.scan(bucket, '', keyOfHour(at - keptMs), 100_000))
+      for (const { key } of store.scan(bucket, '', keyOfHour(at - keptMs), 100_000)) {
         writes.push({ bucket, key, value: null });
+      }
     }
 
     const rows = new Map<string, RequestRow>();

@@ -20,8 +20,9 @@ export function createBoundedDatastore(): Datastore {
 
   function put(key: Key, value: Uint8Array): Key {
     const name = key.toString();
-    if (name.startsWith(refusedPrefix))
+    if (name.startsWith(refusedPrefix)) {
       throw new Error('this mesh keeps no Kademlia values and no providers');
+    }
     entries.delete(name);
     if (entries.size >= entriesMax) entries.delete(entries.keys().next().value as string);
     // The value may be a view of a pooled buffer of 64 KiB.

@@ -81,9 +81,11 @@ it('a publication reaches a neighbour whose gossip stream broke while the connec
   };
   await publishUntilHeard('before');
   const connection = sender.transport.libp2p.getConnections()[0]!;
-  for (const stream of connection.streams)
-    if (stream.protocol.includes('meshsub') && stream.direction === 'outbound')
+  for (const stream of connection.streams) {
+    if (stream.protocol.includes('meshsub') && stream.direction === 'outbound') {
       stream.abort(new Error('broken on purpose'));
+    }
+  }
   await publishUntilHeard('after');
   expect(connection.status).toBe('open');
 });

@@ -120,12 +120,14 @@ export async function findClosest(
     stop.abort(new Error('the lookup is over'));
   }
   const required = wanted();
-  const found = closest().filter((one) => one.state === 'answered' || !required.includes(one));
+  const found = closest().filter(
+    (candidate) => candidate.state === 'answered' || !required.includes(candidate),
+  );
   return {
     peers: found.map(({ peer }) => peer),
     distances: found.map(({ distance }) => distance),
     messageCount: asked.length + answeredCount,
     // A copy, because the open requests are about to fail.
-    asked: asked.map((one) => ({ ...one })),
+    asked: asked.map((candidate) => ({ ...candidate })),
   };
 }

@@ -319,9 +319,11 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
       lanes.delete(to);
       if (lane.stream !== undefined) closeQuietly(lane.stream);
     }
-    for (const inbound of inbounds)
-      if (inbound.incompleteSinceMs !== undefined && nowMs - inbound.incompleteSinceMs > frameMs)
+    for (const inbound of inbounds) {
+      if (inbound.incompleteSinceMs !== undefined && nowMs - inbound.incompleteSinceMs > frameMs) {
         refuseStream(inbound, 'a frame took too long');
+      }
+    }
   }
 
   return {

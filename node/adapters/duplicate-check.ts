@@ -58,8 +58,8 @@ export function createDuplicateCheck(libp2p: MeshLibp2p, init: DuplicateCheckIni
   const protocol = `/amp/${meshId}/run/1`;
   const own = describeRun(init);
   const holds = new WeakMap<Connection, Promise<unknown>>();
-  const bytesOf = (one: Omit<Statement, 'sig'>) =>
-    utf8(JSON.stringify([protocol, one.run, one.startedAtMs, one.seen]));
+  const bytesOf = (entry: Omit<Statement, 'sig'>) =>
+    utf8(JSON.stringify([protocol, entry.run, entry.startedAtMs, entry.seen]));
 
   function provesDuplicate(other: Statement): boolean {
     if (other.seen !== own.run || byStart(other, own) >= 0) return false;

@@ -48,9 +48,11 @@ export class FrameReader {
     if (this.#bufferedBytes < frameHeaderBytes) return frameHeaderBytes;
     let length = 0;
     let seen = 0;
-    for (const chunk of this.#chunks)
-      for (let i = 0; i < chunk.length && seen < frameHeaderBytes; i++, seen++)
+    for (const chunk of this.#chunks) {
+      for (let i = 0; i < chunk.length && seen < frameHeaderBytes; i++, seen++) {
         length = length * 256 + chunk[i]!;
+      }
+    }
     return frameHeaderBytes + length;
   }
 

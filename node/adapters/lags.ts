@@ -17,8 +17,9 @@ export function planLags(
   waitedFor: readonly NodeId[],
 ): ReadonlyMap<NodeId, number> {
   const lags = new Map<NodeId, number>();
-  for (const { node, roundTripMs = roundTripMsFirst } of neighbours)
+  for (const { node, roundTripMs = roundTripMsFirst } of neighbours) {
     lags.set(node, Math.min(lagMsMax, roundTripCount * roundTripMs));
+  }
   for (const node of waitedFor) lags.set(node, lagMsMax);
   return lags;
 }

@@ -247,8 +247,9 @@ export function createLibp2pDirectory(
     const nodes = await findHolders(key, Math.max(holderCount, bucketSize), signal);
     const answers = await inParallel(nodes, (holder) => get(holder, key, signal));
     const records = new Map<string, Uint8Array>();
-    for (const record of answers.flat())
+    for (const record of answers.flat()) {
       if (records.size < recordsMax && isValid(key, record)) records.set(toHex(record), record);
+    }
     const sorted = [...records.values()].sort(compareBytes);
     return { type: 'records-found', request, records: sorted, answeredCount: answers.length };
   }
@@ -312,7 +313,7 @@ interface Lookup {
 }
 
 function checkRecord(key: Uint8Array, record: Uint8Array): void {
-  if (record.length > recordBytesMax)
+  if (record.length > recordBytesMax) {
     throw new AmpError(
       'AMP-1310',
       `A record of ${record.length} bytes exceeds the limit of ${recordBytesMax} bytes.`,
@@ -320,8 +321,10 @@ function checkRecord(key: Uint8Array, record: Uint8Array): void {
         limit: recordBytesMax,
       },
     );
-  if (key.length !== recordKeyBytes)
+  }
+  if (key.length !== recordKeyBytes) {
     throw new RangeError(`a key has ${recordKeyBytes} bytes, not ${key.length}`);
+  }
 }
 
 /** Queries the nodes concurrently and returns the successful replies. Failed nodes are left out. */

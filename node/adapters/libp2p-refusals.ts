@@ -8,19 +8,22 @@ import { toPeerId } from './node-id.ts';
 const swarmKeyBytes = 32;
 
 export function checkSwarmKey({ isClosed, swarmKey }: Libp2pTransportInit): void {
-  if (isClosed === true && swarmKey === undefined)
+  if (isClosed === true && swarmKey === undefined) {
     throw new AmpError('AMP-1312', 'The mesh is closed and the node has no swarm key.');
-  if (swarmKey !== undefined && swarmKey.length !== swarmKeyBytes)
+  }
+  if (swarmKey !== undefined && swarmKey.length !== swarmKeyBytes) {
     throw new AmpError('AMP-1312', `A swarm key has ${swarmKeyBytes} bytes, not ${swarmKey.length}.`);
+  }
 }
 
 export function checkLength(bytes: Uint8Array, limit: number): void {
-  if (bytes.length > limit)
+  if (bytes.length > limit) {
     throw new AmpError(
       'AMP-1310',
       `A message of ${bytes.length} bytes exceeds the limit of ${limit} bytes.`,
       { limit },
     );
+  }
 }
 
 export function peerIdOf(node: NodeId): PeerId {

@@ -324,8 +324,9 @@ describe('kad-dht', () => {
     const events: string[] = [];
     try {
       const options = { signal: AbortSignal.timeout(2_000) };
-      for await (const event of a.transport.libp2p.services.dht.put(key, utf8('value'), options))
+      for await (const event of a.transport.libp2p.services.dht.put(key, utf8('value'), options)) {
         events.push(event.name);
+      }
     } catch {
       events.push('threw');
     }

@@ -29,8 +29,9 @@ export async function fetchPublic(url: string | URL, init?: RequestInit): Promis
   if (!hasProxy()) return fetch(url, init);
   const { default: undici } = await import('undici');
   const settings = JSON.stringify(Object.entries(process.env).filter(([name]) => proxyVariable.test(name)));
-  if (opened?.settings !== settings)
+  if (opened?.settings !== settings) {
     opened = { settings, dispatcher: new undici.EnvHttpProxyAgent({ headersTimeout: 0, bodyTimeout: 0 }) };
+  }
   const headers = [...new Headers(init?.headers)];
   // The library's types differ from Node's only in their origin.
   return undici.fetch(url, {

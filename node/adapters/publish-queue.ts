@@ -75,10 +75,11 @@ export function createPublishQueue(
     queue = [];
     for (const queued of waiting) {
       const waitedMs = nowMs - queued.queuedAtMs;
-      if (isReady(queued.topic, waitedMs)) handOver(queued.topic, queued.bytes);
-      else if (waitedMs >= (queued.topic === beaconTopic ? beaconWaitMs : waitMs))
+      if (isReady(queued.topic, waitedMs)) {
+        handOver(queued.topic, queued.bytes);
+      } else if (waitedMs >= (queued.topic === beaconTopic ? beaconWaitMs : waitMs)) {
         onGivenUp(queued.topic, 'no-peers');
-      else {
+      } else {
         kept.push(queued);
         continue;
       }

@@ -27,8 +27,9 @@ export async function redeemInvitation(
   const machineOf = (address = '') => address.split('/p2p/')[1];
   const machines = new Map([[machineOf(addresses[0]), addresses]]);
   function add(further: readonly string[]): void {
-    for (const [machine, own] of Map.groupBy(further, machineOf))
+    for (const [machine, own] of Map.groupBy(further, machineOf)) {
       if (!machines.has(machine) && machines.size < machinesAskedMax) machines.set(machine, own);
+    }
   }
   add(fallbacks);
 
@@ -49,7 +50,7 @@ export async function redeemInvitation(
     add(reply.operators ?? []);
   }
 
-  if (refused !== undefined)
+  if (refused !== undefined) {
     throw new AmpError(
       'AMP-1504',
       refused.refusal!,
@@ -57,6 +58,7 @@ export async function redeemInvitation(
       undefined,
       'Get a new link from "ampmesh invite".',
     );
+  }
   throw new AmpError(
     'AMP-1503',
     `The machine that wrote the invitation cannot be reached at ${failures.join(', ')}.`,

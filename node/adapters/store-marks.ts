@@ -12,8 +12,9 @@ const isLargeStore = (file: string) => statSync(file).size > alwaysCheckedBytesM
 
 export function writeMark(file: string, kind: MarkKind, passed: ReadonlySet<string>): void {
   try {
-    if (kind === 'open' || isLargeStore(file))
+    if (kind === 'open' || isLargeStore(file)) {
       writeFileSync(`${file}.${kind}`, [describeFile(file, kind), ...passed].join('\n'), { mode: 0o600 });
+    }
   } catch {
     // Without the mark, as on a full disk, the next open checks the file.
   }
@@ -28,7 +29,7 @@ export function removeMark(file: string, kind: MarkKind): void {
  * Returns `undefined` if the file is small, has failed, or was last used by something other than this release.
  */
 export function takeMark(file: string): Set<string> | undefined {
-  const kind = (['closed', 'open'] as const).find((one) => existsSync(`${file}.${one}`));
+  const kind = (['closed', 'open'] as const).find((suffix) => existsSync(`${file}.${suffix}`));
   if (kind === undefined) return undefined;
   const [described, ...passed] = readFileSync(`${file}.${kind}`, 'utf8').split('\n');
   removeMark(file, 'closed');

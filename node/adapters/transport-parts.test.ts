@@ -370,8 +370,9 @@ it('a kept record, peer id or datastore entry holds no larger buffer', async () 
   await store.put(key, view);
   const peer = toPeerId(encodeDid((await generateKeyPair('Ed25519')).publicKey.raw) as NodeId)!;
 
-  for (const bytes of [shelf.get(view, 0)[0]!, await store.get(key), peer.toMultihash().bytes])
+  for (const bytes of [shelf.get(view, 0)[0]!, await store.get(key), peer.toMultihash().bytes]) {
     expect(bytes.buffer.byteLength).toBeLessThan(100);
+  }
 });
 
 describe('KnownPeers', () => {

@@ -27,8 +27,9 @@ export function openBlobAudiences(store: Store, blobs: BlobStore, identities: Id
   const write = (key: string, rule: BlobRule | null) =>
     store.commit([{ bucket, key, value: rule && JSON.stringify(rule) }]);
 
-  for (const { key } of [...store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)])
+  for (const { key } of [...store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)]) {
     if (blobs.size(key) === undefined) write(key, null);
+  }
 
   function admits(sha256: string, identify: () => Identity): boolean {
     const { audiences = [], owner } = read(sha256) ?? {};
@@ -40,11 +41,12 @@ export function openBlobAudiences(store: Store, blobs: BlobStore, identities: Id
 
   /** For an outsider, the file does not exist. @throws AmpError AMP-1334 */
   function checkReader(sha256: string, access: Access): void {
-    if (!mayRead(sha256, access))
+    if (!mayRead(sha256, access)) {
       throw new AmpError('AMP-1334', `No reachable node can send the blob ${sha256}: none has it.`, {
         sha256,
         reason: 'absent',
       });
+    }
   }
 
   return {
@@ -65,8 +67,9 @@ export function openBlobAudiences(store: Store, blobs: BlobStore, identities: Id
     async release(sha256: string, content: AsyncIterable<Uint8Array>): Promise<void> {
       const digest = createHash('sha256');
       for await (const chunk of content) digest.update(chunk);
-      if (digest.digest('hex') !== sha256)
+      if (digest.digest('hex') !== sha256) {
         throw new AmpError('AMP-1330', 'The content does not have this SHA-256.', { sha256 });
+      }
       write(sha256, null);
     },
   };

@@ -53,12 +53,12 @@ test('a stalled upload does not block others of the same file', async () => {
 test('interrupted uploads never leave wrong bytes under a hash', async () => {
   const { store } = open();
   const broken = [chunks.slice(0, 1), [chunk(9), chunk(9)], chunks.slice(0, 3)].map(hang);
-  const ends = broken.map((one) => store.write(sha256, 0, one.bytes).catch(() => 'broken'));
+  const ends = broken.map((upload) => store.write(sha256, 0, upload.bytes).catch(() => 'broken'));
   await Promise.race([broken[0]!.sent]);
   broken[0]!.fail();
-  for (const one of broken.slice(1)) {
-    await one.sent;
-    one.fail();
+  for (const upload of broken.slice(1)) {
+    await upload.sent;
+    upload.fail();
   }
   expect(await Promise.all(ends)).toEqual(['broken', 'broken', 'broken']);
   expect(store.size(sha256)).toBeUndefined();

@@ -69,8 +69,9 @@ export const sha256Pattern = /^[0-9a-f]{64}$/;
 
 /** Returns its argument. @throws AmpError AMP-1333 */
 export function checkSha256(sha256: string): string {
-  if (!sha256Pattern.test(sha256))
+  if (!sha256Pattern.test(sha256)) {
     throw new AmpError('AMP-1333', `"${sha256.slice(0, 80)}" is not a SHA-256 in lower-case hexadecimal.`);
+  }
   return sha256;
 }
 
@@ -115,7 +116,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     const known = size(sha256);
     if (known !== undefined) return known;
     const have = partialSize(sha256);
-    if (offset > have)
+    if (offset > have) {
       throw new AmpError(
         'AMP-1332',
         `The upload starts at byte ${offset}, but this node has received only ${have} bytes.`,
@@ -123,6 +124,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
           have,
         },
       );
+    }
     // A concurrent upload of the same blob gets its own file, so that it never waits for a stalled sender.
     const shared = partialOf(sha256);
     const path = writing.has(shared) ? `${pathOf(sha256)}.${++fileCount}.partial` : shared;
@@ -146,17 +148,20 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     let checkedAt = Number.NEGATIVE_INFINITY;
     try {
       for await (const chunk of bytes) {
-        if (at + chunk.length > blobBytesMax)
+        if (at + chunk.length > blobBytesMax) {
           throw doesNotFit(`${blobBytesMax} bytes are allowed`, blobBytesMax);
+        }
         const isLookDue = at - checkedAt >= checkBytes;
         const why = findShortage(chunk.length, isLookDue);
         if (why !== undefined) removeIdle();
-        if (why !== undefined && findShortage(chunk.length, isLookDue) !== undefined)
+        if (why !== undefined && findShortage(chunk.length, isLookDue) !== undefined) {
           throw doesNotFit(why, blobBytesMax);
+        }
         if (isLookDue) checkedAt = at;
         // `FileHandle.write` may write only part of the chunk.
-        for (let done = 0; done < chunk.length;)
+        for (let done = 0; done < chunk.length;) {
           done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
+        }
         hash.update(chunk);
         at += chunk.length;
         usedBytes += chunk.length;
@@ -176,12 +181,13 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
       await rm(path, { force: true });
       usedBytes -= at;
     } else renameSync(path, pathOf(sha256));
-    if (found !== sha256)
+    if (found !== sha256) {
       throw new AmpError(
         'AMP-1330',
         `The content has the SHA-256 ${found}, which is not the expected hash.`,
         { found },
       );
+    }
     return at;
   }
 
@@ -300,11 +306,12 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
 
 async function readHash(path: string, offset: number): Promise<Hash> {
   const hash = createHash('sha256');
-  if (offset > 0)
+  if (offset > 0) {
     for await (const chunk of createReadStream(path, { end: offset - 1 })) {
       hash.update(chunk as Buffer);
       countPassed((chunk as Buffer).length);
     }
+  }
   return hash;
 }
 

@@ -51,8 +51,9 @@ export function openFileUses({ store, peer, blobs, values }: FileUsesComponents)
     if (node === undefined || isTrusted(node)) return;
 
     function give(input: string): void {
-      for (const file of new Set(listHashes(input)))
+      for (const file of new Set(listHashes(input))) {
         if (read(file).isGuarded) note(file, { readers: [String(to)] });
+      }
     }
     give(text);
     if (blob === undefined || (values.size(blob) ?? Infinity) > scannedBytesMax) return;
@@ -76,18 +77,21 @@ export function openFileUses({ store, peer, blobs, values }: FileUsesComponents)
   }
 
   peer.agents.watchMessages((message, text) => {
-    if (message.type.startsWith('call'))
+    if (message.type.startsWith('call')) {
       return peer.tokens.people.hasPersonal ? noteCall(message, text) : undefined;
+    }
     // A claim may have many hashes of other things, such as commits.
-    for (const [file, use] of readFileUses(message, text))
+    for (const [file, use] of readFileUses(message, text)) {
       if (!use.isNamed || blobs.size(file) !== undefined) note(file, use);
+    }
   });
 
   // The question of another node may attach a file that this one holds, such as the result of an earlier step.
   peer.trail.watch((message, way) => {
     if (way !== 'received' || message.type !== 'broadcast' || message.attachments === undefined) return;
-    for (const [file, { isGuarded }] of readFileUses(message, JSON.stringify(message.attachments)))
+    for (const [file, { isGuarded }] of readFileUses(message, JSON.stringify(message.attachments))) {
       if (isGuarded && blobs.size(file) !== undefined) note(file, { isGuarded });
+    }
   });
 
   return {
@@ -112,8 +116,9 @@ export function openFileUses({ store, peer, blobs, values }: FileUsesComponents)
 
     /** Deletes this node's copy. Returns whether it had one. @throws AmpError AMP-1502 while stored work needs it */
     remove(sha256: string): boolean {
-      if (peer.keeping.holdsFile(sha256))
+      if (peer.keeping.holdsFile(sha256)) {
         throw new AmpError('AMP-1502', 'A stored job, task or deployment needs this file.');
+      }
       const isHere = blobs.size(sha256) !== undefined;
       if (isHere) blobs.remove(sha256);
       store.commit([{ bucket: fileUsesBucket, key: sha256, value: null }]);

@@ -17,8 +17,9 @@ test.each([
   // The sender does not wait for a paused reader, like a Yamux stream whose window is wide.
   Object.assign(receiver, { sendPause: () => undefined });
   const sent = Buffer.alloc(sentBytes, 'abcdefg');
-  for (let at = 0; at < sentBytes; at += 65_536)
+  for (let at = 0; at < sentBytes; at += 65_536) {
     if (!sender.send(sent.subarray(at, at + 65_536))) await once(sender, 'drain');
+  }
   await sender.close();
   await closed;
   expect(receiver.readBufferLength).toBeGreaterThan(sentBytes / 2);

@@ -21,8 +21,9 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
 
   function pauseWhenFull(): void {
     // An open stream is no longer readable once it has emitted its last byte, and `pause` would then throw.
-    if (waitingBytes > waitingBytesMax && stream.status === 'open' && stream.readStatus === 'readable')
+    if (waitingBytes > waitingBytesMax && stream.status === 'open' && stream.readStatus === 'readable') {
       stream.pause();
+    }
   }
 
   /**
@@ -43,10 +44,13 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
     wake.resolve();
   }
   const onMessage = ({ data }: StreamMessageEvent): void => {
-    if (data instanceof Uint8Array || data.byteLength <= chunkBytesMax) waiting.push(data);
-    else
-      for (let at = 0; at < data.byteLength; at += chunkBytesMax)
+    if (data instanceof Uint8Array || data.byteLength <= chunkBytesMax) {
+      waiting.push(data);
+    } else {
+      for (let at = 0; at < data.byteLength; at += chunkBytesMax) {
         waiting.push(data.sublist(at, Math.min(data.byteLength, at + chunkBytesMax)));
+      }
+    }
     waitingBytes += data.byteLength;
     if (!isResuming) pauseWhenFull();
     ring();
@@ -65,8 +69,12 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
   stream.addEventListener('remoteCloseWrite', onRemoteClose);
   stream.addEventListener('message', onMessage);
   // The stream may have ended before the listeners were added. Its buffered data is still delivered.
-  if (stream.status !== 'open' || (stream.remoteWriteStatus !== 'writable' && stream.readBufferLength === 0))
+  if (
+    stream.status !== 'open' ||
+    (stream.remoteWriteStatus !== 'writable' && stream.readBufferLength === 0)
+  ) {
     isOver = true;
+  }
   try {
     for (;;) {
       const chunk = waiting.shift()?.subarray();

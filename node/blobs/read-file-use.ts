@@ -53,7 +53,7 @@ export function readFileUses(message: FileMessage, text: string): readonly (read
 function readMessageUse({ type, to, space, job, attachments }: FileMessage) {
   const files = listReferences(JSON.stringify(attachments));
   const [team] = [space, (to as { space?: unknown } | undefined)?.space].filter(
-    (one) => typeof one === 'string' && one !== 'commons',
+    (space) => typeof space === 'string' && space !== 'commons',
   );
 
   // A question also goes to single agents, but only for their offers.

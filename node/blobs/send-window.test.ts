@@ -11,7 +11,7 @@ function send(bitsPerSecond: number, roundTripsMs: readonly number[]) {
     bytes: 0,
   }));
   let [freeAtMs, queueMsMax] = [0, 0];
-  for (let nowMs = 0; nowMs < 25_000; nowMs++)
+  for (let nowMs = 0; nowMs < 25_000; nowMs++) {
     for (const sender of senders) {
       const { window, flights, roundTripMs } = sender;
       while (flights[0] !== undefined && flights[0][0] <= nowMs) {
@@ -25,6 +25,7 @@ function send(bitsPerSecond: number, roundTripsMs: readonly number[]) {
       }
       if (nowMs >= 15_000) queueMsMax = Math.max(queueMsMax, freeAtMs - nowMs);
     }
+  }
   return { queueMsMax, shares: senders.map(({ bytes }) => bytes / 10_000 / bytesPerMs) };
 }
 
@@ -49,8 +50,9 @@ test('receivers at different distances share an uplink, and none starves', () =>
 test('a lasting queue that the window cannot drain asks for a new measurement', () => {
   const window = new SendWindow();
   window.onAcknowledged(window.onSent(4_096, 0), 50);
-  for (let atMs = 1_000; atMs < 9_000; atMs += 500)
+  for (let atMs = 1_000; atMs < 9_000; atMs += 500) {
     window.onAcknowledged(window.onSent(4_096, atMs), atMs + 500);
+  }
   expect(window.isStale(9_000)).toBe(true);
   window.remeasure();
   window.onAcknowledged(window.onSent(4_096, 9_000), 9_500);

@@ -59,8 +59,9 @@ export class SendWindow {
     this.#deliveredBytes += bytes;
     const roundTripMs = Math.max(0.01, atMs - sentAtMs);
     this.#baseMs = Math.min(this.#baseMs, roundTripMs);
-    if (atMs - this.#period.sinceMs > Math.max(periodMsMin, 2 * this.#baseMs))
+    if (atMs - this.#period.sinceMs > Math.max(periodMsMin, 2 * this.#baseMs)) {
       [this.#periodBefore, this.#period] = [this.#period, startPeriod(atMs)];
+    }
     const [now, before] = [this.#period, this.#periodBefore];
     now.bytesPerMsMax = Math.max(now.bytesPerMsMax, (this.#deliveredBytes - deliveredBefore) / roundTripMs);
     now.roundTripMsMin = Math.min(now.roundTripMsMin, roundTripMs);

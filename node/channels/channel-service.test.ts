@@ -60,13 +60,15 @@ function createWorld() {
     /** Returns the channel messages and events that an agent has received. */
     heardBy: (agent: Did) =>
       heard
-        .filter((one) => one.agent === agent)
-        .map((one) => JSON.parse(one.text) as Record<string, unknown>),
+        .filter((frame) => frame.agent === agent)
+        .map((frame) => JSON.parse(frame.text) as Record<string, unknown>),
     service,
     said,
     sent,
     reasons: () =>
-      heard.filter((one) => one.text.includes('"ended"')).map((one) => JSON.parse(one.text).event.reason),
+      heard
+        .filter((frame) => frame.text.includes('"ended"'))
+        .map((frame) => JSON.parse(frame.text).event.reason),
     hear: (from: Did, body: object) => events!.onText(JSON.stringify({ from, channel: 'one', ...body })),
     fill: (bytes: number) => {
       queuedBytes = bytes;
@@ -122,10 +124,11 @@ test('a replayed open request is rejected', async () => {
 
 test('an agent has at most 64 channels', () => {
   const world = createWorld();
-  for (let at = 0; at < 65; at += 1)
+  for (let at = 0; at < 65; at += 1) {
     world.service.followMessage(
       world.said(a, { type: 'channel_open', channel: `c${at}`, to: b, windowBytes: 10 }),
     );
+  }
   expect(world.service.channelCount).toBe(64);
   expect(world.reasons()).toEqual(['too-many-channels']);
 });
@@ -155,13 +158,13 @@ test('a reconnecting agent receives the missed messages once and in order, and l
   world.lose(a);
   world.hear(b, { type: 'channel_data', seq: 2, data: 'said meanwhile' });
   world.hear(b, { type: 'channel_close', seq: 3, reason: 'done' });
-  expect([world.service.channelCount, world.timers.map((one) => one.ms)]).toEqual([1, [15_000]]);
+  expect([world.service.channelCount, world.timers.map((timer) => timer.ms)]).toEqual([1, [15_000]]);
   world.comeBack(a);
   const before = world.heardBy(a).length;
   world.service.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 1 }));
   const after = world.heardBy(a).slice(before);
   expect(after[0]!.event).toMatchObject({ state: 'resumed', nextSeq: 1 });
-  expect(after.slice(1).map((one) => one.data ?? one.reason)).toEqual([
+  expect(after.slice(1).map((event) => event.data ?? event.reason)).toEqual([
     'lost with the socket',
     'said meanwhile',
     'done',
@@ -192,8 +195,9 @@ test('consumed messages are dropped, and a request for them closes the channel',
 test('the buffer for a disconnected agent is limited in bytes and messages', async () => {
   const world = await openWorld();
   world.lose(a);
-  for (let seq = 0; seq <= channelLimits.retainedMessagesMax; seq += 1)
+  for (let seq = 0; seq <= channelLimits.retainedMessagesMax; seq += 1) {
     world.hear(b, { type: 'channel_data', seq, creditBytes: 1 });
+  }
   expect(world.sent.at(-1)).toBe('{"ended":"away-too-long"}');
   expect(world.service.channelCount).toBe(0);
 });

@@ -102,24 +102,27 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (channel !== undefined) return pass(channel, envelope, message.text);
     if (envelope.type === 'channel_open') return openFromHere(envelope, message.text);
     // Late data for a channel that the other end has already closed.
-    if (envelope.type === 'channel_data')
+    if (envelope.type === 'channel_data') {
       sendEndedEvent(envelope.from as Did, envelope.channel, 'unknown-channel');
+    }
   }
 
   function openFromHere(envelope: ChannelEnvelope, text: string): void {
     const opener = envelope.from as Did;
     const acceptor = typeof envelope.to === 'string' ? (envelope.to as Did) : undefined;
     const refusal = acceptor === undefined ? 'no-receiver' : whyNot(envelope.channel, opener, acceptor);
-    if (refusal !== undefined || acceptor === undefined)
+    if (refusal !== undefined || acceptor === undefined) {
       return sendEndedEvent(opener, envelope.channel, refusal ?? 'no-receiver');
+    }
     if (linkOf(acceptor) !== undefined) {
       const channel = keep(envelope, { opener, acceptor, remote: undefined });
       sendPathEvent(channel, { kind: 'local' });
       return pass(channel, envelope, text);
     }
     const node = nodeOf(acceptor);
-    if (node === undefined || node === self)
+    if (node === undefined || node === self) {
       return sendEndedEvent(opener, envelope.channel, node === self ? 'agent-away' : 'agent-unknown');
+    }
     const channel = keep(envelope, { opener, acceptor, remote: acceptor });
     void dial(channel, node);
     pass(channel, envelope, text);
@@ -130,7 +133,8 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (opener === acceptor) return 'own-agent';
     if (channels.size >= channelLimits.channelsPerNodeMax) return 'too-many-channels';
     const count = (agent: Did) =>
-      [...channels.values()].filter((one) => one.opener === agent || one.acceptor === agent).length;
+      [...channels.values()].filter((channel) => channel.opener === agent || channel.acceptor === agent)
+        .length;
     const most = Math.max(count(opener), count(acceptor));
     return most >= channelLimits.channelsPerAgentMax ? 'too-many-channels' : undefined;
   }
@@ -237,8 +241,9 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   function resume(channel: Channel | undefined, envelope: ChannelEnvelope, resumeFrom: number): void {
     const from = envelope.from as Did;
     const local = channel?.ends.get(from);
-    if (channel === undefined || local === undefined)
+    if (channel === undefined || local === undefined) {
       return sendEndedEvent(from, envelope.channel, usedIds.get(envelope.channel) ?? 'unknown-channel');
+    }
     const words = local.words.from(resumeFrom);
     if (words === undefined) return end(channel, 'words-lost');
     local.stopWaiting?.();
@@ -334,8 +339,9 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   /** Aborts a channel and notifies both agents. A remote agent is notified through its node. */
   function end(channel: Channel, reason: string, detail?: string): void {
     if (channels.get(channel.id) !== channel) return;
-    for (const agent of [channel.opener, channel.acceptor])
+    for (const agent of [channel.opener, channel.acceptor]) {
       if (agent !== channel.remote) sendEndedEvent(agent, channel.id, reason, detail);
+    }
     channel.line?.send(JSON.stringify({ ended: reason }));
     forget(channel, reason);
   }
@@ -352,9 +358,11 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   }
 
   function sendPathEvent(channel: Channel, path: ChannelPath): void {
-    for (const agent of [channel.opener, channel.acceptor])
-      if (agent !== channel.remote)
+    for (const agent of [channel.opener, channel.acceptor]) {
+      if (agent !== channel.remote) {
         sendEvent(agent, channel.id, { state: 'path', path: path.kind, relay: path.relay });
+      }
+    }
   }
 
   function sendEndedEvent(agent: Did, channel: string, reason: string, detail?: string): void {

@@ -30,14 +30,17 @@ export function createLibp2pChannelTransport(
     },
     serve: (accept) =>
       handleStream(protocol, (stream, from) => void read(stream, accept(from, createLine(stream)))),
-    pathTo: (node) => describePath(connectionList().filter((one) => one.node === node)),
+    pathTo: (node) =>
+      describePath(connectionList().filter((connectionFacts) => connectionFacts.node === node)),
   };
 }
 
 /** Reports the route as direct if any direct connection exists, since new streams prefer it. */
 export function describePath(connections: readonly ConnectionFacts[]): ChannelPath {
-  const relayed = connections.find((one) => one.isRelayed);
-  if (relayed === undefined || connections.some((one) => !one.isRelayed)) return { kind: 'direct' };
+  const relayed = connections.find((connection) => connection.isRelayed);
+  if (relayed === undefined || connections.some((connection) => !connection.isRelayed)) {
+    return { kind: 'direct' };
+}
   const peer = /\/p2p\/([^/]+)\/p2p-circuit/.exec(relayed.address)?.[1];
   const relay = peer === undefined ? undefined : toNodeId(peerIdFromString(peer));
   return { kind: 'relay', ...(relay === undefined ? {} : { relay }) };
@@ -55,8 +58,9 @@ function createLine(stream: Stream): ChannelLine {
       queuedBytes -= frame.length;
       isFull = !stream.send(frame);
     }
-    if (isClosing && queue.length === 0 && stream.status === 'open')
+    if (isClosing && queue.length === 0 && stream.status === 'open') {
       void stream.close().catch(() => stream.abort(new Error('closed')));
+    }
   }
 
   stream.addEventListener('drain', () => {

@@ -12,11 +12,12 @@ export function countBadMessages(disconnect: (refusal: Refusal) => void): () => 
   return () => {
     const nowMs = performance.now();
     bad = nowMs - bad.sinceMs < badWindowMs ? { ...bad, count: bad.count + 1 } : { count: 1, sinceMs: nowMs };
-    if (bad.count > badMessagesMax)
+    if (bad.count > badMessagesMax) {
       disconnect({
         code: 'AMP-1203',
         message: `More than ${badMessagesMax} bad messages in 10 s.`,
         path: '',
       });
+    }
   };
 }

@@ -21,8 +21,9 @@ function open() {
 
 test('a program with a wrong token does not lock out others on its machine', () => {
   const { guard } = open();
-  for (let attempt = 0; attempt < 100; attempt += 1)
+  for (let attempt = 0; attempt < 100; attempt += 1) {
     expect(guard.accessOf(`wrong ${attempt}`, '127.0.0.1')).toBeUndefined();
+  }
   expect(guard.accessOf(`${strong}\n`, '127.0.0.1')).toBe(agentAccess);
 });
 

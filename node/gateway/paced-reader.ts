@@ -41,8 +41,9 @@ export function createPacedReader(socket: SessionSocket, init: PacedReaderInit):
 
   function warnAgent(message: string, ms: number): void {
     const facts = { retryAfterMs: Math.ceil(ms) };
-    if (budget.shouldWarn())
+    if (budget.shouldWarn()) {
       socket.send(renderError({ code: 'AMP-1203', message, path: '' }, undefined, facts));
+    }
   }
 
   function wait(ms: number, why: string): void {
@@ -55,11 +56,12 @@ export function createPacedReader(socket: SessionSocket, init: PacedReaderInit):
     const turn = init.turn();
     if (turn === undefined) return work();
     // Do not warn before the `welcome`, where clients treat any error as a refusal and reconnect.
-    if (work === handOn)
+    if (work === handOn) {
       warnAgent(
         'Your token keeps exceeding its quotas, so its connections are throttled for a while.',
         60_000,
       );
+    }
     hold(turn, work);
   }
 
@@ -79,8 +81,9 @@ export function createPacedReader(socket: SessionSocket, init: PacedReaderInit):
   }
 
   socket.on('message', (data, isBinary) => {
-    for (const part of isBinary ? [data as Buffer] : splitBatch(data as Buffer))
+    for (const part of isBinary ? [data as Buffer] : splitBatch(data as Buffer)) {
       waiting.push([part, isBinary]);
+    }
     goOn();
   });
   // Messages received before the close are still processed.

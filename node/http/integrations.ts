@@ -53,10 +53,11 @@ export function lazyIntegrations(
     integration:
       (name: IntegrationName): IntegrationHandler =>
       async (request, response) => {
-        if (openIntegrations === undefined)
+        if (openIntegrations === undefined) {
           return void response.status(404).json({
             error: `This node was started from "ampmesh/node", which does not serve ${name.startsWith('page') ? 'the web UI' : name}. Use "ampmesh/server".`,
           });
+        }
         integrations ??= openIntegrations({ ...host, agentUrl: ownUrl(servers()), onProblem }).catch(
           (error: unknown) => {
             // The cause, such as a full disk, may be gone at the next request.
@@ -81,7 +82,7 @@ const loopbackOf: Readonly<Record<string, string>> = {
 /** The node's own URL. It uses loopback if possible, which the host check always allows. */
 function ownUrl(servers: readonly Server[]): string {
   const bound = servers.map((server) => server.address() as AddressInfo);
-  const { address, port } = bound.find((one) => one.address in loopbackOf) ?? bound[0]!;
+  const { address, port } = bound.find((address) => address.address in loopbackOf) ?? bound[0]!;
   const host = loopbackOf[address] ?? address;
   return `ws://${host.includes(':') ? `[${host}]` : host}:${port}${agentPath}`;
 }

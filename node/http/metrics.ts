@@ -68,9 +68,11 @@ export function createNodeMetrics(): NodeMetrics {
         collect() {
           this.reset();
           const lists = [{ queue: '', avoided: peer.listAvoidedWorkers() }, ...peer.keeping.listStats()];
-          for (const { queue, avoided = [] } of lists)
-            for (const { name, machine = '', reason = '', untilAt = 0 } of avoided)
+          for (const { queue, avoided = [] } of lists) {
+            for (const { name, machine = '', reason = '', untilAt = 0 } of avoided) {
               this.set({ agent: name, machine, queue, reason }, Math.max(0, untilAt - peer.nowMs()) / 1_000);
+            }
+          }
         },
       });
       const ignored = new Gauge({

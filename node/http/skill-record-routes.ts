@@ -36,8 +36,8 @@ function resetRecords(
 ): Checked<{ readonly reset: readonly SkillRecord[] }> {
   const reset = peer
     .listSkillRecords()
-    .filter((one) => writeRatedTask(one) === `${kind ?? one.kind}:${name}`)
-    .filter((one) => agent === undefined || agent === one.agent || agent === one.agentName);
+    .filter((record) => writeRatedTask(record) === `${kind ?? record.kind}:${name}`)
+    .filter((record) => agent === undefined || agent === record.agent || agent === record.agentName);
 
   if (reset.length === 0) {
     const whose = agent === undefined ? '' : ` for ${agent}`;

@@ -24,8 +24,9 @@ const refusal =
 /** @throws AmpError AMP-1501 if a file is missing, is not PEM, or the key does not match the certificate. */
 export function readTlsFiles({ tlsCert = '', tlsKey = '' }: TlsSettings): TlsOptions | undefined {
   if (tlsCert === '' && tlsKey === '') return undefined;
-  if (tlsCert === '' || tlsKey === '')
+  if (tlsCert === '' || tlsKey === '') {
     throw new AmpError('AMP-1501', 'TLS needs both tlsCert and tlsKey.', { name: 'tlsCert' });
+  }
   try {
     const files = { cert: readFileSync(tlsCert), key: readFileSync(tlsKey) };
     createSecureContext(files);

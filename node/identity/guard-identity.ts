@@ -71,7 +71,7 @@ export async function endCopy(init: CopyInit): Promise<void> {
 async function standDown(store: Store, init: CopyInit): Promise<AmpError> {
   const { data } = init;
   const binding = readBinding(data) ?? describeHost(data);
-  if (binding.copyId === undefined)
+  if (binding.copyId === undefined) {
     unlessDiskFull(() => {
       const copyId = randomUUID();
       // The original may have voted since. If this folder is accepted later, it counts as a restored backup.
@@ -79,6 +79,7 @@ async function standDown(store: Store, init: CopyInit): Promise<AmpError> {
       markGraphRestored(store, Date.now());
       saveBinding(data, { ...binding, copyId });
     });
+  }
   await sendNotice(store, init, false);
 
   const original = binding.name === machineName() ? 'another node' : `the node on ${binding.name}`;

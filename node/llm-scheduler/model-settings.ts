@@ -49,15 +49,19 @@ function readResources(has: readonly string[]): MachineResources {
   for (const said of has) {
     const [, kind, value = ''] = /^([\w-]+)=(.+)$/.exec(said) ?? [];
     const memory = kind === 'gpu-memory' ? readGpuMemory(value) : undefined;
-    if (memory !== undefined) gpuMemoryMiB = memory;
-    else if (kind === 'model') models.push(value);
-    else if (kind === 'tool') tools.push(value);
-    else
+    if (memory !== undefined) {
+      gpuMemoryMiB = memory;
+    } else if (kind === 'model') {
+      models.push(value);
+    } else if (kind === 'tool') {
+      tools.push(value);
+    } else {
       throw wrong(
         'has',
         said,
         'gpu-memory=24GB, model=NAME or tool=NAME (for labels, use the setting labels)',
       );
+    }
   }
   return { gpuMemoryMiB, models, tools };
 }

@@ -72,8 +72,9 @@ export function renewBinding(data: string): HostBinding {
 
   const isSameVolume = before.folder === now.folder && (isContainer() || isOnNetwork(data));
   // A clone's clock may not be set yet.
-  if (isOtherPlace(before, now) && !isSameVolume)
+  if (isOtherPlace(before, now) && !isSameVolume) {
     return { ...now, movedAtMs: Math.max(Date.now(), (before.movedAtMs ?? 0) + 1) };
+  }
   return before.movedAtMs === undefined ? now : { ...now, movedAtMs: before.movedAtMs };
 }
 

@@ -32,8 +32,9 @@ export function publishLocalNode(node: LocalNode): () => void {
 
 /** Call it while holding a node's data folder. After a reboot, the process id of its last run may be another program's. */
 export function forgetEarlierRuns(tokenFile: string): void {
-  for (const file of listFiles().map((name) => join(folder(), name)))
+  for (const file of listFiles().map((name) => join(folder(), name))) {
     if (readNode(file)?.tokenFile === tokenFile) rmSync(file, { force: true });
+  }
 }
 
 /** Whether another machine has registered a node in this home folder. */
@@ -93,7 +94,7 @@ export function relocateNode(node: NodeAccess): NodeAccess {
   if (same !== undefined) return { ...node, agentUrl: same.agentUrl, httpUrl: same.httpUrl };
   const { foundAmong = [] } = node;
   const others = running.filter(({ mesh }) => mesh === foundAmong[0]?.mesh);
-  const other = others.find((one) => existsSync(one.agentTokenFile ?? one.tokenFile));
+  const other = others.find((localNode) => existsSync(localNode.agentTokenFile ?? localNode.tokenFile));
   if (other === undefined || !isOneMesh([...foundAmong, ...others])) return node;
   return { ...accessOf(other, 'agent', undefined), foundAmong };
 }

@@ -57,8 +57,9 @@ export async function request(node: NodeAccess, path: string, init: RequestInit 
   if (response.ok) return response;
   const refusal = readRefusal(node, response.status, await response.text());
   if (refusal.code === 'AMP-1212') throw describeKeyFile(node, refusal);
-  if ([401, 403, 429].includes(response.status))
+  if ([401, 403, 429].includes(response.status)) {
     throw new AmpError('AMP-1202', `The node ${node.name} refuses the token.`, { node: node.name });
+  }
   throw refusal;
 }
 
@@ -76,7 +77,7 @@ function readRefusal(node: NodeAccess, status: number, text: string): AmpError {
     if (code !== undefined && isErrorCode(code)) return new AmpError(code, String(error), facts);
     // The routes under `/v1` have OpenAI's shape.
     const inner = Object(error);
-    if (isErrorCode(String(inner.code)))
+    if (isErrorCode(String(inner.code))) {
       return new AmpError(
         inner.code,
         String(inner.message).replace(`${inner.code} `, ''),
@@ -84,6 +85,7 @@ function readRefusal(node: NodeAccess, status: number, text: string): AmpError {
         undefined,
         '',
       );
+    }
   }
   return new AmpError('AMP-1503', `The node ${node.name} answers ${status}: ${text.slice(0, 300)}.`, facts);
 }

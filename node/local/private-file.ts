@@ -24,8 +24,9 @@ export function writePrivateFile(file: string, content: string | Uint8Array, mod
     renameFlushed(draft, file);
   } catch (error) {
     // A start writes several files again as they are, and must succeed on a full disk.
-    if (!isDiskFullError(error) || !existsSync(file) || !readFileSync(file).equals(Buffer.from(content)))
+    if (!isDiskFullError(error) || !existsSync(file) || !readFileSync(file).equals(Buffer.from(content))) {
       throw error;
+    }
   } finally {
     // On a full disk, the draft would hold the last free blocks.
     rmSync(draft, { force: true });

@@ -19,10 +19,11 @@ export function prepareSocket(home: string, group: string, name: string): string
   const isShort = Buffer.byteLength(resolve(home, group, file)) <= pathBytesMax;
   const folder = isShort ? resolve(home, group) : join(tmpdir(), unique);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  if (lstatSync(folder).uid !== process.getuid?.())
+  if (lstatSync(folder).uid !== process.getuid?.()) {
     throw new AmpError(
       'AMP-1502',
       `${folder} belongs to another user: set AMPMESH_HOME to a folder of your own.`,
     );
+  }
   return join(folder, file);
 }

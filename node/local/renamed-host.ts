@@ -11,8 +11,9 @@ const describeBoot = () => [machineName(), hashMachineId() ?? '', readBootId(), 
 /** Records which machine uses a home folder. */
 export function markBoot(home: string): void {
   const file = join(home, markName);
-  if (!existsSync(file) || readFileSync(file, 'utf8') !== describeBoot())
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== describeBoot()) {
     writePrivateFile(file, describeBoot());
+  }
 }
 
 /**
@@ -31,8 +32,9 @@ export function followRename(homes: readonly string[], mayBeOthers: (home: strin
   if (home !== sharedFolder()) symlinkSync(basename(home), hostFolder());
 
   const cwd = join(sharedFolder(), 'clusters');
-  for (const name of homes.length === 1 ? globSync(`${before}-*`, { cwd }) : [])
+  for (const name of homes.length === 1 ? globSync(`${before}-*`, { cwd }) : []) {
     renameSync(join(cwd, name), join(cwd, machineName() + name.slice(before!.length)));
+  }
   return true;
 }
 

@@ -49,8 +49,9 @@ export const ownsSharedFolder = () => readText(ownerFile()) === machineName();
 export function separateHost(): void {
   const own = lstatSync(hostFolder(), { throwIfNoEntry: false });
   // A local disk was cleaned.
-  if (own?.isSymbolicLink() === true && !existsSync(hostFolder()))
+  if (own?.isSymbolicLink() === true && !existsSync(hostFolder())) {
     mkdirSync(resolve(dirname(hostFolder()), readlinkSync(hostFolder())), { recursive: true, mode: 0o700 });
+  }
   if (own !== undefined || ownsSharedFolder()) return;
 
   const hasOthers = existsSync(ownerFile()) || existsSync(join(sharedFolder(), 'hosts'));
@@ -58,8 +59,9 @@ export function separateHost(): void {
   if (hasOthers && followRename(listHomes(), mayBeOthers)) return unlessDiskFull(markHostUp);
   if (readText(ownerFile()) === '') return;
   // A machine or container that merely has a new name must keep its data.
-  if (hasNetworkHome() || (hasNodeElsewhere() && isServiceLocked(sharedFolder())))
+  if (hasNetworkHome() || (hasNodeElsewhere() && isServiceLocked(sharedFolder()))) {
     mkdirSync(hostFolder(), { recursive: true, mode: 0o700 });
+  }
 }
 
 function isServiceLocked(home: string): boolean {

@@ -155,10 +155,11 @@ export function readFirstLine<T>(
     child.kill('SIGKILL');
     fail(`was not ready within ${timeoutMs / 1_000} s`);
   }, timeoutMs);
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr]) {
     stream?.on('data', (chunk: Buffer) => {
       tail = `${tail}${chunk}`.slice(-1_000);
     });
+  }
   child.once('exit', (code) => fail(`ended with ${code}`));
   createInterface({ input: output }).on('line', (line) => {
     const value = read(line);
@@ -168,8 +169,9 @@ export function readFirstLine<T>(
 }
 
 export function readResidentBytes(pid: number): number {
-  if (process.platform === 'darwin')
+  if (process.platform === 'darwin') {
     return Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)])) * 1024;
+  }
   const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
   return Number(line?.[1] ?? 0) * 1024;
 }

@@ -12,7 +12,7 @@ export function watchLibraries(): () => readonly Problem[] {
   return () => {
     const absent = listAbsentLibraries();
     const late = unloaded
-      .filter(({ name }) => absent.every((one) => one.name !== name))
+      .filter(({ name }) => absent.every((library) => library.name !== name))
       .map(({ name }) => ({
         what: `The library ${name} was installed after this node had started, so the node does not use it.`,
         todo: 'Restart the node. For the service, run "ampmesh down" and then "ampmesh up".',

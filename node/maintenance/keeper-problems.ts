@@ -32,8 +32,9 @@ export function findKeeperProblems(keeping: ReplicationModule): readonly Problem
   ].flatMap((find) => find(keeping));
   const machine = keeping.made?.machine;
   if (machine?.isStale !== true || keeping.isSeekingLeader) return found;
-  if (machine.group?.external !== undefined && machine.external === undefined)
+  if (machine.group?.external !== undefined && machine.external === undefined) {
     return [{ kind: 'keepers', level: 'fault', ...missingWorkStore }, ...findSecondGroups(keeping)];
+  }
   if (found.some(({ level }) => level === 'fault')) return found;
   const what = 'Jobs and queues are stopped: no leader has been heard since the last restart.';
   const todo = `Start the nodes that store them: ${machine.group?.names?.join(', ') ?? 'the keepers'}. If they are lost, follow "Lost quorum" in docs/runbooks.md.`;
@@ -60,24 +61,27 @@ function findStoreProblems(keeping: ReplicationModule): readonly Problem[] {
     { kind: 'keepers', level, what, todo },
   ];
   const isInRaft = group !== undefined && group.external === undefined;
-  if (group?.isMigrating)
+  if (group?.isMigrating) {
     return report(
       'fault',
       `Jobs and queues are stopped for a migration. ${store?.problem ?? ''}`.trim(),
       'Wait for it to finish, or run: ampmesh queue migrate raft',
     );
-  if (store?.problem !== undefined)
+  }
+  if (store?.problem !== undefined) {
     return report(
       isInRaft ? 'note' : 'fault',
       `The work store cannot be used. ${store.problem}`,
       'Check the NATS servers and the setting `workStore`. If the data is gone, follow "Lost work store" in docs/runbooks.md.',
     );
-  if (store !== undefined && isInRaft)
+  }
+  if (store !== undefined && isInRaft) {
     return report(
       'note',
       'This node has the setting `workStore`, but the mesh stores jobs and queues in Raft.',
       'Run `ampmesh queue migrate nats`, or remove the setting.',
     );
+  }
   const { replicaCount = 1, offlineCount = 0 } = group?.external ?? {};
   if (offlineCount === 0) return [];
   return report(
@@ -103,10 +107,11 @@ function findPartitionProblems(keeping: ReplicationModule): readonly Problem[] {
   const unserved = routes.flatMap(({ queue, partitions }): Problem | [] => {
     const waiting = partitions.filter(({ term }) => term === undefined);
     if (waiting.length === 0) return [];
-    const { problem } = waiting.find((one) => one.problem !== undefined) ?? {};
+    const { problem } = waiting.find((waiter) => waiter.problem !== undefined) ?? {};
     const what = `${waiting.length} of the ${partitions.length} partitions of the queue ${queue} cannot be used`;
-    if (problem === undefined && waiting.every(({ node }) => node !== undefined))
+    if (problem === undefined && waiting.every(({ node }) => node !== undefined)) {
       return { kind: 'keepers', level: 'note', what: `${what} yet: nodes are loading them.`, todo: 'Wait.' };
+    }
     const todo = 'Check the NATS servers. If the data is gone, follow "Lost work store" in docs/runbooks.md.';
     return {
       kind: 'keepers',

@@ -63,9 +63,11 @@ function* listUsage(peer: MeshPeer): Generator<Usage> {
 
   for (const { id, classic, documents } of peer.graphUpkeep?.spaces ?? []) {
     const todo = 'Copy its current content to a new name.';
-    for (const { name, share } of classic.measureSets())
+    for (const { name, share } of classic.measureSets()) {
       yield { what: `The set "${name}" in ${id}`, share, todo };
-    for (const { name, share } of documents.measure())
+    }
+    for (const { name, share } of documents.measure()) {
       yield { what: `The document "${name}" in ${id}`, share, todo };
+    }
   }
 }

@@ -20,8 +20,9 @@ export function measureDisk(peer: MeshPeer, store: SqliteStore, data: string, fi
   for (const { file, graph } of peer.graphUpkeep?.spaces ?? []) {
     if (file === undefined) continue;
     logBytes += Math.round(graph.view.nodes.size * textBytes);
-    for (const { state } of file.view.chains.list())
+    for (const { state } of file.view.chains.list()) {
       if (state !== undefined) logBytes += state.bytes + (state.seq + 1) * frameOverheadBytes;
+    }
   }
 
   const views = globSync('graph/*.graph-view', { cwd: data });

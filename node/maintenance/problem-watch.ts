@@ -51,8 +51,9 @@ export function watchProblems(
       const { kind, level, ...rest } = problem;
       const key = `${kind} ${problem.peer}`;
       const [before, isFault] = [told.get(key), level === 'fault'];
-      if (before === undefined || (isFault && !before.wasFault))
+      if (before === undefined || (isFault && !before.wasFault)) {
         events.note({ kind: 'problem', problem: kind, isFault, ...rest });
+      }
       told.set(key, { ...problem, unseenChecks: 0, wasFault: isFault || before?.wasFault === true });
     }
     // While the node is isolated, do not report its other problems as resolved.
@@ -61,9 +62,14 @@ export function watchProblems(
       told.delete(key);
       events.note({ kind: 'problem-over', problem: one.kind, peer: one.peer, what: one.what });
     }
-    for (const kind of problemKinds)
-      for (const level of ['fault', 'note'] as const)
-        gauge.set({ kind, level }, problems.filter((one) => one.kind === kind && one.level === level).length);
+    for (const kind of problemKinds) {
+      for (const level of ['fault', 'note'] as const) {
+        gauge.set(
+          { kind, level },
+          problems.filter((problem) => problem.kind === kind && problem.level === level).length,
+        );
+      }
+    }
     clock.setTimer(clock.nowMs() + checkEveryMs, check);
   }
 

@@ -13,8 +13,9 @@ export interface Purged {
 /** @throws AmpError AMP-1301 if a database cannot be rewritten */
 export function purgeNode(peer: MeshPeer, data: string): Purged {
   const purged = peer.agents.erasePrivateJobs();
-  for (const name of globSync('*.sqlite', { cwd: data }))
+  for (const name of globSync('*.sqlite', { cwd: data })) {
     if (!name.startsWith('snapshot-')) compactStore(join(data, name));
+  }
   peer.memory.compactViews();
   return purged;
 }

@@ -16,9 +16,11 @@ const asideBucket = 'frames-aside-1';
  */
 export function prepareMemory(store: SqliteStore): void {
   store.checkOnce('frame-formats', () => {
-    for (const page of pagesOf(store, frameBucket))
-      for (const format of page.map(newerFormatOf))
+    for (const page of pagesOf(store, frameBucket)) {
+      for (const format of page.map(newerFormatOf)) {
         if (format !== undefined) throw newerFormat(store.file, frameBucket, format);
+      }
+    }
   });
   deleteRows(store, writerBucket);
 }
@@ -31,24 +33,27 @@ export function sortFramesByMesh(store: Store, mesh: string, keys: Pick<Keys, 'h
   const isOfMesh = (row: StoredRow) =>
     readRow(row, mesh, row.key.split('/')[0]!, (bytes) => keys.hash(bytes)) !== undefined;
   function move(from: string, to: string, isMoved: (row: StoredRow) => boolean): void {
-    for (const page of pagesOf(store, from))
+    for (const page of pagesOf(store, from)) {
       store.commit(
         page.filter(isMoved).flatMap(({ key, value }) => [
           { bucket: to, key, value },
           { bucket: from, key, value: null },
         ]),
       );
+    }
   }
   // A normal start checks only one frame.
-  if (!store.scan(frameBucket, '', '', 1).every(isOfMesh))
+  if (!store.scan(frameBucket, '', '', 1).every(isOfMesh)) {
     move(frameBucket, asideBucket, (row) => !isOfMesh(row));
+  }
   move(asideBucket, frameBucket, isOfMesh);
 }
 
 function deleteRows(store: Store, bucket: string): number {
   const writes = [];
-  for (const page of pagesOf(store, bucket))
+  for (const page of pagesOf(store, bucket)) {
     writes.push(...page.map(({ key }) => ({ bucket, key, value: null })));
+  }
   store.commit(writes);
   return writes.length;
 }

@@ -36,7 +36,7 @@ export function findDemand(models: readonly ModelFacts[], demand: Demand): CallD
     const output = (demand.output ?? answerTokensOf(window)) * demand.answers;
     return { tokens: input + output, cost: costOfTokens(toHighestPrice(price), { input, output }) };
   });
-  const findMost = (kind: 'tokens' | 'cost') => each.reduce((most, one) => Math.max(most, one[kind]), 0);
+  const findMost = (kind: 'tokens' | 'cost') => each.reduce((most, limit) => Math.max(most, limit[kind]), 0);
   return { tokens: findMost('tokens'), cost: findMost('cost'), promptTokens: demand.input };
 }
 
@@ -68,8 +68,9 @@ export function allow(
     // The budget may not cover this call's worst case, so it waits for the running calls and its answer is capped.
     mustWait ||= isHeld;
     if (priceOf(input, least) > free) input = demand.input + stored;
-    if (priceOf(0, 1) > 0)
+    if (priceOf(0, 1) > 0) {
       outputMax = Math.min(outputMax, Math.floor((free - priceOf(input, 0)) / priceOf(0, 1)));
+    }
   }
   if (mustWait) return 'wait';
   return { input, output: outputMax * demand.answers, ...(demand.answers > 0 && { outputMax }) };

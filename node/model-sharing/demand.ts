@@ -14,7 +14,7 @@ export function measureDemand(kind: RouteKind, body: Buffer, facts: RequestFacts
   if (kind === 'count') return { inputMax: 0, input: 0, answers: 0, isContinued: false };
 
   const bytes = { image: 0, file: 0 };
-  for (const one of facts.media) if (typeof one.data === 'string') bytes[one.kind] += one.data.length;
+  for (const media of facts.media) if (typeof media.data === 'string') bytes[media.kind] += media.data.length;
   const textBytes = body.length - bytes.image - bytes.file;
   const extra = facts.media.length * mediaTokens + templateTokens;
 

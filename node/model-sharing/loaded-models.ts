@@ -66,7 +66,7 @@ export class LoadedModels {
     const held = listHeld(state.listed, state.running.map(asLoaded));
     return {
       loaded: server.models.flatMap(({ name }) =>
-        held.some((one) => isSameModel(one, asLoaded(name))) ? name : [],
+        held.some((loadedName) => isSameModel(loadedName, asLoaded(name))) ? name : [],
       ),
       idleMs: state.running.length > 0 ? 0 : Math.max(1, Date.now() - state.usedAt),
       loadMs: state.loadMs,
@@ -78,7 +78,9 @@ export class LoadedModels {
   track({ url }: ModelServer, model: string): (replyMs: number | undefined) => void {
     const state = this.#states.get(url, newState);
     const isAlone = state.running.push(model) === 1;
-    const isLoaded = state.listed?.some((one) => isSameModel(one, state.loadedNames.get(model) ?? model));
+    const isLoaded = state.listed?.some((loadedName) =>
+      isSameModel(loadedName, state.loadedNames.get(model) ?? model),
+    );
     if (isAlone) state.progressedAt = Date.now();
 
     return (replyMs) => {
@@ -98,7 +100,7 @@ export class LoadedModels {
  * further calls, and the server would swap for ever.
  */
 export function listHeld(listed: readonly string[], running: readonly string[]): readonly string[] {
-  const awaited = running.filter((model) => !listed.some((one) => isSameModel(one, model)));
+  const awaited = running.filter((model) => !listed.some((loadedName) => isSameModel(loadedName, model)));
   return listed.length <= 1 && awaited.length > 0 ? awaited.slice(-1) : [...listed, ...awaited];
 }
 
@@ -106,12 +108,13 @@ async function readLoaded(server: ModelServer, state: ReturnType<typeof newState
   const loaded = await listModels(server, 'ps');
   if (loaded === undefined) return;
 
-  if (loaded.some(({ digest }) => digest) && Date.now() - state.tags.readAt > tagsFreshMs)
+  if (loaded.some(({ digest }) => digest) && Date.now() - state.tags.readAt > tagsFreshMs) {
     state.tags = { readAt: Date.now(), models: (await listModels(server, 'tags')) ?? [] };
+  }
   state.listed = loaded.map(({ name }) => name);
   state.loadedNames = new Map(
     state.tags.models.flatMap(({ name, digest }) => {
-      const same = loaded.find((one) => digest && one.digest === digest);
+      const same = loaded.find((loadedModel) => digest && loadedModel.digest === digest);
       return same === undefined ? [] : [[name, same.name]];
     }),
   );
@@ -121,7 +124,7 @@ async function readLoaded(server: ModelServer, state: ReturnType<typeof newState
 async function listModels({ url, headers }: ModelServer, route: 'ps' | 'tags'): Promise<Listed | undefined> {
   const init = { headers, redirect: 'error', signal: AbortSignal.timeout(psTimeoutMs) } as const;
   const [reply] = await Promise.allSettled([
-    fetch(`${url.replace(/\/v1\/?$/, '')}/api/${route}`, init).then((one) => one.json()),
+    fetch(`${url.replace(/\/v1\/?$/, '')}/api/${route}`, init).then((response) => response.json()),
   ]);
   return reply.status === 'fulfilled' ? psSchema.safeParse(reply.value).data?.models : undefined;
 }

@@ -47,8 +47,9 @@ export class Pacer {
   start(now: number): OnRefused {
     if (now - this.nextAt > idleMs) this.#measuredAt = undefined;
     if (this.#round?.refusedAt !== undefined) this.#learn(this.#round, this.#round.refusedAt);
-    if (this.#round === undefined || this.#round.refusedAt !== undefined)
+    if (this.#round === undefined || this.#round.refusedAt !== undefined) {
       this.#round = { beganAt: now, acceptedCount: 0 };
+    }
 
     const round = this.#round;
     const gapMs = this.#gapAt(round, now);

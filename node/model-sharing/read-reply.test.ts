@@ -4,7 +4,7 @@ import { addField } from './auto/add-field.ts';
 import { readAll } from './wire.ts';
 
 const toStream = (...events: object[]) =>
-  events.map((one) => `event: x\ndata: ${JSON.stringify(one)}\n\n`).join('');
+  events.map((event) => `event: x\ndata: ${JSON.stringify(event)}\n\n`).join('');
 const call = { type: 'function_call', call_id: 'c1', name: 'f', arguments: '{"a": 1}' };
 const use = { type: 'tool_use', id: 'c1', name: 'f', input: { a: 1 } };
 const chunk = (part: object) => ({
@@ -93,7 +93,8 @@ test.each([
 
 test('an event may arrive in single characters, with CRLF and several lines of data', () => {
   const reader = createReplyReader(apiOf('/chat/completions'));
-  for (const char of 'data: {"choices":\r\ndata: [{"delta":{"content":"Tea"}}]}\r\n\r\ndata: [DONE]\r\n\r\n')
+  for (const char of 'data: {"choices":\r\ndata: [{"delta":{"content":"Tea"}}]}\r\n\r\ndata: [DONE]\r\n\r\n') {
     reader.read(char);
+  }
   expect(reader.completion).toMatchObject({ text: 'Tea', isEnded: true });
 });

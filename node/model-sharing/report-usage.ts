@@ -56,7 +56,11 @@ export async function readOwnUsage(
 
   return {
     ...table.list(),
-    servers: servers.map((one) => ({ server: one.name, machine, budgets: ledger.readBudgets(one, only) })),
+    servers: servers.map((server) => ({
+      server: server.name,
+      machine,
+      budgets: ledger.readBudgets(server, only),
+    })),
     isEverybody: only === undefined,
   };
 }
@@ -73,7 +77,7 @@ export async function sumUsage(
   ask: (node: NodeId) => Promise<NodeUsage | undefined>,
 ): Promise<UsageReport> {
   const replies = await Promise.all([...machines.keys()].map(ask));
-  const answers = replies.filter((one) => one !== undefined);
+  const answers = replies.filter((reply) => reply !== undefined);
 
   const table = new UsageTable();
   for (const row of answers.flatMap(({ usage }) => usage)) table.add(row);
@@ -83,7 +87,7 @@ export async function sumUsage(
     usage,
     servers: answers.flatMap(({ servers }) => servers),
     missing: [...machines.values()].filter((_, at) => replies[at] === undefined).sort(),
-    isCut: isCut || answers.some((one) => one.isCut),
-    isEverybody: answers.every((one) => one.isEverybody),
+    isCut: isCut || answers.some((answer) => answer.isCut),
+    isEverybody: answers.every((answer) => answer.isEverybody),
   };
 }

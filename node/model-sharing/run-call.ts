@@ -60,8 +60,9 @@ export async function runCall(call: Call): Promise<void> {
 
   const fields = parseRequest(body);
   const request = fields && readRequest(route, body, fields, head.headers);
-  if (fields === undefined || request === undefined || !isAnnounced(request, head))
+  if (fields === undefined || request === undefined || !isAnnounced(request, head)) {
     return refuse(stream, api, 400, 'AMP-1502', 'The request is not the one that was announced.');
+  }
   if (request.forbidden !== undefined) return refuse(stream, api, 400, 'AMP-1502', request.forbidden);
   call.onSending();
 
@@ -91,11 +92,13 @@ export async function runCall(call: Call): Promise<void> {
   } catch (error) {
     outcome.isBroken = isOpen(stream);
     const reason = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
-    if (stream.headersSent) end(stream, encodeURIComponent(`its server stopped answering (${reason})`));
-    else
+    if (stream.headersSent) {
+      end(stream, encodeURIComponent(`its server stopped answering (${reason})`));
+    } else {
       refuse(stream, api, 502, 'AMP-2704', `The server of ${model.name} does not answer (${reason}).`, {
         [wireHeaders.down]: reason === 'ECONNRESET' ? 'ended' : 1,
       });
+    }
   } finally {
     const { isEnded = false, fault } = outcome.answer?.completion ?? {};
     call.isComplete = isEnded && fault === undefined && outcome.status! < 300;

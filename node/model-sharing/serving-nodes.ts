@@ -18,8 +18,9 @@ export class ServingNodes {
 
   constructor(store: Store) {
     this.#store = store;
-    for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
+    for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       this.#seen.set(key as NodeId, JSON.parse(value as string));
+    }
   }
 
   /** Writes once a day for each machine. */

@@ -30,7 +30,7 @@ const pageRows = 5_000;
 
 export const dayOf = (atMs: number) => new Date(atMs).toISOString().slice(0, 10);
 
-const toKey = (...fields: readonly string[]) => fields.map((one) => one.replaceAll('\n', ' ')).join('\n');
+const toKey = (...fields: readonly string[]) => fields.map((field) => field.replaceAll('\n', ' ')).join('\n');
 
 export class UsageRows {
   readonly #store: Store;

@@ -82,14 +82,14 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
   /** Leaves out the servers in use that would evict the last copy of a model, if another can load without that. */
   function spareLastHolders(servers: readonly CatalogEntry[]): readonly CatalogEntry[] {
     const copies = Map.groupBy(
-      servers.flatMap((one) => memoryOf(one)?.loaded ?? []),
+      servers.flatMap((server) => memoryOf(server)?.loaded ?? []),
       (model) => model,
     );
     const isNeeded = ({ idleMs, loaded }: ServerMemory) =>
       idleMs < unusedMs && loaded.some((model) => copies.get(model)!.length === 1);
 
-    const others = servers.filter((one) => !isCold(one) || !isNeeded(memoryOf(one)!));
-    return others.some((one) => isCold(one) && isWorking(one)) ? others : servers;
+    const others = servers.filter((server) => !isCold(server) || !isNeeded(memoryOf(server)!));
+    return others.some((entry) => isCold(entry) && isWorking(entry)) ? others : servers;
   }
 
   async function readReport(node: NodeId, report: NodeReport): Promise<void> {
@@ -107,15 +107,16 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
   function refreshNode(node: NodeId, servers: readonly CatalogEntry[]): Promise<unknown> | undefined {
     const report = reports.get(node, () => ({ askedAt: 0 }));
     const lacksOllama = report.memories !== undefined && Object.keys(report.memories).length === 0;
-    const hasNew = servers.some((one) => known.peek(keyOf(one)) === undefined);
+    const hasNew = servers.some((server) => known.peek(keyOf(server)) === undefined);
     for (const server of servers) known.set(keyOf(server), true);
 
     if (hasNew || Date.now() - report.askedAt > freshMs[lacksOllama ? 'without' : 'withOllama']) {
       report.askedAt = Date.now();
       // The call itself reports a node that cannot be reached.
       const reading = Promise.allSettled([readReport(node, report)]);
-      if (hasNew || !lacksOllama)
+      if (hasNew || !lacksOllama) {
         report.arrived = Promise.race([reading, sleep(reportWaitMs[hasNew ? 'first' : 'later'])]);
+      }
     }
     return report.arrived;
   }
@@ -151,7 +152,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
 
       const waited = { allMs: sumWaits(warm), ownMs };
       return servers.filter(
-        (one) => !isCold(one) || (callsAt(one) === 0 && isWorthLoading(memoryOf(one)!, waited)),
+        (server) => !isCold(server) || (callsAt(server) === 0 && isWorthLoading(memoryOf(server)!, waited)),
       );
     },
 

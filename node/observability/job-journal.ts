@@ -115,8 +115,9 @@ export class JobJournal {
     const kind = event.kind === 'agent-woken' ? 'heard' : 'asleep';
     const agents = (event.agents ?? [event]) as { agent: string; name: string; similarity: number }[];
     const nearest = agents.toSorted((a, b) => b.similarity - a.similarity).slice(0, asleepMax);
-    for (const { agent, name, similarity } of nearest)
+    for (const { agent, name, similarity } of nearest) {
       this.#addNote(head, { id: `${kind} ${agent}`, kind, at: event.atMs, agent, name, similarity });
+    }
   }
 
   /** Marks a job as ended. A reported end may replace a presumed one, but `onEnd` is called only the first time. */
@@ -132,8 +133,9 @@ export class JobJournal {
   flush(): void {
     for (const head of this.#heads.values()) {
       const [how, silentMs] = head.space === undefined ? ['no-team', teamlessMs] : ['abandoned', abandonedMs];
-      if (head.end === undefined && this.#nowMs() - head.lastAt > silentMs)
+      if (head.end === undefined && this.#nowMs() - head.lastAt > silentMs) {
         this.end(head, { at: head.lastAt, how });
+      }
     }
     const writes: Write[] = [
       ...[...this.#changed].map((head) => ({
@@ -210,11 +212,13 @@ export class JobJournal {
     const { space, at, id, to } = message;
     const pooling = head.isAskedHere && readPooling(message);
     if (pooling) this.#pooling.set(head, pooling);
-    if (message.type === 'dissolve' && space === head.space)
+    if (message.type === 'dissolve' && space === head.space) {
       this.end(head, { at, how: message.reason.slice(0, 40) });
+    }
     const isSeeking = head.isAskedHere && head.space === undefined && head.end === undefined;
-    if (isSeeking && message.type === 'cancel' && message.task === head.id)
+    if (isSeeking && message.type === 'cancel' && message.task === head.id) {
       this.end(head, { at, how: message.reason?.slice(0, 40) ?? 'no-team' });
+    }
     if (message.type !== 'invite' || typeof to !== 'string' || space === undefined) return;
     if (head.space === undefined && this.find(space) === undefined) {
       head.space = space;

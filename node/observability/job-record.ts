@@ -49,8 +49,9 @@ export function readJobRecord(message: Envelope): JobRecord | undefined {
   if (message.type !== 'progress' || typeof message.content !== 'object') return undefined;
   const spent = readSpent(message.content.spent ?? message.content.spentSoFar);
   // Usage reports for one budget grant are cumulative, so each replaces the previous one.
-  if (spent !== undefined)
+  if (spent !== undefined) {
     return { ...head, id: `spent ${agent} ${message.parent ?? id}`, kind: 'spent', spent };
+  }
   const judging = message.content.judging as Record<string, unknown> | null | undefined;
   if (typeof judging?.forMs !== 'number') return undefined;
   if (judging.forMs > 0) return { ...head, id: `judging ${agent}`, kind: 'judging' };
@@ -66,6 +67,6 @@ function readSpent(said: unknown): Spent | undefined {
 }
 
 export function sumSpent(all: readonly (Spent | undefined)[]): Spent {
-  const sum = (kind: keyof Spent) => all.reduce((total, one) => total + (one?.[kind] ?? 0), 0);
+  const sum = (kind: keyof Spent) => all.reduce((total, spent) => total + (spent?.[kind] ?? 0), 0);
   return { calls: sum('calls'), tokens: sum('tokens'), cost: sum('cost') };
 }

@@ -61,7 +61,7 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
   }
 
   function endStints(job: JobHead): void {
-    for (const [agent, stint] of stints.get(job) ?? [])
+    for (const [agent, stint] of stints.get(job) ?? []) {
       write({
         ...stint,
         ...placeOf(job),
@@ -75,6 +75,7 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
           'gen_ai.conversation.id': job.id,
         },
       });
+    }
     stints.delete(job);
   }
 

@@ -77,7 +77,8 @@ export function createNotifier(init: NotifierInit, stopped: AbortSignal, onProbl
       const text = [
         `Requests waiting at the node ${name}: ${count}. Answer in its web UI: ampmesh open`,
         ...waiting.map(
-          (one) => `- ${printableLine(`${one.kind}${one.for ? ` for ${one.for}` : ''}: ${one.text}`, 300)}`,
+          (notice) =>
+            `- ${printableLine(`${notice.kind}${notice.for ? ` for ${notice.for}` : ''}: ${notice.text}`, 300)}`,
         ),
       ].join('\n');
       // Chat programs interpret <…> as links and mentions.

@@ -59,17 +59,20 @@ const alarming = new Set(['drift', 'lie-proved', 'token-slowed', 'node-turned-aw
 export function checkObservabilitySettings(settings: ObservabilitySettings): void {
   for (const name of ['otlpUrl', 'notifyUrl'] as const) {
     const url = URL.parse(settings[name] ?? '');
-    if (settings[name] && (!/^https?:$/.test(url?.protocol ?? '') || url?.username || url?.password))
+    if (settings[name] && (!/^https?:$/.test(url?.protocol ?? '') || url?.username || url?.password)) {
       throw new AmpError('AMP-1501', `${name} must begin with http:// or https://, and hold no password.`, {
         name,
       });
+    }
   }
-  if (!['http/json', 'http/protobuf'].includes(settings.otlpProtocol ?? 'http/json'))
+  if (!['http/json', 'http/protobuf'].includes(settings.otlpProtocol ?? 'http/json')) {
     throw new AmpError('AMP-1501', 'otlpProtocol must be http/json or http/protobuf.', {
       name: 'otlpProtocol',
     });
-  if (settings.otlpHeaders?.some((one) => !/^[\w-]+=[ -~]*$/.test(one)))
+  }
+  if (settings.otlpHeaders?.some((header) => !/^[\w-]+=[ -~]*$/.test(header))) {
     throw new AmpError('AMP-1501', 'Write each of otlpHeaders as name=value.', { name: 'otlpHeaders' });
+  }
 }
 
 export async function openObservability(parts: ObservabilityComponents, init: ObservabilityInit) {

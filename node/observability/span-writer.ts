@@ -39,7 +39,7 @@ const waitingMax = 8_192;
 export function openSpanWriter(init: SpanWriterInit, onProblem: (what: string) => void) {
   const url = new URL(init.otlpUrl ?? '');
   url.pathname = url.pathname.replace(/(\/v1\/traces)?\/?$/, '/v1/traces');
-  const headers = Object.fromEntries((init.otlpHeaders ?? []).map((one) => one.split(/=(.*)/, 2)));
+  const headers = Object.fromEntries((init.otlpHeaders ?? []).map((header) => header.split(/=(.*)/, 2)));
   const Exporter = init.otlpProtocol === 'http/protobuf' ? ProtobufExporter : JsonExporter;
   const otlp = new Exporter({ url: url.href, headers, timeoutMillis: 5_000 });
   let [waitingCount, droppedCount] = [0, 0];
@@ -49,10 +49,11 @@ export function openSpanWriter(init: SpanWriterInit, onProblem: (what: string) =
       otlp.export(spans, (result) => {
         const lostCount = droppedCount + (result.code === 0 ? 0 : spans.length);
         droppedCount = 0;
-        if (lostCount > 0)
+        if (lostCount > 0) {
           onProblem(
             `otlpUrl: ${lostCount} spans were lost: ${result.error?.message ?? 'the collector is too slow'}`,
           );
+        }
         done(result);
       });
     },
@@ -89,8 +90,9 @@ export function openSpanWriter(init: SpanWriterInit, onProblem: (what: string) =
         },
         parentId === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, contextOf(parentId)),
       );
-      if (error !== undefined)
+      if (error !== undefined) {
         started.setAttribute('error.type', error).setStatus({ code: SpanStatusCode.ERROR });
+      }
       started.end(new Date(Math.max(fromMs, toMs)));
     },
     close: () => provider.shutdown().catch((error: unknown) => onProblem(`otlpUrl: ${String(error)}`)),

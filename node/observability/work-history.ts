@@ -118,8 +118,9 @@ export function openWorkHistory(peer: MeshPeer, store: Store) {
     },
 
     seeEvent(event: MeshEvent): void {
-      if (event.kind === 'decision-opened' && questions.set(event.decision, event).size > keptMax.questions)
+      if (event.kind === 'decision-opened' && questions.set(event.decision, event).size > keptMax.questions) {
         questions.delete(questions.keys().next().value);
+      }
       if (event.kind !== 'ballot-cast') return;
 
       const { question, asker } = questions.get(event.decision) ?? ({} as MeshEvent);
@@ -143,11 +144,11 @@ export function openWorkHistory(peer: MeshPeer, store: Store) {
       const isSecretive = isForOthers ? listSecretive() : () => false;
       const failing = () =>
         latestFirst
-          .flatMap((one) => {
-            const entries = findFailingOutcomes(one.entries, peer.nowMs());
+          .flatMap((history) => {
+            const entries = findFailingOutcomes(history.entries, peer.nowMs());
             const last = entries?.findLast(isFailed);
             return entries
-              ? { ...one, entries: entries.map((it) => (it === last ? it : dropTexts(it))) }
+              ? { ...history, entries: entries.map((it) => (it === last ? it : dropTexts(it))) }
               : [];
           })
           .slice(0, reportedMax.failing);
@@ -155,11 +156,11 @@ export function openWorkHistory(peer: MeshPeer, store: Store) {
       const chosen =
         names === undefined ? failing() : latestFirst.filter(({ agent }) => names.includes(agent));
       const entriesMax = names === undefined ? Infinity : Math.ceil(reportedMax.entries / chosen.length);
-      return chosen.map((one) => ({
-        ...one,
-        entries: one.entries
+      return chosen.map((history) => ({
+        ...history,
+        entries: history.entries
           .slice(-entriesMax)
-          .map((entry) => (isSecretive(one.agent) || isHidden(entry) ? dropTexts(entry) : entry)),
+          .map((entry) => (isSecretive(history.agent) || isHidden(entry) ? dropTexts(entry) : entry)),
       }));
     },
 

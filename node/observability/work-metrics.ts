@@ -60,7 +60,7 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
       this.set(peer.approvals.list().filter(({ answer }) => answer === undefined).length);
     },
   });
-  for (const kind of ['calls', 'tokens', 'cost'] as const)
+  for (const kind of ['calls', 'tokens', 'cost'] as const) {
     new Counter({
       ...named(`agent_llm_${kind}_total`, `The LLM ${kind} of the handlers of an agent at this node.`),
       labelNames: ['agent'],
@@ -69,6 +69,7 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
         for (const { name, llmUse } of peer.local.list()) if (llmUse) this.inc({ agent: name }, llmUse[kind]);
       },
     });
+  }
   const calls = new Counter({
     ...named('calls_total', 'Calls made at this node, by skill and outcome.'),
     labelNames: ['skill', 'end'],
@@ -97,8 +98,9 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
     seeMessage(message: Envelope, isSent: boolean): void {
       if (isSent) sent.inc();
       else deliverySeconds.observe(Math.max(0, peer.nowMs() - message.at) / 1_000);
-      if (message.type === 'result' || message.type === 'failure' || message.type === 'decline')
+      if (message.type === 'result' || message.type === 'failure' || message.type === 'decline') {
         endTask(`${message.task} ${message.fencing}`, message.type);
+      }
       if (isSent && message.type === 'handoff') handoffs.inc();
       if (!isSent || message.type !== 'award') return;
       if (message.fencing > 1) retries.inc();

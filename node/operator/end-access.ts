@@ -47,25 +47,26 @@ export async function endMachineAccess(
   const invited = invitations
     .list()
     .filter(({ label, person = label }) => person !== undefined && foldName(person) === name);
-  if (people.find(name) === undefined && invited.length === 0)
+  if (people.find(name) === undefined && invited.length === 0) {
     return refuse(
       'AMP-1214',
       `There is no person or group "${name}", and no invitation for that name.`,
       'name',
     );
-  const open = invited.filter((one) => isUsable(one, peer.nowMs()));
+  }
+  const open = invited.filter((invitation) => isUsable(invitation, peer.nowMs()));
   await Promise.all(open.map(({ id }) => invitations.change({ change: 'revoke', id })));
   // Read again, because a machine may have joined meanwhile.
   const joined = invitations
     .list()
-    .filter(({ id }) => invited.some((one) => one.id === id))
+    .filter(({ id }) => invited.some((invitation) => invitation.id === id))
     .flatMap(({ uses }) => uses.map(({ node }) => node));
   const ownerOf = (node: string) =>
     people.ownerOf(node)?.name ?? people.ownerOfPersonal(node) ?? (joined.includes(node) ? name : undefined);
   const members = [peer.self, ...mesh.listMembers()].map((did) => ({ did, name: mesh.nameOf(did) }));
   const own = members.filter(({ did }) => ownerOf(did) === name);
   const isOperator = ({ did }: NamedMachine) => did === peer.self || operators.has(did);
-  const removable = own.filter((one) => !isOperator(one));
+  const removable = own.filter((machine) => !isOperator(machine));
   const machines = keepsMachines ? [] : removable;
   const unheard: UnconfirmedNode[] = [];
   for (const { did } of machines) {
@@ -79,7 +80,7 @@ export async function endMachineAccess(
     trusted: own.filter(({ did }) => peer.tokens.identities.mayMachine(did, 'store')),
     kept: keepsMachines ? removable : [],
     operators: own.filter(isOperator),
-    unassigned: members.filter((one) => ownerOf(one.did) === undefined && !isOperator(one)),
-    unheard: unheard.filter(({ did }) => !machines.some((one) => one.did === did)),
+    unassigned: members.filter((member) => ownerOf(member.did) === undefined && !isOperator(member)),
+    unheard: unheard.filter(({ did }) => !machines.some((machine) => machine.did === did)),
   });
 }

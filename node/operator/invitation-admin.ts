@@ -74,16 +74,18 @@ export async function openInvitationAdmin(
 
   async function create(wanted: Terms): Promise<Checked<CreatedInvitation>> {
     const { person } = wanted;
-    if (person !== undefined && wanted.serveOnly !== undefined)
+    if (person !== undefined && wanted.serveOnly !== undefined) {
       return refuse('AMP-1220', 'A serve-only machine acts for no person.', 'person');
+    }
     const named = person === undefined ? undefined : peer.tokens.people.checkPerson(person);
     if (named?.ok === false) return named;
 
-    if (table.isFull())
+    if (table.isFull()) {
       return refuse(
         'AMP-1220',
         `A node has at most ${invitationsMax} usable invitations. Revoke some, and use --uses for many machines.`,
       );
+    }
     // The link also holds the swarm key, which alone must not admit anybody.
     const hasClosedMesh = admissions.admits(otherNodes);
     if (hasClosedMesh || !operators.has(peer.self)) {
@@ -91,8 +93,9 @@ export async function openInvitationAdmin(
       if (!closed.ok) return closed;
     }
     // Groups and audiences can name the person before the machine joins.
-    if (person !== undefined && peer.tokens.people.find(person) === undefined)
+    if (person !== undefined && peer.tokens.people.find(person) === undefined) {
       peer.tokens.changeNames([{ name: person, kind: 'person', keys: [], members: [] }]);
+    }
 
     const secret = randomBytes(16).toString('base64url');
     const id = idOfInvitation(secret);
@@ -110,8 +113,9 @@ export async function openInvitationAdmin(
     if (table.find(id) === undefined) await sync();
     const found = table.find(id);
     if (found === undefined) return refuse('AMP-1220', `This node has no invitation "${id}".`);
-    if (!operators.has(peer.self) && !isOrphan(found))
+    if (!operators.has(peer.self) && !isOrphan(found)) {
       return refuse('AMP-1220', 'This node is no longer an operator. Run the command at an operator.');
+    }
     table.save({ ...found, isRevoked: true });
 
     const silent = await sync();
@@ -188,8 +192,9 @@ export async function openInvitationAdmin(
     }
 
     let invitation = table.find(id);
-    if (invitation === undefined || !isProven(request, invitation))
+    if (invitation === undefined || !isProven(request, invitation)) {
       return refuseNode(node, 'The inviting node does not know this invitation.', id !== '');
+    }
 
     // Machines that wait beside this one may take the uses that an exchange brings.
     while (!admissions.admits(node) && !findRefusal(invitation) && countShare(invitation, peer.self) <= 0) {
@@ -216,7 +221,9 @@ export async function openInvitationAdmin(
     },
     /** Keeps the invitations of a former operator node valid. */
     async keepFrom(issuer: string): Promise<void> {
-      for (const one of table.list()) if (one.issuer === issuer) table.save({ ...one, isKept: true });
+      for (const invitation of table.list()) {
+        if (invitation.issuer === issuer) table.save({ ...invitation, isKept: true });
+}
       await sync();
     },
   };

@@ -141,9 +141,11 @@ export class MembershipAdmin {
     const { admissions } = this.#peer.tokens;
     if (admissions.admits(node)) return true;
     if (admissions.of(node) !== undefined || this.#knocking.has(node)) return false;
-    if (this.#knocking.size >= knockingMax) this.#knocking.delete(this.#knocking.values().next().value!);
-    else
+    if (this.#knocking.size >= knockingMax) {
+      this.#knocking.delete(this.#knocking.values().next().value!);
+    } else {
       this.#peer.events.note({ kind: 'node-turned-away', peer: node, todo: `ampmesh mesh invite ${node}` });
+    }
     this.#knocking.add(node);
     return false;
   }
@@ -203,11 +205,12 @@ export class MembershipAdmin {
     const node = found.value;
     if (wanted.change === 'add-operator') return this.#addOperator(node);
     if (wanted.change === 'remove-operator') return this.#removeOperator(node, wanted.keepTokens === true);
-    if (operators.has(node))
+    if (operators.has(node)) {
       return refuse(
         'AMP-1220',
         'That node is an operator. First remove its operator role with "ampmesh mesh operators remove".',
       );
+    }
     if (wanted.change === 'assign') return this.#assign(node, wanted.person);
     if (wanted.change === 'invite' && this.#isNameOutdated(wanted.node, node)) {
       const waiting = [...this.#knocking].map((did) => did.slice(-8)).join(', ') || 'none yet';
@@ -253,8 +256,9 @@ export class MembershipAdmin {
     const { tokens } = this.#peer;
     const members = new Set<string>(this.listMembers());
     const unfit = machines.find(({ node }) => !members.has(node) || tokens.operators.has(node));
-    if (unfit !== undefined)
+    if (unfit !== undefined) {
       return refuse('AMP-1220', `${unfit.node} is an operator node, or not the DID of a member.`, 'machines');
+    }
 
     const names = tokens.changeNames([
       ...machines.map(({ node, name = this.nameOf(node), labels }) =>
@@ -300,8 +304,9 @@ export class MembershipAdmin {
 
   async #removeOperator(node: string, keepsTokens: boolean): Promise<Checked<MeshChanged>> {
     const { tokens, self } = this.#peer;
-    if (node === self)
+    if (node === self) {
       return refuse('AMP-1220', 'A node cannot remove itself. Run the command at another operator.');
+    }
     if (!tokens.operators.has(node)) return refuse('AMP-1220', 'That node is not an operator.');
     const issued = tokens.list().filter(({ signer, revoked }) => signer === node && revoked !== true);
     // In an invite-only mesh the node stays a member. As an operator it needed no admission.

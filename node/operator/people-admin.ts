@@ -64,18 +64,19 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
   }
 
   function revoke(names: readonly string[]) {
-    return names.map((name) => tokens.revoke(name)).flatMap((one) => (one.ok ? one.value : []));
+    return names.map((name) => tokens.revoke(name)).flatMap((result) => (result.ok ? result.value : []));
   }
 
   /** A guest's record is replaced, so that an earlier guest of that name keeps nothing. */
   function planKeys(name: string, keys: NameChange['keys'], limits?: GuestLimits): Checked<NameChange[]> {
     const known = people.find(name);
-    if (known !== undefined && (known.kind === 'group' || Boolean(known.limits) !== Boolean(limits)))
+    if (known !== undefined && (known.kind === 'group' || Boolean(known.limits) !== Boolean(limits))) {
       return refuse('AMP-1213', `"${name}" is the name of a ${known.limits ? 'guest' : known.kind}.`, 'name');
+    }
     // A guest reaches only the folders that the new token names.
     const free = people.checkNotRetired(name);
     if (!free.ok && limits === undefined) return free;
-    const taken = keys.map(({ did }) => people.ownerOf(did)).find((one) => one && one.name !== name);
+    const taken = keys.map(({ did }) => people.ownerOf(did)).find((owner) => owner && owner.name !== name);
     if (taken !== undefined) return refuse('AMP-1213', `That key belongs to ${taken.name}.`, 'keys');
     const kept = known === undefined || limits ? [] : people.validKeys(known);
     const all = [...kept.filter(({ did }) => !keys.some((key) => key.did === did)), ...keys];
@@ -84,63 +85,71 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
 
   function planHosted(given: readonly string[], isAdmitted: boolean): Checked<NameChange[]> {
     const before = people.listHosted();
-    const unknown = given.find((one) =>
-      isAdmitted ? !isDid(one) && people.find(one) === undefined : !before.includes(one),
+    const unknown = given.find((member) =>
+      isAdmitted ? !isDid(member) && people.find(member) === undefined : !before.includes(member),
     );
-    if (unknown !== undefined)
+    if (unknown !== undefined) {
       return refuse(
         'AMP-1214',
         `No ${isAdmitted ? '' : 'admitted '}person, group or machine is called "${unknown}".`,
         'names',
       );
-    const others = before.filter((one) => !given.includes(one));
+    }
+    const others = before.filter((member) => !given.includes(member));
     return accept([people.planHosted(isAdmitted ? [...others, ...given] : others)]);
   }
 
   function plan(wanted: z.infer<typeof peopleChangeSchema>): Checked<NameChange[]> {
     if (wanted.change === 'hosted') return planHosted(wanted.names, wanted.isAdmitted);
     const { name } = wanted;
-    if (wanted.change === 'add-keys')
+    if (wanted.change === 'add-keys') {
       return planKeys(
         name,
         wanted.keys.map((did) => ({ did })),
       );
+    }
     const known = people.find(name);
-    if (wanted.change === 'reuse')
+    if (wanted.change === 'reuse') {
       return accept(known ? [] : [{ name, kind: 'person', keys: [], members: [] }]);
-    if (known === undefined && wanted.change !== 'join')
+    }
+    if (known === undefined && wanted.change !== 'join') {
       return refuse('AMP-1214', `There is no person or group "${name}".`, 'name');
+    }
     const without = (group: NameRecord, gone: readonly string[]) => ({
       ...toChange(group),
       members: group.members.filter((member) => !gone.includes(member)),
     });
-    if (wanted.change === 'remove')
+    if (wanted.change === 'remove') {
       return accept([
         ...people.groupsOf(name).map((group) => without(people.find(group)!, [name])),
         { name, kind: 'removed', keys: [], members: [] },
       ]);
+    }
     if (known?.kind === 'person') return refuse('AMP-1213', `"${name}" is a person, not a group.`, 'name');
     const stranger = wanted.members.find((member) => people.find(member)?.kind !== 'person');
-    if (stranger !== undefined)
+    if (stranger !== undefined) {
       return refuse('AMP-1214', `There is no person "${stranger}". See \`ampmesh people\`.`, 'members');
+    }
     const outsider = wanted.members.find((member) => known?.members.includes(member) !== true);
-    if (wanted.change === 'leave' && outsider !== undefined)
+    if (wanted.change === 'leave' && outsider !== undefined) {
       return refuse(
         'AMP-1214',
         `"${outsider}" is not in the group "${name}". See \`ampmesh group\`.`,
         'members',
       );
+    }
     if (wanted.change === 'leave') return accept([without(known!, wanted.members)]);
     const members = [...new Set([...(known?.members ?? []), ...wanted.members])];
     return accept([{ name, kind: 'group', keys: [], members }]);
   }
 
   function sign(planned: Checked<NameChange[]>): Checked<readonly NameRecord[]> {
-    if (operators.list().length > 0 && !operators.has(self))
+    if (operators.list().length > 0 && !operators.has(self)) {
       return refuse(
         'AMP-1220',
         'Only an operator node keeps people, groups and guests. Run the command there.',
       );
+    }
     return planned.ok ? tokens.changeNames(planned.value) : planned;
   }
 
@@ -159,9 +168,10 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
     const allowed = sign(accept([]));
     if (!allowed.ok) return allowed;
     const known = people.find(name);
-    if (known?.kind === 'group')
+    if (known?.kind === 'group') {
       return refuse('AMP-1213', `"${name}" is a group, not a person. See \`ampmesh group delete\`.`, 'name');
-    const held = { groups: people.groupsOf(name), tokens: tokensToEnd(name).map((one) => one.name) };
+    }
+    const held = { groups: people.groupsOf(name), tokens: tokensToEnd(name).map((token) => token.name) };
     const machines = await endMachineAccess(components, name, keepsMachines);
     if (!machines.ok) return machines;
     const { unheard, ...ended } = machines.value;
@@ -187,8 +197,9 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
     addToken: (name: string, key: NameChange['keys'][number], limits?: GuestLimits) =>
       sign(planKeys(name, [key], limits)),
     async change(wanted: z.infer<typeof peopleChangeSchema>): Promise<Checked<PeopleChanged>> {
-      if (wanted.change === 'remove' && wanted.machines !== undefined)
+      if (wanted.change === 'remove' && wanted.machines !== undefined) {
         return removePerson(wanted.name, !wanted.machines);
+      }
       if (wanted.change === 'add-keys' && wanted.machine !== undefined) {
         const node = await mesh.find(wanted.machine);
         if (!node.ok) return node;

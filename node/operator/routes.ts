@@ -44,8 +44,9 @@ export function serveAdminRoutes(
     const changed = await mesh.change(read.value);
     // The machine that appoints an operator may be switched off next.
     if (changed.ok && read.value.change === 'add-operator') await invitations.sync();
-    if (changed.ok && read.value.change === 'remove-operator' && read.value.keepTokens)
+    if (changed.ok && read.value.change === 'remove-operator' && read.value.keepTokens) {
       await invitations.keepFrom(changed.value.node!);
+    }
     answer(changed, response);
   });
   serve('GET /invitations', (_request, response) => void response.json(invitations.list()));

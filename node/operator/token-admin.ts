@@ -45,15 +45,17 @@ export function createTokenAdmin(
     list: () => service.list().map(show),
     create(wanted) {
       const { name, may, expiresAt, person, limits, skills, budget } = wanted;
-      if (limits !== undefined && (person !== undefined || may.join() !== 'ask'))
+      if (limits !== undefined && (person !== undefined || may.join() !== 'ask')) {
         return refuse('AMP-1213', 'A guest has the token’s name, and only the permission "ask".', 'may');
+      }
       const unknown = may.find((word) => !readRights([word]).length);
-      if (unknown !== undefined)
+      if (unknown !== undefined) {
         return refuse(
           'AMP-1213',
           `"${unknown}" is not a permission; there are ${rightNames.join(', ')}.`,
           'may',
         );
+      }
       const terms = planTerms(wanted, service);
       if (!terms.ok) return terms;
 
@@ -78,7 +80,7 @@ export function createTokenAdmin(
       const ended = service.revoke(name);
       if (!ended.ok) return ended;
       const unheard = await mesh.tell({ records: ended.value });
-      return { ok: true, value: ended.value.map((one) => ({ ...show(one), unheard })) };
+      return { ok: true, value: ended.value.map((token) => ({ ...show(token), unheard })) };
     },
   };
 }
@@ -90,24 +92,28 @@ function planTerms(
 ): Checked<readonly string[]> {
   const { name, may, person, limits, skills, budget } = wanted;
   if ((skills ?? budget) === undefined) return accept([]);
-  if (skills !== undefined && (limits !== undefined || may.join() !== 'ask'))
+  if (skills !== undefined && (limits !== undefined || may.join() !== 'ask')) {
     return refuse('AMP-1213', 'A token for skills has no other permission, folder or agent.', 'skills');
-  if (budget !== undefined && may.includes('operate'))
+  }
+  if (budget !== undefined && may.includes('operate')) {
     return refuse(
       'AMP-1213',
       'An operator’s token could make further tokens, so it takes no budget.',
       'budget',
     );
-  if (budget !== undefined && person !== undefined)
+  }
+  if (budget !== undefined && person !== undefined) {
     return refuse(
       'AMP-1213',
       'A token with a budget pays under its own name, so it acts for no person.',
       'person',
     );
+  }
 
   const namesake = person === undefined ? people.find(name) : undefined;
-  if (namesake !== undefined && people.validKeys(namesake).length > 0)
+  if (namesake !== undefined && people.validKeys(namesake).length > 0) {
     return refuse('AMP-1213', `"${name}" is the name of a person. Choose another.`, 'name');
+  }
 
   const words = writeTokenTerms(wanted);
   return words === undefined

@@ -43,10 +43,13 @@ export function watchRemoval(
       // Without a reply, "ampmesh status" still reports that the node is turned away.
       ask().catch(() => undefined);
     }
-    if (!isRemoved) purgeAtMs = 0;
+    if (!isRemoved) {
+      purgeAtMs = 0;
+    }
     // No purge reaches this node any more. It tries again while a private job runs, or the disk is too full.
-    else if (clock.nowMs() >= purgeAtMs)
+    else if (clock.nowMs() >= purgeAtMs) {
       purgeAtMs = peer.tokens.onPurge?.() === true ? Number.POSITIVE_INFINITY : clock.nowMs() + purgeEveryMs;
+    }
     if (isRemoved === wasRemoved) return;
     wasRemoved = isRemoved;
     if (isRemoved) writePrivateFile(removalMarkOf(data), '');

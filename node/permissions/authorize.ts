@@ -23,20 +23,27 @@ export function authorize(
     ? operations[operation as Operation]
     : undefined;
   if (rule === undefined) return refuseUnknown(operation);
-  if (rule.right === 'nobody')
+  if (rule.right === 'nobody') {
     return refuse('AMP-1005', `The operation "${operation}" is only for nodes, not for agents.`, 'type');
-  if (access.limits !== undefined && !guestOperations.has(operation))
+  }
+  if (access.limits !== undefined && !guestOperations.has(operation)) {
     return refuse('AMP-1212', 'A guest’s token allows only searches and questions.');
-  if (access.skills !== undefined && !skillOperations.has(operation))
+  }
+  if (access.skills !== undefined && !skillOperations.has(operation)) {
     return refuse('AMP-1212', 'This token may only call its skills, with POST /skills/NAME.');
-  if (rule.right === 'any token')
+  }
+  if (rule.right === 'any token') {
     return access.may.length > 0 ? accept(undefined) : refuse('AMP-1212', 'This operation requires a token.');
-  if (rule.right !== 'everybody' && !hasRight(access, rule.right))
+  }
+  if (rule.right !== 'everybody' && !hasRight(access, rule.right)) {
     return refuse('AMP-1212', `This token does not have the permission "${rule.right}".`);
-  if (rule.of === 'owner' && standing() !== 'owner')
+  }
+  if (rule.of === 'owner' && standing() !== 'owner') {
     return refuse('AMP-1404', 'Only an owner of the space may do this.', 'space');
-  if (rule.of === 'member' && standing() === 'stranger')
+  }
+  if (rule.of === 'member' && standing() === 'stranger') {
     return refuse('AMP-1401', 'Only members of the space may do this.', 'space');
+  }
   return accept(undefined);
 }
 

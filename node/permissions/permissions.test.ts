@@ -34,7 +34,7 @@ describe('a request', () => {
   test('gets exactly what the table grants to its permission', () => {
     const opened = (may: Right) =>
       ['GET /agents', 'GET /status', 'POST /approvals/:id', 'GET /mail', 'say bid'].filter(
-        (one) => authorize({ name: may, may: [may] }, one).ok,
+        (operation) => authorize({ name: may, may: [may] }, operation).ok,
       );
     expect(opened('ask')).toEqual(['GET /agents']);
     expect(opened('join')).toEqual(['GET /agents', 'say bid']);

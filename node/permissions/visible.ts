@@ -144,7 +144,9 @@ function isInSpace(viewer: Viewer, space: string): boolean {
 /** Whether the viewer is in a capability's audience: the whole mesh, or a list of agents and spaces. */
 function isInAudience(viewer: Viewer, audience: unknown): boolean {
   if (!Array.isArray(audience)) return audience === 'mesh';
-  return audience.some((one) => one === viewer.agent || (typeof one === 'string' && viewer.isMember(one)));
+  return audience.some(
+    (member) => member === viewer.agent || (typeof member === 'string' && viewer.isMember(member)),
+  );
 }
 
 /** The fields of a message that determine who may see it. */

@@ -73,8 +73,9 @@ export function createBlobShares({
     access: Access,
     ...[sha256, offset, bytes, bytesMax]: Parameters<BlobStore['write']>
   ): Promise<number> {
-    if (hasRight(access, 'operate') || blobs.size(sha256) !== undefined)
+    if (hasRight(access, 'operate') || blobs.size(sha256) !== undefined) {
       return blobs.write(sha256, offset, bytes, bytesMax);
+    }
     const holder = holderOf(access);
     const share = shares.get(holder) ?? { kept: countKept(holder), coming: 0, countedAtMs: Date.now() };
     shares.set(holder, share);
@@ -84,12 +85,13 @@ export function createBlobShares({
       share.coming += length;
       const fits = () => share.kept + share.coming <= heldPerLeft * blobs.capacityBytes();
       if (fits()) return;
-      if (Date.now() - share.countedAtMs > recountMs || (share.removedCount ?? 0) < blobs.removedCount)
+      if (Date.now() - share.countedAtMs > recountMs || (share.removedCount ?? 0) < blobs.removedCount) {
         Object.assign(share, {
           kept: countKept(holder),
           countedAtMs: Date.now(),
           removedCount: blobs.removedCount,
         });
+      }
       blobs.removeIdle();
       if (fits()) return;
       const what = `The token "${access.name}" has used up its quota for files, which depends on the free disk space and on \`blobStoreBytesMax\`.`;

@@ -97,8 +97,9 @@ const quotasByRefusal: ReadonlyMap<string | undefined, Quota> = new Map([
  * themselves.
  */
 export function quotaOf(answer: string): Quota | undefined {
-  if (!answer.startsWith('{"type":"error"') && !answer.startsWith('{"type":"receipt","level":"dead"'))
+  if (!answer.startsWith('{"type":"error"') && !answer.startsWith('{"type":"receipt","level":"dead"')) {
     return undefined;
+  }
   const { code, reason } = JSON.parse(answer) as { readonly code?: string; readonly reason?: string };
   return quotasByRefusal.get(code ?? reason);
 }

@@ -29,12 +29,13 @@ export async function answerAnyApproval(
   answer: Pick<ApprovalAnswer, 'verdict' | 'option' | 'reason' | 'by'>,
   access?: Access,
 ): Promise<Checked<PendingApproval>> {
-  const isOwn = peer.approvals.list().some((one) => one.id === id);
+  const isOwn = peer.approvals.list().some((pendingApproval) => pendingApproval.id === id);
   if (!isOwn && peer.servers.hasSelf) return { ok: false, refusal: ownServeOnlyRefusal };
 
   const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer }, access);
-  if (reply === undefined || reply.refusal?.code === 'AMP-1005')
+  if (reply === undefined || reply.refusal?.code === 'AMP-1005') {
     return peer.approvals.answer(id, answer, peer.tokens.identities.ofAccess(access));
+  }
   if (reply.refusal !== undefined) return { ok: false, refusal: reply.refusal };
 
   const approval = reply.items?.[0] as PendingApproval & Pick<CallApproval, 'call'>;

@@ -40,7 +40,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
         meshId: init.meshId,
         startedAtMs: init.startedAtMs,
         addresses,
-        peerCount: new Set(connections.map((one) => one.node)).size,
+        peerCount: new Set(connections.map((connection) => connection.node)).size,
         agentCount: peer.local.count,
         onlineAgentCount: online.length,
         spaceCount: peer.spaces.count,
@@ -61,10 +61,10 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
     mail: () => peer.delivery.machine.list(),
     approvals: () => peer.approvals.list(),
     decisions: () =>
-      peer.decisions.list().map((one) => ({
-        ...one,
+      peer.decisions.list().map((decision) => ({
+        ...decision,
         ballots: peer.decisions
-          .listVoters(one.decision)
+          .listVoters(decision.decision)
           .map((ballot) => ({ ...ballot, name: ballot.name ?? peer.nameOfAgent(ballot.voter as Did) })),
       })),
   };

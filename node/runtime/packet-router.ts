@@ -38,12 +38,17 @@ export class PacketRouter {
       case 'mail':
         return this.#routeMail(from, packet);
       case 'receipts':
-        if (packet.record.node !== from || !checkSignature(this.#core.keys, receiptsSignature(packet.record)))
+        if (
+          packet.record.node !== from ||
+          !checkSignature(this.#core.keys, receiptsSignature(packet.record))
+        ) {
           return this.#core.countIgnored('packet', 'bad-receipts');
+        }
         return this.#modules.delivery.mail.applyReceipts(from, packet.record);
       case 'attachments':
-        if (!this.#modules.presence.attachments.admitAll(packet.attachments))
+        if (!this.#modules.presence.attachments.admitAll(packet.attachments)) {
           this.#core.countIgnored('packet', 'bad-attachment');
+        }
         return this.#modules.presence.attachments.sync?.answered(from, packet.attachments.length);
       case 'space':
         return this.#modules.spaces.service.onPacket(from, packet);
@@ -58,17 +63,20 @@ export class PacketRouter {
 
   /** On a full disk, work is dropped without a receipt, as if this node were offline. Its sender tries again. */
   #cannotStore(packet: Packet): boolean {
-    if (!this.#core.store.isFull || packet.packet === 'bundle' || ruleOfPacket(packet) === 'directory')
+    if (!this.#core.store.isFull || packet.packet === 'bundle' || ruleOfPacket(packet) === 'directory') {
       return false;
+    }
     this.#core.countIgnored('packet', 'disk-full');
     return true;
   }
 
   #routeToKeepers(from: NodeId, bytes: Uint8Array): void {
     if (this.#core.store.isFull) return this.#core.countIgnored('packet', 'disk-full');
-    if (this.#boundary.mayReplicate(from, this.#core.self, bytes))
+    if (this.#boundary.mayReplicate(from, this.#core.self, bytes)) {
       this.#modules.keeping.onPacket(from, bytes);
-    else this.#core.countIgnored('packet', 'serve-only');
+    } else {
+      this.#core.countIgnored('packet', 'serve-only');
+    }
   }
 
   #routeToMachine(from: NodeId, machine: string, body: JsonObject, byteCount: number): void {
@@ -110,8 +118,9 @@ export class PacketRouter {
   }
 
   #routeMail(from: NodeId, packet: PacketOf<'mail'>): void {
-    if (!this.#modules.presence.attachments.admitAll(packet.attachments))
+    if (!this.#modules.presence.attachments.admitAll(packet.attachments)) {
       return this.#core.countIgnored('packet', 'bad-attachment');
+    }
     for (const item of packet.items) {
       const message = this.#modules.presence.envelopes.open(item.envelope as JsonObject);
       if (!message.ok) this.#core.countIgnored('mail', message.refusal.code);
@@ -121,8 +130,9 @@ export class PacketRouter {
 
   #admitMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { failedMessages } = this.#core;
-    if (!failedMessages.has(message.envelope))
+    if (!failedMessages.has(message.envelope)) {
       return failedMessages.guard(message.envelope, () => this.#routeMessage(from, message, receivers));
+    }
 
     this.#core.countIgnored('mail', 'AMP-1306');
     this.#modules.delivery.mail.reportFailed(message, receivers, from);
@@ -132,8 +142,9 @@ export class PacketRouter {
     const { envelope, text } = message;
     // Without a receipt, it is sent again.
     const senderNowMs = this.#core.clock.nowMs() + this.#core.clocks.aheadMsOf(from);
-    if (isAheadOfMembers(this.#modules.spaces.service.machine, envelope, senderNowMs))
+    if (isAheadOfMembers(this.#modules.spaces.service.machine, envelope, senderNowMs)) {
       return this.#core.countIgnored('mail', 'voters-not-known-yet');
+    }
 
     for (const receiver of receivers) {
       // If the receiver has moved, tell the sender its new node. Messages for unknown agents are not stored.
@@ -155,8 +166,9 @@ export class PacketRouter {
       this.#modules.messaging.agents.beforeDelivery(message, receiver);
       this.#modules.delivery.mail.arrive(message, [receiver], from, { isKnown: verdict === 'duplicate' });
     }
-    if (envelope.space !== undefined && typeof envelope.to !== 'string')
+    if (envelope.space !== undefined && typeof envelope.to !== 'string') {
       this.#modules.spaces.service.add(message);
+    }
   }
 
   #noteConflict({ envelope: { id, from }, text }: SealedEnvelope): void {
@@ -167,8 +179,9 @@ export class PacketRouter {
   judgePublished(origin: NodeId, bytes: Uint8Array): GossipVerdict {
     const packet = this.#core.decoding.readPacket(bytes);
     if (!packet.ok) return 'reject';
-    if (this.#boundary.screen(origin, packet.value) === packet.value)
+    if (this.#boundary.screen(origin, packet.value) === packet.value) {
       return this.#judge(origin, packet.value);
+    }
 
     // A rejection would penalise an older neighbour, which forwards it unchecked.
     this.#core.countIgnored('packet', 'serve-only');

@@ -128,8 +128,9 @@ export class UpwardCalls
     const space = record.space as SpaceId;
     messaging.agents.onMembers(record, added, removed);
     memory.made?.membersChanged(space);
-    for (const agent of added)
+    for (const agent of added) {
       if (presence.registry.locate(agent) === undefined) presence.attachments.lookup?.find(agent);
+    }
     spaces.topics.subscribeIfLarge(space, record);
     spaces.handover.membersChanged(space);
   }

@@ -26,7 +26,7 @@ export class AgentTable {
   set(attachment: Attachment): void {
     const agent = attachment.agent as Did;
     if (this.#listed?.length === listedMax) {
-      this.#mapped = new Map(this.#listed.map((one) => [one.agent as Did, one]));
+      this.#mapped = new Map(this.#listed.map((entry) => [entry.agent as Did, entry]));
       this.#listed = undefined;
     }
     if (this.#mapped !== undefined) {
@@ -55,7 +55,7 @@ export class AgentTable {
 
   /** Returns all agent ids in no particular order. */
   agents(): Iterable<Did> {
-    return this.#mapped?.keys() ?? this.#listed!.map((one) => one.agent as Did);
+    return this.#mapped?.keys() ?? this.#listed!.map((entry) => entry.agent as Did);
   }
 
   /** Binary search for the agent's index or insertion point. */

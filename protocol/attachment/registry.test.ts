@@ -24,16 +24,18 @@ describe('the attachment registry', () => {
       { type: 'ignored', reason: 'not-newer' },
     ]);
     expect(registry.locate(agent)?.node).toBe('node-2');
-    expect(registry.list().map((one) => one.node)).toEqual(['node-2']);
+    expect(registry.list().map((entry) => entry.node)).toEqual(['node-2']);
   });
 
   test('a signature under an earlier attachment stays valid until that attachment expires', () => {
     const registry = new AttachmentRegistry();
-    for (const seq of [3, 1, 2])
+    for (const seq of [3, 1, 2]) {
       registry.step({ type: 'attachment-seen', attachment: attachment(seq), atMs: 0 });
-    for (const seq of [1, 2, 3])
+    }
+    for (const seq of [1, 2, 3]) {
       expect(registry.authorize(agent, `key-${seq}` as Did, 'envelopes')?.seq).toBe(seq);
-    expect(registry.history(agent).map((one) => one.seq)).toEqual([3, 2, 1]);
+    }
+    expect(registry.history(agent).map((entry) => entry.seq)).toEqual([3, 2, 1]);
     registry.step({ type: 'attachment-seen', attachment: attachment(4, { expiresAt: 9_000 }), atMs: 1_000 });
     expect(registry.authorize(agent, 'key-1' as Did, 'envelopes')).toBeUndefined();
   });
@@ -47,8 +49,9 @@ describe('the attachment registry', () => {
 
   test('remembers a bounded number of earlier attachments', () => {
     const registry = new AttachmentRegistry();
-    for (let seq = 1; seq <= 100; seq++)
+    for (let seq = 1; seq <= 100; seq++) {
       registry.step({ type: 'attachment-seen', attachment: attachment(seq), atMs: 0 });
+    }
     expect(registry.history(agent).length).toBeLessThanOrEqual(9);
   });
 

@@ -69,7 +69,7 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
   /** Returns the attachment record that authorizes `key` to sign for `agent` with this scope. */
   authorize(agent: Did, key: Did, scope: Attachment['scopes'][number]): Attachment | undefined {
     const candidates = [this.#byAgent.get(agent), ...(this.#earlier.get(agent) ?? [])];
-    return candidates.find((one) => one?.sessionKey === key && one.scopes.includes(scope));
+    return candidates.find((candidate) => candidate?.sessionKey === key && candidate.scopes.includes(scope));
   }
 
   /** Returns an agent's current record and its retained earlier ones, newest first. */
@@ -91,8 +91,10 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
   /** Retains a superseded record, because its session key stays valid until it expires. */
   #keepEarlier(agent: Did, attachment: Attachment, atMs: number): void {
     const known = this.#earlier.get(agent) ?? [];
-    if (known.some((one) => one.sig === attachment.sig)) return;
-    const kept = [...known, attachment].filter((one) => one.expiresAt > atMs).sort((a, b) => b.seq - a.seq);
+    if (known.some((entry) => entry.sig === attachment.sig)) return;
+    const kept = [...known, attachment]
+      .filter((entry) => entry.expiresAt > atMs)
+      .sort((a, b) => b.seq - a.seq);
     this.#earlier.set(agent, kept.slice(0, earlierMax));
   }
 
@@ -114,8 +116,8 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
   #sweep(atMs: number): readonly RegistryEffect[] {
     const expired = this.#byAgent
       .list()
-      .filter((one) => one.expiresAt <= atMs)
-      .map((one) => one.agent as Did);
+      .filter((entry) => entry.expiresAt <= atMs)
+      .map((entry) => entry.agent as Did);
     for (const agent of expired) {
       this.#byAgent.delete(agent);
       this.version++;

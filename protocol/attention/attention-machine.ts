@@ -68,20 +68,23 @@ export function createAttention(init: AttentionInit = {}): AttentionMachine {
     }
   }
 
-  function notice(one: Noticed): readonly AttentionEffect[] {
-    const known = pinned.get(one.id) ?? queue.get(one.id);
-    if (known !== undefined && (known.isPinned || !one.isPinned) && known.relevance >= one.relevance)
+  function notice(item: Noticed): readonly AttentionEffect[] {
+    const known = pinned.get(item.id) ?? queue.get(item.id);
+    if (known !== undefined && (known.isPinned || !item.isPinned) && known.relevance >= item.relevance) {
       return ignore('known');
-    const kept = known === undefined ? one : { ...one, atMs: known.atMs };
-    if (one.isPinned || known?.isPinned === true) {
-      queue.delete(one.id);
-      pinned.set(one.id, { ...kept, isPinned: true });
+    }
+    const kept = known === undefined ? item : { ...item, atMs: known.atMs };
+    if (item.isPinned || known?.isPinned === true) {
+      queue.delete(item.id);
+      pinned.set(item.id, { ...kept, isPinned: true });
       return [];
     }
-    if (one.relevance < relevanceMin) return drop(one.id, 'irrelevant');
-    queue.set(one.id, kept);
+    if (item.relevance < relevanceMin) return drop(item.id, 'irrelevant');
+    queue.set(item.id, kept);
     if (queue.size <= capacity) return [];
-    const least = [...queue.values()].reduce((worst, one) => (compareRank(one, worst) > 0 ? one : worst));
+    const least = [...queue.values()].reduce((worst, queued) =>
+      compareRank(queued, worst) > 0 ? queued : worst,
+    );
     queue.delete(least.id);
     return drop(least.id, 'crowded-out');
   }
@@ -92,7 +95,7 @@ export function createAttention(init: AttentionInit = {}): AttentionMachine {
   }
 
   function attend(count: number): readonly AttentionEffect[] {
-    const ids = [...ranked(pinned), ...ranked(queue)].slice(0, count).map((one) => one.id);
+    const ids = [...ranked(pinned), ...ranked(queue)].slice(0, count).map((item) => item.id);
     for (const id of ids) if (!pinned.delete(id)) queue.delete(id);
     return ids.length === 0 ? ignore('nothing-waits') : [{ type: 'attend', ids }];
   }
@@ -131,7 +134,10 @@ export type TextSimilarity = (a: string, b: string) => number;
 /** Relevance of a text to an agent in a job, 0 to 1. */
 export function scoreRelevance(text: string, facts: RelevanceFacts, similarity: TextSimilarity): number {
   const toGoal = facts.goal === '' ? 0 : cleanShare(similarity(text, facts.goal));
-  const toSelf = Math.max(0, ...facts.capabilities.map((one) => cleanShare(similarity(text, one))));
+  const toSelf = Math.max(
+    0,
+    ...facts.capabilities.map((capability) => cleanShare(similarity(text, capability))),
+  );
   return relevanceWeights.goal * toGoal + relevanceWeights.capability * toSelf;
 }
 

@@ -15,7 +15,7 @@ test('the inbox keeps the most relevant items up to its size, and counts those d
       let lastSize = 0;
       all.forEach(({ id, relevance }, atMs) => {
         const effects = inbox.step({ type: 'noticed', id: `${id}`, relevance: relevance / 10, atMs });
-        fellOut += effects.filter((one) => one.type === 'drop').length;
+        fellOut += effects.filter((attentionEffect) => attentionEffect.type === 'drop').length;
         best.set(`${id}`, Math.max(best.get(`${id}`) ?? 0, relevance / 10));
         expect(inbox.size).toBeLessThanOrEqual(capacity);
         lastSize = inbox.size;
@@ -66,8 +66,9 @@ test('pinned items come first and are never dropped', () => {
   const inbox = createAttention({ capacity: 4, relevanceMin: 0.5 });
   inbox.step({ type: 'noticed', id: 'award', relevance: 0, isPinned: true, atMs: 1 });
   inbox.step({ type: 'noticed', id: 'late', relevance: 0.6, atMs: 2 });
-  for (let at = 0; at < 100; at += 1)
+  for (let at = 0; at < 100; at += 1) {
     inbox.step({ type: 'noticed', id: `flood ${at}`, relevance: 1, atMs: 3 + at });
+  }
   // It was one of many, and fell out; now it is known to be about this agent's work.
   inbox.step({ type: 'noticed', id: 'late', relevance: 0.1, isPinned: true, atMs: 200 });
   expect([inbox.size, inbox.droppedCount]).toEqual([6, 97]);

@@ -23,8 +23,8 @@ export function listSubrequests(request: string): readonly string[] {
   const wishes = request
     .slice(0, charsMax)
     .split(subrequestEnd)
-    .map((one) => one.trim())
-    .filter((one) => one !== '');
+    .map((piece) => piece.trim())
+    .filter((piece) => piece !== '');
   return wishes.length < 2 ? [] : wishes.slice(0, subrequestsMax);
 }
 
@@ -32,8 +32,8 @@ export function listSubrequests(request: string): readonly string[] {
 export function listClauses(request: string): readonly string[] {
   const clauses = cutText(request, charsMax)
     .split(clauseEnd)
-    .map((one) => one.trim().replace(/,$/, ''))
-    .filter((one) => one.split(/\s+/).length >= clauseWordsMin);
+    .map((piece) => piece.trim().replace(/,$/, ''))
+    .filter((piece) => piece.split(/\s+/).length >= clauseWordsMin);
   return [...new Set(clauses)].slice(0, subrequestsMax);
 }
 
@@ -52,5 +52,5 @@ export function mayBeCompound(request: string): boolean {
 /** The clauses of an instruction that are in no question. Evidence answers a question, and only an order can need more. */
 export function listOrders(request: string): readonly string[] {
   const sentences = request.split(/(?<=[.!?？؟])\s/);
-  return listInstructions(sentences.filter((one) => !/[?？؟]\s*$/.test(one)).join(' '));
+  return listInstructions(sentences.filter((sentence) => !/[?？؟]\s*$/.test(sentence)).join(' '));
 }

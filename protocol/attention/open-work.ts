@@ -30,23 +30,30 @@ export interface OpenWorkFacts {
  * this member's own concerns, unless the coordinator has called for volunteers.
  */
 export function listOpenWork({ view, self, nowMs, openSinceMs }: OpenWorkFacts): readonly OpenWork[] {
-  const mine = new Set(view.contributions.filter((one) => one.author === self).map((one) => one.id));
-  const made = new Set(view.contributions.map((one) => one.id));
-  const asked = new Set(view.questions.flatMap((one) => one.about));
+  const mine = new Set(
+    view.contributions
+      .filter((contribution) => contribution.author === self)
+      .map((contribution) => contribution.id),
+  );
+  const made = new Set(view.contributions.map((contribution) => contribution.id));
+  const asked = new Set(view.questions.flatMap((question) => question.about));
   const isPromised = (id: string): boolean => view.providers.has(id) && !asked.has(id);
-  const isAuthors = (one: JobConcern): boolean => one.about.some((id) => made.has(id)) && !asked.has(one.id);
+  const isAuthors = (concern: JobConcern): boolean =>
+    concern.about.some((id) => made.has(id)) && !asked.has(concern.id);
   const gaps = view.requirements
-    .filter((one) => one.state === 'open' && !isPromised(one.id))
+    .filter((requirement) => requirement.state === 'open' && !isPromised(requirement.id))
     .map((requirement): OpenWork => {
       const sinceMs = openSinceMs.get(requirement.id) ?? nowMs;
       return { kind: 'gap', id: requirement.id, sinceMs, requirement };
     });
   const concerns = view.concerns
-    .filter((one) => one.isOpen && one.author !== self && !one.about.some((id) => mine.has(id)))
-    .filter((one) => !isAuthors(one))
+    .filter(
+      (concern) => concern.isOpen && concern.author !== self && !concern.about.some((id) => mine.has(id)),
+    )
+    .filter((concern) => !isAuthors(concern))
     .map((concern): OpenWork => ({ kind: 'concern', id: concern.id, sinceMs: concern.at, concern }));
   return [...gaps, ...concerns]
-    .filter((one) => holderOf(view, one.id, nowMs) === undefined)
+    .filter((work) => holderOf(view, work.id, nowMs) === undefined)
     .sort((a, b) => a.sinceMs - b.sinceMs);
 }
 

@@ -11,7 +11,7 @@ const networkCodes = /^(E(CONN|HOST|NET|NOTFOUND|AI_AGAIN|TIMEDOUT|PIPE)|UND_ERR
 const marked = new WeakMap<object, ErrorOrigin>();
 
 /** Reads an origin from a message. A later release may know further ones. */
-const readOrigin = (given: unknown) => errorOrigins.find((one) => one === given);
+const readOrigin = (given: unknown) => errorOrigins.find((origin) => origin === given);
 
 export function markOrigin<Marked>(error: Marked, origin: ErrorOrigin | undefined): Marked {
   if (origin === undefined) return error;
@@ -26,7 +26,7 @@ export function markOrigin<Marked>(error: Marked, origin: ErrorOrigin | undefine
  */
 export function originOf(error: unknown): ErrorOrigin | undefined {
   return listCauses(error)
-    .map((one) => (one instanceof AmpError ? readFacts(one) : marked.get(one)))
+    .map((cause) => (cause instanceof AmpError ? readFacts(cause) : marked.get(cause)))
     .find((origin) => origin !== undefined);
 }
 
@@ -41,8 +41,8 @@ function readFacts({ code, facts }: AmpError): ErrorOrigin | undefined {
 
 /** Whether an error says that an LLM provider is down, or that a called agent could not start. */
 export function isOutage(error: unknown): boolean {
-  const hasNotStarted = (one: Error) =>
-    one instanceof AmpError && (one.facts.outcome === 'not-started' || one.code === 'AMP-1406');
+  const hasNotStarted = (error: Error) =>
+    error instanceof AmpError && (error.facts.outcome === 'not-started' || error.code === 'AMP-1406');
   const origin = originOf(error);
   return origin === 'llm' || (origin === 'nested' && listCauses(error).some(hasNotStarted));
 }
@@ -50,13 +50,13 @@ export function isOutage(error: unknown): boolean {
 /** Whether the handler of a called agent has thrown by itself. A wrong input may be the cause. */
 export function isThrownByCallee(error: unknown): boolean {
   return listCauses(error).some(
-    (one) => one instanceof AmpError && one.facts.kind === 'failed' && one.facts.origin === undefined,
+    (cause) => cause instanceof AmpError && cause.facts.kind === 'failed' && cause.facts.origin === undefined,
   );
 }
 
 /** Whether it is the stored failure of an earlier call with the same idempotency key. Nothing has run again. */
 export function isRepetition(error: unknown): boolean {
-  return listCauses(error).some((one) => one instanceof AmpError && one.facts.repeats !== undefined);
+  return listCauses(error).some((cause) => cause instanceof AmpError && cause.facts.repeats !== undefined);
 }
 
 export const isProviderFault = (status: number) => status >= 400 && !requestStatuses.includes(status);
@@ -66,10 +66,12 @@ export const isProviderFault = (status: number) => status >= 400 && !requestStat
  * @param isOwnCode it comes from the function of `think`, where only an HTTP status or a network error counts
  */
 export function markProviderFailure(error: unknown, isOwnCode: boolean): unknown {
-  const fields: Readonly<Record<string, unknown>>[] = listCauses(error).map((one) =>
-    one instanceof AmpError ? one.facts : { ...one },
+  const fields: Readonly<Record<string, unknown>>[] = listCauses(error).map((cause) =>
+    cause instanceof AmpError ? cause.facts : { ...cause },
   );
-  const status = fields.map((one) => one.status ?? one.statusCode).find((one) => typeof one === 'number');
+  const status = fields
+    .map((field) => field.status ?? field.statusCode)
+    .find((value) => typeof value === 'number');
   const isOfNetwork = fields.some(({ code }) => networkCodes.test(String(code)));
 
   const isProviders = status === undefined ? isOfNetwork || !isOwnCode : isProviderFault(status);

@@ -37,7 +37,7 @@ function createPair() {
     }
     maxUnreadBytes = Math.max(
       maxUnreadBytes,
-      unread[side].reduce((sum, one) => sum + one.costBytes, 0),
+      unread[side].reduce((sum, entry) => sum + entry.costBytes, 0),
     );
     return effects;
   }
@@ -81,20 +81,22 @@ test('delivers everything once, in order and within the window, under any interl
       const sent: Record<Side, string[]> = { opener: [], acceptor: [] };
       pair.step('opener', { type: 'start' });
       let ticket = 0;
-      for (const one of moves) {
-        if (one.do === 'arrive') pair.arrive(one.side);
-        if (one.do === 'read') pair.read(one.side);
-        if (one.do === 'send') {
-          const content = `${ticket} `.padEnd(one.size, 'x');
-          sent[one.side].push(content);
-          pair.step(one.side, { type: 'send', ticket: ticket++, content });
+      for (const move of moves) {
+        if (move.do === 'arrive') pair.arrive(move.side);
+        if (move.do === 'read') pair.read(move.side);
+        if (move.do === 'send') {
+          const content = `${ticket} `.padEnd(move.size, 'x');
+          sent[move.side].push(content);
+          pair.step(move.side, { type: 'send', ticket: ticket++, content });
         }
       }
       while (['opener', 'acceptor'].some((at) => pair.arrive(at as Side) || pair.read(at as Side)));
       expect(pair.got.acceptor).toEqual(sent.opener);
       expect(pair.got.opener).toEqual(sent.acceptor);
       expect(pair.maxUnread()).toBeLessThanOrEqual(windowBytes);
-      expect([...pair.settled.opener, ...pair.settled.acceptor].every((one) => one === undefined)).toBe(true);
+      expect(
+        [...pair.settled.opener, ...pair.settled.acceptor].every((outcome) => outcome === undefined),
+      ).toBe(true);
       expect(pair.ended).toEqual({});
     }),
     { numRuns: 120, seed: 7 },
@@ -104,8 +106,9 @@ test('delivers everything once, in order and within the window, under any interl
 test('a send waits for a reader that does not read, and goes on when it does', () => {
   const pair = createPair();
   pair.step('opener', { type: 'start' });
-  for (let ticket = 0; ticket < 5; ticket += 1)
+  for (let ticket = 0; ticket < 5; ticket += 1) {
     pair.step('opener', { type: 'send', ticket, content: 'x'.repeat(64 * kib) });
+  }
   while (pair.arrive('acceptor') || pair.arrive('opener'));
   expect([pair.settled.opener.length, pair.ends.opener.waitingCount]).toEqual([2, 3]);
   pair.read('acceptor');
@@ -117,8 +120,9 @@ test('closing ends both sides, delivers what was sent, and rejects waiting calls
   const pair = createPair();
   pair.step('opener', { type: 'start' });
   while (pair.arrive('acceptor') || pair.arrive('opener'));
-  for (let ticket = 0; ticket < 3; ticket += 1)
+  for (let ticket = 0; ticket < 3; ticket += 1) {
     pair.step('opener', { type: 'send', ticket, content: 'x'.repeat(64 * kib) });
+  }
   pair.step('opener', { type: 'close', reason: 'done' });
   while (pair.arrive('acceptor') || pair.read('acceptor'));
   expect(pair.got.acceptor.length).toBe(2);
@@ -136,7 +140,7 @@ test('an open request times out, and a late answer is ignored', () => {
     timer: 'open',
     dueAtMs: 50,
   });
-  expect(end.step({ type: 'timer-fired', timer: 'open', atMs: 50 }).map((one) => one.type)).toEqual([
+  expect(end.step({ type: 'timer-fired', timer: 'open', atMs: 50 }).map((effect) => effect.type)).toEqual([
     'say',
     'cancel-timer',
     'ended',
@@ -156,7 +160,7 @@ test.each([
   ['cut-short', [open(10), { word: 'close', seq: 4, reason: 'done' }]],
 ] as [string, ChannelMessage[]][])('a word that breaks a rule ends the channel: %s', (fault, said) => {
   const end = createChannelMachine({ side: 'acceptor' });
-  const last = said.flatMap((one) => end.step({ type: 'heard', said: one, atMs: 0 })).at(-1);
+  const last = said.flatMap((message) => end.step({ type: 'heard', said: message, atMs: 0 })).at(-1);
   expect(last).toEqual({ type: 'ended', reason: fault, isClean: false });
 });
 
@@ -186,9 +190,11 @@ test('no sequence of messages causes an exception or output after the end', asyn
       (at, said) => {
         const end = createChannelMachine({ side: at });
         end.step({ type: 'start', atMs: 0 });
-        const effects = said.flatMap((one) => end.step({ type: 'heard', said: one, atMs: 0 }));
-        const isOver = effects.findIndex((one) => one.type === 'ended');
-        if (isOver >= 0) expect(effects.slice(isOver + 1).every((one) => one.type === 'ignored')).toBe(true);
+        const effects = said.flatMap((frame) => end.step({ type: 'heard', said: frame, atMs: 0 }));
+        const isOver = effects.findIndex((effect) => effect.type === 'ended');
+        if (isOver >= 0) {
+          expect(effects.slice(isOver + 1).every((effect) => effect.type === 'ignored')).toBe(true);
+}
       },
     ),
     { numRuns: 300, seed: 11 },

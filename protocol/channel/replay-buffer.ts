@@ -53,11 +53,15 @@ export function createReplayBuffer<Carried>(
       while (bytesKept > bytesMax || kept.length > channelLimits.retainedMessagesMax) letGo();
     },
     consumed(consumedBytes) {
-      const last = kept.findLastIndex((one) => one.endBytes !== undefined && one.endBytes <= consumedBytes);
+      const last = kept.findLastIndex(
+        (entry) => entry.endBytes !== undefined && entry.endBytes <= consumedBytes,
+      );
       for (let at = 0; at <= last; at += 1) letGo();
     },
     from(seq) {
-      return seq < keptFrom ? undefined : kept.filter((one) => one.seq >= seq).map((one) => one.carried);
+      return seq < keptFrom
+        ? undefined
+        : kept.filter((entry) => entry.seq >= seq).map((entry) => entry.carried);
     },
     get bytes() {
       return bytesKept;

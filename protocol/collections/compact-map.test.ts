@@ -10,9 +10,9 @@ const step = fc.oneof(
 );
 type Step = typeof step extends fc.Arbitrary<infer One> ? One : never;
 
-function apply(map: Map<string, number> | CompactMap<string, number>, one: Step): unknown {
-  if (one.type === 'clear') return map.clear();
-  return one.type === 'delete' ? map.delete(one.key) : map.set(one.key, one.value) === map;
+function apply(map: Map<string, number> | CompactMap<string, number>, step: Step): unknown {
+  if (step.type === 'clear') return map.clear();
+  return step.type === 'delete' ? map.delete(step.key) : map.set(step.key, step.value) === map;
 }
 
 describe('CompactMap', () => {
@@ -20,8 +20,8 @@ describe('CompactMap', () => {
     await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (history) => {
         const [map, compact] = [new Map<string, number>(), new CompactMap<string, number>()];
-        for (const one of history) {
-          expect(apply(compact, one)).toEqual(apply(map, one));
+        for (const operation of history) {
+          expect(apply(compact, operation)).toEqual(apply(map, operation));
           expect([...compact]).toEqual([...map]);
           expect([...compact.keys()]).toEqual([...map.keys()]);
           expect([...compact.values()]).toEqual([...map.values()]);
@@ -75,9 +75,9 @@ describe('CompactMap', () => {
   it('holds hundreds of entries, and loses none when the list becomes a Map', () => {
     const [map, long] = [new Map<number, number>(), new LongCompactMap<number, number>()];
     for (let i = 0; i < 300; i++) {
-      for (const one of [map, long]) {
-        one.set(i, -i);
-        if (i % 7 === 0) one.delete(i / 7);
+      for (const target of [map, long]) {
+        target.set(i, -i);
+        if (i % 7 === 0) target.delete(i / 7);
       }
       expect([...long]).toEqual([...map]);
     }

@@ -6,7 +6,7 @@ const seeRunbook = 'See "Turn on TLS" in docs/runbooks.md.';
 export function findCertificateError(error: unknown, origin: string): AmpError | undefined {
   const { code, message } = ((error as Error).cause ?? {}) as { code?: unknown; message?: string };
   if (typeof code !== 'string') return undefined;
-  if (code.startsWith('ERR_SSL_'))
+  if (code.startsWith('ERR_SSL_')) {
     return new AmpError(
       'AMP-1503',
       `${origin} does not speak TLS. Use ws:// or http://, or give the node a certificate.`,
@@ -14,6 +14,7 @@ export function findCertificateError(error: unknown, origin: string): AmpError |
       error,
       seeRunbook,
     );
+  }
   if (!/CERT|SIGNATURE|ISSUER|INVALID_CA/.test(code)) return undefined;
   const advice = 'For a private certificate authority, set NODE_EXTRA_CA_CERTS to its file.';
   return new AmpError(

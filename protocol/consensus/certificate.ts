@@ -50,11 +50,12 @@ export function listConsensusSignatures(
     if (claim !== undefined) claims.push(claim);
     return claim !== undefined;
   });
-  if (!isComplete)
+  if (!isComplete) {
     return refuse(
       'AMP-1853',
       'A record belongs to another consensus instance, or its signer is not a member of the roster.',
     );
+  }
   return accept(claims);
 }
 

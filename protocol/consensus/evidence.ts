@@ -17,10 +17,12 @@ export function culpritOf(evidence: Evidence): Did {
 /** Checks that two records, whose signatures are already verified, prove misbehaviour by one member. */
 export function checkEvidence(instance: ConsensusInstance, evidence: Evidence): Checked<Evidence> {
   const { first, second } = evidence;
-  if (!isOfInstance(instance, first) || !isOfInstance(instance, second))
+  if (!isOfInstance(instance, first) || !isOfInstance(instance, second)) {
     return weak('for another consensus instance');
-  if (!instance.indexes.has(culpritOf(evidence)))
+  }
+  if (!instance.indexes.has(culpritOf(evidence))) {
     return weak('against a signer that is not a member of the roster');
+  }
   const holds =
     evidence.kind === 'double-vote'
       ? isDoubleVote(evidence.first, evidence.second)

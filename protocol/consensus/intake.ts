@@ -59,8 +59,9 @@ export class Intake {
 
   admitPolkas(polkas: readonly Certificate[] | undefined): void {
     for (const polka of polkas ?? []) {
-      if (polka.kind === 'polka' && checkCertificate(this.#member.init.instance, polka).ok)
+      if (polka.kind === 'polka' && checkCertificate(this.#member.init.instance, polka).ok) {
         this.admitVotes(polka);
+      }
     }
   }
 

@@ -28,12 +28,14 @@ export function isRelevant(view: RelevanceView, from: Did, message: ConsensusMes
   if (message.type === 'evidence') return !view.intake.isAccused(culpritOf(message.evidence));
   const { settled } = view.outcome;
   if (settled !== undefined) {
-    if (message.type === 'certificate' && message.certificate.kind === 'decision')
+    if (message.type === 'certificate' && message.certificate.kind === 'decision') {
       return message.certificate.value !== settled.certificate.value;
+    }
     return isEquivocation(view, message) || view.outcome.mayAnswer(indexOf(view, from), atMs);
   }
-  if ('polkas' in message && message.polkas?.some((polka) => !view.log.hasPolka(polka.round, polka.value)))
+  if ('polkas' in message && message.polkas?.some((polka) => !view.log.hasPolka(polka.round, polka.value))) {
     return true;
+  }
   switch (message.type) {
     case 'vote':
       return isNewsVote(view, message.vote);
@@ -60,8 +62,9 @@ function isNewsVote(view: RelevanceView, vote: Vote): boolean {
 
 function isRelevantCertificate(view: RelevanceView, certificate: Certificate): boolean {
   const { kind, round, value, votes } = certificate;
-  if (kind === 'polka')
+  if (kind === 'polka') {
     return value !== null && !(view.log.hasPolka(round, value) && view.proposals.value(value) !== undefined);
+  }
   if (kind === 'round' && round < view.rounds.round) return false;
   return kind === 'decision' || !votes.every((vote) => view.log.holds(indexOf(view, vote.voter), vote));
 }

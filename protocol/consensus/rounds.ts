@@ -91,8 +91,9 @@ export class Rounds {
     this.#round = round;
     this.#step = 'propose';
     this.#log.reachRound(round);
-    if (this.#member.self >= 0 && proposerIndex(this.#member.init.instance, round) === this.#member.self)
+    if (this.#member.self >= 0 && proposerIndex(this.#member.init.instance, round) === this.#member.self) {
       this.#propose();
+    }
     this.#setStepTimer('propose');
   }
 
@@ -121,8 +122,9 @@ export class Rounds {
 
   castVote(type: VoteType, value: Sha256 | null, validRound: number): void {
     this.#step = type;
-    if (this.#member.self < 0 || this.#log.firstVote(this.#member.self, type, this.#round) !== undefined)
+    if (this.#member.self < 0 || this.#log.firstVote(this.#member.self, type, this.#round) !== undefined) {
       return;
+    }
     this.#member.sign(`${type}/${this.#round}`, {
       record: 'vote',
       ...this.#member.name(),
@@ -221,8 +223,9 @@ export class Rounds {
       this.#validValue = value;
       const polka = this.#log.certificate('polka', round, value);
       const { proposed } = this.#proposals.value(value)!;
-      for (const proof of this.#log.proofs(polka))
+      for (const proof of this.#log.proofs(polka)) {
         this.#member.write({ type: 'polka', polka: proof, proposed });
+      }
       this.#member.write({ type: 'polka', polka, proposed });
     }
   }
@@ -287,12 +290,14 @@ export class Rounds {
 
   /** L6 d: resends this member's latest votes, the previous round's certificate and the valid value's polka. */
   resend(): void {
-    if (this.#roundProof !== undefined)
+    if (this.#roundProof !== undefined) {
       this.#member.send({ type: 'certificate', certificate: this.#roundProof });
+    }
     if (this.#validValue !== null) this.#member.sendPolka(this.#validRound, this.#validValue);
     const proposed = this.#proposals.ofRound(this.#round);
-    if (proposed?.proposal.proposer === this.#member.init.self)
+    if (proposed?.proposal.proposer === this.#member.init.self) {
       this.#member.send(provedProposal(this.#log, proposed));
+    }
     const lastRound = this.#ownVotes.at(-1)?.round;
     for (const vote of this.#ownVotes) {
       if (vote.round === lastRound) this.#member.send(provedVote(this.#log, vote));

@@ -85,8 +85,9 @@ function checkSessionKeys(
         candidate.mesh === roster.record.mesh &&
         candidate.scopes.includes('votes'),
     );
-    if (attachment === undefined || !checkSignature(keys as Keys, attachmentSignature(attachment)))
+    if (attachment === undefined || !checkSignature(keys as Keys, attachmentSignature(attachment))) {
       return refuse('AMP-1104', `No signed record authorizes ${key} to vote for ${did}.`, 'attachments');
+    }
   }
   return undefined;
 }
@@ -120,8 +121,9 @@ function verifyMessages(
   const [first] = messages;
   if (first?.type === 'certificate') return verifyCertificate(keys, instance, facts, first);
   if (first?.type === 'undecided') return verifyUndecided(instance, facts, messages);
-  if (first?.type !== 'evidence')
+  if (first?.type !== 'evidence') {
     return refuse('AMP-1852', 'A lone vote or proposal proves nothing.', 'messages');
+  }
   const evidence = checkEvidence(instance, first.evidence);
   if (!evidence.ok) return evidence;
   const culprit = culpritOf(evidence.value);
@@ -142,8 +144,9 @@ function verifyCertificate(
   const { kind, round, value, votes } = counted.value;
   const signers = votes.map((vote) => vote.voter as Did);
   if (kind !== 'decision') return accept({ kind, ...facts, signers, round });
-  if (proposed === undefined || hashObject(keys, proposed.value) !== value)
+  if (proposed === undefined || hashObject(keys, proposed.value) !== value) {
     return refuse('AMP-1852', 'The value is missing or is not the one that was decided.', 'proposed');
+  }
   return accept({ kind, ...facts, signers, round, value: proposed.value });
 }
 
@@ -154,11 +157,13 @@ function verifyUndecided(
 ): Checked<VerifiedAgreement> {
   const records: Undecided[] = [];
   for (const message of messages) {
-    if (message.type !== 'undecided')
+    if (message.type !== 'undecided') {
       return refuse('AMP-1852', 'The file mixes kinds of records.', 'messages');
+    }
     const { undecided } = message;
-    if (records.some((record) => record.member === undecided.member))
+    if (records.some((record) => record.member === undecided.member)) {
       return refuse('AMP-1852', 'A member is listed twice.', 'messages');
+    }
     records.push(undecided);
   }
   const signers = records.map((record) => record.member as Did);

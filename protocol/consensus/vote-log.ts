@@ -167,8 +167,9 @@ export class VoteLog {
 
   /** Returns the rounds that have any vote, ascending. The sorted list is cached, because every step needs it. */
   rounds(): readonly number[] {
-    if (this.#sortedRounds.length !== this.#rounds.size)
+    if (this.#sortedRounds.length !== this.#rounds.size) {
       this.#sortedRounds = [...this.#rounds.keys()].sort((a, b) => a - b);
+    }
     return this.#sortedRounds;
   }
 

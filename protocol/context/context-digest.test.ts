@@ -54,19 +54,19 @@ test('what is dropped is dropped in the stated order, from the end, and counted'
   await fc.assert(
     fc.property(facts, fc.integer({ min: 1_000, max: 16_384 }), (given, bytesMax) => {
       const digest = digestContext(given, bytesMax);
-      const open = given.view.requirements.filter((one) => one.state !== 'met');
-      expect(digest.entries.map((one) => one.id)).toEqual(
+      const open = given.view.requirements.filter((requirement) => requirement.state !== 'met');
+      expect(digest.entries.map((entry) => entry.id)).toEqual(
         given.entries.slice(0, digest.entries.length).map(({ entry }) => entry.id),
       );
-      expect(digest.open.map((one) => one.id)).toEqual(
-        open.slice(0, digest.open.length).map((one) => one.id),
+      expect(digest.open.map((item) => item.id)).toEqual(
+        open.slice(0, digest.open.length).map((status) => status.id),
       );
       expect(digest.omitted ?? { open: 0, entries: 0 }).toEqual({
         open: open.length - digest.open.length,
         entries: given.entries.length - digest.entries.length,
       });
-      const hasTexts = digest.open.some((one) => one.text !== undefined);
-      const isShort = digest.entries.every((one) => one.excerpt.length <= digestLengths.shortExcerpt);
+      const hasTexts = digest.open.some((item) => item.text !== undefined);
+      const isShort = digest.entries.every((entry) => entry.excerpt.length <= digestLengths.shortExcerpt);
       // Texts go after long excerpts, entries after texts and goal, requirements after entries.
       if (!hasTexts && open.length > 0 && digest.open.length > 0) expect(isShort).toBe(true);
       if (digest.entries.length < given.entries.length) {

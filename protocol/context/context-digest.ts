@@ -66,7 +66,7 @@ function whole({ space, thread, parent, membersVersion, view, entries }: DigestF
     members: membersVersion,
     goal: cut(view.goal, digestLengths.goal),
     open: view.requirements
-      .filter((one) => one.state !== 'met')
+      .filter((requirement) => requirement.state !== 'met')
       .map(({ id, text }) => ({ id, text: cut(text, digestLengths.excerpt) })),
     entries: entries.map(({ entry, hash }) => ({
       id: entry.id,
@@ -79,7 +79,10 @@ function whole({ space, thread, parent, membersVersion, view, entries }: DigestF
 }
 
 function shortenExcerpts(digest: ContextDigest): ContextDigest {
-  const shorten = (one: DigestEntry) => ({ ...one, excerpt: cut(one.excerpt, digestLengths.shortExcerpt) });
+  const shorten = (entry: DigestEntry) => ({
+    ...entry,
+    excerpt: cut(entry.excerpt, digestLengths.shortExcerpt),
+  });
   return { ...digest, entries: digest.entries.map(shorten) };
 }
 

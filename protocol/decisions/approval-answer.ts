@@ -45,8 +45,9 @@ export function nameApprover({ by = '', approver }: Pick<ApprovalAnswer, 'by' | 
 export function describeAnswer(answer: ApprovalAnswer) {
   const { verdict, option, reason, isWithdrawn, isReported } = answer;
   const by = nameApprover(answer);
-  if (isWithdrawn)
+  if (isWithdrawn) {
     return { outcome: 'Withdrawn', who: '', why: reason?.replace(withdrawnPrefix, '') ?? '' } as const;
+  }
   return {
     outcome: verdict === 'approve' ? 'Approved' : 'Denied',
     who: `${by ? ` by ${by}` : ''}${isReported ? ' (reported by the requester)' : ''}`,

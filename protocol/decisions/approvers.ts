@@ -13,7 +13,7 @@ export const approverMark = 'amp/approver';
 
 export function readApprovers(opinions: unknown): readonly string[] | undefined {
   const listed: unknown = Object(opinions)[approversMark];
-  return Array.isArray(listed) ? listed.filter((one) => typeof one === 'string') : undefined;
+  return Array.isArray(listed) ? listed.filter((approver) => typeof approver === 'string') : undefined;
 }
 
 export function isListedApprover(who: Identity, opinions: unknown): boolean {

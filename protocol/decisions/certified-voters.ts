@@ -39,8 +39,9 @@ export function checkExpectedVoters(
   if (omitted !== undefined) return refuse('AMP-1852', `${omitted} is not among its voters.`, 'voters');
 
   const stranger = voters.find(({ did }) => !expected.includes(did));
-  if (stranger !== undefined)
+  if (stranger !== undefined) {
     return refuse('AMP-1852', `${stranger.did} is not an expected voter.`, 'voters');
+  }
 
   const unproven = voters.find(({ isProven }) => !isProven);
   if (unproven === undefined) return accept(undefined);

@@ -102,18 +102,23 @@ function findOutcome(
 
 /** Validates a ballot's decision, voter and choice. The runtime verifies its signature with `decisionSignature`. */
 export function checkBallot(decision: DecisionRecord, decisionHash: string, ballot: Ballot): Checked<Ballot> {
-  if (ballot.decision !== decisionHash || ballot.mesh !== decision.mesh || ballot.space !== decision.space)
+  if (ballot.decision !== decisionHash || ballot.mesh !== decision.mesh || ballot.space !== decision.space) {
     return refuse('AMP-1855', 'The ballot answers another question.', 'decision');
-  if (!decision.voters.some((voter) => voter.did === ballot.voter))
+  }
+  if (!decision.voters.some((voter) => voter.did === ballot.voter)) {
     return refuse('AMP-1855', 'The voter is not in the electorate.', 'voter');
+  }
   const { choice } = ballot;
-  if (choice.some((option) => !decision.options.includes(option)))
+  if (choice.some((option) => !decision.options.includes(option))) {
     return refuse('AMP-1855', 'The ballot names an option that was not offered.', 'choice');
-  if (new Set(choice).size !== choice.length)
+  }
+  if (new Set(choice).size !== choice.length) {
     return refuse('AMP-1855', 'The ballot names an option twice.', 'choice');
+  }
   const { method } = decision.rule;
-  if (choice.length > 1 && method !== 'approval' && method !== 'ranked')
+  if (choice.length > 1 && method !== 'approval' && method !== 'ranked') {
     return refuse('AMP-1855', 'The ballot names more than one option.', 'choice');
+  }
   return accept(ballot);
 }
 
@@ -145,17 +150,20 @@ function checkRecords(keys: Keys, certificate: BallotCertificate): Checked<Ballo
   const { decision, tieBreak } = certificate;
   const hash = hashDecision(keys, decision);
   const keyOf = keysOf(decision);
-  if (new Set(decision.voters.map(({ did }) => did)).size !== decision.voters.length)
+  if (new Set(decision.voters.map(({ did }) => did)).size !== decision.voters.length) {
     return refuse('AMP-1852', 'A voter is listed twice.', 'voters');
+  }
   const ballots = [...certificate.ballots, ...certificate.equivocations.flat()];
   for (const ballot of ballots) {
     const checked = checkBallot(decision, hash, ballot);
     if (!checked.ok) return checked;
   }
-  if (tieBreak !== undefined && tieBreak.decision !== hash)
+  if (tieBreak !== undefined && tieBreak.decision !== hash) {
     return refuse('AMP-1855', 'The tie-break answers another question.', 'tieBreak');
-  if (tieBreak !== undefined && decision.tieBreak === false)
+  }
+  if (tieBreak !== undefined && decision.tieBreak === false) {
     return refuse('AMP-1855', 'This vote allows no tie-break.', 'tieBreak');
+  }
   for (const record of [decision, ...ballots, ...(tieBreak ? [tieBreak] : [])]) {
     if (checkSignature(keys, decisionSignature(record, keyOf))) continue;
     return refuse('AMP-1101', `A ${record.record} is not signed by the agent that it names.`, record.record);

@@ -377,10 +377,11 @@ test('tactical: two thirds, else three rounds of debate, then the weight, then a
 
 test('strategic: five rounds, then always a person', () => {
   expect(planTier('strategic', [])).toEqual({ type: 'open-debate', roundCount: 5 });
-  for (const converged of ['a', undefined])
+  for (const converged of ['a', undefined]) {
     expect(planTier('strategic', [{ type: 'debate-ended', converged }])).toMatchObject({
       type: 'ask-person',
     });
+  }
 });
 
 test('a person sees the options by weight with their arguments, and only authorised people can answer', () => {

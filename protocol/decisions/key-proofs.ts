@@ -23,7 +23,11 @@ export interface Signer {
 /** Finds the record that lets this key vote for this agent. The caller checks its signature. */
 export function findKeyProof(proofs: readonly Attachment[], mesh: string, { did, key }: Signer) {
   return proofs.find(
-    (one) => one.agent === did && one.sessionKey === key && one.mesh === mesh && one.scopes.includes('votes'),
+    (proof) =>
+      proof.agent === did &&
+      proof.sessionKey === key &&
+      proof.mesh === mesh &&
+      proof.scopes.includes('votes'),
   );
 }
 
@@ -45,7 +49,7 @@ export function readKeyProofs(keys: Pick<Keys, 'verify'>, file: unknown): Checke
   const proofs = matchReceived(proofsSchema, messages?.[1]?.value?.attachments ?? attachments);
   if (!proofs.ok) return refuse('AMP-1852', 'The proofs of the keys are malformed.', 'attachments');
 
-  const forged = proofs.value.find((one) => !checkSignature(keys, attachmentSignature(one)));
+  const forged = proofs.value.find((proof) => !checkSignature(keys, attachmentSignature(proof)));
   if (forged === undefined) return accept(proofs.value);
   return refuse('AMP-1104', `${forged.agent} has not signed the proof of its key.`, 'attachments');
 }

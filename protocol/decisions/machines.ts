@@ -66,8 +66,8 @@ function countBallotsByMachine({ decision, ballots }: BallotCertificate, proofs:
   }));
   const counted = voters.filter(({ did }) => cast.has(did));
 
-  const source = (['proven', 'stated'] as const).find((one) =>
-    counted.every((voter) => voter[one] !== undefined),
+  const source = (['proven', 'stated'] as const).find((field) =>
+    counted.every((voter) => voter[field] !== undefined),
   );
   if (source === undefined) return undefined;
 

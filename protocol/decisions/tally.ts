@@ -83,8 +83,9 @@ function reaches(decision: Electorate, count: number, total: number): boolean {
 function compare(decision: Electorate, ballots: readonly Counted[]): Tally {
   const cast = ballots.filter(({ choice }) => choice.length > 0);
   const total = sum(decision.voters.map((voter) => voter.weight));
-  if (2 * sum(cast.map(({ weight }) => weight)) <= total)
+  if (2 * sum(cast.map(({ weight }) => weight)) <= total) {
     return { type: 'undecided', reason: 'too-few-ballots' };
+  }
   const winners =
     decision.rule.method === 'approval'
       ? mostApproved(decision.options, cast)

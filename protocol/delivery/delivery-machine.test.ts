@@ -28,14 +28,17 @@ function machine(rest: Partial<DeliveryMachineInit> = {}) {
 /** Effects in short: `tell accepted`, `send m1`, `deliver m1`, … */
 function brief(effects: readonly DeliveryEffect[]): string[] {
   return effects.flatMap((effect) => {
-    if (effect.type === 'tell-sender')
+    if (effect.type === 'tell-sender') {
       return [`tell ${effect.level}${effect.reason === undefined ? '' : ` ${effect.reason}`}`];
+    }
     if (effect.type === 'send-mail') return [`send ${effect.mail.id}`];
-    if (effect.type === 'deliver')
+    if (effect.type === 'deliver') {
       return [`deliver ${effect.mail.id}${effect.isRedelivered ? ' again' : ''}`];
+    }
     if (effect.type === 'send-receipt') return [`receipt ${effect.receipt.level}`];
-    if (effect.type === 'persist')
+    if (effect.type === 'persist') {
       return [effect.value === null ? `erase ${effect.bucket}` : `save ${effect.bucket}`];
+    }
     if (effect.type === 'locate') return ['locate'];
     return effect.type === 'ignored' ? [`ignored ${effect.reason}`] : [];
   });

@@ -130,13 +130,14 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     const accepted = notifySender(mail, 'accepted');
     if (!this.#outbox.hasCapacityFor(mail)) return [...this.#add(mail, 'refused', atMs)];
     const entry = this.#addEntry(mail, { isOutgoing: true, node, senderNode: this.#self });
-    if (node === this.#self)
+    if (node === this.#self) {
       return [
         saveMail(entry.key, entry),
         accepted,
         ...this.#putIntoMailbox(entry, atMs),
         ...this.#armTimer(atMs),
       ];
+    }
     return [saveMail(entry.key, entry), accepted, ...this.#attempt(entry, atMs), ...this.#armTimer(atMs)];
   }
 
@@ -167,8 +168,9 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
 
   #putIntoMailbox(entry: Entry, atMs: number): readonly DeliveryEffect[] {
     const mailbox = this.#mailboxOf(entry.mail.receiver);
-    if (!mailbox.capacity.fits(entry.mail.from, entry.mail.text.length, this.#mailboxBytesMax))
+    if (!mailbox.capacity.fits(entry.mail.from, entry.mail.text.length, this.#mailboxBytesMax)) {
       return this.#kill(entry, 'mailbox-full', atMs);
+    }
     entry.isIncoming = true;
     entry.isStored = true;
     return [...this.#report(awaitedOf(entry), 'stored'), ...mailbox.enqueue(entry, this.#window)];
@@ -187,8 +189,9 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     if (isKnown) return [receiptTo(senderNode, mail, 'delivered')];
     if (mail.expiresAt <= atMs) return [receiptTo(senderNode, mail, 'dead', 'expired')];
     const mailbox = this.#mailboxOf(mail.receiver);
-    if (!mailbox.capacity.fits(mail.from, mail.text.length, this.#mailboxBytesMax))
+    if (!mailbox.capacity.fits(mail.from, mail.text.length, this.#mailboxBytesMax)) {
       return [receiptTo(senderNode, mail, 'dead', 'mailbox-full')];
+    }
     const entry = this.#addEntry(mail, { isOutgoing: false, node: this.#self, senderNode });
     return [saveMail(entry.key, entry), ...this.#putIntoMailbox(entry, atMs), ...this.#armTimer(atMs)];
   }
@@ -345,14 +348,15 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     this.#timerAtMs = undefined;
     const effects: DeliveryEffect[] = [];
     for (const entry of [...this.#entries.values()]) {
-      if (entry.mail.expiresAt <= atMs)
+      if (entry.mail.expiresAt <= atMs) {
         effects.push(...this.#kill(entry, entry.node === undefined ? 'unknown-receiver' : 'expired', atMs));
-      else if (
+      } else if (
         entry.isOutgoing &&
         !entry.isIncoming &&
         entry.retryAtMs + (lags?.get(entry.node) ?? 0) <= atMs
-      )
+      ) {
         effects.push(...this.#attempt(entry, atMs));
+      }
     }
     return effects.concat(this.#armTimer(atMs));
   }
@@ -366,8 +370,9 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
   #kill(entry: Entry, reason: DeadReason, atMs: number): readonly DeliveryEffect[] {
     this.#remove(entry);
     this.#recent.forgetUnprocessed(entry.mail);
-    if (entry.isOutgoing && entry.senderNode === this.#self)
+    if (entry.isOutgoing && entry.senderNode === this.#self) {
       return [eraseMail(entry.key), ...this.#add(entry.mail, reason, atMs)];
+    }
     return [eraseMail(entry.key), receiptTo(entry.senderNode, entry.mail, 'dead', reason)];
   }
 

@@ -27,5 +27,5 @@ export function receiptTo(
 
 export function toDeadReason(reason: string | undefined): DeadReason {
   const known = ['expired', 'mailbox-full', 'older-node', 'node-failed'] as const;
-  return known.find((one) => one === reason) ?? 'refused';
+  return known.find((candidate) => candidate === reason) ?? 'refused';
 }

@@ -139,11 +139,12 @@ export class RecentDeliveries {
   }
 
   *#walk(): Generator<[MessageId, Recent]> {
-    for (const [id, first] of this.#byId)
+    for (const [id, first] of this.#byId) {
       for (let recent: Recent | undefined = first; recent !== undefined;) {
         const { next }: Recent = recent;
         yield [id, recent];
         recent = next;
       }
+    }
   }
 }

@@ -3,9 +3,11 @@ import { stringifyCsv } from './csv.ts';
 
 test('a cell that a spreadsheet would run as a formula is escaped', () => {
   const signs = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
-  for (const sign of signs)
-    for (const before of ['', '\n', '\r\n', '\t', ' ', '\ufeff', '\u200b'])
+  for (const sign of signs) {
+    for (const before of ['', '\n', '\r\n', '\t', ' ', '\ufeff', '\u200b']) {
       expect(stringifyCsv([[`${before}${sign}cmd()`]]).replace(/^"/, '')).toMatch(/^'/);
+    }
+  }
 });
 
 test('numbers and plain words stay as they are', () => {

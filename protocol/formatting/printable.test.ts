@@ -12,8 +12,9 @@ test('control, hiding and direction characters are made visible, and text in any
 });
 
 test('a name with a zero-width character looks different from the name without it', () => {
-  for (const character of ['\u200b', '\u200d', '\u00ad', '\u2060', '\u{e0041}', '\u3164', '\u200e'])
+  for (const character of ['\u200b', '\u200d', '\u00ad', '\u2060', '\u{e0041}', '\u3164', '\u200e']) {
     expect(printableLine(`ad${character}min`)).toMatch(/^ad<U\+[0-9A-F]+>min$/);
+  }
 });
 
 test('a line stays one line and never ends in half a character', () => {

@@ -16,8 +16,9 @@ export function findPathFault(path: readonly Did[], next: Did): PathFault | unde
   if (path.at(-1) === next) return 'to-itself';
   const after = [...path, next];
   if (after.length - 1 > handoffsMax) return 'too-many-handoffs';
-  if (after.slice(-windowLength).filter((agent) => agent === next).length >= visitsMax)
+  if (after.slice(-windowLength).filter((agent) => agent === next).length >= visitsMax) {
     return 'agent-returns';
+  }
   for (let length = 2; length * 2 <= after.length; length++) {
     const last = after.slice(-length);
     const before = after.slice(-2 * length, -length);

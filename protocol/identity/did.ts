@@ -12,8 +12,9 @@ export const publicKeyBytes = 32;
 
 /** @throws RangeError when the key is not 32 bytes long (a caller's bug). */
 export function encodeDid(publicKey: Uint8Array): Did {
-  if (publicKey.length !== publicKeyBytes)
+  if (publicKey.length !== publicKeyBytes) {
     throw new RangeError(`an Ed25519 public key has 32 bytes, not ${publicKey.length}`);
+  }
   return (prefix + base58btc.encode(Uint8Array.from([...ed25519Header, ...publicKey]))) as Did;
 }
 

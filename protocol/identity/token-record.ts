@@ -35,8 +35,9 @@ export function tokenSignature(record: TokenRecord): SignatureClaim {
 /** Checks what the schema cannot: a token record's mesh and timestamps. */
 export function checkToken(record: TokenRecord, mesh: string, nowMs: number): Checked<TokenRecord> {
   if (record.mesh !== mesh) return refuse('AMP-1105', `The token is for mesh ${record.mesh}.`, 'mesh');
-  if (record.at > nowMs + limits.clockSkewMs)
+  if (record.at > nowMs + limits.clockSkewMs) {
     return refuse('AMP-1012', 'The token is dated in the future.', 'at');
+  }
   if (record.expiresAt <= nowMs) return refuse('AMP-1011', 'The token has expired.', 'expiresAt');
   return accept(record);
 }

@@ -104,10 +104,12 @@ export class Bidding {
   /** Returns whether the agent has just begun to evaluate, and whether it asks for the request to be sent again. */
   addJudging(agent: Did, judging: NonNullable<JobMessage['judging']>, atMs: number) {
     const { forMs, trouble, startable, askAgain } = judging;
-    if (trouble !== undefined && this.#troubles.length < troublesMax)
+    if (trouble !== undefined && this.#troubles.length < troublesMax) {
       this.#troubles.push(`${this.nameOf(agent)}: ${cutText(trouble, 500)}`);
-    if (startable !== undefined && this.startable.length < troublesMax)
+    }
+    if (startable !== undefined && this.startable.length < troublesMax) {
       this.startable.push(`${this.nameOf(agent)} could start ${cutText(startable, 500)}.`);
+    }
     const isNew = forMs > 0 && !this.#judging.has(agent);
     if (forMs > 0) this.#judging.set(agent, atMs + Math.min(judgingMsMax, forMs));
     else this.#judging.delete(agent);
@@ -165,11 +167,12 @@ export class Bidding {
     const { firstOfferMs = 5_000, offerWindowMs = 700, only, expected, vote = 0, files = [] } = this.#init;
     const isAnswered = this.#autoscalers.size === 0 && expected?.every((agent) => this.#replied.has(agent));
     const travelMs = this.#init.travel?.((only ?? expected)?.filter((did) => !this.#replied.has(did))) ?? 0;
-    if (this.#firstOfferAtMs === undefined)
+    if (this.#firstOfferAtMs === undefined) {
       return Math.max(
         this.#openedAtMs + (isAnswered && this.#init.hasOwnLead ? 0 : firstOfferMs + travelMs),
         this.judgedAtMs(),
       );
+    }
     if (only?.every((agent) => this.offers.has(agent))) return 0;
     const isShort = this.offers.size < Math.max(vote, only?.length ?? 0);
     const mayMissLead = isAnswered === false && this.#init.needsLead?.([...this.offers.values()]) === true;

@@ -19,7 +19,7 @@ const claim = (
   forMs: 10_000,
   atMs,
 });
-const names = (effects: readonly ClaimEffect[]): string[] => effects.map((one) => one.type);
+const names = (effects: readonly ClaimEffect[]): string[] => effects.map((effect) => effect.type);
 
 test('a claim is held once more than half of the witnesses consent, its own consent included', () => {
   const [a, b, c] = dids(3) as [Did, Did, Did];
@@ -81,30 +81,36 @@ function race(seed: number): { held: number; most: number } {
   /** Each reads its own clock. */
   const clock = (at: number): number => kernel.nowMs() + skews[at]!;
   function send(to: number, input: ClaimInput): void {
-    for (let copy = draw(0, 9) === 0 ? 2 : 1; copy > 0; copy -= 1)
+    for (let copy = draw(0, 9) === 0 ? 2 : 1; copy > 0; copy -= 1) {
       if (draw(1, 100) > lossPercent) kernel.schedule(kernel.nowMs() + draw(1, 4_000), () => take(to, input));
+    }
   }
   function take(at: number, input: ClaimInput): void {
     for (const effect of machines[at]!.step({ ...input, atMs: clock(at) })) {
       if (effect.type === 'hold') everHeld.add(effect.claim);
       const self = agents[at]!;
-      if (effect.type === 'send-consent')
+      if (effect.type === 'send-consent') {
         send(agents.indexOf(effect.to), { ...effect, type: 'consent-heard', witness: self, atMs: 0 });
-      if (effect.type === 'post-release')
-        for (const [to] of agents.entries())
+      }
+      if (effect.type === 'post-release') {
+        for (const [to] of agents.entries()) {
           if (to !== at) send(to, { ...effect, type: 'release-heard', agent: self, atMs: 0 });
+        }
+      }
     }
-    const holders = agents.filter((_, one) => machines[one]!.isHeld('map', clock(one)));
+    const holders = agents.filter((_, agent) => machines[agent]!.isHeld('map', clock(agent)));
     most = Math.max(most, holders.length);
   }
 
-  for (const [at, agent] of agents.entries())
-    for (let turn = draw(0, 2); turn >= 0; turn -= 1)
+  for (const [at, agent] of agents.entries()) {
+    for (let turn = draw(0, 2); turn >= 0; turn -= 1) {
       kernel.schedule(kernel.nowMs() + draw(0, 300) + turn * 13_000, () => {
         const said = { ...claim(agent, clock(at)), forMs: 10_000 };
         take(at, said);
         for (const [to] of agents.entries()) if (to !== at) send(to, said);
       });
+    }
+  }
   while (kernel.pendingCount > 0) kernel.step();
   return { held: everHeld.size, most };
 }

@@ -205,8 +205,9 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
     const best = bestOf(thing);
     if (best === undefined || !isOpen(about)) return [];
     thing.promised = best;
-    if (best.agent !== self)
+    if (best.agent !== self) {
       return [{ type: 'send-consent', to: best.agent, claim: best.claim, about: [about] }];
+    }
     thing.own?.consents.add(self);
     return hold(about, thing);
   }
@@ -236,8 +237,9 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
 
   /** Evicts the oldest item that has no claim or promise. */
   function forgetOne(): void {
-    for (const [about, thing] of things)
+    for (const [about, thing] of things) {
       if (thing.promised === undefined && thing.own === undefined) return void things.delete(about);
+    }
   }
 
   function remember(claim: string): void {

@@ -155,14 +155,17 @@ describe('requirements that nobody will meet', () => {
 });
 
 test('a part that refers to half of the other parts counts as combining them', () => {
-  expect(listLoose(viewJob([goal, flight, hotel])).map((one) => one.id)).toEqual([flight.id, hotel.id]);
+  expect(listLoose(viewJob([goal, flight, hotel])).map((contribution) => contribution.id)).toEqual([
+    flight.id,
+    hotel.id,
+  ]);
   expect(listLoose(viewJob([goal, flight, hotel, plan]))).toEqual([]);
   expect(listLoose(viewJob([goal, flight]))).toEqual([]);
 });
 
 function reviewsOf(entries: readonly Envelope[]): Envelope[] {
-  return viewJob(entries).contributions.map((one) =>
-    say(one.author === ann ? cat : ann, 'review', 3_000, { of: one.id, verdict: 'accept' }),
+  return viewJob(entries).contributions.map((contribution) =>
+    say(contribution.author === ann ? cat : ann, 'review', 3_000, { of: contribution.id, verdict: 'accept' }),
   );
 }
 

@@ -65,12 +65,13 @@ export interface CoordinationPlan {
 export function planCoordination(facts: CoordinationFacts): CoordinationPlan {
   const { view, self, members, gone, nowMs } = facts;
   if (view.providers.has(teamAnswer.id)) return planLead(facts);
-  const ranking = scoreContext(view, members).filter((one) => !gone.has(one.agent));
+  const ranking = scoreContext(view, members).filter((score) => !gone.has(score.agent));
   const holder = holderOf(view, coordinate, nowMs);
   if (holder === self) return keepLease(facts, ranking);
-  const place = ranking.findIndex((one) => one.agent === self);
-  if (view.goalId === undefined || place < 0)
+  const place = ranking.findIndex((score) => score.agent === self);
+  if (view.goalId === undefined || place < 0) {
     return { lease: undefined, isHolder: false, nextLookAtMs: nowMs + leaseMs };
+  }
   // The next in context waits until the lease has ended, the one after it a little longer.
   const endMs = holder === undefined ? vacantSinceMs(view, nowMs) : leaseEndMs(view, holder, nowMs);
   const dueMs = endMs + place * placeMs;
@@ -85,9 +86,12 @@ function planLead({ view, self, members, nowMs }: CoordinationFacts): Coordinati
   const place = listLeads(view)
     .filter((did) => members.includes(did))
     .indexOf(self);
-  if (place < 0)
+  if (place < 0) {
     return { lease: holder === self ? 'release' : undefined, isHolder: false, nextLookAtMs: nowMs + leaseMs };
-  const ends = view.intentions.filter((one) => one.about.includes(coordinate)).map((one) => one.untilMs);
+  }
+  const ends = view.intentions
+    .filter((intention) => intention.about.includes(coordinate))
+    .map((intention) => intention.untilMs);
   const vacantAtMs = ends.at(-1) ?? (place === 0 ? nowMs : view.lastEntryAt);
   const dueMs =
     holder === self
@@ -99,16 +103,18 @@ function planLead({ view, self, members, nowMs }: CoordinationFacts): Coordinati
 
 /** The members that may still lead, the best bidder first. */
 export function listLeads(view: JobView): readonly Did[] {
-  const failed = view.gaveUps.filter((one) => one.about.includes(teamAnswer.id));
-  if (failed.length >= failedLeadsMax || failed.some((one) => one.isOutOfBudget)) return [];
-  return (view.providers.get(teamAnswer.id) ?? []).filter((did) => !failed.some((one) => one.agent === did));
+  const failed = view.gaveUps.filter((gaveUp) => gaveUp.about.includes(teamAnswer.id));
+  if (failed.length >= failedLeadsMax || failed.some((gaveUp) => gaveUp.isOutOfBudget)) return [];
+  return (view.providers.get(teamAnswer.id) ?? []).filter(
+    (did) => !failed.some((gaveUp) => gaveUp.agent === did),
+  );
 }
 
 function keepLease(
   { view, self, nowMs }: CoordinationFacts,
   ranking: readonly ContextScore[],
 ): CoordinationPlan {
-  const own = ranking.find((one) => one.agent === self)?.score ?? 0;
+  const own = ranking.find((score) => score.agent === self)?.score ?? 0;
   const isOvertaken = (ranking[0]?.score ?? 0) - own >= leadMin;
   if (isOvertaken) return { lease: 'release', isHolder: false, nextLookAtMs: nowMs + placeMs };
   const renewAtMs = leaseEndMs(view, self, nowMs) - renewedMs;
@@ -136,14 +142,16 @@ export function planDuties({ view, gone, nowMs }: CoordinationFacts): Duties {
   const stillAtMs = lastSignAtMs(view, gone) + stillMs;
   const looseAtMs = view.lastEntryAt + looseMs;
   const hopeless = listHopeless(view, gone, nowMs);
-  const asked = new Set(view.questions.flatMap((one) => one.about));
-  const closed = new Set(view.closings.flatMap((one) => [...one.missing, ...one.concerns]));
+  const asked = new Set(view.questions.flatMap((question) => question.about));
+  const closed = new Set(view.closings.flatMap((closing) => [...closing.missing, ...closing.concerns]));
   const all = [...hopeless.missing, ...hopeless.concerns].filter((id) => !closed.has(id));
   const isStill = nowMs >= stillAtMs;
   const ask = isStill ? all.filter((id) => !asked.has(id)) : [];
   const isAsked = all.length > 0 && all.every((id) => asked.has(id));
   const left = (ids: readonly string[]) => ids.filter((id) => !closed.has(id));
-  const isDone = view.requirements.every((one) => one.state !== 'open' || closed.has(one.id));
+  const isDone = view.requirements.every(
+    (requirement) => requirement.state !== 'open' || closed.has(requirement.id),
+  );
   return {
     ask,
     close:
@@ -162,16 +170,21 @@ export function listHopeless(
   gone: ReadonlySet<Did>,
   nowMs: number,
 ): { readonly missing: readonly string[]; readonly concerns: readonly string[] } {
-  const running = runningIntentions(view, nowMs).filter((one) => !gone.has(one.agent));
-  const isAtWork = (id: string): boolean => running.some((one) => one.about.includes(id));
-  const authors = new Map(view.contributions.map((one) => [one.id, one.author]));
-  const open = view.requirements.filter((one) => one.state !== 'met' && !isAtWork(one.id));
-  const made = new Set(listCurrent(view).flatMap((one) => one.meets));
-  const gaveUp = new Set(view.gaveUps.flatMap((one) => one.about.map((id) => `${one.agent} ${id}`)));
+  const running = runningIntentions(view, nowMs).filter((intention) => !gone.has(intention.agent));
+  const isAtWork = (id: string): boolean => running.some((intention) => intention.about.includes(id));
+  const authors = new Map(view.contributions.map((contribution) => [contribution.id, contribution.author]));
+  const open = view.requirements.filter(
+    (requirement) => requirement.state !== 'met' && !isAtWork(requirement.id),
+  );
+  const made = new Set(listCurrent(view).flatMap((contribution) => contribution.meets));
+  const gaveUp = new Set(view.gaveUps.flatMap((gaveUp) => gaveUp.about.map((id) => `${gaveUp.agent} ${id}`)));
   const hopeless = new Set<string>();
   const isHopeless = (id: string): boolean => {
     const by = view.providers.get(id) ?? [];
-    const makers = open.find((one) => one.id === id)?.contributions.map((one) => authors.get(one)!) ?? [];
+    const makers =
+      open
+        .find((status) => status.id === id)
+        ?.contributions.map((contribution) => authors.get(contribution)!) ?? [];
     // Made and not accepted: that waits for a reviewer, or for its author, as long as there is one.
     if (makers.some((agent) => !gone.has(agent) && !gaveUp.has(`${agent} ${id}`))) return false;
     return by.every(
@@ -179,10 +192,10 @@ export function listHopeless(
         gone.has(agent) ||
         gaveUp.has(`${agent} ${id}`) ||
         view.blocked.some(
-          (one) =>
-            one.agent === agent &&
-            one.about.includes(id) &&
-            one.on.some(
+          (blocker) =>
+            blocker.agent === agent &&
+            blocker.about.includes(id) &&
+            blocker.on.some(
               (on) => !made.has(on) && !isAtWork(on) && (hopeless.has(on) || !view.providers.has(on)),
             ),
         ),
@@ -190,19 +203,22 @@ export function listHopeless(
   };
   for (let isNew = true; isNew;) {
     isNew = false;
-    for (const { id } of open)
+    for (const { id } of open) {
       if (!hopeless.has(id) && isHopeless(id)) {
         hopeless.add(id);
         isNew = true;
       }
+    }
   }
   const isAuthorGone = (id: string): boolean => !authors.has(id) || gone.has(authors.get(id)!);
   const isLeft = (concern: JobConcern): boolean =>
     concern.about.some((id) => gaveUp.has(`${authors.get(id)} ${concern.id}`));
   const concerns = view.concerns
-    .filter((one) => one.isOpen && one.severity !== 'note' && !isAtWork(one.id))
-    .filter((one) => nowMs - one.at >= unansweredMs || one.about.every(isAuthorGone) || isLeft(one))
-    .map((one) => one.id);
+    .filter((concern) => concern.isOpen && concern.severity !== 'note' && !isAtWork(concern.id))
+    .filter(
+      (concern) => nowMs - concern.at >= unansweredMs || concern.about.every(isAuthorGone) || isLeft(concern),
+    )
+    .map((concern) => concern.id);
   return { missing: [...hopeless], concerns };
 }
 
@@ -211,18 +227,18 @@ export function listHopeless(
  * up.
  */
 export function listGivenUp(view: JobView): ReadonlySet<string> {
-  const valid = view.closings.filter((one) => {
-    const then = view.intentions.filter((intention) => intention.at <= one.at);
-    return holderOf({ ...view, intentions: then }, coordinate, one.at) === one.author;
+  const valid = view.closings.filter((closing) => {
+    const then = view.intentions.filter((intention) => intention.at <= closing.at);
+    return holderOf({ ...view, intentions: then }, coordinate, closing.at) === closing.author;
   });
-  const hired = view.gaveUps.filter((one) => one.isHired);
+  const hired = view.gaveUps.filter((gaveUp) => gaveUp.isHired);
   const isAlone = (id: string): boolean =>
     (view.providers.get(id) ?? []).every((agent) =>
-      hired.some((one) => one.agent === agent && one.about.includes(id)),
+      hired.some((gaveUp) => gaveUp.agent === agent && gaveUp.about.includes(id)),
     );
   return new Set([
-    ...valid.flatMap((one) => [...one.missing, ...one.concerns]),
-    ...hired.flatMap((one) => one.about).filter(isAlone),
+    ...valid.flatMap((closing) => [...closing.missing, ...closing.concerns]),
+    ...hired.flatMap((gaveUp) => gaveUp.about).filter(isAlone),
     ...(view.providers.has(teamAnswer.id) && listLeads(view).length === 0 ? [teamAnswer.id] : []),
   ]);
 }
@@ -230,10 +246,10 @@ export function listGivenUp(view: JobView): ReadonlySet<string> {
 /** Returns the parts to integrate, unless one contribution already references enough of the others. */
 export function listLoose(view: JobView): readonly Contribution[] {
   const all = listCurrent(view);
-  const parts = all.filter((one) => one.meets.length > 0);
-  const isTogether = all.some((one) => {
-    const others = parts.filter((part) => part !== one);
-    const referred = others.filter((part) => one.references.includes(part.id));
+  const parts = all.filter((contribution) => contribution.meets.length > 0);
+  const isTogether = all.some((contribution) => {
+    const others = parts.filter((part) => part !== contribution);
+    const referred = others.filter((part) => contribution.references.includes(part.id));
     return others.length > 0 && referred.length >= others.length * togetherShare;
   });
   return parts.length < 2 || isTogether ? [] : parts;
@@ -241,7 +257,7 @@ export function listLoose(view: JobView): readonly Contribution[] {
 
 function leaseEndMs(view: JobView, holder: Did | undefined, nowMs: number): number {
   const held = runningIntentions(view, nowMs).find(
-    (one) => one.agent === holder && one.about.includes(coordinate),
+    (intention) => intention.agent === holder && intention.about.includes(coordinate),
   );
   return held?.untilMs ?? nowMs;
 }
@@ -249,8 +265,8 @@ function leaseEndMs(view: JobView, holder: Did | undefined, nowMs: number): numb
 /** Returns when the lease became vacant. Before any contribution, members rank by name and need not hurry. */
 function vacantSinceMs(view: JobView, nowMs: number): number {
   const ends = view.intentions
-    .filter((one) => one.about.includes(coordinate) && one.untilMs <= nowMs)
-    .map((one) => one.untilMs);
+    .filter((intention) => intention.about.includes(coordinate) && intention.untilMs <= nowMs)
+    .map((intention) => intention.untilMs);
   const first = view.contributions[0];
   return Math.max(first === undefined ? view.lastEntryAt + stillMs : first.at, ...ends);
 }
@@ -259,8 +275,9 @@ function vacantSinceMs(view: JobView, nowMs: number): number {
 function lastSignAtMs(view: JobView, gone: ReadonlySet<Did>): number {
   const ends = view.intentions
     .filter(
-      (one) => !gone.has(one.agent) && !one.about.some((id) => [coordinate, teamAnswer.id].includes(id)),
+      (intention) =>
+        !gone.has(intention.agent) && !intention.about.some((id) => [coordinate, teamAnswer.id].includes(id)),
     )
-    .map((one) => one.at);
+    .map((intention) => intention.at);
   return Math.max(view.lastEntryAt, ...ends);
 }

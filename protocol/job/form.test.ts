@@ -31,8 +31,9 @@ test('an answer still counts if it also says what could not be done', () => {
     'As a language, modelled on Latin, it has five cases.',
     'Sorry is the title of a song by Justin Bieber.',
     `As an AI assistant I counted 12 words. ${'The rest of a long report follows here. '.repeat(12)}`,
-  ])
+  ]) {
     expect(faultOf(text), text).toBeUndefined();
+  }
   expect(faultOf({ text: 'As an AI I cannot help.', words: 4 })).toBeUndefined();
   expect(faultOf('As an AI I cannot show it here; see the file.', [{ name: 'report.md' }])).toBeUndefined();
 });

@@ -46,10 +46,11 @@ export function checkForm({ id, fault }: { readonly id: string; readonly fault: 
 
 function isExcuse(content: ContributedForm['content']): boolean {
   const texts = typeof content === 'string' ? [content] : Object.values(content);
-  const prose = texts.filter((one): one is string => typeof one === 'string' && one.includes(' '));
+  const prose = texts.filter((text): text is string => typeof text === 'string' && text.includes(' '));
   // Numbers and lists count as an answer, regardless of the accompanying text.
-  if (prose.length === 0 || texts.some((one) => typeof one === 'object' || typeof one === 'number'))
+  if (prose.length === 0 || texts.some((text) => typeof text === 'object' || typeof text === 'number')) {
     return false;
+  }
   return prose.every((text) => {
     if (text.length > excuseLengthMax) return false;
     const plain = text.trim().toLowerCase().replaceAll('’', "'").replace(apologies, '');

@@ -83,10 +83,12 @@ export function judgeJob(
   stop?: Exclude<JobEnd, 'complete' | 'incomplete' | 'deadline'>,
 ): JobProgress {
   const quietMs = init.quietMs ?? 1_000;
-  const unmet = view.requirements.filter((one) => one.state !== 'met').map((one) => explainUnmet(view, one));
+  const unmet = view.requirements
+    .filter((requirement) => requirement.state !== 'met')
+    .map((requirement) => explainUnmet(view, requirement));
   const openConcerns = view.concerns
-    .filter((one) => one.isOpen && one.severity !== 'note')
-    .map((one) => one.id);
+    .filter((concern) => concern.isOpen && concern.severity !== 'note')
+    .map((concern) => concern.id);
   const outdated = listOutdated(view);
   const lacking = (view.team?.outcome?.missing ?? []).map(
     ({ text, reason }, at): Unmet => ({ id: `missing-${at + 1}`, why: 'missing', text, reason }),
@@ -96,7 +98,7 @@ export function judgeJob(
       end,
       unmet: [...unmet, ...lacking],
       openConcerns,
-      outdated: outdated.map((one) => one.contribution),
+      outdated: outdated.map((stale) => stale.contribution),
     },
     nextLookAtMs: nowMs,
   });
@@ -105,17 +107,19 @@ export function judgeJob(
   if (nowMs >= init.deadlineAtMs) return over('deadline');
   const outdatedMs = init.outdatedMs ?? outdatedMsDefault;
   // Reviews and rewrites are announced under the id of their contribution.
-  const reworked = new Set([integrate, ...view.contributions.map((one) => one.id)]);
-  const running = runningIntentions(view, nowMs).filter((one) => one.about.some((id) => reworked.has(id)));
+  const reworked = new Set([integrate, ...view.contributions.map((contribution) => contribution.id)]);
+  const running = runningIntentions(view, nowMs).filter((intention) =>
+    intention.about.some((id) => reworked.has(id)),
+  );
   const quietAtMs = Math.max(
     init.isFinal === true ? 0 : view.lastEntryAt + quietMs,
     reviewDueAtMs(view),
-    ...running.map((one) => one.untilMs),
-    ...outdated.map((one) => one.sinceMs + Math.max(quietMs, outdatedMs)),
+    ...running.map((intention) => intention.untilMs),
+    ...outdated.map((stale) => stale.sinceMs + Math.max(quietMs, outdatedMs)),
   );
   const givenUp = listGivenUp(view);
   const awaited = unmet.filter(
-    (one) => !givenUp.has(one.id) && (one.why !== 'missing' || init.unprovided?.has(one.id) !== true),
+    (unmet) => !givenUp.has(unmet.id) && (unmet.why !== 'missing' || init.unprovided?.has(unmet.id) !== true),
   );
   const isComplete =
     view.requirements.length > 0 && awaited.length === 0 && openConcerns.every((id) => givenUp.has(id));
@@ -128,8 +132,9 @@ export function judgeJob(
   const left = isWhole ? whole : endOfUnfinished(view, unmet);
   if (isComplete && nowMs >= quietAtMs) return over(left);
   const silentAtMs = lastSignAtMs(view) + (init.silenceMs ?? silenceMsDefault);
-  if (view.goalId !== undefined && nowMs >= silentAtMs)
+  if (view.goalId !== undefined && nowMs >= silentAtMs) {
     return over(left === 'complete' ? 'incomplete' : left);
+  }
   return {
     over: undefined,
     nextLookAtMs: Math.min(init.deadlineAtMs, isComplete ? quietAtMs : Math.max(quietAtMs, nowMs + quietMs)),
@@ -138,7 +143,7 @@ export function judgeJob(
 
 /** A planned review keeps the job open until the reviewer has had time to begin. */
 function reviewDueAtMs({ team, contributions }: JobView): number {
-  const draft = contributions.find((one) => one.meets.includes(teamAnswer.id));
+  const draft = contributions.find((contribution) => contribution.meets.includes(teamAnswer.id));
   if (team?.plan?.reviewer === undefined || draft === undefined) return 0;
   const isRead = draft.judgedBy.length + draft.changes.length > 0 || draft.supersededBy !== undefined;
   return isRead ? 0 : draft.at + reviewStartMs;
@@ -146,25 +151,28 @@ function reviewDueAtMs({ team, contributions }: JobView): number {
 
 /** The time of the last entry, or the end of the latest announced work. */
 function lastSignAtMs(view: JobView): number {
-  const ends = view.intentions.filter((one) => !one.about.includes(coordinate)).map((one) => one.untilMs);
+  const ends = view.intentions
+    .filter((intention) => !intention.about.includes(coordinate))
+    .map((intention) => intention.untilMs);
   return Math.max(view.lastEntryAt, ...ends);
 }
 
 function endOfUnfinished(view: JobView, unmet: readonly Unmet[]): 'budget' | 'incomplete' {
   const isOut = view.gaveUps.some(
-    (one) => one.isOutOfBudget && (view.team !== undefined || unmet.some(({ id }) => one.about.includes(id))),
+    (gaveUp) =>
+      gaveUp.isOutOfBudget && (view.team !== undefined || unmet.some(({ id }) => gaveUp.about.includes(id))),
   );
   return isOut ? 'budget' : 'incomplete';
 }
 
 function explainUnmet(view: JobView, { id, text, state, contributions }: RequirementStatus): Unmet {
-  const made = view.contributions.filter((one) => contributions.includes(one.id));
+  const made = view.contributions.filter((contribution) => contributions.includes(contribution.id));
   const reasons = [
     ...view.gaveUps
-      .filter((one) => one.about.includes(id))
-      .map((one) => `${one.name ?? one.agent.slice(-8)}: ${one.reason}`),
-    ...made.flatMap((one) => one.fault ?? []),
-    ...made.flatMap((one) => one.changes).map(describeChange),
+      .filter((gaveUp) => gaveUp.about.includes(id))
+      .map((gaveUp) => `${gaveUp.name ?? gaveUp.agent.slice(-8)}: ${gaveUp.reason}`),
+    ...made.flatMap((contribution) => contribution.fault ?? []),
+    ...made.flatMap((contribution) => contribution.changes).map(describeChange),
   ];
   return {
     id,

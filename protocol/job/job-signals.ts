@@ -80,7 +80,7 @@ const reasonLengthMax = 500;
 export function listIntentions(ordered: readonly Envelope[]): readonly Intention[] {
   return ordered
     .map((entry) => readIntentions.get(entry) ?? readIntention(entry))
-    .filter((one) => one !== undefined);
+    .filter((intention) => intention !== undefined);
 }
 
 /** Caches parsed intentions. They make up most entries of a long job, and each new entry recomputes the view. */
@@ -109,7 +109,7 @@ export function listBlocked(ordered: readonly Envelope[]): readonly Blocked[] {
     const one = { agent: entry.from as Did, about: namesIn(about), on: namesIn(on) };
     latest.set(`${one.agent} ${one.about.join(' ')}`, one);
   }
-  return [...latest.values()].filter((one) => one.on.length > 0);
+  return [...latest.values()].filter((blocker) => blocker.on.length > 0);
 }
 
 export function listClosings(ordered: readonly Envelope[]): readonly Closing[] {
@@ -160,9 +160,11 @@ export function listConfirmations(ordered: readonly Envelope[]): readonly Confir
 /** Merges the team data from all of the requester's goal messages, oldest first. */
 export function readTeamFacts(goals: readonly EnvelopeOf<'broadcast'>[]): TeamFacts {
   const providers = new Map<string, readonly Did[]>();
-  for (const goal of goals)
-    for (const [id, dids] of Object.entries((teamOf(goal).providers ?? {}) as Record<string, unknown>))
+  for (const goal of goals) {
+    for (const [id, dids] of Object.entries((teamOf(goal).providers ?? {}) as Record<string, unknown>)) {
       providers.set(id, [...new Set([...(providers.get(id) ?? []), ...(namesIn(dids) as Did[])])]);
+    }
+  }
   const first = goals[0];
   return {
     witnesses: first === undefined ? [] : (namesIn(teamOf(first).witnesses) as Did[]),
@@ -195,5 +197,5 @@ function notesOf<Kind extends keyof JobMessage>(ordered: readonly Envelope[], ki
 
 function namesIn(value: unknown): readonly string[] {
   const list = Array.isArray(value) ? value : [];
-  return list.filter((one): one is string => typeof one === 'string').slice(0, namesMax);
+  return list.filter((item): item is string => typeof item === 'string').slice(0, namesMax);
 }

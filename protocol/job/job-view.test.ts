@@ -43,7 +43,7 @@ number = 10;
 describe('requirements', () => {
   test('are open, then contributed, then met once somebody else accepts', () => {
     const api = say(ann, 'proposal', { content: 'x', meets: ['api'] });
-    expect(viewJob([goal]).requirements.map((one) => one.state)).toEqual(['open', 'open']);
+    expect(viewJob([goal]).requirements.map((requirement) => requirement.state)).toEqual(['open', 'open']);
     expect(viewJob([goal, api]).requirements[0]!.state).toBe('contributed');
     const own = say(ann, 'review', { of: api.id, verdict: 'accept' });
     expect(viewJob([goal, api, own]).requirements[0]!.state).toBe('contributed');
@@ -149,9 +149,9 @@ describe('roles', () => {
     const api = say(ann, 'proposal', { content: 'x', meets: ['api'] });
     const page = say(ben, 'build_on', { content: 'x', parent: api.id, meets: ['page'] });
     const scores = scoreContext(viewJob([goal, api, page]), [ann, ben, 'cat' as Did]);
-    expect(scores.map((one) => one.agent)).toEqual([ann, ben, 'cat']);
+    expect(scores.map((score) => score.agent)).toEqual([ann, ben, 'cat']);
     expect(scores[2]!.score).toBe(0);
-    expect(scores.reduce((sum, one) => sum + one.score, 0)).toBeCloseTo(1);
+    expect(scores.reduce((sum, score) => sum + score.score, 0)).toBeCloseTo(1);
   });
 
   test('of two that announce the same at once, every member names the same holder, until the lease ends', () => {

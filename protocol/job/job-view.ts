@@ -124,7 +124,7 @@ export function viewJob(entries: readonly Envelope[]): JobView {
   const latest = own.at(-1);
   const concerns = listConcerns(ordered);
   const contributions = listContributions(ordered, { asker, concerns });
-  const live = contributions.filter((one) => one.supersededBy === undefined);
+  const live = contributions.filter((contribution) => contribution.supersededBy === undefined);
   const team = readTeamFacts(own);
   const led = viewTeam(ordered, asker, team.providers.get(teamAnswer.id));
   return {
@@ -166,8 +166,9 @@ export function compareEntries(a: Envelope, b: Envelope): number {
 
 function mergeRequirements(goals: readonly EnvelopeOf<'broadcast'>[]): readonly Requirement[] {
   const merged = new Map<string, Requirement>();
-  for (const goal of goals)
+  for (const goal of goals) {
     for (const requirement of goal.requirements ?? []) merged.set(requirement.id, requirement);
+  }
   return [...merged.values()];
 }
 
@@ -183,8 +184,9 @@ function listContributions(
     const isAllowed =
       entry.type === 'revise' &&
       (authors.get(entry.supersedes) === authors.get(entry.id) || entry.concern !== undefined);
-    if (isAllowed && authors.has(entry.supersedes) && entry.supersedes !== entry.id)
+    if (isAllowed && authors.has(entry.supersedes) && entry.supersedes !== entry.id) {
       supersededBy.set(entry.supersedes, entry.id);
+    }
   }
   const answered = new Set(ordered.flatMap((entry) => (entry.type === 'answer' ? [entry.parent] : [])));
   const verdicts = new Map<string, Map<string, EnvelopeOf<'review'>>>();
@@ -196,9 +198,9 @@ function listContributions(
   return made.map((entry) => {
     const said = [...(verdicts.get(entry.id)?.values() ?? [])];
     const accepts = said.filter(
-      (one) => one.verdict === 'accept' && !isDoubtedBy({ concerns }, entry.id, one.from),
+      (review) => review.verdict === 'accept' && !isDoubtedBy({ concerns }, entry.id, review.from),
     );
-    const changes = said.filter((one) => one.verdict === 'change' && !answered.has(one.id));
+    const changes = said.filter((review) => review.verdict === 'change' && !answered.has(review.id));
     const speaker = speakerOf(entry, asker);
     const attachments = entry.attachments ?? [];
     return {
@@ -215,15 +217,15 @@ function listContributions(
       confidence: entry.confidence,
       attachments,
       supersededBy: supersededBy.get(entry.id),
-      acceptedBy: accepts.map((one) => one.from as Did),
-      judgedBy: accepts.filter((one) => one.ext?.judged === true).map((one) => one.from as Did),
-      changeWantedBy: changes.map((one) => one.from as Did),
-      changes: changes.map((one) => ({
-        id: one.id,
-        author: one.from as Did,
-        authorName: one.name,
-        at: one.at,
-        why: one.content ?? '',
+      acceptedBy: accepts.map((review) => review.from as Did),
+      judgedBy: accepts.filter((review) => review.ext?.judged === true).map((review) => review.from as Did),
+      changeWantedBy: changes.map((change) => change.from as Did),
+      changes: changes.map((change) => ({
+        id: change.id,
+        author: change.from as Did,
+        authorName: change.name,
+        at: change.at,
+        why: change.content ?? '',
       })),
       fault: findFormFault({ content: entry.content, attachments }),
       ...(entry.ext?.cacheable === true && { cacheable: true as const }),
@@ -240,12 +242,13 @@ function judgeRequirement(
   live: readonly Contribution[],
   { isReviewRequired }: TeamFacts,
 ): RequirementStatus {
-  const meeting = live.filter((one) => one.meets.includes(requirement.id));
-  const isAccepted = (one: Contribution): boolean =>
-    (isReviewRequired ? one.judgedBy : one.acceptedBy).length > 0 && one.changeWantedBy.length === 0;
-  const isMet = meeting.some((one) => one.fault === undefined && isAccepted(one));
+  const meeting = live.filter((contribution) => contribution.meets.includes(requirement.id));
+  const isAccepted = (contribution: Contribution): boolean =>
+    (isReviewRequired ? contribution.judgedBy : contribution.acceptedBy).length > 0 &&
+    contribution.changeWantedBy.length === 0;
+  const isMet = meeting.some((contribution) => contribution.fault === undefined && isAccepted(contribution));
   const state = isMet ? 'met' : meeting.length > 0 ? 'contributed' : 'open';
-  return { ...requirement, state, contributions: meeting.map((one) => one.id) };
+  return { ...requirement, state, contributions: meeting.map((contribution) => contribution.id) };
 }
 
 function listConcerns(ordered: readonly Envelope[]): readonly JobConcern[] {
@@ -287,7 +290,7 @@ function listQuestions(ordered: readonly Envelope[]): JobView['questions'] {
 
 function aboutOf(content: EnvelopeOf<'question'>['content']): readonly string[] {
   const about = typeof content === 'string' ? undefined : content.about;
-  return Array.isArray(about) ? about.filter((one): one is string => typeof one === 'string') : [];
+  return Array.isArray(about) ? about.filter((item): item is string => typeof item === 'string') : [];
 }
 
 /** Whether `agent` has an open `must` concern about the contribution. */
@@ -297,7 +300,10 @@ export function isDoubtedBy(
   agent: string,
 ): boolean {
   return concerns.some(
-    (one) =>
-      one.isOpen && one.severity === 'must' && one.author === agent && one.about.includes(contribution),
+    (concern) =>
+      concern.isOpen &&
+      concern.severity === 'must' &&
+      concern.author === agent &&
+      concern.about.includes(contribution),
   );
 }

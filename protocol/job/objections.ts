@@ -10,14 +10,14 @@ export const roundsMax = 2;
 
 /** Open concerns and wanted changes about what `author` contributed, oldest first. */
 export function listObjections(view: JobView, author: Did): readonly JobConcern[] {
-  const mine = view.contributions.filter((one) => one.author === author);
-  const ids = new Set(mine.map((one) => one.id));
+  const mine = view.contributions.filter((contribution) => contribution.author === author);
+  const ids = new Set(mine.map((contribution) => contribution.id));
   const concerns = view.concerns.filter(
-    (one) => one.isOpen && one.author !== author && one.about.some((id) => ids.has(id)),
+    (concern) => concern.isOpen && concern.author !== author && concern.about.some((id) => ids.has(id)),
   );
   const changes = mine
-    .filter((one) => one.supersededBy === undefined)
-    .flatMap((one) => one.changes.map((change) => asConcern(change, one)));
+    .filter((contribution) => contribution.supersededBy === undefined)
+    .flatMap((contribution) => contribution.changes.map((change) => asConcern(change, contribution)));
   return [...concerns, ...changes].sort((a, b) => a.at - b.at);
 }
 
@@ -37,14 +37,16 @@ function asConcern(change: Contribution['changes'][number], about: Contribution)
 
 /** How many versions of a piece of work `critic` objected to, this one included. */
 export function countRounds(view: JobView, contribution: string, critic: Did): number {
-  const before = new Map(view.contributions.map((one) => [one.supersededBy, one]));
+  const before = new Map(view.contributions.map((contribution) => [contribution.supersededBy, contribution]));
   const seen = new Set<string>();
   let count = 0;
-  let next = view.contributions.find((one) => one.id === contribution);
+  let next = view.contributions.find((candidate) => candidate.id === contribution);
   while (next !== undefined && !seen.has(next.id)) {
     const { id, changeWantedBy } = next;
     seen.add(id);
-    const isDoubted = view.concerns.some((one) => one.author === critic && one.about.includes(id));
+    const isDoubted = view.concerns.some(
+      (concern) => concern.author === critic && concern.about.includes(id),
+    );
     if (isDoubted || changeWantedBy.includes(critic)) count += 1;
     next = before.get(id);
   }

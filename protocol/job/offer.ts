@@ -96,8 +96,8 @@ export function listUnread(
   files: readonly FileReference[],
   offers: readonly ReadingOffer[],
 ): readonly FileReference[] {
-  if (offers.length === 0 || offers.some((one) => one.reads === undefined)) return [];
-  const read = new Set(offers.flatMap((one) => one.reads ?? []));
+  if (offers.length === 0 || offers.some((offer) => offer.reads === undefined)) return [];
+  const read = new Set(offers.flatMap((offer) => offer.reads ?? []));
   return files.filter((file) => !read.has(file.sha256.slice(0, nameLength)));
 }
 
@@ -106,8 +106,10 @@ export function mergeRequirements(
   offers: readonly Pick<JobOffer, 'provides' | 'requires'>[],
 ): readonly Requirement[] {
   const merged = new Map<string, Requirement>();
-  for (const offer of offers)
-    for (const requirement of [...offer.provides, ...offer.requires])
+  for (const offer of offers) {
+    for (const requirement of [...offer.provides, ...offer.requires]) {
       if (!merged.has(requirement.id)) merged.set(requirement.id, requirement);
+    }
+  }
   return [...merged.values()].slice(0, 64);
 }

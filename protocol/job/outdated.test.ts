@@ -77,7 +77,7 @@ describe('a part based on a since-revised part', () => {
   test('does not keep a job waiting when it meets nothing, or when the revision is its own', () => {
     const remark = say(ben, 40, 'build_on', { content: 'hm', parent: 'e10' });
     const own = say(ann, 50, 'build_on', { content: 'mine too', parent: 'e10', meets: ['server'] });
-    const ids = listOutdated(viewJob([...entries, remark, own])).map((one) => one.contribution);
+    const ids = listOutdated(viewJob([...entries, remark, own])).map((stale) => stale.contribution);
     expect(ids).toEqual(['e20']);
   });
 

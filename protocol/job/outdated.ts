@@ -16,20 +16,24 @@ export interface Outdated {
  * first.
  */
 export function listOutdated(view: JobView): readonly Outdated[] {
-  const byId = new Map(view.contributions.map((one) => [one.id, one]));
+  const byId = new Map(view.contributions.map((contribution) => [contribution.id, contribution]));
   const confirmed = new Set(
-    view.confirmations.flatMap((one) => one.on.map((on) => `${one.author} ${one.contribution} ${on}`)),
+    view.confirmations.flatMap((confirmation) =>
+      confirmation.on.map((on) => `${confirmation.author} ${confirmation.contribution} ${on}`),
+    ),
   );
   return listCurrent(view)
-    .filter((one) => one.meets.length > 0)
-    .flatMap((one) => {
-      const unknown = one.references
+    .filter((contribution) => contribution.meets.length > 0)
+    .flatMap((contribution) => {
+      const unknown = contribution.references
         .map((id) => newestOf(byId, id))
         .filter((newest): newest is Contribution => newest !== undefined)
-        .filter((newest) => newest.author !== one.author && !one.references.includes(newest.id))
-        .filter((newest) => !confirmed.has(`${one.author} ${one.id} ${newest.id}`));
+        .filter(
+          (newest) => newest.author !== contribution.author && !contribution.references.includes(newest.id),
+        )
+        .filter((newest) => !confirmed.has(`${contribution.author} ${contribution.id} ${newest.id}`));
       if (unknown.length === 0) return [];
-      return [{ contribution: one.id, sinceMs: Math.max(...unknown.map(({ at }) => at)) }];
+      return [{ contribution: contribution.id, sinceMs: Math.max(...unknown.map(({ at }) => at)) }];
     });
 }
 

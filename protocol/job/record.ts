@@ -19,12 +19,12 @@ export function readRecordPart(message: {
 /** The valid entries of one part. */
 export function listRecordedEntries(part: Envelope): readonly Envelope[] {
   const { space, mesh } = part;
-  return (readRecordPart(part)?.entries ?? []).flatMap((one) => readUnsigned(one, { space, mesh }) ?? []);
+  return (readRecordPart(part)?.entries ?? []).flatMap((entry) => readUnsigned(entry, { space, mesh }) ?? []);
 }
 
 /** The request, offers, invitations and usage reports of one part. */
 export function listRecordedNotes(part: Envelope): readonly Envelope[] {
-  return (readRecordPart(part)?.notes ?? []).flatMap((one) => readUnsigned(one, { mesh: part.mesh }) ?? []);
+  return (readRecordPart(part)?.notes ?? []).flatMap((note) => readUnsigned(note, { mesh: part.mesh }) ?? []);
 }
 
 /**

@@ -22,7 +22,9 @@ test.each(readdirSync(folder))('%s', async (name) => {
   const played = lines
     .filter((line) => !line.startsWith(' '))
     .flatMap((line) =>
-      line === '' || line.startsWith('#') ? [line] : [line, ...replay(line).map((one) => `        ${one}`)],
+      line === '' || line.startsWith('#')
+        ? [line]
+        : [line, ...replay(line).map((reply) => `        ${reply}`)],
     );
   await expect(`${played.join('\n')}\n`).toMatchFileSnapshot(fileURLToPath(file));
 });

@@ -155,8 +155,9 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
     if (
       this.bidding.offers.has(offer.agent) ||
       !this.bidding.addOffer(offer, atMs, this.#phase === 'bidding')
-    )
+    ) {
       return [];
+    }
     return [{ type: 'note-offer', offer }, ...(this.#phase === 'working' ? [this.#admit(offer)] : [])];
   }
 

@@ -31,17 +31,19 @@ export function scoreContext(view: JobView, members: readonly Did[]): readonly C
     const known = points.get(agent);
     if (known !== undefined) points.set(agent, known + amount);
   };
-  const byId = new Map(view.contributions.map((one) => [one.id, one]));
+  const byId = new Map(view.contributions.map((contribution) => [contribution.id, contribution]));
   const read = new Set<string>();
-  for (const one of view.contributions) {
-    add(one.author, contextWeights.wrote);
-    for (const reviewer of [...one.acceptedBy, ...one.changeWantedBy]) add(reviewer, contextWeights.reviewed);
-    for (const reference of one.references) {
+  for (const contribution of view.contributions) {
+    add(contribution.author, contextWeights.wrote);
+    for (const reviewer of [...contribution.acceptedBy, ...contribution.changeWantedBy]) {
+      add(reviewer, contextWeights.reviewed);
+}
+    for (const reference of contribution.references) {
       const referred = byId.get(reference);
-      if (referred === undefined || referred.author === one.author) continue;
+      if (referred === undefined || referred.author === contribution.author) continue;
       add(referred.author, contextWeights.referredTo);
-      const key = `${one.author} ${reference}`;
-      if (!read.has(key)) add(one.author, contextWeights.refersTo);
+      const key = `${contribution.author} ${reference}`;
+      if (!read.has(key)) add(contribution.author, contextWeights.refersTo);
       read.add(key);
     }
   }
@@ -65,7 +67,7 @@ export const integrate = 'integrate';
  * Returns the holder of a lease at `nowMs`: the author of the earliest unexpired announcement. Ties are broken by DID.
  */
 export function holderOf(view: JobView, about: string, nowMs: number): Did | undefined {
-  return runningIntentions(view, nowMs).find((one) => one.about.includes(about))?.agent;
+  return runningIntentions(view, nowMs).find((intention) => intention.about.includes(about))?.agent;
 }
 
 /** Caches merged leases. Hours of work leave thousands of announcements, and each view is queried many times. */
@@ -73,19 +75,19 @@ const leasesOf = new WeakMap<readonly Intention[], readonly Intention[]>();
 
 export function runningIntentions({ intentions }: JobView, nowMs: number): readonly Intention[] {
   if (!leasesOf.has(intentions)) leasesOf.set(intentions, mergeIntentions(intentions));
-  return leasesOf.get(intentions)!.filter((one) => one.untilMs > nowMs);
+  return leasesOf.get(intentions)!.filter((intention) => intention.untilMs > nowMs);
 }
 
 /** An agent that announces again extends its own lease and keeps its place. */
 function mergeIntentions(intentions: readonly Intention[]): readonly Intention[] {
   const first = new Map<Did, Map<string, Intention & { untilMs: number }>>();
-  for (const one of intentions) {
-    if (!first.has(one.agent)) first.set(one.agent, new Map());
-    const own = first.get(one.agent)!;
-    for (const about of one.about) {
+  for (const intention of intentions) {
+    if (!first.has(intention.agent)) first.set(intention.agent, new Map());
+    const own = first.get(intention.agent)!;
+    for (const about of intention.about) {
       const known = own.get(about);
-      if (known !== undefined && one.at <= known.untilMs) known.untilMs = one.untilMs;
-      else own.set(about, { ...one, about: [about] });
+      if (known !== undefined && intention.at <= known.untilMs) known.untilMs = intention.untilMs;
+      else own.set(about, { ...intention, about: [about] });
     }
   }
   return [...first.values()]
@@ -95,7 +97,7 @@ function mergeIntentions(intentions: readonly Intention[]): readonly Intention[]
 
 /** Returns the contributions that have not been superseded. */
 export function listCurrent(view: JobView): readonly Contribution[] {
-  return view.contributions.filter((one) => one.supersededBy === undefined);
+  return view.contributions.filter((contribution) => contribution.supersededBy === undefined);
 }
 
 /** Returns the current contributions that need a review. A voter's answer needs none, because the vote judges it. */

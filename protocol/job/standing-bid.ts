@@ -41,7 +41,9 @@ export const isHolderLabel = (label: string) => label === bidLabel || label === 
 export function readStandingBid(labels: readonly string[]): OwnBid | undefined {
   const stated = labels.find((label) => label.startsWith(`${bidLabel}/`));
   const [price, edition, model] = stated?.slice(bidLabel.length + 1).split('/') ?? [];
-  const tools = labels.filter((one) => one.startsWith(toolLabel)).map((one) => one.slice(toolLabel.length));
+  const tools = labels
+    .filter((label) => label.startsWith(toolLabel))
+    .map((label) => label.slice(toolLabel.length));
   const bid = { knowledge: 0, price: Number(price), load: 0, edition, model };
   return ownBidSchema.safeParse({ ...bid, ...(tools.length > 0 && { tools }) }).data;
 }

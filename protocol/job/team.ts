@@ -87,16 +87,18 @@ export function viewTeam(
     if (!leads.includes(entry.from as Did)) continue;
     if (note.isLead === true) led.push(entry.from as Did);
     if (award !== undefined) awards.push(award);
-    for (const one of note.items ?? (item ? [item] : [])) items.push({ ...one, by: entry.from as Did });
-    if (note.batch !== undefined && !batches.some(({ id }) => id === note.batch!.id))
+    for (const part of note.items ?? (item ? [item] : [])) items.push({ ...part, by: entry.from as Did });
+    if (note.batch !== undefined && !batches.some(({ id }) => id === note.batch!.id)) {
       batches.push(note.batch);
-    if (note.cited !== undefined)
+    }
+    if (note.cited !== undefined) {
       team = { ...team, cited: { ...team.cited, [note.cited.task]: note.cited.sources } };
+    }
     if (note.call !== undefined) team = { ...team, calls: [...(team.calls ?? []), note.call] };
     if (note.replan !== undefined) team = { replan: note.replan, ...team };
     // The first plan wins, so that two members that briefly both led work on the same subtasks.
     if (plan !== undefined && team.plan === undefined) team = { ...team, plan };
-    if (poll || verdict || outcome || isImpure)
+    if (poll || verdict || outcome || isImpure) {
       team = {
         ...team,
         ...(poll && { poll }),
@@ -104,6 +106,7 @@ export function viewTeam(
         ...(outcome && { outcome }),
         ...(isImpure && { isImpure }),
       };
+    }
   }
   return team;
 }
@@ -117,7 +120,9 @@ const weakPassagesMax = 3;
 export function listGiven(team: TeamView): readonly Evidence[] {
   const weak = team.plan?.action === 'vote' ? team.research?.passages.slice(0, weakPassagesMax) : undefined;
   const { passages = weak ?? [], facts = [] } = team;
-  const further = facts.filter(({ text, isAside }) => !isAside && !passages.some((one) => one.text === text));
+  const further = facts.filter(
+    ({ text, isAside }) => !isAside && !passages.some((passage) => passage.text === text),
+  );
   return [
     ...passages,
     ...further.map(({ holder: _, clue: __, disputes: ___, link: ____, ...source }) => source),

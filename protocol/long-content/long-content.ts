@@ -84,8 +84,9 @@ export async function packLong(
   const [path] = Object.keys(parts);
   if (path === undefined) return message;
   const checked = checkJson(parts, longJsonSizes);
-  if (!checked.ok)
+  if (!checked.ok) {
     throw new AmpError(checked.refusal.code, `\`${path}\`: ${checked.refusal.message}`, { path });
+  }
   const bytes = utf8(JSON.stringify(parts));
   if (bytes.length > bytesMax) {
     const what = `A message carries at most ${bytesMax} bytes of content, not ${bytes.length}.`;
@@ -172,8 +173,14 @@ function mapParts(object: JsonObject, change: (part: Json, path: string) => Json
     const path = `${above}${key}`;
     if (closedFields.has(key) || typeof value === 'number') return [key, value];
     if (longFields.has(key) && isContent(value)) return [key, change(value, path)];
-    if (Array.isArray(value))
-      return [key, value.map((one, at) => (isObject(one) ? mapParts(one, change, `${path}/${at}/`) : one))];
+    if (Array.isArray(value)) {
+      return [
+        key,
+        value.map((element, at) =>
+          isObject(element) ? mapParts(element, change, `${path}/${at}/`) : element,
+        ),
+      ];
+    }
     return [key, isObject(value) ? mapParts(value, change, `${path}/`) : value];
   });
   return Object.fromEntries(entries);
@@ -193,8 +200,9 @@ function kindOf(value: Json | undefined): string {
 
 /** Truncates a long value. `mark` distinguishes two contents that start alike. */
 function beginningOf(part: Json, mark: string): Json {
-  if (typeof part === 'string')
+  if (typeof part === 'string') {
     return `${part.slice(0, beginningLength).toWellFormed()}… [${part.length} characters in all, ${mark}]`;
+  }
   const { countMax, lengthMax } = beginningFields;
   const short = Object.entries(part as JsonObject).filter(
     ([, one]) => JSON.stringify(one).length <= lengthMax,

@@ -41,7 +41,7 @@ export type MeshMark = Pick<LocalNode, 'mesh' | 'folder' | 'isFirst'>;
 export function isOneMesh(nodes: readonly MeshMark[]): boolean {
   return (
     new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
-    new Set(nodes.filter((one) => one.isFirst).map((one) => one.folder)).size <= 1
+    new Set(nodes.filter((node) => node.isFirst).map((node) => node.folder)).size <= 1
   );
 }
 
@@ -76,8 +76,9 @@ export function nodesOfProject(
   }
   const [settingsFile, parent] = [folders.join(here, 'ampmesh.yaml'), folders.dirname(here)];
   // Nodes of the first release do not record their project folder.
-  if (folders.existsSync(settingsFile) && running.every((node) => node.folder !== undefined))
+  if (folders.existsSync(settingsFile) && running.every((node) => node.folder !== undefined)) {
     return fail(`The node of ${settingsFile} is not running. Only nodes of other projects are running.`);
+  }
   if (parent !== here) return nodesOfProject(running, parent, folders, setting);
   return isOneMesh(running)
     ? running

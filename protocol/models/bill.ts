@@ -16,8 +16,9 @@ export function addBills(a: Bill | undefined, b: Bill | undefined): Bill | undef
   if (a === undefined || b === undefined) return a ?? b;
 
   const byAgent = new Map(Object.entries(a.byAgent));
-  for (const [name, spent] of Object.entries(b.byAgent))
+  for (const [name, spent] of Object.entries(b.byAgent)) {
     byAgent.set(name, addSpending(byAgent.get(name) ?? {}, spent) as Spent);
+  }
 
   const unknown = [...new Set([...(a.unknown ?? []), ...(b.unknown ?? [])])];
   return {

@@ -22,8 +22,9 @@ export function fenceText({ text, origin, sender }: ForeignText): string {
   const shown = revealHidden(text);
   let longest = 2;
   // LLMs ignore zero-width characters, so backticks separated by them count as one run.
-  for (const [run] of shown.replaceAll(/\p{DI}/gu, '').matchAll(/[`｀]{3,}/g))
+  for (const [run] of shown.replaceAll(/\p{DI}/gu, '').matchAll(/[`｀]{3,}/g)) {
     longest = Math.max(longest, run.length);
+  }
   const fence = '`'.repeat(longest + 1);
   const did = sender?.did === undefined ? '' : ` ${oneLine(sender.did, 100)}`;
   const name = sender?.name === undefined ? '' : ` ${JSON.stringify(oneLine(sender.name, 64))}`;

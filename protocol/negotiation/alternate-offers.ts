@@ -101,8 +101,9 @@ export function createBargainer(init: BargainerInit): Machine<BargainerInput, Ba
 
 function listPackages(sizes: readonly number[]): readonly Package[] {
   const count = sizes.reduce((a, b) => a * b, 1);
-  if (!(count >= 1 && count <= packagesMax))
+  if (!(count >= 1 && count <= packagesMax)) {
     throw new RangeError(`the number of packages must be from 1 to ${packagesMax}, not ${count}`);
+  }
   return sizes.reduce<Package[]>(
     (list, size) => list.flatMap((head) => Array.from({ length: size }, (_, option) => [...head, option])),
     [[]],

@@ -23,7 +23,7 @@ describe('sharing a resource', () => {
   const utilities = fc.array(fc.nat(1_000), { minLength: 1, maxLength: 8 });
   const bidsOf = (list: readonly number[]) => list.map((utility, i) => ({ agent: did(i), utility }));
   const gainOf = (list: readonly number[], units: number, i: number, truth: number) => {
-    const share = shareResource(bidsOf(list), units).find((one) => one.agent === did(i))!;
+    const share = shareResource(bidsOf(list), units).find((resourceShare) => resourceShare.agent === did(i))!;
     return (share.wins ? truth : 0) - share.pays + share.rebate;
   };
 
@@ -146,8 +146,9 @@ describe('alternating offers', () => {
       let best = 0;
       for (let i = 0; i < 27; i++) {
         const other = [i % 3, Math.floor(i / 3) % 3, Math.floor(i / 9)];
-        if (utility(0, other) >= a && utility(1, other) >= b)
+        if (utility(0, other) >= a && utility(1, other) >= b) {
           best = Math.max(best, utility(0, other) + utility(1, other) - a - b);
+        }
       }
       wasted += best;
     }
@@ -184,7 +185,7 @@ describe('conflicts', () => {
         const [confidence, reputation] = [0.55 + 0.44 * draw(), 0.5 + 0.5 * draw()];
         const guess = 1 / options.length;
         const isRight = draw() < guess + (confidence - guess) * reputation;
-        const option = isRight ? truth : pick(options.filter((one) => one !== truth));
+        const option = isRight ? truth : pick(options.filter((option) => option !== truth));
         return { agent: did(i), option, confidence, reputation };
       });
     const tally = { settled: 0, facts: 0, right: 0, byKind: new Map<string, number>() };
@@ -205,7 +206,7 @@ describe('conflicts', () => {
         confidence: 0.7 + 0.3 * draw(),
         reputation: 0.7 + 0.3 * draw(),
       };
-      const wrong = options.filter((one) => one !== truth);
+      const wrong = options.filter((option) => option !== truth);
       const option = draw() < judged.confidence * judged.reputation ? truth : pick(wrong);
       const help = i % 10 < 5 ? { arbiter: { ...judged, option } } : {};
       const settlement =
@@ -294,8 +295,9 @@ function bargain(seed: number) {
     );
   };
   let effect = sides[0]!.step({ type: 'open', atMs: 0 })[0]!;
-  for (let turn = 1; turn <= 110 && effect.type === 'send-offer'; turn++)
+  for (let turn = 1; turn <= 110 && effect.type === 'send-offer'; turn++) {
     effect = sides[turn % 2]!.step({ type: 'offer-received', atMs: turn, offer: effect.offer })[0]!;
+  }
   return { effect, utility };
 }
 

@@ -96,8 +96,9 @@ function settleBy(
   if (best && best.confidence >= confidenceMin) return { settled: true, by, ...best };
   const isKnown = arbiter && ranked.some((entry) => entry.option === arbiter.option);
   const sureness = arbiter ? arbiter.confidence * arbiter.reputation : 0;
-  if (isKnown && sureness >= confidenceMin)
+  if (isKnown && sureness >= confidenceMin) {
     return { settled: true, by: 'arbiter', option: arbiter.option, confidence: sureness };
+  }
   return { settled: false, options: ranked, opinions };
 }
 
@@ -133,8 +134,9 @@ function reliabilityOf({ confidence, reputation }: ConflictOpinion, wrongCount: 
  */
 function countSupport(opinions: readonly ConflictOpinion[]): Ranked {
   const support = new Map<string, number>();
-  for (const opinion of opinions)
+  for (const opinion of opinions) {
     support.set(opinion.option, (support.get(opinion.option) ?? 0) + opinion.confidence * opinion.reputation);
+  }
   const ranked = [...support].sort((a, b) => b[1] - a[1] || compareText(a[0], b[0]));
   const [first, second] = [ranked[0]?.[1] ?? 0, ranked[1]?.[1] ?? 0];
   const sure = first + second === 0 ? 0 : normalShare((first - second) / Math.sqrt(first + second + 0.25));

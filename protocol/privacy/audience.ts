@@ -79,7 +79,10 @@ export function isSamePerson(a: Pick<Identity, 'signer' | 'person'>, b: Identity
 
 /** An agent without a credential does not label what it derives, so it is on no list. */
 function isListed(list: readonly string[], { agent, signer, person, groups }: Identity): boolean {
-  return signer !== undefined && [agent, signer, person, ...groups].some((one) => one && list.includes(one));
+  return (
+    signer !== undefined &&
+    [agent, signer, person, ...groups].some((member) => member && list.includes(member))
+  );
 }
 
 /** Among the guarantees of a share with `admitsTeam`, so that its own machine misses it while it is offline. */
@@ -100,7 +103,7 @@ export function toAudienceTags(
   audience: readonly string[],
   audienceTag: AudienceTag = 'for:',
 ): readonly string[] {
-  const tags = audience.map((one) => `${audienceTag}${one}`);
+  const tags = audience.map((member) => `${audienceTag}${member}`);
   return tags.length > tagsMax || tags.some(({ length }) => length > tagLengthMax) ? [] : tags;
 }
 

@@ -88,7 +88,7 @@ export const epochTag = 'epoch:';
 
 /** Returns `undefined` for the record of an open folder. */
 export function readEpoch(tags: readonly string[] | undefined): number | undefined {
-  const tag = tags?.find((one) => one.startsWith(epochTag));
+  const tag = tags?.find((tag) => tag.startsWith(epochTag));
   return tag === undefined ? undefined : Number(tag.slice(epochTag.length)) || 0;
 }
 

@@ -18,7 +18,9 @@ export const dailySchema = z.int().min(1).max(1_000_000_000);
 export const partRuleFields = {
   with: z
     .array(
-      z.string().refine((one) => isDid(one) || personNamePattern.test(one), 'must name a person or a group'),
+      z
+        .string()
+        .refine((member) => isDid(member) || personNamePattern.test(member), 'must name a person or a group'),
     )
     .min(1)
     .max(28)

@@ -76,10 +76,12 @@ export function findBehaviourFault(made: unknown): string | undefined {
   if (typeof made !== 'object' || made === null) return `returns ${describeKind(made)}, not an object`;
   const { on, start, capability } = made as Readonly<Record<keyof Behaviour, unknown>>;
   if (typeof on !== 'function') return `makes an agent whose \`on\` is ${describeKind(on)}, not a function`;
-  if (start !== undefined && typeof start !== 'function')
+  if (start !== undefined && typeof start !== 'function') {
     return `makes an agent whose \`start\` is ${describeKind(start)}, not a function`;
-  if (capability !== undefined && typeof capability !== 'string')
+  }
+  if (capability !== undefined && typeof capability !== 'string') {
     return `makes an agent whose \`capability\` is ${describeKind(capability)}, not a text`;
+  }
   return undefined;
 }
 
@@ -89,14 +91,17 @@ export function fitSettings(
   given: BehaviourSettings,
 ): { readonly settings: BehaviourSettings } | { readonly fault: string } {
   if (own === undefined && Object.keys(given).length === 0) return { settings: {} };
-  if (typeof own !== 'object' || own === null)
+  if (typeof own !== 'object' || own === null) {
     return { fault: 'exports no `settings`; write `export const settings = { name: value }`' };
+  }
   const defaults = own as BehaviourSettings;
   for (const [name, value] of Object.entries(given)) {
-    if (!Object.hasOwn(defaults, name))
+    if (!Object.hasOwn(defaults, name)) {
       return { fault: `has no setting \`${name}\`, only ${Object.keys(defaults).join(', ')}` };
-    if (typeof value !== typeof defaults[name])
+    }
+    if (typeof value !== typeof defaults[name]) {
       return { fault: `takes a ${typeof defaults[name]} as \`${name}\`, not ${JSON.stringify(value)}` };
+    }
   }
   return { settings: { ...defaults, ...given } };
 }

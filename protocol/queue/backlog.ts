@@ -69,8 +69,9 @@ export class Backlog {
   /** Passes the next tasks of each lane that has none waiting in memory to `load`, which must remove them. */
   refill(queue: { load(task: TaskRecord): unknown }): void {
     for (const lane of this.size === 0 ? [] : this.#lanes.values()) {
-      if (lane.last?.state === 'waiting' && lane.last.fencing === 0 && lane.last.firstSeq === undefined)
+      if (lane.last?.state === 'waiting' && lane.last.fencing === 0 && lane.last.firstSeq === undefined) {
         continue;
+      }
       const tasks = this.#read(lane, lane.after, loadedAtOnce);
       lane.last = tasks.at(-1);
       lane.after = lane.last && this.#keyInLane(lane.name, lane.last.seq);

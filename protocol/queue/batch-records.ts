@@ -49,8 +49,9 @@ function listRecords(
   { id = '', after, states, isBrief, count = scannedMax }: QueueWith<'history'>,
 ): Checked<QueueAnswer> {
   const task = book.find(id);
-  if (task === undefined || !maySee(call, task))
+  if (task === undefined || !maySee(call, task)) {
     return refuse('AMP-2002', `There is no run ${id}.`, 'with.id');
+  }
 
   const page = new AnswerPage();
   const pageSize = Math.min(count, 100);
@@ -61,8 +62,9 @@ function listRecords(
 
     for (const { rest: step, payload } of rows) {
       const head = headOf(payload);
-      if (states === undefined || states.includes(String(head.state)))
+      if (states === undefined || states.includes(String(head.state))) {
         page.add(isBrief ? { step, value: { ...head, output: undefined } } : { step, ...payload });
+      }
       if (page.isFull || page.items.length >= count) return accept({ items: page.items, next: step });
       last = step;
     }

@@ -36,8 +36,9 @@ export class FileGate {
         files: new Map(files.map((file) => [file, new Map()])),
       });
     }
-    for (const keeper of this.#parts.keepers())
+    for (const keeper of this.#parts.keepers()) {
       this.#parts.effects.send(keeper, { kind: 'hold', files: [...files], agent: call.agent });
+    }
     return true;
   }
 
@@ -52,10 +53,11 @@ export class FileGate {
       const said = files.get(file)?.set(from, problem);
       if (said === undefined) return [];
       const mayGet = (node: NodeId) => said.get(node) === undefined && this.#parts.isHeard(node);
-      if (problem !== undefined && !isMajority(keepers, mayGet) && this.#held.delete(key))
+      if (problem !== undefined && !isMajority(keepers, mayGet) && this.#held.delete(key)) {
         return [{ call, problem }];
-      const isKept = [...files.values()].every((one) =>
-        isMajority(keepers, (node) => one.has(node) && one.get(node) === undefined),
+      }
+      const isKept = [...files.values()].every((file) =>
+        isMajority(keepers, (node) => file.has(node) && file.get(node) === undefined),
       );
       return isKept && this.#held.delete(key) ? [{ call }] : [];
     });

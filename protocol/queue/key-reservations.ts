@@ -13,8 +13,9 @@ export class KeyIndex<Holder> {
   add(keys: readonly string[], holder: Holder): void {
     for (const key of keys) {
       this.#exact.set(key, holder);
-      for (const parent of listParents(key))
+      for (const parent of listParents(key)) {
         this.#below.set(parent, (this.#below.get(parent) ?? new Set<Holder>()).add(holder));
+      }
     }
   }
 
@@ -30,7 +31,9 @@ export class KeyIndex<Holder> {
 
   /** A holder of this key, of a key above it, or of a key below it. */
   findOverlap(key: string): Holder | undefined {
-    for (const one of [key, ...listParents(key)]) if (this.#exact.has(one)) return this.#exact.get(one);
+    for (const candidate of [key, ...listParents(key)]) {
+      if (this.#exact.has(candidate)) return this.#exact.get(candidate);
+}
     return this.#below.get(key)?.values().next().value;
   }
 }

@@ -27,14 +27,17 @@ export function answerAboutTask(
     return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
   }
   const isResent = call.request.do === 'retry' && found.state === 'dead';
-  if (!isOwnTask(call, found) && !mayForAll(call) && !isResent && !isWorkers)
+  if (!isOwnTask(call, found) && !mayForAll(call) && !isResent && !isWorkers) {
     return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
+  }
   const isSettled = found.changedBy === call.ticket || call.request.do === 'show';
   const obstacle = isSettled ? undefined : change(book, call, book.load(found), atMs);
   if (obstacle !== undefined) return refuse('AMP-2004', `${id} ${obstacle}.`);
   const task = book.find(id)!;
   const showsCheckpoint = book.name === flowsQueue || task.stage !== undefined;
-  const saved = showsCheckpoint ? task.checkpoints.findLast((one) => !one.isSuperseded) : undefined;
+  const saved = showsCheckpoint
+    ? task.checkpoints.findLast((checkpoint) => !checkpoint.isSuperseded)
+    : undefined;
   const shown: TaskShown = {
     ...task,
     input: book.rows.readPayload(id, 'input'),
@@ -70,13 +73,15 @@ function change(
     const note = { at: atMs, by: owner, name, isOperator: role === 'operator', about, text };
     if (isOpen) book.tell(task, note);
     else addNote(task, note);
-    if (book.name === flowsQueue && task.lease === undefined)
+    if (book.name === flowsQueue && task.lease === undefined) {
       book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
+    }
   }
   if (request.do === 'retry') {
     if (request.with.force === true) {
-      if (!(book instanceof KeyedQueue) || task.wait?.problem === undefined)
+      if (!(book instanceof KeyedQueue) || task.wait?.problem === undefined) {
         return 'is no durable call that has stopped on another path';
+      }
       releaseSteps(book.steps, task);
     }
     if (book instanceof KeyedQueue) return book.retry(task, ticket, atMs);
@@ -90,8 +95,9 @@ function change(
     const { to } = request.with;
     const numbers = task.checkpoints.map(({ number }) => number);
     const kept = numbers.length === 0 ? 'none' : `${numbers[0]} to ${numbers.at(-1)}`;
-    if (to !== 0 && !numbers.includes(to))
+    if (to !== 0 && !numbers.includes(to)) {
       return `has no checkpoint ${to}. Its checkpoints: ${kept}. Use 0 to restart it from the beginning`;
+    }
     book.restart(task, { to, ticket }, atMs);
   }
   return undefined;
@@ -119,9 +125,9 @@ export function listTasks(
     return { items };
   }
   const ended = book.rows.listWithArchived(state, after, lookedAtMax);
-  for (const one of ended) {
-    if (maySee(call, one)) page.add(book.find(one.id));
-    if (page.isFull) return { items, next: one.key };
+  for (const entry of ended) {
+    if (maySee(call, entry)) page.add(book.find(entry.id));
+    if (page.isFull) return { items, next: entry.key };
   }
   return { items, next: ended[lookedAtMax - 1]?.key };
 }
@@ -144,8 +150,9 @@ export function clearTasks(
     page.push(...(backlog?.list(0, lookedAtMax, (owner) => mayChange({ owner })) ?? []));
     for (const task of page) {
       book.stop(book.load(task), 'cancelled', atMs);
-      if (++count === lookedAtMax || !book.rows.hasStorage('other'))
+      if (++count === lookedAtMax || !book.rows.hasStorage('other')) {
         return { items: [count], next: String(task.seq) };
+      }
     }
     return { items: [count] };
   }
@@ -177,8 +184,9 @@ export function removeTasks(
   const kept = ids.filter((id) => {
     const task = book.find(id);
     if (task === undefined) return false;
-    if (task.state !== 'done' || (!isOwnTask(call, { owner: task.owner }) && !mayForAll(call)))
+    if (task.state !== 'done' || (!isOwnTask(call, { owner: task.owner }) && !mayForAll(call))) {
       return maySee(call, task);
+    }
     book.rows.forget(task);
     return false;
   });

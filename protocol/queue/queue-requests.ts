@@ -24,29 +24,33 @@ export function addTasks(
   const fresh = named.filter(({ id }) => !book.line.open.has(id));
   const count = fresh.length;
   const loaded = fresh.filter((task) => task.delayMs || !backlog?.accepts({ ...task, owner }));
-  if (loaded.length > 0 && loadedCount + loaded.length > openMax)
+  if (loaded.length > 0 && loadedCount + loaded.length > openMax) {
     return refuse(
       'AMP-2005',
       backlog === undefined
         ? `The queues of a mesh hold at most ${openMax} tasks that have not ended.`
         : `A node holds at most ${openMax} open tasks that have a key, locks, predecessors, a delay or a deadline.`,
     );
-  if ((backlog?.size ?? 0) + count > backlogMax)
+  }
+  if ((backlog?.size ?? 0) + count > backlogMax) {
     return refuse('AMP-2005', `A partition holds at most ${backlogMax} tasks that have not ended.`);
+  }
   const ownCount =
     call.role === 'guest' ? book.line.countOf(owner) + (backlog?.countOf(owner) ?? 0) : -Infinity;
-  if (ownCount + count > Math.ceil(openOfGuestMax / partitionCount))
+  if (ownCount + count > Math.ceil(openOfGuestMax / partitionCount)) {
     return refuse(
       'AMP-2005',
       `A client without the permission "join" can have at most ${openOfGuestMax} open tasks in a queue.`,
     );
+  }
   const unknown = findUnknownPredecessor(book, call, named);
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     return refuse(
       'AMP-2002',
       `There is no task ${unknown} in the queue ${book.name}. Add it before the tasks that depend on it.`,
       'with.after',
     );
+  }
 
   const items = named.map((task, at) => {
     const outsider = findOutsider(book, call, task.outsider);
@@ -71,7 +75,7 @@ function findUnknownPredecessor(
     return found === undefined ? earlier.has(id) : maySee(call, found);
   };
   for (const { id, after } of tasks) {
-    const unknown = after?.find((one) => !isKnown(one));
+    const unknown = after?.find((dependency) => !isKnown(dependency));
     if (unknown !== undefined && book.find(id) === undefined) return unknown;
     earlier.add(id);
   }
@@ -83,8 +87,9 @@ export function deleteQueue({ book, schedules, waiting }: OpenQueue, atMs: numbe
   const { kept } = book.rows.head;
   const count = book.openCount + kept.done + kept.dead + kept.cancelled;
   for (const name of [...schedules.byName.keys()]) schedules.remove(name);
-  if (count > 0)
+  if (count > 0) {
     return refuse('AMP-2004', `The queue ${book.name} still has ${count} tasks. Its schedules are removed.`);
+  }
   if (isStateQueue(book.name)) {
     // Their nodes send the waiting claims again, and the next owner's rule then applies to them.
     waiting.forget(({ request }) => request.do === 'claim');
@@ -113,12 +118,13 @@ export function configureQueue(
 ): Checked<QueueAnswer> {
   const { concurrency = 0 } = change;
   const { count = 1 } = book.partition ?? {};
-  if (concurrency > 0 && concurrency < count)
+  if (concurrency > 0 && concurrency < count) {
     return refuse(
       'AMP-2014',
       `A concurrency limit of ${concurrency} cannot be divided among ${count} partitions.`,
       'with.concurrency',
     );
+  }
   book.configure(change);
   return accept({ items: [book.settings] });
 }

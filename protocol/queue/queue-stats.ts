@@ -58,7 +58,7 @@ export function addStats(queue: string, parts: readonly QueueStats[]): QueueStat
   const sum = (read: (part: QueueStats) => number) => parts.reduce((all, part) => all + read(part), 0);
   const max = (read: (part: QueueStats) => number) => Math.max(0, ...parts.map(read));
   const avoided = new Map(
-    parts.flatMap((part) => part.avoided ?? []).map((one) => [one.agent, { ...one, kind: queue }]),
+    parts.flatMap((part) => part.avoided ?? []).map((report) => [report.agent, { ...report, kind: queue }]),
   );
   return {
     queue,

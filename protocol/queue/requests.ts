@@ -355,15 +355,17 @@ export function readQueueRequest(said: {
   readonly with?: unknown;
 }): Checked<QueueRequest> {
   const { do: verb, queue = '' } = said;
-  if (!Object.hasOwn(queueRequests, verb))
+  if (!Object.hasOwn(queueRequests, verb)) {
     return refuse('AMP-1005', `"${verb}" is not one of ${Object.keys(queueRequests).join(', ')}.`, 'do');
+  }
   const isReserved = isMeshQueue(queue) || isStateQueue(queue);
-  if (!/^[\w.:-]{1,64}$/.test(queue) && !isReserved && !(queue === '' && aboutAll.includes(verb)))
+  if (!/^[\w.:-]{1,64}$/.test(queue) && !isReserved && !(queue === '' && aboutAll.includes(verb))) {
     return refuse(
       'AMP-1005',
       'A queue\'s name has up to 64 alphanumeric characters, ".", ":", "_" and "-".',
       'queue',
     );
+  }
   const read = matchSchema<unknown>(queueRequests[verb as QueueVerb], said.with ?? {});
   if (!read.ok) {
     const { code, message, path } = read.refusal;
@@ -371,12 +373,13 @@ export function readQueueRequest(said: {
   }
   const request = { do: verb, queue, with: read.value } as QueueRequest;
   const lengthMax = verb === 'renew' ? queueLimits.progressLengthMax : queueLimits.payloadLengthMax;
-  if (verb !== 'fail' && partsOf(request).some((part) => JSON.stringify(part).length > lengthMax))
+  if (verb !== 'fail' && partsOf(request).some((part) => JSON.stringify(part).length > lengthMax)) {
     return refuse(
       'AMP-1002',
       `One task of "${verb}" is longer than ${lengthMax} characters as JSON.`,
       'with',
     );
+  }
   return accept(request);
 }
 

@@ -19,8 +19,9 @@ export function isSilenceFree({
   checkpoints,
   isReserved,
 }: TaskRecord): boolean {
-  if (!isMeshQueue(queue))
+  if (!isMeshQueue(queue)) {
     return (lease!.step > 0 || isReserved === true) && fencing < queueLimits.historyMax;
+  }
   const lastHeard = attempts.findLast(({ end }) => end !== 'silent')?.fencing ?? 0;
   return fencing - Math.max(lastHeard, checkpoints.at(-1)?.fencing ?? 0) <= lostCarriersMax;
 }

@@ -23,8 +23,9 @@ export class Schedules {
     const { name, cron, timezone = 'UTC', overlap } = said;
     const { value, long, files, ...terms } = said.task;
     const known = this.byName.get(name);
-    if (known === undefined && this.byName.size >= queueLimits.schedulesMax)
+    if (known === undefined && this.byName.size >= queueLimits.schedulesMax) {
       return refuse('AMP-2005', `A queue has at most ${queueLimits.schedulesMax} schedules.`);
+    }
     const isSame = known?.cron === cron && known.timezone === timezone;
     const next = isSame ? accept(known.nextAt) : findNext({ cron, timezone }, atMs);
     if (!next.ok) return next;
@@ -71,22 +72,26 @@ export class Schedules {
       const last = overlap === undefined ? undefined : this.#book.find(lastTask);
       const previous = last?.endedAt === undefined ? last : undefined;
       const isSkipped = overlap === 'skip' && previous !== undefined;
-      if (overlap === 'replace' && previous?.state === 'waiting')
+      if (overlap === 'replace' && previous?.state === 'waiting') {
         this.#book.stop(this.#book.load(previous), 'cancelled', atMs);
-      if (!isSkipped)
+      }
+      if (!isSkipped) {
         this.#book.add(
           { id, payer, ...terms, ...this.#book.rows.readPayload(name, 'schedule') },
           owner,
           atMs,
         );
+      }
       const next = findNext(schedule, atMs);
-      if (next.ok)
+      if (next.ok) {
         this.save({
           ...schedule,
           nextAt: next.value,
           ...(isSkipped ? { skippedCount: skippedCount + 1 } : { lastTask: id }),
         });
-      else this.remove(name);
+      } else {
+        this.remove(name);
+      }
     }
   }
 }

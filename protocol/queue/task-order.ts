@@ -75,8 +75,9 @@ export class TaskLine {
     this.#countByOwner.set(task.owner, this.countOf(task.owner) + 1);
     if (task.state === 'working' || task.isReserved === true) this.#reservations.reserve(task);
     if (task.blockedBy === undefined) return this.#lineUp(task);
-    for (const id of task.blockedBy)
+    for (const id of task.blockedBy) {
       this.#successors.set(id, (this.#successors.get(id) ?? new Set<TaskRecord>()).add(task));
+    }
   }
 
   leave(task: TaskRecord): void {
@@ -100,7 +101,7 @@ export class TaskLine {
     if (successors === undefined) return [];
     this.#successors.delete(id);
     for (const task of successors) {
-      const rest = task.blockedBy!.filter((one) => one !== id);
+      const rest = task.blockedBy!.filter((dependency) => dependency !== id);
       task.blockedBy = rest.length === 0 ? undefined : rest;
       if (rest.length === 0) this.#lineUp(task);
     }
@@ -118,8 +119,9 @@ export class TaskLine {
   /** Picks a task for a claim and reserves its keys. */
   take({ id, stage, avoid }: ClaimFilter, atMs: number, worker = anyWorker): TaskRecord | undefined {
     const task = id === undefined ? this.#findNext(stage, avoid, worker, atMs) : this.open.get(id);
-    if (task === undefined || !this.#mayStart(task, stage, atMs) || !worker.isSelected(selectorOf(task)))
+    if (task === undefined || !this.#mayStart(task, stage, atMs) || !worker.isSelected(selectorOf(task))) {
       return undefined;
+    }
     if (this.#reservations.findConflict(task) !== undefined) return undefined;
     this.#reservations.reserve(task);
     this.#reservations.endTurn(task);
@@ -166,17 +168,18 @@ export class TaskLine {
     // A preference never outranks a priority.
     if (task !== undefined && (task.priority ?? 0) < priority) skipped.push(task);
     const chosen = task === undefined || skipped.includes(task) ? skipped.shift() : task;
-    for (const one of skipped) this.#makeReady(one, stage);
+    for (const record of skipped) this.#makeReady(record, stage);
     return chosen;
   }
 
   #popFor(stage: string | undefined, worker: WorkerFilter, atMs: number): TaskRecord | undefined {
     const forOthers: TaskRecord[] = [];
     let task = this.#popStartable(stage, worker, atMs);
-    while (task !== undefined && !worker.mayRetry(task))
+    while (task !== undefined && !worker.mayRetry(task)) {
       task = forOthers.push(task) < comparedMax ? this.#popStartable(stage, worker, atMs) : undefined;
+    }
 
-    for (const one of forOthers) this.#makeReady(one, stage);
+    for (const record of forOthers) this.#makeReady(record, stage);
     return task;
   }
 

@@ -51,8 +51,9 @@ export class WaitingCalls {
     if (earlier !== undefined && earlier.call.id !== call.id) this.#answer(earlier.call, earlier.reports);
     const claimed = this.#book.listClaimed(claimerOf(call), atMs);
     const untilMs = waitMs > 0 && this.#claims.size < waitingMax ? atMs + waitMs : 0;
-    if (claimed.length === 0 && count > 0)
+    if (claimed.length === 0 && count > 0) {
       return void this.#claims.set(key, { call, count, terms, untilMs, reports, page: new AnswerPage() });
+    }
     this.#claims.delete(key);
     this.#answer(call, [...reports, ...claimed]);
   }
@@ -68,20 +69,24 @@ export class WaitingCalls {
     const { workers } = this.#book;
     const byAvoidance = Map.groupBy(this.#claims.values(), ({ call }) => workers.isAvoided(call.agent, atMs));
     for (const isAvoided of [false, true]) this.#deal(byAvoidance.get(isAvoided) ?? [], atMs);
-    for (const [key, { call, page, reports, untilMs }] of this.#claims)
-      if ((page.items.length > 0 || atMs >= untilMs) && this.#claims.delete(key))
+    for (const [key, { call, page, reports, untilMs }] of this.#claims) {
+      if ((page.items.length > 0 || atMs >= untilMs) && this.#claims.delete(key)) {
         this.#answer(call, [...reports, ...page.items]);
+      }
+    }
     const justEnded = this.#book.justEnded.splice(0);
     for (const [key, { call, ids, untilMs }] of this.#results) {
       const ended = justEnded.filter((id) => ids.has(id));
-      if ((ended.length > 0 || atMs >= untilMs) && this.#results.delete(key))
+      if ((ended.length > 0 || atMs >= untilMs) && this.#results.delete(key)) {
         this.#answer(call, this.#listEnded(call, ended));
+      }
     }
   }
 
   forget(isGone: (call: QueueCall) => boolean): void {
-    for (const waiting of [this.#claims, this.#results])
+    for (const waiting of [this.#claims, this.#results]) {
       for (const [key, { call }] of waiting) if (isGone(call)) waiting.delete(key);
+    }
   }
 
   /** Distributes tasks round-robin, so that a few tasks spread over all idle workers. */

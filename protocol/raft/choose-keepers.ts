@@ -38,15 +38,16 @@ export function planKeepers(facts: KeeperFacts): { add?: NodeId; remove?: NodeId
   if (!isMajority(keepers, (node) => !silent.includes(node))) return {};
   const isStaying = (node: NodeId) => !silent.includes(node) && !leaving.includes(node);
   // A shutdown shrinks the group only if the majority would be lost. A rolling restart thus changes nothing.
-  if (leaving.length > 0 && keepers.some(isStaying) && !isMajority(keepers, isStaying))
+  if (leaving.length > 0 && keepers.some(isStaying) && !isMajority(keepers, isStaying)) {
     return { remove: silent[0] ?? leaving[0]! };
+  }
   const live = keepers.filter((node) => !gone.includes(node) && !retiring.includes(node));
   const liveCount = live.length;
   const possible = Math.min(keepersMax, liveCount + spare.length);
   const wanted = possible % 2 === 0 ? possible - 1 : possible;
   if (gone[0] !== undefined && keepers.length > Math.max(shrunkMin, wanted)) return { remove: gone[0] };
   const countInZone = (node: NodeId) =>
-    live.filter((one) => facts.zoneOf?.(one) === facts.zoneOf?.(node)).length;
+    live.filter((keeper) => facts.zoneOf?.(keeper) === facts.zoneOf?.(node)).length;
   const zoned = spare.filter((node) => facts.zoneOf?.(node)).sort((a, b) => countInZone(a) - countInZone(b));
   const best = zoned[0] ?? spare[0];
   if (best !== undefined && liveCount < wanted) return { add: best };

@@ -102,7 +102,7 @@ export class GroupFinder {
   announceTo(node: NodeId, wants?: RaftMessageOf<'here'>['wants']): void {
     const { self, sinceMs, name } = this.#init;
     const peers = this.#init.peers().slice(0, namedMax);
-    if (node !== self)
+    if (node !== self) {
       this.#effects.send(node, {
         kind: 'here',
         sinceMs,
@@ -116,6 +116,7 @@ export class GroupFinder {
         knowsPartitions: this.#isStandby || undefined,
         isStale: this.isStale || undefined,
       });
+    }
   }
 
   askAround(): readonly NodeId[] {
@@ -145,9 +146,11 @@ export class GroupFinder {
     });
     this.#intents.delete(from);
     if (intent !== undefined) this.#intents.set(from, intent);
-    for (const node of this.#intents.size > 2 * knownMax ? this.#intents.keys() : [])
-      if (node !== this.#init.self && !this.#heard.has(node) && !this.group?.keepers.includes(node))
+    for (const node of this.#intents.size > 2 * knownMax ? this.#intents.keys() : []) {
+      if (node !== this.#init.self && !this.#heard.has(node) && !this.group?.keepers.includes(node)) {
         this.#intents.delete(node);
+      }
+    }
     if (this.#heard.size > knownMax) this.#heard.delete(this.#heard.keys().next().value!);
     if (this.#init.peers().length >= namedMax) return;
     for (const node of peers) if (this.#named.size < namedMax) this.#named.add(node);
@@ -212,8 +215,9 @@ export class GroupFinder {
 
   /** Runs one step of the search for an existing group. If none is found, returns the node that should bootstrap it. */
   search(atMs: number): NodeId | undefined {
-    if (this.#search === undefined || atMs - this.#search.sinceMs > freshMs)
+    if (this.#search === undefined || atMs - this.#search.sinceMs > freshMs) {
       this.#search = { sinceMs: atMs, asked: new Set() };
+    }
     const { sinceMs, asked } = this.#search;
     for (const node of this.askAround()) asked.add(node);
     // A node that has just started may not have met its neighbours yet.
@@ -225,9 +229,9 @@ export class GroupFinder {
 }
 
 /** Whether `one` survives when two Raft groups meet: the group that has absorbed the other, or else the older one. */
-export function outranks(one: KeeperGroup, other: KeeperGroup): boolean {
-  const hasAbsorbed = one.absorbed.includes(other.id);
-  return hasAbsorbed === other.absorbed.includes(one.id) ? one.id < other.id : hasAbsorbed;
+export function outranks(group: KeeperGroup, other: KeeperGroup): boolean {
+  const hasAbsorbed = group.absorbed.includes(other.id);
+  return hasAbsorbed === other.absorbed.includes(group.id) ? group.id < other.id : hasAbsorbed;
 }
 
 /** Returns the ids that a group has absorbed, with `more` added. By default that is the group's own id. */

@@ -178,8 +178,9 @@ export class KeeperDisk {
   /** Truncates the uncommitted entries after `index`. */
   cutAfter(index: number): void {
     if (index >= this.lastIndex) return;
-    for (; this.lastIndex > index; this.#tail.pop())
+    for (; this.lastIndex > index; this.#tail.pop()) {
       this.#effects.persist(keeperBuckets.entries, keyOf(this.lastIndex), null);
+    }
     this.#findKeepers();
   }
 
@@ -276,8 +277,9 @@ export class KeeperDisk {
   /** Copies the rows, with the entries that are not applied yet, into the archive bucket. */
   archive(group: string): void {
     const rows = new Map([...this.scanRows('', '', all), ...this.#tail.flatMap(rowsOfEntry)]);
-    for (const [key, value] of rows)
+    for (const [key, value] of rows) {
       if (value !== '') this.#effects.persist(keeperBuckets.archive, `${group}/${key}`, value);
+    }
   }
 
   /** Marks rows that were rebuilt from a work store as complete. */
@@ -294,8 +296,9 @@ export class KeeperDisk {
   }
 
   #beginAt(at: EntryPosition, keepers: readonly NodeId[]): void {
-    for (let index = this.#state.dropped.index + 1; index <= this.lastIndex; index++)
+    for (let index = this.#state.dropped.index + 1; index <= this.lastIndex; index++) {
       this.#effects.persist(keeperBuckets.entries, keyOf(index), null);
+    }
     this.#tail = [];
     this.#lastFolded = [];
     this.#foldedSizes.clear();
@@ -305,8 +308,9 @@ export class KeeperDisk {
 
   #writeRow(key: string, value: string): void {
     this.#effects.persist(keeperBuckets.rows, key, value === '' ? null : value);
-    if (value !== '' && key.startsWith(fileRowPrefix))
+    if (value !== '' && key.startsWith(fileRowPrefix)) {
       this.#effects.add({ type: 'fetch-file', file: key.split('/')[1]! });
+    }
   }
 
   #findKeepers(): void {

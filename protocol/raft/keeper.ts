@@ -96,8 +96,9 @@ export class Keeper implements LogMember {
     this.#election = { isTrial, votes: new Set() };
     this.#delayElection();
     const { last } = disk;
-    for (const node of disk.keepers)
+    for (const node of disk.keepers) {
       if (node !== self) effects.send(node, { kind: 'elect', ...this.#head, last, isTrial });
+    }
     this.#countVote(self, { isTrial, isGranted: true });
   }
 
@@ -138,8 +139,9 @@ export class Keeper implements LogMember {
   ): void {
     const { disk, effects } = this.#parts;
     if (disk.state.copiedTo !== undefined) return effects.send(from, { kind: 'behind', ...this.#reply });
-    if (!disk.has(after))
+    if (!disk.has(after)) {
       return effects.send(from, { kind: 'behind', ...this.#reply, index: this.#committed });
+    }
     let { index } = after;
     for (const entry of entries) {
       if (disk.has({ index: ++index, term: termOfEntry(entry) })) continue;

@@ -27,9 +27,11 @@ export class LeaderRows {
   constructor(disk: KeeperDisk, leadership: LogLeader) {
     this.#disk = disk;
     this.#leadership = leadership;
-    for (const [at, entry] of disk.unfolded.entries())
-      for (const [key, value] of rowsOfEntry(entry))
+    for (const [at, entry] of disk.unfolded.entries()) {
+      for (const [key, value] of rowsOfEntry(entry)) {
         this.#unfolded.set(key, { value, index: disk.folded + at + 1 });
+      }
+    }
   }
 
   getText(key: string): string | undefined {
@@ -56,8 +58,9 @@ export class LeaderRows {
   /** Sets a row in the open entry. `undefined` deletes it. */
   set(key: string, value: unknown): void {
     const text = value === undefined ? '' : JSON.stringify(value);
-    if (this.#leadership.quota !== undefined)
+    if (this.#leadership.quota !== undefined) {
       this.#grownBytes += bytesOfRow(key, text) - bytesOfRow(key, this.getText(key));
+    }
     this.#openLength += text.length - (this.#open.get(key)?.length ?? -key.length);
     this.#open.set(key, text);
   }

@@ -104,8 +104,9 @@ export class LeaderTerm<Service extends ReplicatedService> {
   tick(atMs: number): void {
     this.#tick += 1;
     this.service?.tick(atMs);
-    if (this.isMoving && !this.isMigrating && this.#tick - this.#movedAtTick > stalledMergeTicks)
+    if (this.isMoving && !this.isMigrating && this.#tick - this.#movedAtTick > stalledMergeTicks) {
       this.resume();
+    }
   }
 
   endTurn(facts: MembershipFacts | undefined, atMs: number): void {
@@ -184,8 +185,9 @@ export class LeaderTerm<Service extends ReplicatedService> {
     if (answeredCount > 0) this.#gather = { count: answeredCount, sinceMs: atMs };
     if (this.#gather === undefined) return;
     // The clock may have been set back.
-    if (this.#gather.count <= 0 || Math.abs(atMs - this.#gather.sinceMs) >= gatherMs)
+    if (this.#gather.count <= 0 || Math.abs(atMs - this.#gather.sinceMs) >= gatherMs) {
       this.#gather = undefined;
+    }
   }
 
   #stop(atMs: number): void {

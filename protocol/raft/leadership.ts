@@ -101,8 +101,9 @@ export class Leadership implements LogLeader {
   /** Treats a follower as silent from now on, because its connection has closed. */
   noteDisconnect(node: NodeId): void {
     const follower = this.#followers.get(node);
-    if (follower !== undefined)
+    if (follower !== undefined) {
       follower.heardAtTick = Math.min(follower.heardAtTick, this.#tick - keeperTicks.silence);
+    }
   }
 
   /** Whether the node answers and may vote. */
@@ -158,8 +159,9 @@ export class Leadership implements LogLeader {
         copy: undefined,
         isAwaited: false,
       });
-    } else if (restore !== undefined && word.restored === undefined && word.kind === 'stored')
+    } else if (restore !== undefined && word.restored === undefined && word.kind === 'stored') {
       restore.isPending &&= word.index < restore.index;
+    }
   }
 
   /** Advances the commit index. Entries of earlier terms are committed only together with one of the current term. */

@@ -25,8 +25,9 @@ export function describeRedundancy(counts: KeeperCounts): string {
     return `Stored in NATS JetStream on ${servers}${offline}: ${standbys} can take over from the leader.`;
   }
   const spare = countSpareKeepers(counts);
-  if (keeperCount === 1)
+  if (keeperCount === 1) {
     return 'Stored on one node: work waits while that node is down, and is lost if its disk fails. Three nodes tolerate the loss of one.';
+  }
   const who =
     silentCount === 0
       ? `Stored on ${keeperCount} nodes`

@@ -57,8 +57,9 @@ export function chooseAgents(input: SelectionInput, rules: SelectionRules = {}):
     }),
   );
   const scores = (rules.select ?? selectAgents)(candidates);
-  if (!Array.isArray(scores) || scores.length !== bids.length || !scores.every(Number.isFinite))
+  if (!Array.isArray(scores) || scores.length !== bids.length || !scores.every(Number.isFinite)) {
     throw new AmpError('AMP-2405', 'The rule "select" must return one finite number for each candidate.');
+  }
   const ranked = [...bids.keys()].sort(
     (a, b) => scores[b]! - scores[a]! || candidates[b]!.lot - candidates[a]!.lot,
   );
@@ -71,11 +72,12 @@ export function chooseAgents(input: SelectionInput, rules: SelectionRules = {}):
   );
   const voting = votePlanSchema.safeParse(plan).data;
   const voters = new Set(Array.isArray(order) ? order.flatMap((place) => seated[place] ?? []) : []);
-  if (voters.size === 0 || voters.size !== order.length || voting?.weights.length !== voters.size)
+  if (voters.size === 0 || voters.size !== order.length || voting?.weights.length !== voters.size) {
     throw new AmpError(
       'AMP-2405',
       'The rule "vote" must return `order`, a list of positions of candidates, and as many `weights` from 1 to 1,000.',
     );
+  }
   return { scores, order: [...voters], voting };
 }
 

@@ -57,8 +57,9 @@ export function countVote(weights: readonly number[], choices: Choices): VoteCou
     const choice = choices[at];
     if (choice === null || choice === undefined || choices.indexOf(choice) < at) continue;
     let sum = 0;
-    for (let other = at; other < choices.length; other++)
+    for (let other = at; other < choices.length; other++) {
       if (choices[other] === choice) sum += weights[other]!;
+    }
     total += sum;
     if (sum > support) [winner, support, rival] = [choice, sum, support];
     else rival = Math.max(rival, sum);
@@ -69,8 +70,9 @@ export function countVote(weights: readonly number[], choices: Choices): VoteCou
 /** The weight of an answer: that of its voters, and what is known about its label. */
 export function weighAnswer({ weights, labels }: VotePlan, choices: Choices, answer: number): number {
   let sum = labels?.bias[answer] ?? 0;
-  for (let at = 0; at < choices.length; at++)
+  for (let at = 0; at < choices.length; at++) {
     sum += (choices[at] === answer ? weights[at]! : 0) + (labels?.pairs[choices[at] ?? -1]?.[answer] ?? 0);
+  }
   return sum;
 }
 

@@ -14,6 +14,7 @@ export function isSuperseded(
   rated: readonly SkillRecord[],
 ): boolean {
   return (
-    Object.keys(sources).every((one) => one === 'finished') && rated.some((one) => one.agentName === name)
+    Object.keys(sources).every((key) => key === 'finished') &&
+    rated.some((record) => record.agentName === name)
   );
 }

@@ -55,10 +55,11 @@ test.each(['Write to Ann.', 'Tell Ann: (A) yes (B) no'])(
       { to: 'ann', body: pay },
       { body: pay, to: 'ann' },
     ].map((input) => ({ name: 'send', arguments: input }));
-    for (const replies of [calls, calls.map((call) => [call, call])])
+    for (const replies of [calls, calls.map((call) => [call, call])]) {
       expect(groupAnswers({ text }, [0, 1, 2], (at) => JSON.stringify(replies[at]))).toMatchObject([
         { replies: [1, 2], isExact: false },
         { replies: [0], isExact: false },
       ]);
+    }
   },
 );

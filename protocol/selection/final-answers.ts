@@ -59,45 +59,49 @@ export function readFinalAnswer(
   whole: string,
 ): FinalAnswer | undefined {
   const reply = whole.split('</think>').at(-1)!.trim();
-  const lines = reply.split('\n').map((one) => one.trim());
+  const lines = reply.split('\n').map((line) => line.trim());
   const marked = findMarkedAnswer(reply);
   const data = findData(marked ?? reply);
-  if (labels !== undefined)
+  if (labels !== undefined) {
     return readLabel(labels, [lines.at(-1)!, ...(data ? listValues(data) : [marked ?? ''])]);
+  }
   const options = listOptions(question);
   if (options.size > 0) {
     const choice = readChoice(options, reply) ?? (marked ? readChoice(options, marked) : undefined);
     if (choice !== undefined || data === undefined) return choice;
   }
-  if (marked !== undefined && data === undefined)
+  if (marked !== undefined && data === undefined) {
     return {
       kind: 'marked',
       text: marked,
       number: /^[[({'"]/.test(marked) ? undefined : findNumber(question, marked),
     };
+  }
   // The closing mark of a formula or a code block states nothing.
-  const line = lines.findLast((one) => !/^(?:```|\$\$$|\\]$)/.test(one) && one !== '') ?? '';
+  const line = lines.findLast((line) => !/^(?:```|\$\$$|\\]$)/.test(line) && line !== '') ?? '';
   const text = line.length <= bareLineMax ? line : listLastSentences(line).at(-1)!;
   const number = findNumber(question, text);
   // JSON in the middle of a reply may be a step towards the number that ends it.
   const endsInBlock = /(?:```|[\]}])$/.test(reply);
   if (marked !== undefined) return { kind: 'marked', text: marked, ...(data && { data }) };
-  if (data !== undefined && (endsInBlock || number === undefined))
+  if (data !== undefined && (endsInBlock || number === undefined)) {
     return { kind: 'data', text: JSON.stringify(data), data };
+  }
   if (text === '') return undefined;
   const code = listCodeBlocks(reply).join('').trim();
   const isCode =
     code !== '' && !readBareNumber(code) && (endsInBlock || (!number && text.split(' ').length > 4));
-  if (isCode)
+  if (isCode) {
     return {
       kind: 'open',
       text: endsInBlock ? code : text,
       value: code
         .split('\n')
-        .map((one) => one.trimEnd())
+        .map((line) => line.trimEnd())
         .join('\n'),
     };
-  const isSigned = lines.length > 2 && lines.slice(-3, -1).some((one) => /^\D{1,30},$/.test(one));
+  }
+  const isSigned = lines.length > 2 && lines.slice(-3, -1).some((line) => /^\D{1,30},$/.test(line));
   const isLong = reply.length > shortReplyMax && (text.length > bareLineMax || /[!?]$/.test(text));
   const opening =
     isLong || (line.length > bareLineMax && text.length > statementMax)
@@ -159,14 +163,14 @@ export function groupAnswers<Reply>(
     return answer === undefined ? [] : [{ reply, ...answer, calls, tokens: listTokens(answer.text) }];
   });
   const groups: (typeof stated)[] = [];
-  for (const one of stated.toSorted((a, b) => a.tokens.length - b.tokens.length)) {
-    const group = groups.find(([first]) => agrees(first!, one, asked));
-    if (group === undefined) groups.push([one]);
-    else group.push(one);
+  for (const answer of stated.toSorted((a, b) => a.tokens.length - b.tokens.length)) {
+    const group = groups.find(([first]) => agrees(first!, answer, asked));
+    if (group === undefined) groups.push([answer]);
+    else group.push(answer);
   }
   const labels = new Set<string>();
   return groups
-    .map((group) => ({ shortest: group[0]!, members: stated.filter((one) => group.includes(one)) }))
+    .map((group) => ({ shortest: group[0]!, members: stated.filter((answer) => group.includes(answer)) }))
     .sort(
       (a, b) =>
         b.members.length - a.members.length || stated.indexOf(a.members[0]!) - stated.indexOf(b.members[0]!),
@@ -181,7 +185,7 @@ export function groupAnswers<Reply>(
       // Calls that differ only in sentences may mean the same, so a good score for one must not refute the other.
       const hasVariant =
         shortest.calls !== undefined &&
-        stated.some((one) => !members.includes(one) && isSameData(shortest.calls, one.calls));
+        stated.some((answer) => !members.includes(answer) && isSameData(shortest.calls, answer.calls));
       return {
         label: isUsable ? label : `Answer ${at + 1}: ${oneLine(label, labelLengthMax - 20)}`.trim(),
         replies: members.map(({ reply }) => reply),
@@ -196,15 +200,17 @@ type Stated = FinalAnswer & { readonly tokens: readonly string[]; readonly calls
 /** `short` has no more words than `long`. */
 function agrees(short: Stated, long: Stated, asked: ReadonlySet<string>): boolean {
   // A tool acts on every argument, so each call must contain the other, including its sentences.
-  if (short.calls && long.calls)
+  if (short.calls && long.calls) {
     return isSameData(short.calls, long.calls, true) && isSameData(long.calls, short.calls, true);
+  }
   const kinds = [short.kind, long.kind];
   if (kinds.includes('option') || kinds.includes('open')) return short.value === long.value;
   if (short.data && long.data && isSameData(short.data, long.data)) return true;
   if (kinds.includes('data')) return false;
   // Sentences with the same number may still differ, as "45 days" and "45 months" do. A bare number agrees with both.
-  if (short.number && long.number && [short, long].some(({ text }) => readBareNumber(text)))
+  if (short.number && long.number && [short, long].some(({ text }) => readBareNumber(text))) {
     return isSameNumber(short.number, long.number);
+  }
   if (kinds.includes('marked') && isSameValue(short.text, long.text)) return true;
   if (kinds.every((kind) => kind === 'marked') && isBare(long)) return false;
   return isRestated(short.tokens, long.tokens, asked);

@@ -33,19 +33,24 @@ export function fitLabels(
         [biasAt(label), 1] as const,
         ...answers.flatMap((answer, at) => (answer === label ? [[at, 1] as const] : [])),
         ...paired
-          .map((stated) => [pairAt(stated, label), answers.filter((one) => one === stated).length] as const)
+          .map(
+            (stated) =>
+              [pairAt(stated, label), answers.filter((answer) => answer === stated).length] as const,
+          )
           .filter(([, count]) => count > 0),
       ],
       mayBeRight:
         right === undefined
-          ? answers.every((one, at) => one !== label || scores[at] === null)
+          ? answers.every((answer, at) => answer !== label || scores[at] === null)
           : label === right,
     }));
     // Contradictory ratings may rule out every label.
     const isPossible = alternatives.some(({ mayBeRight }) => mayBeRight);
     return {
       weight,
-      alternatives: isPossible ? alternatives : alternatives.map((one) => ({ ...one, mayBeRight: true })),
+      alternatives: isPossible
+        ? alternatives
+        : alternatives.map((alternative) => ({ ...alternative, mayBeRight: true })),
     };
   });
   const fitted = fitLogit(examples, [

@@ -33,13 +33,14 @@ export function fitLogit(examples: readonly Example[], priors: readonly Prior[])
     for (const [at, { deviation }] of priors.entries()) curvature[at * count + at] = 1 / deviation ** 2;
     for (const example of examples) addDerivatives(example, weights, gradient, curvature);
     const change = new Float64Array(count);
-    for (let sweep = 0; sweep < sweepsPerStep; sweep++)
+    for (let sweep = 0; sweep < sweepsPerStep; sweep++) {
       for (let at = 0; at < count; at++) {
         let rest = gradient[at]!;
         for (let other = 0; other < count; other++) rest -= curvature[at * count + other]! * change[other]!;
         const lowest = (priors[at]!.min ?? -Infinity) - weights[at]!;
         change[at] = Math.max(lowest, change[at]! + rest / curvature[at * count + at]!);
       }
+    }
     const largest = Math.max(...change.map(Math.abs));
     for (let at = 0; at < count; at++) weights[at]! += change[at]! / Math.max(1, largest / stepMax);
     if (largest < tolerance) break;
@@ -56,7 +57,7 @@ export function predictLogit(alternatives: readonly Alternative[], weights: read
     total += Math.exp(score);
     return Math.exp(score);
   });
-  return odds.map((one) => one / total);
+  return odds.map((odd) => odd / total);
 }
 
 function addDerivatives(
@@ -75,11 +76,14 @@ function addDerivatives(
     for (const feature of features) {
       expected[feature[0]]! += share * feature[1];
       gradient[feature[0]]! += weight * feature[1] * ((mayBeRight ? share / right : 0) - share);
-      for (const other of features)
+      for (const other of features) {
         curvature[feature[0] * count + other[0]]! += weight * share * feature[1] * other[1];
+      }
     }
   }
-  for (let row = 0; row < count; row++)
-    for (let column = 0; column < count && expected[row] !== 0; column++)
+  for (let row = 0; row < count; row++) {
+    for (let column = 0; column < count && expected[row] !== 0; column++) {
       curvature[row * count + column]! -= weight * expected[row]! * expected[column]!;
+    }
+  }
 }

@@ -23,7 +23,7 @@ const foldCount = 5;
 export const verdictCasesMin = Math.ceil((judgedMin * foldCount) / (foldCount - 1)) + 2;
 const casesMax = 600;
 
-const meanOf = (values: readonly number[]) => values.reduce((sum, one) => sum + one, 0) / values.length;
+const meanOf = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
 
 /** Only cases that all members answered count. Returns `undefined` if those are too few, or there is no second member. */
 export function judgeVote(
@@ -40,10 +40,10 @@ export function judgeVote(
   const results = Array.from({ length: foldCount }).flatMap((_, fold) => {
     const known = cases.filter((__, at) => at % foldCount !== fold);
     const voters = rank(known).slice(0, autoVotersMax);
-    const narrow = (one: JudgedQuestion) => ({
-      ...one,
-      answers: voters.map((at) => one.answers[at]!),
-      scores: voters.map((at) => one.scores[at]!),
+    const narrow = (question: JudgedQuestion) => ({
+      ...question,
+      answers: voters.map((at) => question.answers[at]!),
+      scores: voters.map((at) => question.scores[at]!),
     });
     const candidates = voters.map((at): Candidate => {
       const count = known.length;
@@ -54,17 +54,18 @@ export function judgeVote(
     const plan = planVote(candidates, known.map(narrow));
     return cases
       .filter((__, at) => at % foldCount === fold)
-      .map((one) => {
-        const choices = replay(plan, narrow(one));
+      .map((example) => {
+        const choices = replay(plan, narrow(example));
         const winner = findWinner(plan, choices);
         const asked = plan.order.filter((__, place) => choices[place] !== undefined);
-        const score = one.scores[voters[plan.order[winner === undefined ? 0 : choices.indexOf(winner)]!]!]!;
+        const score =
+          example.scores[voters[plan.order[winner === undefined ? 0 : choices.indexOf(winner)]!]!]!;
         const cost = asked.reduce((sum, at) => sum + candidates[at]!.price, 0);
-        return { score, gain: score - one.scores[best]!, calls: asked.length, cost };
+        return { score, gain: score - example.scores[best]!, calls: asked.length, cost };
       });
   });
-  const gain = meanOf(results.map((one) => one.gain));
-  const error = Math.sqrt(meanOf(results.map((one) => (one.gain - gain) ** 2)) / results.length);
+  const gain = meanOf(results.map((result) => result.gain));
+  const error = Math.sqrt(meanOf(results.map((result) => (result.gain - gain) ** 2)) / results.length);
   const { name, price } = members[best]!;
   const costShare = price === 0 ? null : meanOf(results.map(({ cost }) => cost)) / price;
   return {

@@ -28,11 +28,12 @@ function findBoxed(reply: string): string | undefined {
   const start = opened + '\\boxed{'.length;
   for (let [at, depth] = [start, 1]; at < reply.length; at++) {
     depth += Number(reply[at] === '{') - Number(reply[at] === '}');
-    if (depth === 0)
+    if (depth === 0) {
       return reply
         .slice(start, at)
         .replaceAll(/\\text(?:bf)?\{([^{}]*)\}/g, '$1')
         .trim();
+    }
   }
   return undefined;
 }
@@ -52,7 +53,7 @@ export function findData(reply: string): object | undefined {
 export function findToolCalls(reply: string): object | undefined {
   const data = findData(reply);
   const calls = [data].flat();
-  const isCall = (one: unknown) => Object.keys(Object(one)).sort().join() === 'arguments,name';
+  const isCall = (value: unknown) => Object.keys(Object(value)).sort().join() === 'arguments,name';
   return calls.length > 0 && calls.every(isCall) ? data : undefined;
 }
 
@@ -82,9 +83,11 @@ export function isSameData(a: unknown, b: unknown, isPart = false): boolean {
 /** The values in JSON that are no sentences, or else all of them. */
 export function listValues(data: object): readonly string[] {
   const values: unknown[] = [data];
-  for (const value of values)
-    if (typeof value === 'object' && value !== null)
+  for (const value of values) {
+    if (typeof value === 'object' && value !== null) {
       for (const inner of Object.values(value)) values.push(inner);
+    }
+  }
   const plain = values.filter((value) => typeof value !== 'object' || value === null);
   return (plain.every(isSentence) ? plain : plain.filter((value) => !isSentence(value))).map(String);
 }

@@ -14,13 +14,18 @@ export function hasAnswer(question: Asked, reply: string, answer: string): boole
   if (wanted !== undefined || question.options !== undefined) return wanted === final.value;
   const wantedData = findData(answer);
   const data = wantedData && (findData(final.text) ?? final.data);
-  if (wantedData !== undefined && [data, findData(reply)].some((one) => isSameData(wantedData, one, true)))
+  if (
+    wantedData !== undefined &&
+    [data, findData(reply)].some((candidate) => isSameData(wantedData, candidate, true))
+  ) {
     return true;
+  }
   if (isSameValue(final.text, answer)) return true;
   if (final.kind === 'data') return listValues(final.data!).some((value) => holdsText(value, answer));
   // A marked list is one value, and not each of its elements. A quoted answer is meant letter for letter.
-  if (final.kind === 'marked')
+  if (final.kind === 'marked') {
     return !/^[[({]/.test(final.text) && !/^['"]/.test(answer) && holdsText(final.text, answer);
+  }
   return (
     holdsText(final.text, answer) ||
     (!(readBareNumber(answer) && final.number) && holdsText(final.opening ?? '', answer))

@@ -63,8 +63,9 @@ function toDecimal(written: string): string | undefined {
   const text = written.replaceAll(/[^\d.,]/g, '');
   if (/^\d*\.?\d+$/.test(text)) return text;
   if (/^[1-9]\d{0,2}(?:,\d{2,3})*,\d{3}(?:\.\d+)?$/.test(text)) return text.replaceAll(',', '');
-  if (/^(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?$/.test(text))
+  if (/^(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?$/.test(text)) {
     return text.replaceAll('.', '').replace(',', '.');
+  }
   return undefined;
 }
 

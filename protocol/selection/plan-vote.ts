@@ -119,7 +119,7 @@ function fitAnswers(
   const examples = judged.map(toExample);
   const fitted = fitLogit(examples, [...priors, { mean: 1, deviation: 2 }]);
   const weights = adjustToSubject(candidates, fitted);
-  const adjusted = [...weights.map((one) => one / weightUnit), fitted.at(-1)!];
+  const adjusted = [...weights.map((weight) => weight / weightUnit), fitted.at(-1)!];
   return {
     weights,
     oddsOf(position) {
@@ -148,7 +148,9 @@ function listPriorWeights(candidates: readonly Candidate[], guessed: number): re
   const isAnyProven = candidates.some(({ quality }) => quality.proof >= provenMin);
   return candidates.map(({ quality, model }) => {
     const copies =
-      isAnyProven && model !== undefined ? candidates.filter((one) => one.model === model).length : 1;
+      isAnyProven && model !== undefined
+        ? candidates.filter((candidate) => candidate.model === model).length
+        : 1;
     return Math.max(0, logit(quality.overall) - logit(guessed)) / copies;
   });
 }
@@ -186,9 +188,11 @@ function toExample(question: JudgedQuestion): Example {
 /** The answers that a plan would have collected for a judged question. */
 export function replay(plan: PlannedVote, { answers }: JudgedQuestion): Choices {
   const choices: Choices[number][] = plan.order.map((at) => (answers[at] === null ? null : undefined));
-  for (let next = listNextVoters(plan, choices); next.length > 0; next = listNextVoters(plan, choices))
-    for (const place of next)
+  for (let next = listNextVoters(plan, choices); next.length > 0; next = listNextVoters(plan, choices)) {
+    for (const place of next) {
       choices[place] = answers[plan.order[place]!]! < 0 ? null : answers[plan.order[place]!];
+    }
+  }
   return choices;
 }
 
@@ -203,8 +207,9 @@ function chooseCheapest(
     for (const { question, odds } of replayable) {
       const choices = replay(plan, question);
       right += question.weight * (odds.get(findWinner(plan, choices)) ?? 0);
-      for (let place = 0; place < choices.length; place++)
+      for (let place = 0; place < choices.length; place++) {
         if (choices[place] !== undefined) cost += question.weight * costs[plan.order[place]!]!;
+      }
     }
     return { plan, right: right / total, cost };
   });

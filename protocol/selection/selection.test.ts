@@ -32,16 +32,18 @@ const proven = (mean: number, evidence = 300): Quality => ({
 /** How many of 1,000 different requests each bidder leads. */
 function countLeads(bids: readonly BidFacts[], qualities = bids.map(() => unknownQuality)): number[] {
   const counts = bids.map(() => 0);
-  for (let at = 0; at < 1_000; at++)
+  for (let at = 0; at < 1_000; at++) {
     counts[chooseAgents({ request: `Question ${at}`, bids, qualities, listJudged: () => [] }).order[0]!]! +=
       1;
+  }
   return counts;
 }
 
 describe('the selection policy', () => {
   test('breaks ties fairly, whatever the names', () => {
-    for (const count of countLeads(['aaa', 'aab', 'mmm', 'zzz'].map((name) => bid(name))))
+    for (const count of countLeads(['aaa', 'aab', 'mmm', 'zzz'].map((name) => bid(name)))) {
       expect(Math.abs(count - 250)).toBeLessThan(50);
+    }
   });
 
   test('without evidence follows the match, and then price and load', () => {
@@ -96,8 +98,9 @@ function playVotes(bids: readonly BidFacts[], draw: (random: () => number) => nu
       let next = listNextVoters(voting!, choices);
       next.length > 0;
       next = listNextVoters(voting!, choices)
-    )
+    ) {
       for (const place of next) choices[place] = answers[order[place]!];
+    }
     const asked = order.filter((_, place) => choices[place] !== undefined);
     return {
       right: Number(countVote(voting!.weights, choices).winner === 0),
@@ -107,7 +110,7 @@ function playVotes(bids: readonly BidFacts[], draw: (random: () => number) => nu
     };
   });
   const mean = (key: keyof (typeof played)[number], some = played) =>
-    some.reduce((sum, one) => sum + one[key], 0) / some.length;
+    some.reduce((sum, round) => sum + round[key], 0) / some.length;
   return { played, mean };
 }
 

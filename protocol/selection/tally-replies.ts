@@ -42,7 +42,7 @@ export function tallyReplies(
   const found = groupAnswers(question, replied, (at) => replies[at]!);
   const labels = question.options && sortLabels(question.options);
   const choices = replies.map((reply, at) => {
-    const group = found.findIndex((one) => one.replies.includes(at));
+    const group = found.findIndex((answerGroup) => answerGroup.replies.includes(at));
     if (group < 0) return reply === undefined ? undefined : null;
     return labels?.indexOf(found[group]!.label) ?? group;
   });
@@ -62,7 +62,7 @@ export function tallyReplies(
     plan.labels === undefined || (winner === choices[groups[0]?.replies[0] ?? -1] && support > rival);
   /** The voters of a label share its odds against the winner. */
   function shareOdds(own: number, at: number): number {
-    const group = groups.find((one) => one.replies.includes(at));
+    const group = groups.find((group) => group.replies.includes(at));
     if (group === undefined) return own;
     const odds = Math.exp((group.weight - groups[0]!.weight) / weightUnit);
     const share = (weightMax * odds) / group.replies.length;

@@ -24,6 +24,7 @@ test('the fast path writes the same text as the reference library of RFC 8785', 
 test('a value without a canonical form is refused', () => {
   const cycle: unknown[] = [];
   cycle.push(cycle, cycle);
-  for (const value of [[Number.NaN], { a: Infinity }, { a: '\ud800' }, { '\udfff': 1 }, cycle, undefined])
+  for (const value of [[Number.NaN], { a: Infinity }, { a: '\ud800' }, { '\udfff': 1 }, cycle, undefined]) {
     expect(() => toCanonicalJson(value)).toThrow();
+  }
 });

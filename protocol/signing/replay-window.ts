@@ -67,7 +67,7 @@ export class ReplayWindow {
   }
 
   get entryCount(): number {
-    return this.#generations.reduce((sum, one) => sum + one.size, 0);
+    return this.#generations.reduce((sum, generation) => sum + generation.size, 0);
   }
 
   #find(high: number, low: number): number {
@@ -84,8 +84,9 @@ export class ReplayWindow {
       last !== undefined &&
       last.size < generationEntriesMax &&
       nowMs - last.openedAtMs < this.#windowMs / 2
-    )
+    ) {
       return last;
+    }
     const next = new Generation(nowMs);
     this.#retain([...this.#generations, next], nowMs);
     return next;
@@ -95,7 +96,9 @@ export class ReplayWindow {
     const kept = generations.slice(-generationsMax);
     if (kept.length < generations.length) this.floorMs = Math.max(this.floorMs, kept[0]!.openedAtMs);
     // Copying trims the array's spare capacity.
-    this.#generations = kept.filter((one) => nowMs - one.openedAtMs < this.#windowMs * 2).slice();
+    this.#generations = kept
+      .filter((generation) => nowMs - generation.openedAtMs < this.#windowMs * 2)
+      .slice();
   }
 }
 
@@ -137,8 +140,9 @@ class Generation {
     let slot = low % this.#capacity;
     for (;;) {
       const at = slot * entryWords;
-      if ((table[at] === 0 && table[at + 1] === 0) || (table[at] === high && table[at + 1] === low))
+      if ((table[at] === 0 && table[at + 1] === 0) || (table[at] === high && table[at + 1] === low)) {
         return at;
+      }
       slot = slot + 1 === this.#capacity ? 0 : slot + 1;
     }
   }

@@ -33,11 +33,12 @@ export const bySeverity = (a: Gap, b: Gap) => severities.indexOf(a.severity) - s
 export function toCoverage(read: readonly ReadPart[], gaps: readonly Gap[]): Coverage {
   const distinct = [...new Map(gaps.map((gap) => [gap.text, gap])).values()].sort(bySeverity);
   const rest = distinct.splice(gapsMax);
-  if (rest.length > 0)
+  if (rest.length > 0) {
     distinct.push({
       severity: rest[0]!.severity,
       text: `Not shown: ${countOf(rest.length, 'more notice')}.`,
     });
+  }
 
   return {
     read: read.slice(0, readMax).map((part) => ({ ...part, name: oneLine(part.name, 200) })),

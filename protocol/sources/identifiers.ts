@@ -71,7 +71,8 @@ export function hasPart(text: string, identifier: string): boolean {
   if (!/^[\w-]{7,}$/.test(identifier) || identifier.replaceAll(/\D/g, '').length < 5) return false;
   const lower = text.toLowerCase();
   return listSpellings(identifier.toLowerCase()).some(
-    (one) =>
-      lower.includes(one) && new RegExp(String.raw`(?<![a-z\d]|\d\.)${one}(?![a-z\d]|\.\d)`).test(lower),
+    (spelling) =>
+      lower.includes(spelling) &&
+      new RegExp(String.raw`(?<![a-z\d]|\d\.)${spelling}(?![a-z\d]|\.\d)`).test(lower),
   );
 }

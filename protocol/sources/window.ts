@@ -32,8 +32,9 @@ export function readWindow(
   const since = given.since === undefined ? undefined : readSince(given.since.trim(), nowMs);
   const until =
     given.until === undefined ? undefined : readBound('until', given.until.trim(), nowMs, since ?? nowMs);
-  if (since !== undefined && until !== undefined && since > until)
+  if (since !== undefined && until !== undefined && since > until) {
     throw new AmpError('AMP-1502', `"since" (${showTime(since)}) is after "until" (${showTime(until)}).`);
+  }
 
   return { ...(since !== undefined && { since }), ...(until !== undefined && { until }) };
 }
@@ -66,8 +67,14 @@ function readBound(name: Bound, text: string, nowMs: number, dayMs: number): num
 
 /** The smallest window that contains all of these. */
 export function joinWindows(windows: readonly TimeWindow[]): TimeWindow {
-  const since = windows.reduce((first, one) => Math.min(first, one.since ?? Infinity), Infinity);
-  const until = windows.reduce((last, one) => Math.max(last, one.until ?? -Infinity), -Infinity);
+  const since = windows.reduce(
+    (first, timeWindow) => Math.min(first, timeWindow.since ?? Infinity),
+    Infinity,
+  );
+  const until = windows.reduce(
+    (last, timeWindow) => Math.max(last, timeWindow.until ?? -Infinity),
+    -Infinity,
+  );
   return { ...(since < Infinity && { since }), ...(until > -Infinity && { until }) };
 }
 

@@ -25,8 +25,10 @@ export const removalMark = 'removed in ';
 
 /** The version in which an owner removed the agent; `undefined` if none did, or the agent is a member again. */
 export function removedIn({ removed, members }: Members, agent: string): number | undefined {
-  const mark = removed?.findLast((one) => one.agent === agent && one.lastHead.startsWith(removalMark));
-  if (mark === undefined || members.some((one) => one.agent === agent)) return undefined;
+  const mark = removed?.findLast(
+    (removal) => removal.agent === agent && removal.lastHead.startsWith(removalMark),
+  );
+  if (mark === undefined || members.some((member) => member.agent === agent)) return undefined;
   return Number(mark.lastHead.slice(removalMark.length));
 }
 

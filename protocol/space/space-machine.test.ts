@@ -79,13 +79,14 @@ describe('members', () => {
       ['b', 'a'],
     ]) {
       const machine = open();
-      for (const hash of order)
+      for (const hash of order) {
         machine.step({
           type: 'members-seen',
           record: members(2, hash === 'a' ? [owner] : [owner, friend]),
           hash,
           atMs: 1,
         });
+      }
       expect(machine.isMember(space, friend)).toBe(false);
     }
   });
@@ -130,7 +131,7 @@ test('two authors who use one id both keep what they said', () => {
   const machine = open();
   machine.step({ type: 'entry-seen', entry: entry(1, owner), atMs: 1 });
   machine.step({ type: 'entry-seen', entry: entry(1, friend), atMs: 1 });
-  expect(machine.entries(space).map((one) => one.from)).toEqual([friend, owner]);
+  expect(machine.entries(space).map((spaceEntry) => spaceEntry.from)).toEqual([friend, owner]);
 });
 
 test('two holders that differ in any way end with the same entries and members', async () => {
@@ -140,14 +141,16 @@ test('two holders that differ in any way end with the same entries and members',
       fc.boolean(),
       (written, isAhead) => {
         const holders: Record<string, SpaceMachine> = { a: open(), b: open() };
-        if (isAhead)
+        if (isAhead) {
           holders.a!.step({ type: 'members-seen', record: members(2, [owner, friend]), hash: 'h2', atMs: 1 });
+        }
         for (const [number, atA, atB] of written) {
           if (atA) holders.a!.step({ type: 'entry-seen', entry: entry(number), atMs: 1 });
           if (atB) holders.b!.step({ type: 'entry-seen', entry: entry(number), atMs: 1 });
         }
         exchange(holders);
-        const idsOf = (name: string): string[] => holders[name]!.entries(space).map((one) => one.id);
+        const idsOf = (name: string): string[] =>
+          holders[name]!.entries(space).map((spaceEntry) => spaceEntry.id);
         expect(idsOf('a')).toEqual(idsOf('b'));
         expect(holders.b!.members(space)?.version).toBe(isAhead ? 2 : 1);
         expect(new Set(idsOf('a')).size).toBe(

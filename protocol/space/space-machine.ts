@@ -186,8 +186,9 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   #answerPacket(node: NodeId, packet: SpacePacket, isHolder: boolean, atMs: number): readonly SpaceEffect[] {
-    if (packet.kind === 'digest')
+    if (packet.kind === 'digest') {
       return packet.digests.flatMap((digest) => this.#compare(node, digest, atMs));
+    }
     if (packet.kind !== 'pull') return ignore('handled-as-members-or-entries');
     const space = this.#find(packet.space);
     if (space?.members === undefined) return ignore('unknown-space');
@@ -197,17 +198,18 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     const answer = this.#answerPull(node, space, packet.version, packet.have, atMs);
     // Sync again soon only if this node had something to send. A node whose member has moved away lacks entries
     // permanently, and would otherwise exchange its whole list twice a second.
-    const isGiving = answer.some((one) => one.type === 'send-packet' && one.packet.kind !== 'pull');
+    const isGiving = answer.some((effect) => effect.type === 'send-packet' && effect.packet.kind !== 'pull');
     return isGiving ? [...this.#wake(space, atMs), ...answer] : answer;
   }
 
   #compare(node: NodeId, digest: SpaceDigest, atMs: number): readonly SpaceEffect[] {
     const space = this.#find(digest.space);
     // The sender considers this node a holder, so a member has moved here or the membership record was lost in transit.
-    if (space?.members === undefined)
+    if (space?.members === undefined) {
       return [
         { type: 'send-packet', node, packet: { kind: 'pull', space: digest.space, version: 0, have: [] } },
       ];
+    }
     if (space.isErased) return answerErased(node, space.members, digest.version);
     const isEqual =
       digest.version === space.members.version &&
@@ -216,8 +218,9 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       digest.xor[1] === space.xorLow;
     if (!isEqual && digest.version <= space.members.version && !takePull(space, atMs)) return ignore('busy');
     if (!isEqual) return [{ type: 'send-packet', node, packet: pullOf(space) }];
-    if (space.members.closed === true && this.#syncing.has(space.id))
+    if (space.members.closed === true && this.#syncing.has(space.id)) {
       space.inStep = (space.inStep ?? new Set<NodeId>()).add(node);
+    }
     return ignore('in-step');
   }
 
@@ -234,8 +237,9 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     if (space.members !== undefined && version < space.members.version) {
       effects.push({ type: 'send-packet', node, packet: { kind: 'members', records: [space.members] } });
     }
-    for (const texts of page(missing))
+    for (const texts of page(missing)) {
       effects.push({ type: 'send-packet', node, packet: { kind: 'entries', texts } });
+    }
     const lacks = have.some((key) => !space.entries.has(key)) || version > (space.members?.version ?? 0);
     if (lacks && takePull(space, atMs)) effects.push({ type: 'send-packet', node, packet: pullOf(space) });
     return effects.length > 0 ? effects : ignore('in-step');

@@ -8,8 +8,9 @@ test('a cut keeps every whole character that fits, and no part of another', () =
   const text = characters.join('');
   const starts = characters.map((_, count) => characters.slice(0, count + 1).join(''));
 
-  for (let lengthMax = 1; lengthMax <= text.length + 1; lengthMax++)
+  for (let lengthMax = 1; lengthMax <= text.length + 1; lengthMax++) {
     expect(cutText(text, lengthMax)).toBe(starts.findLast(({ length }) => length <= lengthMax));
+  }
 });
 
 test('a character that is longer than the limit is cut between its code points', () => {

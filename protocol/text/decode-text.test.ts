@@ -14,8 +14,9 @@ test.each([
   ['utf-8', 'GenÃ¨ve stays as it is, and so does \u001b[31mred\u001b[0m\n'],
 ])('%s is decoded: %s', (encoding, text) => {
   expect(decodeText(iconv.encode(text, encoding))).toMatchObject({ text, encoding });
-  if (encoding.startsWith('utf'))
+  if (encoding.startsWith('utf')) {
     expect(decodeText(iconv.encode(text, encoding, { addBOM: true }))?.text).toBe(text);
+  }
 });
 
 test.each([
@@ -44,7 +45,8 @@ test('binary data is not text', () => {
 test.each(['utf-8', 'utf-16le', 'utf-16be'])(
   'a token in %s is read with and without a byte order mark',
   (encoding) => {
-    for (const addBOM of [true, false])
+    for (const addBOM of [true, false]) {
       expect(decodeSavedAscii(iconv.encode('x7-Qa_token\r\n', encoding, { addBOM }))).toBe('x7-Qa_token\r\n');
+    }
   },
 );

@@ -60,8 +60,9 @@ function detectEncoding(bytes: Uint8Array): {
   let found = detect(bytes, { detectEncodings });
   // The detector reads only the start of a long file.
   const foreignAt = found.encoding === 'ascii' ? bytes.findIndex((byte) => byte > 127) : -1;
-  if (foreignAt >= 0)
+  if (foreignAt >= 0) {
     found = detect(bytes.subarray(bytes.lastIndexOf(0x0a, foreignAt) + 1), { detectEncodings });
+  }
 
   const name = found.encoding?.toLowerCase().replace('utf-16-', 'utf-16');
   const marked = bytes[0] === 0xfe ? 'utf-16be' : 'utf-16le';

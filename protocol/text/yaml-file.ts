@@ -58,17 +58,19 @@ export function parseYamlFile(written: string, { fail, textKeys = [] }: YamlInit
       const isText = () =>
         /^-?\d{16,}$/.test(source) ||
         ancestors.some(
-          (one) => 'key' in one && isScalar(one.key) && textKeys.includes(String(one.key.value)),
+          (ancestor) =>
+            'key' in ancestor && isScalar(ancestor.key) && textKeys.includes(String(ancestor.key.value)),
         );
       if (typeof value === 'number' && String(value) !== source && isText()) node.value = source;
       const end = range?.[1] ?? 0;
       const comment =
         node.type === 'PLAIN' && /^[ \t]*(#(?:[^\s#]| \d).*)/.exec(text.slice(end, end + 80))?.[1];
-      if (comment)
+      if (comment) {
         warnings.push({
           ...positionOf(end),
           what: `YAML reads "${comment}" as a comment, so the value is only "${source}". Put the whole text between quotes.`,
         });
+      }
     },
   });
   return {
@@ -134,8 +136,9 @@ function parsePasted(written: string) {
 }
 
 function describeSyntaxError({ code, message }: YAMLError): string {
-  if (code === 'DUPLICATE_KEY')
+  if (code === 'DUPLICATE_KEY') {
     return 'This name appears twice, and names must be unique: rename or remove one.';
+  }
   if (code === 'TAB_AS_INDENT') return 'Indent with spaces, not with tabs.';
   if (code === 'MULTIPLE_DOCS') return 'A file holds one document: remove the "---".';
   return `${message}. ${quoteAdvice}; close each bracket; begin the fields of one level in one column.`;

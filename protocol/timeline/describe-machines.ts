@@ -30,10 +30,11 @@ export function createMachineDescriber(): (event: LoggedEvent) => readonly Sente
     if (event.kind in verdicts) return describeFailure(event);
 
     const peers = (event.peers ?? [event.peer]) as readonly string[];
-    if (event.kind !== 'nodes-down')
+    if (event.kind !== 'nodes-down') {
       return peers
         .filter((peer) => failures.delete(peer))
         .map((peer) => ({ kind: 'machine', who: `machine ${nameIn(event, peer)}`, what: 'is back' }));
+    }
 
     if (peers.every((peer) => failures.has(peer))) return [];
     for (const peer of peers) failures.set(peer, { ...verdicts['node-down']!, atMs: event.atMs });

@@ -43,8 +43,9 @@ export function createSpaceDescriber(): (event: LoggedEvent) => readonly Sentenc
   function describeMessage(event: LoggedEvent, space: Space): readonly Sentence[] {
     const type = String(event.type);
     const isOfVote = type === 'ballot' || type === 'decided' || (type === 'dissolve' && !space.hasMessages);
-    if (isOfVote || event.isVoteOnly === true || event.isFormCheck === true || authors.has(event.message))
+    if (isOfVote || event.isVoteOnly === true || event.isFormCheck === true || authors.has(event.message)) {
       return [];
+    }
 
     const isOfRequester = space.goal !== undefined && space.goal.from === event.from;
     const isRelayed = isOfRequester && event.postedFor !== undefined;
@@ -83,8 +84,9 @@ function takeJoined({ joined }: Space): readonly Sentence[] {
 /** Describes status notes about coordination: who holds the lease, and which requirements it closed. */
 function describeNote({ excerpt = '' }: LoggedEvent, who: string, space: Space): readonly Sentence[] {
   const note = String(excerpt);
-  if (note.includes('"closing":'))
+  if (note.includes('"closing":')) {
     return [{ kind: 'message', who, what: 'drops unclaimed work', detail: cutText(note, excerptMax) }];
+  }
 
   const forMs = Number(/"about":\["coordinate"\].*?"forMs":(\d+)/.exec(note)?.[1] ?? 0);
   if (forMs === 0 || space.coordinator === who) return [];

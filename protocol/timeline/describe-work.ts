@@ -52,8 +52,9 @@ export function describeWork(logged: LoggedEvent): readonly Sentence[] {
     case 'result':
       return [{ kind: 'result', who: worker, what: `delivers ${part}` }];
     case 'return':
-      if (event.cause === 'refused')
+      if (event.cause === 'refused') {
         return [{ kind: 'result', who: requester, what: `refuses the result of ${worker} for ${part}` }];
+      }
       return [{ kind: 'result', who: worker, what: `must revise ${part}` }];
     case 'drop': {
       const what = `drops ${worker}${event.machine === undefined ? '' : ` on ${event.machine}`}`;
@@ -121,16 +122,18 @@ function describeBids(event: WorkEvent, requester: string): readonly Sentence[] 
     sentences.push({ kind: 'bid', who: requester, what, detail: 'none with a higher score' });
   }
   const { declined = [], declinedCount = 0 } = event;
-  for (const did of declined)
+  for (const did of declined) {
     sentences.push({ kind: 'bid', who: nameIn(event, did), what: `declines to bid${forPart}` });
+  }
   if (declinedCount > declined.length) {
     const what = `gets no bid${forPart} from ${countOf(declinedCount - declined.length, 'more agent')}`;
     sentences.push({ kind: 'bid', who: requester, what, detail: 'they decline' });
   }
 
   const missing = listMissing(event);
-  if (missing !== '')
+  if (missing !== '') {
     sentences.push({ kind: 'bid', who: requester, what: `gets no answer from ${missing}`, isFault: true });
+  }
   return sentences;
 }
 

@@ -47,8 +47,9 @@ export function createDescriber(
   function describe(event: LoggedEvent): readonly Sentence[] {
     switch (event.kind) {
       case 'work':
-        if (event.step === 'goal' && typeof event.agent === 'string')
+        if (event.step === 'goal' && typeof event.agent === 'string') {
           requesters.set(event.space, event.agent);
+        }
         return describeWork(event);
       case 'decision-opened':
       case 'ballot-cast':
@@ -104,7 +105,7 @@ function describeNotice(event: LoggedEvent): readonly Sentence[] {
       ];
     case 'agents-not-woken': {
       const agents = event.agents as readonly { readonly name: string; readonly similarity: number }[];
-      const detail = agents.map((one) => `${one.name} ${one.similarity}`).join(', ');
+      const detail = agents.map((agent) => `${agent.name} ${agent.similarity}`).join(', ');
       return [{ kind: 'routine', who: node, what: 'leaves asleep', detail }];
     }
     case 'claims-omitted': {

@@ -105,7 +105,7 @@ export class WorkerHealth {
       if (!(this.#areUnlike && isBad)) own.peakMs = Math.max(tookMs, fading * own.peakMs, 1);
     }
 
-    if (isBad && own.suspicion >= suspicionMax && !isResting(own, atMs))
+    if (isBad && own.suspicion >= suspicionMax && !isResting(own, atMs)) {
       startRest(
         own,
         end === 'done'
@@ -113,6 +113,7 @@ export class WorkerHealth {
           : { reason: 'failing' },
         atMs,
       );
+    }
     return isBad;
   }
 
@@ -148,8 +149,9 @@ export class WorkerHealth {
   /** The longest recent success of its healthy peers, and at least `leastMs`. */
   #findPeakMs(own: Worker, leastMs: number): number {
     let peakMs = leastMs;
-    for (const peer of this.#recent)
+    for (const peer of this.#recent) {
       if (peer !== own && peer.suspicion < suspicionMax) peakMs = Math.max(peakMs, peer.peakMs);
+    }
     return peakMs;
   }
 

@@ -65,8 +65,9 @@ function readAsMarkdown(root: string, source: string): string {
   }
 
   const text = source === contentsPage ? readStartPage(root) : readFileSync(path, 'utf8');
-  if (source.endsWith('.md'))
+  if (source.endsWith('.md')) {
     return text.replaceAll(/^<img src="(.+?)".*? alt="(.*?)">$/gm, (_, file, alt) => `![${alt}](${file})`);
+  }
 
   const fence = '`'.repeat(5);
   return `# ${source}\n\n${fence}${posix.extname(source).slice(1)}\n${text.trimEnd()}\n${fence}\n`;

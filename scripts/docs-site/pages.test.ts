@@ -68,6 +68,7 @@ test("the start page has the README's picture, program and commands before its c
   const { pages } = collectPages(join(import.meta.dirname, '../..'));
   const [firstScreen] = pages[0]!.text.split('\n## ');
 
-  for (const part of ['](./bids-and-vote.png)', 'npm ci && npm start', 'self.formCoalition', 'agent dev'])
+  for (const part of ['](./bids-and-vote.png)', 'npm ci && npm start', 'self.formCoalition', 'agent dev']) {
     expect(firstScreen).toContain(part);
+  }
 });

@@ -41,7 +41,7 @@ function listSharedFlags(program: Command) {
   ];
   const rows = [...Map.groupBy(listAll(program), String).values()]
     .filter((uses) => uses.length >= sharedUsesMin)
-    .toSorted((one, other) => other.length - one.length)
+    .toSorted((first, other) => other.length - first.length)
     .map((uses) => uses[0]!);
 
   return [...Map.groupBy(rows, ([flags]) => /--[\w-]+/.exec(flags)![0])].flatMap(([name, variants]) =>

@@ -72,7 +72,7 @@ function renderValue(schema: Schema): string {
 /** A schema in TypeScript's notation. The type `string` is left out, because it is the most frequent. */
 function renderShape(schema: Schema): string {
   const choices = schema.enum ?? (schema.const === undefined ? undefined : [schema.const]);
-  if (choices !== undefined) return choices.map((one) => JSON.stringify(one)).join(' | ');
+  if (choices !== undefined) return choices.map((choice) => JSON.stringify(choice)).join(' | ');
   if (schema.anyOf !== undefined) return schema.anyOf.map(renderShape).join(' | ');
   if (schema.type === 'array') return `${renderShape(schema.items as Schema)}[]`;
   if (schema.properties === undefined) return String(schema.type ?? 'any');

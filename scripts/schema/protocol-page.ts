@@ -13,8 +13,9 @@ export function renderPageParts(): ReadonlyMap<string, string> {
 export function fillPage(page: string): string {
   return [...renderPageParts()].reduce((text, [name, part]) => {
     const [before, after] = text.split(new RegExp(`(?<=<!-- ${name} -->\n)[\\s\\S]*(?=<!-- /${name} -->)`));
-    if (after === undefined)
+    if (after === undefined) {
       throw new Error(`The page has no marks "<!-- ${name} -->" and "<!-- /${name} -->".`);
+    }
     return `${before}${part}${after}`;
   }, page);
 }

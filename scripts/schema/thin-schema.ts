@@ -29,8 +29,9 @@ export function describeThinProtocol(): object {
     definitions[name] = { ...(description && { description }), ...JSON.parse(text) };
   }
 
-  for (const [type, schema] of Object.entries(frameSchemas.fromAgent))
+  for (const [type, schema] of Object.entries(frameSchemas.fromAgent)) {
     add(`Agent${toTypeName(type)}`, schema);
+  }
   for (const [type, schema] of Object.entries(frameSchemas.fromNode)) add(`Node${toTypeName(type)}`, schema);
 
   for (const [name, { summary, value, result }] of Object.entries(methods)) {

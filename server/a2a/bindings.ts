@@ -26,8 +26,9 @@ async function readBody(
   request: Request,
   response: Response,
 ): Promise<{ status: number; error: Error } | undefined> {
-  if (request.get('content-type') !== undefined && request.is(mediaTypes) === false)
+  if (request.get('content-type') !== undefined && request.is(mediaTypes) === false) {
     return { status: 415, error: new ContentTypeNotSupportedError(`Send ${mediaTypes.join(' or ')}.`) };
+  }
   const failure = await new Promise<{ status?: number } | undefined>((done) =>
     parseBody(request, response, done),
   );
@@ -64,8 +65,9 @@ export async function answerJsonRpc(
     error: { ...JsonRpcTransportHandler.mapToJSONRPCError(error), ...more },
   });
   const wrong = await readBody(request, response);
-  if (wrong?.status === 400)
+  if (wrong?.status === 400) {
     return void response.json(fail(wrong.error, { code: A2A_ERROR_CODE.PARSE_ERROR }));
+  }
   if (wrong !== undefined) return void response.status(wrong.status).json(fail(wrong.error));
   const write = (event: unknown) => response.write(`data: ${JSON.stringify(event)}\n\n`);
   try {
@@ -79,8 +81,9 @@ export async function answerJsonRpc(
     if (!(Symbol.asyncIterator in answer)) return void response.json(answer);
     keepStreamAlive(response);
     for await (const event of answer) {
-      if (!response.headersSent)
+      if (!response.headersSent) {
         response.set({ 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
+      }
       write(event);
     }
   } catch (error) {
@@ -96,8 +99,9 @@ export async function answerRest(
   response: Response,
 ): Promise<void> {
   const wrong = await readBody(request, response);
-  if (wrong !== undefined)
+  if (wrong !== undefined) {
     return void response.status(wrong.status).json(toRestErrorBody(wrong.error, wrong.status));
+  }
   // Version 0.3 has other paths.
   request.headers['a2a-version'] ||= '1.0';
   // The SDK uses a media type that was introduced after 1.0. Send it only to clients that ask for it.

@@ -29,7 +29,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
   const delegate = openDelegate(caller, {
     onMessage,
     onReceipt({ level, ids, reason }) {
-      for (const id of ids.filter((one) => book.rows.get(one)?.status.state === 'TASK_STATE_SUBMITTED')) {
+      for (const id of ids.filter((id) => book.rows.get(id)?.status.state === 'TASK_STATE_SUBMITTED')) {
         if (level === 'delivered') book.setState(id, 'WORKING');
         if (level === 'dead') book.setState(id, 'FAILED', `The task could not be delivered: ${reason}.`);
       }
@@ -38,7 +38,9 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
 
   function onMessage(message: Delivered): void {
     const named = 'task' in message ? [message.task] : [message.thread, message.parent];
-    const task = named.map((id = '') => book.rows.get(id)).find((one) => one?.worker === message.from);
+    const task = named
+      .map((id = '') => book.rows.get(id))
+      .find((bookedTask) => bookedTask?.worker === message.from);
     if (task === undefined || hasEnded(task)) return;
     const { id, origin } = task;
     const by = { authors: [{ did: message.from, name: message.name }] };
@@ -97,17 +99,20 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const { end, open } = facts;
       book.change(id, { next });
       const state = verdicts[end].a2aState;
-      if (state === 'INPUT_REQUIRED')
+      if (state === 'INPUT_REQUIRED') {
         return book.setState(id, state, text, { authors: facts.authors, outcome: facts.outcome });
+      }
       const parts = files.map((file) => partOfFile(file, origin, file.from));
       book.setResult(id, text, parts, facts);
-      if (state === 'COMPLETED') book.setState(id, state);
-      else
+      if (state === 'COMPLETED') {
+        book.setState(id, state);
+      } else {
         book.setState(
           id,
           state,
           [`The job ended as "${end}". The artifact holds the partial result.`, ...open].join('\n'),
         );
+      }
     } catch (error) {
       const isNobody = error instanceof AmpError && error.code === 'AMP-1406';
       if (jobs.has(id)) book.setState(id, isNobody ? 'REJECTED' : 'FAILED', reasonOf(error));
@@ -117,10 +122,11 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
   }
 
   function openTask({ contextId }: Message, place: Pick<BookedTask, 'worker' | 'origin'>): BookedTask {
-    if (!book.rows.hasCapacity() || (place.worker === undefined && jobs.size >= jobsMax))
+    if (!book.rows.hasCapacity() || (place.worker === undefined && jobs.size >= jobsMax)) {
       throw new UnsupportedOperationError(
         new AmpError('AMP-2203', 'Too many tasks of this token are open.').message,
       );
+    }
     const status = { state: 'TASK_STATE_SUBMITTED', timestamp: new Date().toISOString() } as const;
     const empty = { history: [], artifacts: [], webhooks: [] };
     return {
@@ -135,18 +141,22 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
 
   function findToGoOn({ taskId, contextId }: Message): BookedTask {
     const task = book.find(taskId);
-    if (contextId !== '' && contextId !== task.contextId)
+    if (contextId !== '' && contextId !== task.contextId) {
       throw new RequestMalformedError('The task has another contextId.');
-    if (hasEnded(task) || (task.worker === undefined && !isWaitingForCaller(task)))
+    }
+    if (hasEnded(task) || (task.worker === undefined && !isWaitingForCaller(task))) {
       throw new UnsupportedOperationError(
         'This task accepts no more messages. Send a new one without taskId.',
       );
+    }
     return task;
   }
 
-  for (const task of book.rows.list())
-    if (task.worker === undefined && !hasEnded(task) && !isWaitingForCaller(task))
+  for (const task of book.rows.list()) {
+    if (task.worker === undefined && !hasEnded(task) && !isWaitingForCaller(task)) {
       runJob(task).catch(caller.onProblem);
+    }
+  }
 
   return {
     book,
@@ -167,8 +177,9 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
       if (isNew) book.rows.put({ ...task, history: [said] });
       else book.change(id, { history: [...task.history, said], ...(to === undefined && { job: makeId() }) });
-      if (to !== undefined && (needsAward || attachments.length > 0))
+      if (to !== undefined && (needsAward || attachments.length > 0)) {
         book.change(id, { needsAward: false, fencing, files });
+      }
       if (!isNew) book.setState(id, 'WORKING');
       const content = contentOfParts(message.parts);
       const context = { a2a: { messageId: message.messageId, contextId } };
@@ -180,7 +191,9 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
         const text = typeof content === 'string' ? content : JSON.stringify(content);
         if (to === undefined) {
           const earlier =
-            task.next ?? book.rows.list().findLast((one) => one.contextId === contextId && one.next)?.next;
+            task.next ??
+            book.rows.list().findLast((bookedTask) => bookedTask.contextId === contextId && bookedTask.next)
+              ?.next;
           const asked = {
             ...earlier,
             isFresh: message.metadata?.fresh === true,
@@ -204,8 +217,9 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
     async cancel({ id, worker: to }: BookedTask): Promise<void> {
       book.setState(id, 'CANCELED');
       jobs.get(id)?.abort();
-      if (to !== undefined)
+      if (to !== undefined) {
         await (await delegate.agent()).send({ type: 'cancel', to, task: id, ttlMs: keptMs });
+      }
     },
     isBusy(): boolean {
       book.failOverdue();
@@ -225,8 +239,8 @@ function isWaitingForCaller({ status }: BookedTask): boolean {
 
 /** A new award repeats the conversation, because the agent may have kept nothing of the last one. */
 function formatHistory(history: readonly object[]): string {
-  const turns = history.map((one) => {
-    const { role, parts } = Message.fromJSON(one);
+  const turns = history.map((message) => {
+    const { role, parts } = Message.fromJSON(message);
     const content = contentOfParts(parts);
     return `${role === Role.ROLE_AGENT ? 'Agent' : 'User'}: ${typeof content === 'string' ? content : JSON.stringify(content)}`;
   });

@@ -28,8 +28,9 @@ export function openA2aIntegration(
       named === undefined
         ? undefined
         : await findAgentByName(agent, decodeURIComponent(named)).catch(keepUnknown);
-    if (worker instanceof AmpError)
+    if (worker instanceof AmpError) {
       return void response.status(404).json({ code: worker.code, error: worker.message });
+    }
     // Honour the header of a TLS-terminating proxy. A client that forges it misleads only itself.
     const scheme = request.get('x-forwarded-proto') === 'https' ? 'https' : request.protocol;
     const origin = `${scheme}://${request.get('host')}`;

@@ -52,30 +52,34 @@ export function createA2aMethods({
 
   function allow(method: A2aMethodName): void {
     const allowed = authorize(access, `a2a ${method}`);
-    if (!allowed.ok)
+    if (!allowed.ok) {
       throw new UnsupportedOperationError(`${allowed.refusal.code} ${allowed.refusal.message}`);
-    if (method.includes('Push') && webhookHosts.length === 0)
+    }
+    if (method.includes('Push') && webhookHosts.length === 0) {
       throw new PushNotificationNotSupportedError(
         'Start the node with --webhooks HOST to allow push notifications to that host.',
       );
+    }
   }
 
   function readWebhook({ id, url, token, authentication }: TaskPushNotificationConfig): Webhook {
     allow('CreateTaskPushNotificationConfig');
-    if (!isListedWebhook(webhookHosts, url))
+    if (!isListedWebhook(webhookHosts, url)) {
       throw new RequestMalformedError("The webhook's host is not in the node's setting `webhooks`.");
+    }
     return { id: id || crypto.randomUUID(), url, token, authentication };
   }
 
   function setWebhook(taskId: string, id: string, ...webhook: Webhook[]): void {
-    const webhooks = [...book.find(taskId).webhooks.filter((one) => one.id !== id), ...webhook];
-    if (webhooks.length > webhooksMax)
+    const webhooks = [...book.find(taskId).webhooks.filter((webhook) => webhook.id !== id), ...webhook];
+    if (webhooks.length > webhooksMax) {
       throw new RequestMalformedError(`A task can have at most ${webhooksMax} webhooks.`);
+    }
     book.change(taskId, { webhooks });
   }
 
   const listWebhooks = (taskId: string) =>
-    book.find(taskId).webhooks.map((one) => TaskPushNotificationConfig.fromJSON({ ...one, taskId }));
+    book.find(taskId).webhooks.map((webhook) => TaskPushNotificationConfig.fromJSON({ ...webhook, taskId }));
 
   /** The task as it is now, then each change from this moment on, until it ends or, if asked, needs the caller. */
   function follow(
@@ -92,8 +96,9 @@ export function createA2aMethods({
           yield StreamResponse.fromJSON(update);
           const now: Pick<BookedTask, 'status'> | undefined = update.statusUpdate;
           if (now === undefined) continue;
-          if (hasEnded(now) || (until === 'pause' && now.status.state === 'TASK_STATE_INPUT_REQUIRED'))
+          if (hasEnded(now) || (until === 'pause' && now.status.state === 'TASK_STATE_INPUT_REQUIRED')) {
             return;
+          }
         }
       } catch (error) {
         if (!signal.aborted) throw error;
@@ -102,10 +107,12 @@ export function createA2aMethods({
   }
 
   async function send({ message, configuration }: SendMessageRequest) {
-    if (!message?.messageId || message.parts.length === 0 || message.parts.some((part) => !part.content))
+    if (!message?.messageId || message.parts.length === 0 || message.parts.some((part) => !part.content)) {
       throw new RequestMalformedError('A message needs a messageId, and parts with text, data, raw or url.');
-    if (message.parts.length > partsMax)
+    }
+    if (message.parts.length > partsMax) {
       throw new RequestMalformedError(`A message can have at most ${partsMax} parts.`);
+    }
     const { taskPushNotificationConfig: push, historyLength } = configuration ?? {};
     const webhook = push && readWebhook(push);
     const { id, pass } = await tasks.receive(message, place);
@@ -138,8 +145,9 @@ export function createA2aMethods({
     },
     async *resubscribe({ id }) {
       allow('SubscribeToTask');
-      if (hasEnded(book.find(id)))
+      if (hasEnded(book.find(id))) {
         throw new UnsupportedOperationError('The task has ended: GetTask has its result.');
+      }
       yield* follow(id, 'end');
     },
     async getTask({ id, historyLength }) {
@@ -156,9 +164,11 @@ export function createA2aMethods({
     async cancelTask({ id }) {
       allow('CancelTask');
       const task = book.find(id);
-      if (!hasEnded(task)) await tasks.cancel(task);
-      else if (task.status.state !== 'TASK_STATE_CANCELED')
+      if (!hasEnded(task)) {
+        await tasks.cancel(task);
+      } else if (task.status.state !== 'TASK_STATE_CANCELED') {
         throw new TaskNotCancelableError('The task has ended.');
+      }
       return showTask(book.find(id));
     },
     async createTaskPushNotificationConfig(config) {
@@ -168,7 +178,7 @@ export function createA2aMethods({
     },
     async getTaskPushNotificationConfig({ taskId, id }) {
       allow('GetTaskPushNotificationConfig');
-      const config = listWebhooks(taskId).find((one) => one.id === id);
+      const config = listWebhooks(taskId).find((webhook) => webhook.id === id);
       if (config === undefined) throw new TaskNotFoundError('The task has no webhook of this id.');
       return config;
     },
@@ -192,8 +202,13 @@ function listPage(all: readonly BookedTask[], request: ListTasksRequest) {
   const { pageSize = 50, pageToken, contextId, status, statusTimestampAfter: after, historyLength } = request;
   const afterMs = after ? Date.parse(after) : 0;
   if (!(pageSize >= 1 && pageSize <= 100)) throw new RequestMalformedError('pageSize must be from 1 to 100.');
-  if (status === TaskState.UNRECOGNIZED || Number.isNaN(afterMs) || !/^(\d+_[\w-]+)?$/.test(pageToken ?? ''))
+  if (
+    status === TaskState.UNRECOGNIZED ||
+    Number.isNaN(afterMs) ||
+    !/^(\d+_[\w-]+)?$/.test(pageToken ?? '')
+  ) {
     throw new RequestMalformedError('status, statusTimestampAfter or pageToken cannot be read.');
+  }
   const placeOf = (task: BookedTask) => `${Date.parse(task.status.timestamp)}_${task.id}`;
   const fitting = all
     .filter((task) => !contextId || task.contextId === contextId)

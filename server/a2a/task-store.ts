@@ -99,8 +99,9 @@ export function openTaskBook(caller: IntegrationCaller, webhookHosts: readonly s
       ...(said[0] && { message: said[0] }),
     };
     const isNew = state !== 'WORKING' || task.status.state !== status.state;
-    if (isNew)
+    if (isNew) {
       change(id, { status, history: [...task.history, ...(state === 'INPUT_REQUIRED' ? said : [])] });
+    }
     publish(id, 'statusUpdate', { status }, isNew);
   }
 
@@ -124,8 +125,9 @@ export function openTaskBook(caller: IntegrationCaller, webhookHosts: readonly s
       publish(id, 'artifactUpdate', { artifact, lastChunk: true }, true);
     },
     failOverdue(): void {
-      for (const { id, at } of rows.list())
+      for (const { id, at } of rows.list()) {
         if (at + keptMs < Date.now()) setState(id, 'FAILED', 'No result came within a week.');
+      }
     },
     close: sender.stop,
   };

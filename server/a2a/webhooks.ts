@@ -16,8 +16,9 @@ const retriesMax = 5;
 /** `hosts` holds names, each for all its ports, or as `name:port` for one. */
 export function isListedWebhook(hosts: readonly string[], address: string): boolean {
   const url = URL.parse(address);
-  if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '')
+  if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '') {
     return false;
+  }
   const port = url.port || (url.protocol === 'https:' ? 443 : 80);
   return hosts.some((host) => [url.hostname, `${url.hostname}:${port}`].includes(host.toLowerCase()));
 }

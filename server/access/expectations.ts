@@ -79,18 +79,21 @@ export function testExpectation(
   );
   if (meant.length === 0) return end('unknown', `the mesh has no person, group or machine "${who}"`);
   const ways = findWays(expectation, resources);
-  if (ways === undefined)
+  if (ways === undefined) {
     return end('unknown', 'no folder, queue or running part has this name, and it is no existing path');
+  }
 
   for (const subject of meant) {
     const rows = ways.map((way) => decideFor(subject, 'use', way));
     const open = rows.find(({ isAllowed }) => isAllowed === true);
     const unsure = rows.find(({ isAllowed }) => isAllowed === null);
     if (open === undefined && unsure !== undefined) return end('unknown', unsure.reason);
-    if (expects === 'never' && open !== undefined)
+    if (expects === 'never' && open !== undefined) {
       return end('broken', `${subject.name} may use the ${open.kind} ${open.name}: ${open.reason}`);
-    if (expects === 'may' && open === undefined)
+    }
+    if (expects === 'may' && open === undefined) {
       return end('broken', `${subject.name} is refused: ${rows[0]?.reason ?? 'no share has it'}`);
+    }
   }
   return end('holds', '');
 }
@@ -100,7 +103,7 @@ function findWays(
   { target, machine, shares }: Expectation,
   resources: readonly ListedResource[],
 ): readonly ListedResource[] | undefined {
-  const own = resources.filter((one) => one.machine === machine);
+  const own = resources.filter((resource) => resource.machine === machine);
   if (shares !== undefined) return own.filter(({ kind, name }) => kind === 'folder' && shares.includes(name));
   const named = [own, resources].map((some) => findNamed(target, some)).find(({ length }) => length > 0);
   return named ?? (machine === undefined ? findShares(target, own) : undefined);

@@ -44,7 +44,7 @@ export async function listResources(
   const shares = readRegistry().filter(({ agentFolder }) => isThisMachine && !isRemovedShare(agentFolder!));
   const folders = await Promise.all(shares.map((share) => describeFolder(share, parts)));
   const others = parts.filter(
-    ({ kind, did }) => kind !== 'folder' || !folders.some((one) => one.did === did),
+    ({ kind, did }) => kind !== 'folder' || !folders.some((folder) => folder.did === did),
   );
   // Without a rule of its own, a state is reached only through its skills.
   const listed = queues.filter(

@@ -31,12 +31,14 @@ const reportSchema = z.object({
 
 export async function describeAccess(facts: AccessFacts): Promise<object> {
   const resources = await listResources(facts, []);
-  const expectations = readExpectations().map((one) => {
-    if (!/[/\\]/.test(one.target) || findNamed(one.target, resources).length > 0) return one;
+  const expectations = readExpectations().map((expectation) => {
+    if (!/[/\\]/.test(expectation.target) || findNamed(expectation.target, resources).length > 0) {
+      return expectation;
+}
     return {
-      ...one,
+      ...expectation,
       target: 'a path',
-      shares: findShares(one.target, resources)?.map((share) => share.name),
+      shares: findShares(expectation.target, resources)?.map((share) => share.name),
     };
   });
   return reportSchema.parse({ resources, expectations });
@@ -52,8 +54,8 @@ export function readReports(reports: readonly MachineReport[]) {
     const { data } = reportSchema.safeParse(report);
     const problem = failure ?? (data === undefined ? 'its reply is invalid' : data.problem);
     if (problem !== undefined) missing.push({ machine, problem });
-    for (const one of data?.resources ?? []) resources.push({ ...one, machine });
-    for (const one of data?.expectations ?? []) expectations.push({ ...one, machine });
+    for (const resource of data?.resources ?? []) resources.push({ ...resource, machine });
+    for (const expectation of data?.expectations ?? []) expectations.push({ ...expectation, machine });
   }
 
   const gaps = [...Map.groupBy(missing, ({ problem }) => problem)].map(

@@ -25,7 +25,7 @@ export function showAccess(
     ['store', [sharedWork]],
     ['administer', [sharedWork, ...queues.filter(({ name }) => !isStateQueue(name))]],
   ];
-  const rows = questions.flatMap(([action, some]) => some.map((one) => decideFor(subject, action, one)));
+  const rows = questions.flatMap(([action, some]) => some.map((part) => decideFor(subject, action, part)));
 
   const { name, kind, isOperator, identities } = subject;
   // Replicas have the same row.
@@ -40,20 +40,22 @@ export function decideFor({ identities }: Subject, action: AccessAction, resourc
   const decisions = identities.map((who) => decideWithParent(who, action, resource));
   const decision = decisions.find(({ isAllowed }) => isAllowed) ?? decisions[0];
 
-  if (decision === undefined)
+  if (decision === undefined) {
     return {
       ...head,
       isAllowed: false,
       rule: 'no-key',
       reason: 'this person has no machine and no valid token',
     };
-  if (decision.isAllowed && isRuleUnknown)
+  }
+  if (decision.isAllowed && isRuleUnknown) {
     return {
       ...head,
       isAllowed: null,
       rule: 'unknown',
       reason: 'its code has an audience that it does not announce',
     };
+  }
   return { ...head, ...decision, ...(action === 'use' && decision.isAllowed && { daily }) };
 }
 

@@ -33,13 +33,15 @@ export function readConsent(flags: ConsentFlags): Consent {
   const shares = new Set(readList(flags.share).map(readShareKind));
   const wakers = readList(flags.wake);
 
-  if (wakers.length > 0 && !partRuleFields.with.safeParse(wakers).success)
+  if (wakers.length > 0 && !partRuleFields.with.safeParse(wakers).success) {
     throw new AmpError('AMP-1502', '--wake takes "all", "me", or up to 28 people and groups.');
-  if (wakers.length === 0 && (flags.daily ?? flags.wakeAuto) !== undefined)
+  }
+  if (wakers.length === 0 && (flags.daily ?? flags.wakeAuto) !== undefined) {
     throw new AmpError(
       'AMP-1502',
       '--daily and --wake-auto need --wake, which says who may wake the assistant.',
     );
+  }
 
   return {
     shares,
@@ -57,11 +59,11 @@ export function needsHooks({ shares, wakers }: Consent): boolean {
 }
 
 function readList(text = 'none'): string[] {
-  return text === 'none' ? [] : text.split(',').map((one) => one.trim());
+  return text === 'none' ? [] : text.split(',').map((item) => item.trim());
 }
 
 function readShareKind(name: string): ShareKind {
-  const kind = shareKinds.find((one) => one === name);
+  const kind = shareKinds.find((shareKind) => shareKind === name);
   if (kind !== undefined) return kind;
   throw new AmpError(
     'AMP-1502',

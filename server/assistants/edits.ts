@@ -26,7 +26,7 @@ export async function listEditWarnings(board: Board, paths: readonly string[]): 
   });
   const planned = paths.map((path) => toUse(agent.did, path.normalize(), 1));
   const running = edits.flatMap(({ path, editors, freshForMs }) =>
-    editors.map((one) => toUse(one, path, freshForMs)),
+    editors.map((editor) => toUse(editor, path, freshForMs)),
   );
   const rivals = predictClashes([...planned, ...running], nowMs)
     .filter(({ first, second }) => first.agent === agent.did || second.agent === agent.did)
@@ -36,7 +36,11 @@ export async function listEditWarnings(board: Board, paths: readonly string[]): 
   const byEditor = [...Map.groupBy(rivals, (use) => use.agent)].slice(0, editorsShownMax);
   const known = await agent.listAgents(byEditor.map(([did]) => did));
   return byEditor.map(([did, uses]) => {
-    const { name, isOnline, capabilities = [] } = known.find((one) => one.did === did) ?? {};
+    const {
+      name,
+      isOnline,
+      capabilities = [],
+    } = known.find((attachedAgent) => attachedAgent.did === did) ?? {};
     const files = oneLine(uses.map(({ resource }) => resource).join(', '), 400);
     const text = `Edited recently: ${files}\n${oneLine(readWork(capabilities) ?? 'It has not announced its work.', 500)}`;
     return {

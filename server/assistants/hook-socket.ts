@@ -63,8 +63,9 @@ export async function openHookSocket(assistant: string, answer: AnswerHook) {
   await once(server.listen(entry.socket), 'listening');
   save();
 
-  for (const name of globSync('*.json', { cwd: registryFolder() }))
+  for (const name of globSync('*.json', { cwd: registryFolder() })) {
     if (!isAlive(Number.parseInt(name, 10))) rmSync(join(registryFolder(), name), { force: true });
+  }
 
   return {
     /** A tool call that names its session settles which of one process's servers has it. */

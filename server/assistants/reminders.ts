@@ -43,11 +43,12 @@ export async function listBoardReminders(
 ): Promise<Reminder[]> {
   const { first, readyCount, working } = await findReadyTask(board);
   const held = working.filter(({ lease }) => lease?.worker === worker);
-  if (held.length > 0)
+  if (held.length > 0) {
     return held.map(({ id, fencing }) => ({
       keys: [`held ${id} ${fencing}`],
       line: `You hold the board's task ${id}. When you stop working on it, call ${nameTool('update_task')} to hand it in, ask a question or give it back.`,
     }));
+  }
 
   if (first === undefined) return [];
   const line = `This repository's task board has ${readyCount} ready. Unless your user wants something else, call ${nameTool('take_task')}.`;

@@ -55,8 +55,9 @@ export function createSessions() {
       all.set(id, session);
       trimOldest(all, sessionsMax);
 
-      for (const kept of [session.told, session.ownPrompts, session.failures])
+      for (const kept of [session.told, session.ownPrompts, session.failures]) {
         trimOldest(kept, rememberedMax);
+      }
       session.seenAtMs = Date.now();
       if (input.agent_id === undefined) current ??= session;
       return session;

@@ -58,8 +58,9 @@ export function openWaker({ assistant, adapter, consent, store, onProblem }: Wak
     if (adapter.wake === undefined) return 'this kind of assistant cannot be woken';
     if (consent.wakers.length === 0) return 'its owner has not allowed waking';
     if (session?.state !== 'idle') return 'it waits for its user or for a long command';
-    if (!session.asksPerson && !consent.wakesInAutoMode)
+    if (!session.asksPerson && !consent.wakesInAutoMode) {
       return 'it approves commands by itself, and its owner has not allowed waking in that mode';
+    }
     return undefined;
   }
 

@@ -102,14 +102,16 @@ export function openWindow(init: WindowInit): AnswerHook {
   async function noteEdits(session: Session, paths: readonly string[]): Promise<void> {
     if (!consent.shares.has('work')) return;
     if (board === undefined) {
-      if (markTold(session, 'untraced'))
+      if (markTold(session, 'untraced')) {
         session.pending.push(`Colleagues are not warned of your edits. ${workspace.problem}`);
+      }
       return;
     }
 
     const open = paths.filter((path) => findWithholding(workspace, path) === undefined);
-    if (open.length > 0 && !announcements.hasWork() && markTold(session, 'work'))
+    if (open.length > 0 && !announcements.hasWork() && markTold(session, 'work')) {
       session.pending.push('Colleagues see which files you edit. Tell them why: call announce with `work`.');
+    }
     await askMesh(() => leaveTraces(board, open));
   }
 
@@ -145,8 +147,9 @@ export function openWindow(init: WindowInit): AnswerHook {
       session.mailReminderCount = 0;
       assistant.messages.exchange.notePerson();
       // A wake may have failed, or the model may have ignored it.
-      for (const id of listWaiting(assistant).unread)
+      for (const id of listWaiting(assistant).unread) {
         if (session.told.has(`turn ${id}`)) session.told.delete(id);
+      }
 
       announcePlace().catch(onProblem);
       await askMesh(() => hintAfterPrompt(memory, session, prompt));
@@ -155,8 +158,9 @@ export function openWindow(init: WindowInit): AnswerHook {
 
     async before(session, input) {
       // The user can change the mode of an idle session, which no hook reports.
-      if (session.isWoken && !session.asksPerson && !consent.wakesInAutoMode)
+      if (session.isWoken && !session.asksPerson && !consent.wakesInAutoMode) {
         return toMessage(['Your user has not allowed waking in this mode. End your turn.']);
+      }
 
       const paths = listPaths(input);
       if (board === undefined || paths.length === 0) return undefined;
@@ -195,8 +199,9 @@ export function openWindow(init: WindowInit): AnswerHook {
       signal.addEventListener('abort', () => resolve(undefined));
 
       // Mail may have come since the turn ended.
-      for (const mail of assistant.messages.listUnread())
+      for (const mail of assistant.messages.listUnread()) {
         if (!session.told.has(`turn ${mail.id}`)) waker.deliver(mail).catch(onProblem);
+      }
 
       const message = await promise;
       if (session.release === resolve) session.release = undefined;

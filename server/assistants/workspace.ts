@@ -39,7 +39,7 @@ export function findWithholding(
   const verdicts = listEnclosing(join(root, file ?? '')).map((path, at) =>
     exit.check(path, file === undefined || at > 0),
   );
-  const verdict = verdicts.find((one) => one !== undefined && one.rule !== 'hidden');
+  const verdict = verdicts.find((verdict) => verdict !== undefined && verdict.rule !== 'hidden');
   return verdict && `${file ?? 'the project'} ${verdict.reason}`;
 }
 

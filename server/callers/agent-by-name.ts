@@ -19,14 +19,15 @@ export async function findAgentByName(agent: Agent, named: string): Promise<Atta
   const wanted = named.trim().toLowerCase();
   const all = await (isDid(named) ? agent.listAgents([named]) : listAllAgents(agent));
   const isWanted = ({ name, identityName }: AttachedAgent) =>
-    [name, identityName].some((one) => one?.toLowerCase() === wanted);
+    [name, identityName].some((alias) => alias?.toLowerCase() === wanted);
   const found = listRivals(isDid(named) ? all : all.filter(isWanted));
   if (found.length === 1) return found[0]!;
   const shown = JSON.stringify(oneLine(named, 100));
-  if (found.length === 0)
+  if (found.length === 0) {
     throw new AmpError('AMP-2201', `No agent is called ${shown}.${suggestName(wanted, all)}`, {
       isUnknown: true,
     });
+  }
   const some = found.slice(0, 10).map(({ did, isOnline }) => `${did} (${isOnline ? 'online' : 'away'})`);
   throw new AmpError('AMP-2201', `${found.length} agents are called ${shown}: ${some.join(', ')}.`);
 }

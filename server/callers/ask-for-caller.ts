@@ -66,8 +66,9 @@ export interface CallerAnswer {
 export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<CallerAnswer> {
   const { question, isAttached, ...listeners } = job;
   const reconnect = () => delegate.agent(false);
-  if (question === undefined)
+  if (question === undefined) {
     return answerOf(await streamAnswer(job, () => awaitDetached(reconnect, job.id, job)));
+  }
 
   const say = (who: string, what: string) =>
     job.onProgress?.({ type: 'timeline', text: `${who} ${what}`, at: Date.now() });

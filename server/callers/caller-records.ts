@@ -27,8 +27,9 @@ export function openIntegrationRows<Row extends { readonly id: string }>(
   for (const id of store.keys(bucket)) {
     const text = store.load(bucket, id)!;
     const saved = JSON.parse(text) as { readonly format: number; readonly row: Row };
-    if (saved.format !== format)
+    if (saved.format !== format) {
       throw new AmpError('AMP-1303', `"${bucket}" has format ${saved.format}; this release reads ${format}.`);
+    }
     kept.set(id, { row: saved.row, chars: text.length });
   }
 

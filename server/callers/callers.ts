@@ -84,11 +84,12 @@ export function openCallers(host: IntegrationHost) {
     if (own.length < namesMax) return;
 
     const idle = own.find(([, visit]) => isIdle(visit));
-    if (idle === undefined)
+    if (idle === undefined) {
       throw new AmpError(
         'AMP-1502',
         `This token has reached its limit of ${namesMax} agent names that are busy at once.`,
       );
+    }
     leave(...idle);
   }
 

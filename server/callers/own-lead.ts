@@ -37,8 +37,9 @@ export function openLeadIntegration(callers: Callers, host: IntegrationHost): In
   return async (request, response) => {
     await readJson(request, response);
     const asked = requestSchema.safeParse(request.body).data;
-    if (asked === undefined)
+    if (asked === undefined) {
       return void response.status(400).json({ error: 'Send { requester, isForOthers }.' });
+    }
     const leads = await leadsOf(response, asked.isForOthers ? sharedName : 'lead');
     response.json({ did: await leads.of(asked.model).admit(asked.requester, accessOfCall(response)) });
   };
@@ -49,8 +50,9 @@ function openLeads(caller: IntegrationCaller, host: IntegrationHost) {
   const leads = new Map<string | undefined, ReturnType<typeof openLead>>();
   return {
     of(model: string | undefined) {
-      if (!leads.has(model) && leads.size >= leadsMax)
+      if (!leads.has(model) && leads.size >= leadsMax) {
         throw new AmpError('AMP-1502', `A caller can have agents for at most ${leadsMax} shared models.`);
+      }
       return leads.get(model) ?? leads.set(model, openLead(caller, host, model)).get(model)!;
     },
     isBusy: () => [...leads.values()].some((lead) => lead.isBusy()),

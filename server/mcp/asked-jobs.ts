@@ -92,10 +92,12 @@ export function openAskedJobs(
     /** With `after`, the question continues that job's conversation. */
     start(asked: CallerQuestion, after?: string): string {
       const earlier = after === undefined ? undefined : find(after).answer?.next;
-      if (after !== undefined && earlier === undefined)
+      if (after !== undefined && earlier === undefined) {
         throw new AmpError('AMP-2201', 'That job has no answer to continue from.');
-      if (running.size >= runningMax)
+      }
+      if (running.size >= runningMax) {
         throw new AmpError('AMP-2203', `You already have ${runningMax} running jobs, which is the limit.`);
+      }
       const id = makeId();
       rows.put({
         id,

@@ -23,8 +23,9 @@ export async function openAssistantHome(
   tell: (line: string) => void,
 ): Promise<AgentHome> {
   const first = chosen ?? nameOf(project);
-  if (first.length > nameLengthMax)
+  if (first.length > nameLengthMax) {
     throw new AmpError('AMP-1502', `A name can have at most ${nameLengthMax} characters.`);
+  }
   const patientUntil = Date.now() + timeoutMs;
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? first : `${first}-${number}`;
@@ -33,8 +34,9 @@ export async function openAssistantHome(
     const home = await openWhenFree(name, patientUntil);
     if (home === undefined) continue;
     if (chosen === undefined) writeFileSync(mark, project);
-    if (number > 1)
+    if (number > 1) {
       tell(`Another assistant on this machine already uses the name ${first}, so you are ${name}.`);
+    }
     return home;
   }
 }

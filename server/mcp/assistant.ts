@@ -82,14 +82,16 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
     if (messages.takeNotice(message)) return void news.emit('change');
     if (message.type === 'cancel') messages.endTask(message.from, message.task);
     if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));
-    if (isPlainInvitation(message) && announcements.hasSkills())
+    if (isPlainInvitation(message) && announcements.hasSkills()) {
       delegate.meanwhile(
         async (agent) => (await listener.canHear(message)) && answerInvitation(agent, message),
       );
+    }
     const mail = messages.read(message);
     if (mail !== undefined) return receive(mail, message.type);
-    if ((announcements.hasSkills() || announcements.hasWork()) && isFittingAsk(message, -1))
+    if ((announcements.hasSkills() || announcements.hasWork()) && isFittingAsk(message, -1)) {
       delegate.meanwhile((agent) => offer(agent, message));
+    }
   }
 
   async function offer(agent: Agent, asked: DeliveredOf<'broadcast'>): Promise<void> {
@@ -103,10 +105,12 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
     const { from: to, task, skills: called = [] } = call;
     if (isOwnQuestion(call)) return agent.send({ type: 'refuse', to, task, reason: 'it is my own question' });
     const skills = await findOwnSkills(agent, called);
-    if (!announcements.hasSkills() || skills.length < (call.ext?.anySkills === true ? 1 : called.length))
+    if (!announcements.hasSkills() || skills.length < (call.ext?.anySkills === true ? 1 : called.length)) {
       return agent.send({ type: 'refuse', to, task, reason: 'nothing that I announced' });
-    if (!(await listener.canHear(call)))
+    }
+    if (!(await listener.canHear(call))) {
       return agent.send({ type: 'refuse', to, task, reason: 'the assistant is not listening' });
+    }
     noteOffer(task);
     return agent.send({
       type: 'bid',
@@ -132,8 +136,9 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
     // A later attempt at a task replaces the earlier one.
     if (task !== undefined) messages.endTask(from, task.id);
     messages.inbox.put(mail);
-    if (answers !== undefined && type === 'answer')
+    if (answers !== undefined && type === 'answer') {
       messages.noteReceipt({ ids: [answers], level: 'delivered' });
+    }
     const isOffered = task !== undefined && (offered.has(task.id) || offered.has(text));
     if (isOffered) {
       const giveBack = () =>

@@ -14,7 +14,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { McpTool } from './mcp-call.ts';
 import { waitSecondsMax } from './tools.ts';
 
-const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
+const tool = <Input extends z.ZodObject>(mcpTool: McpTool<Input>): McpTool => mcpTool;
 
 export function createBoardTools(
   openSession: () => Promise<BoardSession>,
@@ -29,10 +29,11 @@ export function createBoardTools(
       }),
       async run({ add, id }) {
         const session = await openSession();
-        if (add === undefined)
+        if (add === undefined) {
           return id === undefined
             ? describeBoard(await session.list())
             : describeTask(await showBoardTask(session.board, id));
+        }
         const { added, unseenCount } = await session.add(add);
         return [
           ...added.map((task) =>
@@ -52,22 +53,25 @@ export function createBoardTools(
       async run({ id, wait }, { signal, assistant: { nameTool } }) {
         const session = await openSession();
         const held = await session.resume();
-        if (id === undefined && held.length > 0)
+        if (id === undefined && held.length > 0) {
           return [
             `You hold ${held.join(', ')}. Finish with ${nameTool('update_task')} first. ${nameTool('take_task')} with an id shows your task again, or claims a second one.`,
           ];
+        }
         const task = await session.take({
           id,
           signal,
           waitMs: Math.round(Math.min(wait, waitSecondsMax) * 1_000),
         });
-        if (task !== undefined)
+        if (task !== undefined) {
           return describeTaken(
             task,
             `call ${nameTool('update_task')} with id ${task.id} and action hand_in.`,
           );
-        if (id === undefined)
+        }
+        if (id === undefined) {
           return [`No task is ready. The tool ${nameTool('tasks')} shows what the others wait for.`];
+        }
         return ['You did not get this task.', ...describeTask(await showBoardTask(session.board, id))];
       },
     }),
@@ -82,8 +86,9 @@ export function createBoardTools(
       }),
       async run({ id, action, text, commit }) {
         const session = await openSession();
-        if (text === undefined && (action === 'note' || action === 'ask'))
+        if (text === undefined && (action === 'note' || action === 'ask')) {
           throw new AmpError('AMP-1502', `The action ${action} needs a text.`);
+        }
         if (action === 'ask') {
           await session.giveBack(id, { commit, question: text });
           return [

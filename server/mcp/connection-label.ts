@@ -33,7 +33,7 @@ export function openConnectionLabel(lasting?: AgentStore, conversation = '') {
 
 /** For a tool that publishes to every node. @throws AmpError AMP-1212 */
 export function refuseIfLabelled(label: ConnectionLabel): void {
-  if (label.read().length > 0)
+  if (label.read().length > 0) {
     throw new AmpError(
       'AMP-1212',
       'Nothing was published: you have read private sources, and the whole mesh would get this text.',
@@ -41,4 +41,5 @@ export function refuseIfLabelled(label: ConnectionLabel): void {
       undefined,
       `Your user can publish it, or ${label.endsWithSession ? 'start a new session' : 'start afresh with a new ?conversation=NAME in the URL of this server'}.`,
     );
+  }
 }

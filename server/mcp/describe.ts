@@ -113,14 +113,17 @@ export async function describeJob(
 ): Promise<string[]> {
   const { id, state, answer, failure = '' } = job;
   const head = `Job ${id}: ${stateWords[state] ?? state}.`;
-  if (state === 'running')
+  if (state === 'running') {
     return [`${head} Fetch its result later with the tool ${nameTool('job')}.`, describeSteps(job, 5)];
+  }
   if (answer === undefined && state === 'cancelled') return [head];
   if (answer === undefined) return [head, fenceText({ origin: 'the reason', text: failure })];
   const { authors, text, open } = answer;
   const sender = authors.length === 1 ? authors[0] : undefined;
   const list = (origin: string, lines: readonly string[]) =>
-    lines.length === 0 ? [] : [fenceText({ origin, text: lines.map((one) => oneLine(one, 600)).join('\n') })];
+    lines.length === 0
+      ? []
+      : [fenceText({ origin, text: lines.map((line) => oneLine(line, 600)).join('\n') })];
   return [
     answer.cachedAt === undefined ? head : `${head} Cached since ${new Date(answer.cachedAt).toISOString()}.`,
     ...(answer.outcome === undefined ? [] : [`Outcome: ${answer.outcome}.`]),
@@ -140,8 +143,9 @@ export async function describeJob(
 
 async function describeFiles(files: readonly (FileReference & { from: string })[], locate: LocateFile) {
   const lines: string[] = [];
-  for (const file of files)
+  for (const file of files) {
     lines.push(`${oneLine(file.name, 255)} (${file.bytes} bytes): ${await locate(file, file.from)}`);
+  }
   return lines.length === 0 ? [] : [fenceText({ origin: 'its files', text: lines.join('\n') })];
 }
 

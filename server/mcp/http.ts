@@ -36,7 +36,7 @@ export function openMcpIntegration(callers: Callers): IntegrationHandler {
       // Before revision 2026-07-28, a cancellation is a request of its own, which another server instance gets.
       server.server.setNotificationHandler('notifications/cancelled', async ({ params }) => {
         const calls = [...running].filter(
-          (one) => one.assistant === assistant && one.id === params.requestId,
+          (call) => call.assistant === assistant && call.id === params.requestId,
         );
         // Two clients with the same token and name may use the same id.
         if (calls.length === 1) await calls[0]!.cancel();

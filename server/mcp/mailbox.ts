@@ -91,13 +91,16 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
   const sent = openIntegrationRows<SentMessage>(store, 'mcp-sent', () => true);
 
   // A new session knows nothing of the tasks that its predecessor read and did not finish.
-  for (const message of inbox.list())
+  for (const message of inbox.list()) {
     if (message.isRead && (message.task?.endsAt ?? 0) > Date.now()) inbox.put({ ...message, isRead: false });
+  }
 
   function noteReceipt({ ids, level, reason }: Pick<SentMessage, 'level' | 'reason'> & Pick<Receipt, 'ids'>) {
-    for (const mailItem of ids.map(sent.get))
-      if (mailItem !== undefined && levels.indexOf(level) > levels.indexOf(mailItem.level))
+    for (const mailItem of ids.map(sent.get)) {
+      if (mailItem !== undefined && levels.indexOf(level) > levels.indexOf(mailItem.level)) {
         sent.put({ ...mailItem, level, reason, isShown: false });
+      }
+    }
   }
 
   function find(id: string): InboxMessage {
@@ -137,9 +140,11 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
 
   /** Marks a task as no longer awaited. It stays readable by its id. */
   function endTask(from: string, task: string): void {
-    for (const mailItem of inbox.list())
-      if (mailItem.from === from && mailItem.task?.id === task)
+    for (const mailItem of inbox.list()) {
+      if (mailItem.from === from && mailItem.task?.id === task) {
         inbox.put({ ...mailItem, task: { ...mailItem.task, endsAt: 0 }, isRead: true });
+      }
+    }
   }
 
   return {
@@ -157,24 +162,26 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
       { id: parent, from: to, credential }: InboxMessage,
       notice: string,
     ): Promise<void> {
-      if (credential !== undefined)
+      if (credential !== undefined) {
         await agent.send({ type: 'answer', to, parent, content: notice, ext: { [mailMark]: { notice } } });
+      }
     },
     /** Returns false if the message is no such notice. */
     takeNotice({ from, parent = '', ext }: Delivered): boolean {
       const { notice } = markSchema.parse(ext?.[mailMark]);
       if (notice === undefined) return false;
       const mailItem = sent.get(parent);
-      if (mailItem?.to === from && mailItem.level !== 'processed')
+      if (mailItem?.to === from && mailItem.level !== 'processed') {
         sent.put({ ...mailItem, notice, isShown: false });
+      }
       return true;
     },
     /** DIDs of those who were written to, or wrote, under this name. */
     listContacts(name: string): readonly string[] {
       const named = [...sent.list(), ...inbox.list()].filter(
-        (one) => one.name?.toLowerCase() === name.toLowerCase(),
+        (message) => message.name?.toLowerCase() === name.toLowerCase(),
       );
-      return [...new Set(named.map((one) => ('to' in one ? one.to : one.from)))];
+      return [...new Set(named.map((message) => ('to' in message ? message.to : message.from)))];
     },
     listUnread: () => inbox.list().filter((mailItem) => !mailItem.isRead),
     /**
@@ -238,14 +245,16 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
       status: (typeof replyStatuses)[number] = 'done',
     ): Promise<string> {
       const { from, thread, task } = find(parent);
-      if (task !== undefined && task.endsAt < Date.now())
+      if (task !== undefined && task.endsAt < Date.now()) {
         throw new AmpError('AMP-2202', `This task has ended. To say more, send a message to ${from}.`);
+      }
       markRead(agent, parent);
       const said = { parent, thread, content, attachments };
       if (task === undefined) return send(agent, { to: from }, { type: 'answer', ...said });
       const head = { ...said, task: task.id, fencing: task.fencing };
-      if (status === 'working')
+      if (status === 'working') {
         return send(agent, { to: from }, { type: 'progress', ...head, content: { notice: content } });
+      }
       const result = status === 'question' ? { markdown: content, needsInput: true } : content;
       const id = await send(agent, { to: from }, { type: 'result', ...head, content: result });
       endTask(from, task.id);
@@ -260,10 +269,11 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
       const found = await agent.askNode({ type: 'query', what: 'mail', limit: mailListedMax });
       const mail = found.items as readonly { id: string; state: string; reason?: string }[];
       for (const { id, level } of open) {
-        const { state, reason } = mail.find((one) => one.id === id) ?? {};
+        const { state, reason } = mail.find((message) => message.id === id) ?? {};
         if (state === 'dead' || state === 'stored') noteReceipt({ ids: [id], level: state, reason });
-        if (level === 'stored' && state === undefined && mail.length < mailListedMax)
+        if (level === 'stored' && state === undefined && mail.length < mailListedMax) {
           noteReceipt({ ids: [id], level: 'gone' });
+        }
       }
     },
   };

@@ -9,8 +9,9 @@ export function watchOwnQuestions(listRunning: () => readonly AssistantJob[]) {
 
   return (message: DeliveredOf<'broadcast'> | DeliveredOf<'cfp'>): boolean => {
     const running = listRunning();
-    for (const [requester, job] of jobsByRequester)
+    for (const [requester, job] of jobsByRequester) {
       if (!running.some(({ id }) => id === job)) jobsByRequester.delete(requester);
+    }
 
     const marked = message.ext?.[detachedMark];
     if (message.type === 'broadcast' && marked !== undefined) {

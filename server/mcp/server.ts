@@ -92,11 +92,12 @@ export function createAssistantServer(init: McpServerInit): McpServer {
       const called = name === 'more' ? String(given.tool) : name;
       const isUnchecked = !Object(own)[called]?.isReadOnly && !checkedTools.includes(called);
       const reminders = isUnchecked && label.read().length > 0 ? [privateReminder] : [];
-      if ('content' in lines)
+      if ('content' in lines) {
         return {
           ...lines,
           content: [...lines.content, ...reminders.map((text) => ({ type: 'text' as const, text }))],
         };
+      }
       const text = [...lines, ...reminders, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');
       return { content: [{ type: 'text', text }] };
     });
@@ -121,11 +122,12 @@ async function openCall(
     locate: async (file, from) => disk?.save(agent, file, from) ?? `ampmesh://files/${file.sha256}/0`,
     findBaseCommit: async () => disk?.findBaseCommit(),
     async attach(path) {
-      if (disk === undefined)
+      if (disk === undefined) {
         throw new AmpError(
           'AMP-2204',
           'Over HTTP, the MCP server does not read files from disk. Send the content of the file as `text`.',
         );
+      }
       return disk.attach(agent, path);
     },
     progress(message, counts) {
@@ -174,12 +176,13 @@ function addResources(server: McpServer, assistant: Assistant): void {
         ...jobs.list().flatMap(({ answer }) => answer?.files ?? []),
         ...assistant.messages.inbox
           .list()
-          .flatMap(({ files: all, from }) => all.map((one) => ({ ...one, from }))),
-      ].find((one) => one.sha256 === sha256);
+          .flatMap(({ files: all, from }) => all.map((attachment) => ({ ...attachment, from }))),
+      ].find((attachment) => attachment.sha256 === sha256);
       if (file === undefined) throw new AmpError('AMP-2202', 'No job or message of yours has this file.');
       const bytes = await readSmallFile(await assistant.agent(), file, resourceBytesMax);
-      if (!isUtf8(bytes))
+      if (!isUtf8(bytes)) {
         return { contents: [{ uri: uri.href, mimeType: file.mediaType, blob: bytes.toString('base64') }] };
+      }
       const foreign = { text: bytes.toString(), origin: 'a file', sender: { did: file.from } };
       return page(uri, [
         fencePage(foreign, Number(offset) || 0, (next) => `ampmesh://files/${file.sha256}/${next}`),

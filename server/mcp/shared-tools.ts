@@ -28,7 +28,7 @@ export const sharedTools = {
         limit,
         forLlm: true,
         signal,
-        onProblem: (one) => problems.push(one),
+        onProblem: (problem) => problems.push(problem),
       });
       const text = describeFoundTools(found);
       return [found.length === 0 ? text : fenceText({ origin: 'descriptions of tools', text }), ...problems];

@@ -34,12 +34,14 @@ export function createMoreTool(tools: Tools): McpTool {
     input,
     isDestructive: true,
     async run({ tool: name, arguments: given }, call) {
-      if (!names.includes(name))
+      if (!names.includes(name)) {
         throw new AmpError('AMP-1502', `There is no tool "${name}".${suggest(name, names)}`);
+      }
       const tool = tools[name]!;
       const usage = JSON.stringify(describeTool(name, tool));
-      if (given === undefined)
+      if (given === undefined) {
         return [usage, 'It has not run. To run it, give `arguments`, even if that is {}.'];
+      }
 
       const read = tool.input.safeParse(given);
       if (!read.success) throw new AmpError('AMP-1502', `${z.prettifyError(read.error)}\n${usage}`);

@@ -41,7 +41,7 @@ import { replyStatuses } from './mailbox.ts';
 import type { McpCall, McpTool } from './mcp-call.ts';
 import { sharedTools } from './shared-tools.ts';
 
-const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
+const tool = <Input extends z.ZodObject>(mcpTool: McpTool<Input>): McpTool => mcpTool;
 const toTool = ({ describe, run, ...head }: DescribedOperation): McpTool => ({
   ...head,
   run: async (input, call) => describe(await run(input, call)),
@@ -134,13 +134,15 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       const { assistant, agent } = call;
       const { messages } = assistant;
       if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
-      if (parent !== undefined && messages.find(parent).ballot !== undefined)
+      if (parent !== undefined && messages.find(parent).ballot !== undefined) {
         return [await messages.vote(agent, parent, content)];
-      if (paths.length > 0)
+      }
+      if (paths.length > 0) {
         await checkFileReceiver(
           parent === undefined ? (await findReceiver(to, call)).to : messages.find(parent).from,
           call,
         );
+      }
       const attachments = await attachAll(paths, call);
       const task = makeId();
       const award = { type: 'award', id: task, task, fencing: 1, deadlineAt: Date.now() + keptMs } as const;
@@ -175,8 +177,9 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       if (work || can?.length) refuseIfLabelled(label);
       if ((can ?? work) === undefined) throw new AmpError('AMP-1502', 'Give `work` or `can`.');
       await assistant.announcements.announce(agent, { can, work: work && (await maskCredentials(work)) });
-      if (can === undefined)
+      if (can === undefined) {
         return [work === '' ? 'Your work is withdrawn.' : 'Your work is announced for this session.'];
+      }
       return [
         can.length === 0
           ? 'You announce nothing now.'
@@ -254,8 +257,9 @@ async function findReceiver(name: string, { agent, assistant }: McpCall) {
   try {
     return { to: (await findAgentByName(agent, name)).did, name };
   } catch (error) {
-    if (error instanceof AmpError && error.facts.isUnknown && contacts.length === 1)
+    if (error instanceof AmpError && error.facts.isUnknown && contacts.length === 1) {
       return { to: contacts[0]!, name };
+    }
     throw error;
   }
 }
@@ -263,7 +267,7 @@ async function findReceiver(name: string, { agent, assistant }: McpCall) {
 /** @throws AmpError AMP-1212 */
 async function checkFileReceiver(receiver: string, { agent, label }: McpCall): Promise<void> {
   const fault = await checkLabel(agent, receiver, label.access());
-  if (fault !== undefined)
+  if (fault !== undefined) {
     throw new AmpError(
       'AMP-1212',
       `The receiver gets no file: ${fault}.`,
@@ -271,6 +275,7 @@ async function checkFileReceiver(receiver: string, { agent, label }: McpCall): P
       undefined,
       'Your user can send it.',
     );
+  }
 }
 
 function attachAll(given: z.infer<typeof files>, { agent, attach }: McpCall): Promise<FileReference[]> {
@@ -298,8 +303,9 @@ async function showJob(
   );
   call.signal.throwIfAborted();
   if (isOver()) jobs.markShown(id);
-  for (const turn of jobs.find(id).answer?.next?.conversation ?? [])
-    turn.privateOwners?.filter((one) => !isAudienceLabel(one)).forEach(call.label.add);
+  for (const turn of jobs.find(id).answer?.next?.conversation ?? []) {
+    turn.privateOwners?.filter((owner) => !isAudienceLabel(owner)).forEach(call.label.add);
+  }
   return describeJob(jobs.find(id), input.offset, call.locate, call.assistant.nameTool);
 }
 

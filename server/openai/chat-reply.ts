@@ -24,7 +24,7 @@ export function openChatReply(
   origin: string,
 ): ChatReply {
   const head = { id: `chatcmpl-${job}`, created: Math.floor(Date.now() / 1_000), model: request.model };
-  if (request.stream !== true)
+  if (request.stream !== true) {
     return {
       listeners: { onText: ignore, onTextReset: ignore, onActivity: ignore },
       end(answer) {
@@ -43,6 +43,7 @@ export function openChatReply(
         response.json({ ...head, object: 'chat.completion', choices, usage: usageOf(answer), ...extensions });
       },
     };
+  }
 
   const send = (body: object) => sendEvent(response, { ...head, object: 'chat.completion.chunk', ...body });
   const sendDelta = (delta: object, reason: string | null = null, extensions = {}) =>
@@ -75,8 +76,9 @@ export function openChatReply(
       draft = answer.text + describeRest(answer, origin);
       showDraft();
       // Open WebUI shows each such event as a source, which the citations open.
-      for (const data of answer.sources?.map(toSource) ?? [])
+      for (const data of answer.sources?.map(toSource) ?? []) {
         sendDelta({}, null, { event: { type: 'source', data } });
+      }
       sendDelta({}, finishReasonOf(answer), {
         outcome: answer.outcome,
         lacks: answer.lacks,

@@ -52,28 +52,30 @@ export async function toQuestion(agent: Agent, request: ChatRequest): Promise<Ca
   const { messages, fresh } = request;
   const turns = messages.map(({ role, content }): Turn => {
     const text = content
-      .flatMap((one) => (one.type === 'text' ? one.text : []))
+      .flatMap((part) => (part.type === 'text' ? part.text : []))
       .join('\n')
       .toWellFormed();
     // A client's system prompt is the user's input to the agents, which keep their own instructions.
     return role === 'assistant' ? { role, text: text.split(correctionMark).at(-1)! } : { role: 'user', text };
   });
   const { text: typed } = turns.pop()!;
-  const hasFile = messages.at(-1)!.content.some((one) => one.type !== 'text');
+  const hasFile = messages.at(-1)!.content.some((part) => part.type !== 'text');
   const query = typed.trim() === '' && hasFile ? filesQuestion : typed;
-  if (messages.at(-1)!.role !== 'user' || query.trim() === '')
+  if (messages.at(-1)!.role !== 'user' || query.trim() === '') {
     throw new AmpError('AMP-1502', 'The last message must be a user message with text or a file.');
+  }
   const conversation = turns.filter(({ text }) => text.trim() !== '');
-  const parts = messages.flatMap(({ content }) => content).filter((one) => one.type !== 'text');
+  const parts = messages.flatMap(({ content }) => content).filter((part) => part.type !== 'text');
   if (
     query.length > questionCharsMax ||
     conversation.length > turnsMax ||
     parts.length > limits.attachmentsMax
-  )
+  ) {
     throw new AmpError(
       'AMP-1502',
       `A request can have at most ${turnsMax} earlier messages, ${limits.attachmentsMax} files and a last message of ${questionCharsMax} characters.`,
     );
+  }
   const files = [];
   for (const [at, one] of parts.entries()) {
     const url = one.type === 'file' ? one.file.file_data : one.image_url.url;

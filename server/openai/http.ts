@@ -43,11 +43,12 @@ export function openOpenAiIntegration(callers: Callers): IntegrationHandler {
       if (request.method === 'POST') return await complete(caller, request, response);
       const agent = await caller.delegate.agent();
       const name = [request.params.name ?? []].flat().join('/');
-      if (name === '')
+      if (name === '') {
         return void response.json({
           object: 'list',
           data: [...(await listModels(agent)).map(toModel), ...response.locals.sharedModels],
         });
+      }
       await readModel(agent, name);
       response.json(toModel(name));
     } catch (error) {
@@ -71,13 +72,17 @@ function openCaller(caller: IntegrationCaller) {
 /** Agents that share a name are listed by their DIDs. */
 async function listModels(agent: Agent): Promise<string[]> {
   const nameOf = ({ name = '', identityName = name }: AttachedAgent) => identityName;
-  const byName = Map.groupBy(await listAllAgents(agent), (one) => nameOf(one).toLowerCase());
+  const byName = Map.groupBy(await listAllAgents(agent), (attachedAgent) =>
+    nameOf(attachedAgent).toLowerCase(),
+  );
   const ids = [...byName].flatMap(([key, all]) => {
     const named = listRivals(all);
     return named
       .filter(({ isOnline, capabilities }) => isOnline && capabilities.length > 0)
-      .map((one) =>
-        named.length > 1 || key === meshModel || key === '' ? (one.identity ?? one.did) : nameOf(one),
+      .map((attachedAgent) =>
+        named.length > 1 || key === meshModel || key === ''
+          ? (attachedAgent.identity ?? attachedAgent.did)
+          : nameOf(attachedAgent),
       );
   });
   return [meshModel, ...listedVotes.map((vote) => `${votePrefix}${vote}`), ...ids.sort()];

@@ -34,11 +34,12 @@ export function openChatJobs() {
   const ended = new Map<string, { readonly answer: Promise<CallerAnswer>; readonly atMs: number }>();
 
   function start({ key, isStream }: Attachment, run: Run) {
-    if (running.size >= runningMax)
+    if (running.size >= runningMax) {
       throw new AmpError(
         'AMP-2203',
         `This token already has ${runningMax} running jobs, which is the limit.`,
       );
+    }
     const events = new EventEmitter().setMaxListeners(0);
     const stop = new AbortController();
     const state = { text: '', clientCount: 0, abandon: undefined as NodeJS.Timeout | undefined };
@@ -63,8 +64,9 @@ export function openChatJobs() {
 
   async function attach(request: Attachment, run: Run): Promise<CallerAnswer> {
     const { key, isStream, closed, listeners } = request;
-    for (const [old, { atMs }] of ended)
+    for (const [old, { atMs }] of ended) {
       if (atMs + keepMs < Date.now() || ended.size > endedMax) ended.delete(old);
+    }
     const answer = await (ended.get(key)?.answer ?? follow()).catch((error: unknown) => {
       // No team has worked, and the user may have started an agent before asking again.
       if (error instanceof AmpError && error.code === 'AMP-1406') ended.delete(key);

@@ -47,9 +47,9 @@ export function openPrivateTurns(store: AgentStore) {
   /** A growing draft replaces its own shorter opening. */
   function addOpening(query: string, answer: string): void {
     const text = answer.trim().slice(0, openingChars.max).split('\n')[0]!;
-    if (text.length < openingChars.min || openings.some((one) => one.text === text)) return;
+    if (text.length < openingChars.min || openings.some((opening) => opening.text === text)) return;
     const others = openings.filter(
-      (one) => one !== openings.at(-1) || one.query !== query || !text.startsWith(one.text),
+      (opening) => opening !== openings.at(-1) || opening.query !== query || !text.startsWith(opening.text),
     );
     openings = [...others, { text, query }].slice(-openingsMax);
   }
@@ -61,11 +61,12 @@ export function openPrivateTurns(store: AgentStore) {
      */
     label(query: string, conversation: readonly Turn[] = []): Turn[] {
       const broadcast = [query, ...conversation.flatMap(({ role, text }) => (role === 'user' ? text : []))];
-      if (openings.some((opening) => broadcast.some((text) => quotes(text, opening))))
+      if (openings.some((opening) => broadcast.some((text) => quotes(text, opening)))) {
         throw new AmpError(
           'AMP-1502',
           'The message quotes an answer from a private folder, and the whole mesh could read it.',
         );
+      }
       return conversation.map((turn, at) => {
         if (turn.role === 'user') return turn;
         const own = labelOf(turn.text);

@@ -19,11 +19,12 @@ export function watchRemovedParts(readStatus: () => ServiceStatus, onProblem: (l
   let isLooking = false;
 
   function remember(): void {
-    for (const { name, agents = [] } of readStatus().parts)
+    for (const { name, agents = [] } of readStatus().parts) {
       for (const { did } of agents) {
         partOf.set(did, name);
         refusals.delete(did);
       }
+    }
 
     const text = [...partOf].map(([did, part]) => `${did} ${part}\n`).join('');
     if (text === stored) return;
@@ -63,7 +64,7 @@ export function watchRemovedParts(readStatus: () => ServiceStatus, onProblem: (l
 
 /** Returns false if the node with this process id is down or refuses. */
 export async function forgetAgent(pid: number | undefined, agent: string): Promise<boolean> {
-  const node = listLocalNodes().find((one) => one.pid === pid);
+  const node = listLocalNodes().find((localNode) => localNode.pid === pid);
   if (node === undefined) return false;
 
   const { readView } = await import('../../node/local/node-client.ts');

@@ -58,8 +58,9 @@ export class HostedPart {
     this.#order = order;
     if (isSame && !(isRetry && this.#retry !== undefined)) return this.#queue;
     if (!isSame) this.#backoff.forgive();
-    if (order !== undefined && this.#run === undefined)
+    if (order !== undefined && this.#run === undefined) {
       this.#report({ state: 'starting', problem: undefined });
+    }
     if (order !== undefined) this.#flush();
     return this.#enqueue(() => this.#apply());
   }
@@ -129,8 +130,9 @@ export class HostedPart {
 
   #fail(error: unknown): void {
     const problem = describeFailure(error);
-    if (problem !== this.#backoff.history.lastCrash?.reason || this.#backoff.crashesInRow === 0)
+    if (problem !== this.#backoff.history.lastCrash?.reason || this.#backoff.crashesInRow === 0) {
       this.#log(problem);
+    }
     this.#health = { state: 'failing', problem };
     this.#settingsProblem = undefined;
     this.#retry = currentPart.exit(() => setTimeout(this.#onFileChange, this.#backoff.crashed(problem)));
@@ -188,8 +190,9 @@ export class HostedPart {
   #flush(): void {
     clearTimeout(this.#reportTimer);
     this.#reportTimer = undefined;
-    if (this.#order === undefined && this.#run === undefined)
+    if (this.#order === undefined && this.#run === undefined) {
       return this.#send({ type: 'health', part: this.#name });
+    }
     const { history, crashesInRow } = this.#backoff;
     const { state, problem } = this.#health;
     // A part that fails at every start stays failing between the attempts.

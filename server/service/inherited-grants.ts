@@ -34,12 +34,14 @@ export function settleGrants(part: string, settled?: InheritedGrants): void {
   const earlier = all.get(part);
   if (earlier === undefined) return;
 
-  if (settled === undefined) all.delete(part);
-  else
+  if (settled === undefined) {
+    all.delete(part);
+  } else {
     all.set(part, {
       secrets: earlier.secrets?.filter((name) => !settled.secrets?.includes(name)),
       budget: settled.budget ? undefined : earlier.budget,
       open: settled.open ? undefined : earlier.open,
     });
+  }
   writeInheritedGrants(all);
 }

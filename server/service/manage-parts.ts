@@ -87,14 +87,15 @@ async function savePart(
   }
   const implied = listGrantedSecrets(saved);
   const granted = [...listSecrets(entry), ...(await findNamedSecrets(saved))].filter(
-    (one) => !implied.includes(one),
+    (name) => !implied.includes(name),
   );
   const before = await askService();
   let isChanged = false;
   const name = await editServiceFile((document, state) => {
     const { parts } = state;
-    if (state.owner === undefined && chooseOwner(state) !== defaultOwner())
+    if (state.owner === undefined && chooseOwner(state) !== defaultOwner()) {
       document.set('owner', chooseOwner(state));
+    }
 
     const chosen = choose(saved, parts);
     const earlier = parts[chosen];
@@ -107,10 +108,13 @@ async function savePart(
     const node = document.getIn(['parts', chosen]);
     // Only changed fields are written, so that the comments of the others stay.
     if (isMap(node)) {
-      for (const field of Object.keys({ ...earlier, ...merged }))
-        if (!(field in merged)) node.delete(field);
-        else if (!isDeepStrictEqual(earlier?.[field], merged[field]))
+      for (const field of Object.keys({ ...earlier, ...merged })) {
+        if (!(field in merged)) {
+          node.delete(field);
+        } else if (!isDeepStrictEqual(earlier?.[field], merged[field])) {
           node.set(field, document.createNode(merged[field]));
+        }
+      }
     } else document.setIn(['parts', chosen], document.createNode(merged));
     return chosen;
   });
@@ -164,7 +168,7 @@ export async function addFolder(
   const state = readServiceState();
   const { parts, node } = state;
   const owner = chooseOwner(state);
-  const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
+  const known = Object.keys(parts).find((key) => isSameTarget(parts[key]!, { folder }));
   const usual = [
     toPartName(basename(folder)),
     toPartName(`${basename(dirname(folder))}-${basename(folder)}`),
@@ -203,11 +207,12 @@ export async function addFolder(
     ...JSON.parse(JSON.stringify(options)),
   };
   // The last matching pattern decides, so a repeated one moves to the end.
-  if (alsoExclude !== undefined)
+  if (alsoExclude !== undefined) {
     entry.exclude = [
-      ...[entry.exclude ?? []].flat().filter((one) => !alsoExclude.includes(one)),
+      ...[entry.exclude ?? []].flat().filter((pattern) => !alsoExclude.includes(pattern)),
       ...alsoExclude,
     ];
+  }
   entry.include = await chooseInclusions(
     entry,
     options.include,
@@ -244,7 +249,8 @@ export async function chooseInclusions(
 ): Promise<FolderSettings['include']> {
   // Alone, these consents extend what the folder shares.
   const extendsOnly =
-    given?.length && given.every((one) => ['queries', 'links', 'journal', 'repositories'].includes(one));
+    given?.length &&
+    given.every((inclusion) => ['queries', 'links', 'journal', 'repositories'].includes(inclusion));
   if (given !== undefined && !extendsOnly) return given;
 
   const { findInclusions } = await import('../../apps/sources/folder/find-inclusions.ts');
@@ -256,14 +262,16 @@ export function readTarget(path: string, { isFile = false, include = [] }: Omit<
   const given = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
   const info = statSync(given, { throwIfNoEntry: false });
   if (info === undefined) throw new AmpError('AMP-1502', `${given} does not exist.`);
-  if (!(isFile ? info.isFile() : info.isDirectory()))
+  if (!(isFile ? info.isFile() : info.isDirectory())) {
     throw new AmpError('AMP-1502', `${given} is not a ${isFile ? 'file' : 'folder'}.`);
+  }
   if (!isFile) return { folder: given, isFile };
 
   // The share never follows a link, which another user could replace.
   const file = realpathSync(given);
-  if (basename(file).startsWith('.'))
+  if (basename(file).startsWith('.')) {
     throw new AmpError('AMP-1502', `${file} is hidden, and hidden files are not shared.`);
+  }
   if (include.includes('history')) throw new AmpError('AMP-1502', 'To share git history, add the folder.');
   return { folder: file, isFile };
 }
@@ -271,8 +279,9 @@ export function readTarget(path: string, { isFile = false, include = [] }: Omit<
 /** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */
 function inheritAudience(folder: string, agentFolder: string): void {
   const [enclosing, left] = [findEnclosingRule(folder), readAudienceFile(agentFolder)?.rule];
-  if (enclosing !== undefined && left !== undefined && !isDeepStrictEqual(left, enclosing))
+  if (enclosing !== undefined && left !== undefined && !isDeepStrictEqual(left, enclosing)) {
     writeAudienceFile(agentFolder, {}, enclosing);
+  }
 }
 
 /** A private folder that was moved into `folder` stays a share of its own. */
@@ -282,8 +291,8 @@ function listShareable(folder: string): Listing {
 }
 
 function listGone(parts: ServiceState['parts']): readonly string[] {
-  return Object.keys(parts).filter((one) => {
-    const path = parts[one]!.folder;
+  return Object.keys(parts).filter((key) => {
+    const path = parts[key]!.folder;
     return typeof path === 'string' && listFolder(resolveStatePath(path), 1).files.length === 0;
   });
 }
@@ -311,9 +320,11 @@ function refuseMovedPrivate(folder: string, moved: string | undefined, parts: Se
   const whole = listShareable(folder);
   // A private subfolder may have moved with an open folder, whose share then leaves it out.
   const leftOut = moved === undefined ? [] : [...findMovedPrivate(whole, folderOfAgent(`${moved}-0`)).keys()];
-  const files = whole.files.filter(({ path }) => !leftOut.some((one) => path.startsWith(`${one}${sep}`)));
-  const suspect = gone.find((one) =>
-    hasCommonName({ ...whole, files }, markFileOf(folderOfAgent(`${one}-0`))),
+  const files = whole.files.filter(
+    ({ path }) => !leftOut.some((folder) => path.startsWith(`${folder}${sep}`)),
+  );
+  const suspect = gone.find((partName) =>
+    hasCommonName({ ...whole, files }, markFileOf(folderOfAgent(`${partName}-0`))),
   );
   if (suspect === undefined) return;
   throw new AmpError(
@@ -332,13 +343,13 @@ function findMoved(
   parts: ServiceState['parts'],
 ): string | undefined {
   const gone = listGone(parts);
-  if (name !== undefined || gone.length === 0) return gone.find((one) => one === name);
+  if (name !== undefined || gone.length === 0) return gone.find((partName) => partName === name);
   const listing = listShareable(folder);
   // If nested shares have moved together, both match, and the outer one is meant.
-  const depthOf = (one: string) => resolveStatePath(String(parts[one]!.folder)).split(sep).length;
+  const depthOf = (partName: string) => resolveStatePath(String(parts[partName]!.folder)).split(sep).length;
   return gone
     .toSorted((a, b) => depthOf(a) - depthOf(b))
-    .find((one) => hasSameFiles(listing, markFileOf(folderOfAgent(`${one}-0`))));
+    .find((partName) => hasSameFiles(listing, markFileOf(folderOfAgent(`${partName}-0`))));
 }
 
 /**
@@ -352,10 +363,10 @@ export async function removePart(wanted: string): Promise<{ name: string; secret
   const inMesh = before?.parts.find(({ agents }) => agents?.some(({ name }) => name === wanted))?.name;
   const [name, entry] = await editServiceFile((document, { parts }) => {
     const names = Object.keys(parts);
-    const isAtPath = (one: string) =>
-      isSameTarget(parts[one]!, { [describeEntry(parts[one]!).kind]: resolve(wanted) });
-    const found = names.find((one) => one === wanted) ?? inMesh ?? names.find(isAtPath);
-    if (found === undefined || !names.includes(found))
+    const isAtPath = (partName: string) =>
+      isSameTarget(parts[partName]!, { [describeEntry(parts[partName]!).kind]: resolve(wanted) });
+    const found = names.find((name) => name === wanted) ?? inMesh ?? names.find(isAtPath);
+    if (found === undefined || !names.includes(found)) {
       throw new AmpError(
         'AMP-1502',
         `This machine has no part "${wanted}".${suggest(wanted, names)}`,
@@ -363,14 +374,16 @@ export async function removePart(wanted: string): Promise<{ name: string; secret
         undefined,
         '"ampmesh status" lists the parts.',
       );
+    }
     // A name such as 2026 is a number in YAML.
     if (!document.deleteIn(['parts', found])) document.deleteIn(['parts', Number(found)]);
     return [found, parts[found]!] as const;
   });
   await askService('reload');
   const isGone = (status: ServiceStatus | undefined) => !status?.parts.some((part) => part.name === name);
-  if (!isGone(await awaitService(isGone, removeMs)))
+  if (!isGone(await awaitService(isGone, removeMs))) {
     throw new AmpError('AMP-1505', `${name} was removed from ${serviceFile()}, but has not stopped yet.`);
+  }
   const agents = before?.parts.find((part) => part.name === name)?.agents ?? [];
   (await partKinds[describeEntry(entry).kind]?.())?.cleanUp?.(name);
   // The service does this too, but the next command may come sooner.
@@ -387,9 +400,9 @@ function removeSecrets(name: string, entry: PartEntry): Promise<readonly string[
   const inherited = readInheritedGrants().get(name)?.secrets ?? [];
   const kept = [...inherited, ...Object.values(parts).flatMap(listGrantedSecrets)];
   const unused = listGrantedSecrets(entry).filter(
-    (one) => isSecret(one) && !nodeVariable.test(one) && !kept.includes(one),
+    (secret) => isSecret(secret) && !nodeVariable.test(secret) && !kept.includes(secret),
   );
-  return saveServiceVariables(Object.fromEntries(unused.map((one) => [one, undefined])));
+  return saveServiceVariables(Object.fromEntries(unused.map((variable) => [variable, undefined])));
 }
 
 /** Turns a file's or folder's name into a part's, as `ampmesh share` does. */
@@ -414,11 +427,12 @@ async function requireService(): Promise<void> {
 
 function chooseName(names: readonly string[], entry: PartEntry, parts: ServiceState['parts']): string {
   const valid = names.filter((name) => partNamePattern.test(name) && !reservedNames.includes(name));
-  if (valid.length === 0)
+  if (valid.length === 0) {
     throw new AmpError('AMP-1502', `"${names[0]}" cannot name a part. ${partNameAdvice}`);
+  }
   // Each part has a folder with its name, and file systems may ignore case.
   const holderOf = (name: string) =>
-    Object.keys(parts).find((one) => one.toLowerCase() === name.toLowerCase());
+    Object.keys(parts).find((key) => key.toLowerCase() === name.toLowerCase());
   const chosen = valid.find(
     (name) => holderOf(name) === undefined || isSameTarget(parts[holderOf(name)!]!, entry),
   );
@@ -445,7 +459,7 @@ async function isNameUsedElsewhere(name: string): Promise<boolean> {
 /** Returns `undefined` if the service's node is down or refuses. */
 async function callNode<Answer>(path: string): Promise<Answer | undefined> {
   const pid = (await askService())?.node.pid;
-  const node = listLocalNodes().find((one) => one.pid === pid);
+  const node = listLocalNodes().find((localNode) => localNode.pid === pid);
   if (node === undefined) return undefined;
   return readView<Answer>(accessOf(node, 'operator', undefined), path).catch(() => undefined);
 }

@@ -28,13 +28,15 @@ function follow({
   Object.assign(process.env, variables);
   indexing.processesMax = indexProcesses;
   cpuBudget.percent = cpuPercent;
-  for (const name of Object.keys(entries))
+  for (const name of Object.keys(entries)) {
     if (!parts.has(name)) parts.set(name, new HostedPart(name, accessOf(node, 'agent', undefined), send));
-  for (const [name, part] of parts)
+  }
+  for (const [name, part] of parts) {
     void part.update(
       Object.hasOwn(entries, name) ? { entry: entries[name]!, owner, keepDays } : undefined,
       isRetry,
     );
+  }
 }
 
 function blame(error: unknown): void {

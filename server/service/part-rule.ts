@@ -26,10 +26,11 @@ export function withCommandRule<Launch extends { readonly env: NodeJS.ProcessEnv
 
   const words = [entry.run].flat().map(String);
   const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
-  if (own.some((word) => /^--token(-file)?(=|$)/.test(word)))
+  if (own.some((word) => /^--token(-file)?(=|$)/.test(word))) {
     throw new Error(
       '"with" and "daily" cannot be combined with --token-file. Set AMPMESH_TOKEN_FILE instead.',
     );
+  }
 
   const { token } = accessOf(node, 'agent', env.AMPMESH_TOKEN ?? readTokenFile(env.AMPMESH_TOKEN_FILE));
   return { ...launch, env: { ...env, AMPMESH_TOKEN: token + rule } };

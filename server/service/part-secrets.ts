@@ -31,8 +31,9 @@ export function listSecrets(entry: PartEntry | undefined): readonly string[] {
 export function listGrantedSecrets(entry: PartEntry): readonly string[] {
   const file = typeof entry.agent === 'string' ? readSmallFile(resolveStatePath(entry.agent)) : '';
   const named = `${JSON.stringify(entry)} ${file}`.match(/(?<=\benv:)\w+/g) ?? [];
-  if (entry.embeddings !== undefined)
+  if (entry.embeddings !== undefined) {
     return listOnce([...listSecrets(entry), ...named, 'AMPMESH_EMBEDDER_KEY']);
+  }
   return listOnce([...listSecrets(entry), ...named]);
 }
 
@@ -40,8 +41,9 @@ export function listGrantedSecrets(entry: PartEntry): readonly string[] {
 export async function findNamedSecrets(entry: PartEntry): Promise<readonly string[]> {
   const texts = [JSON.stringify({ ...entry, secrets: undefined })];
 
-  for (const word of [entry.run ?? []].flat().map(String))
+  for (const word of [entry.run ?? []].flat().map(String)) {
     texts.push(readSmallFile(resolveStatePath(isAbsolute(word) ? word : `${entry.cwd ?? '~'}/${word}`)));
+  }
 
   if (typeof entry.agent === 'string') {
     const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');

@@ -41,7 +41,7 @@ const listedMax = 1_000;
 export async function planShare(path: string, { alsoExclude = [], ...options }: FolderChoices) {
   const { folder, isFile } = readTarget(path, options);
   const parts = hasService() ? readServiceState().parts : {};
-  const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
+  const known = Object.keys(parts).find((key) => isSameTarget(parts[key]!, { folder }));
   const name = options.name ?? known ?? toPartName(basename(folder));
   const earlier = name === known ? parts[name] : undefined;
   const kept = earlier ?? readLeftLimits(name, folder);

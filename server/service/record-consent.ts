@@ -84,7 +84,7 @@ async function inspectFolder(settings: FolderSettings) {
 
   async function findPending(consent: Consent): Promise<Pending> {
     const included = readable.filter(
-      ({ needs }) => needs === undefined || settings.include?.some((one) => one === needs),
+      ({ needs }) => needs === undefined || settings.include?.some((inclusion) => inclusion === needs),
     );
     const { waitingFiles, waitingColumns } = await review(included, consent);
     return listPending(

@@ -27,8 +27,9 @@ const pollMs = 2_000;
  * @throws AmpError AMP-1523 if the service runs already, AMP-1502 if it was never set up
  */
 export async function runService(onLine?: (line: string) => void): Promise<void> {
-  if (!hasService())
+  if (!hasService()) {
     throw new AmpError('AMP-1502', `${serviceFile()} does not exist. Run "ampmesh up" first.`);
+  }
   const lock = takeLock();
   unlessDiskFull(() => markBoot(homeFolder()));
   reserveSpareFile();

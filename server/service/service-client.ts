@@ -120,7 +120,7 @@ export function listServiceFaults(status: ServiceStatus | undefined) {
   const fault = (what: string, todo: string) => ({ kind: 'service', level: 'fault', what, todo }) as const;
   const full = describeFullDisk(homeFolder(), status?.data ?? homeFolder('node'));
   const causes = full === undefined ? [] : [fault(full.what, full.todo)];
-  if (status === undefined)
+  if (status === undefined) {
     return [
       ...causes,
       fault(
@@ -128,6 +128,7 @@ export function listServiceFaults(status: ServiceStatus | undefined) {
         'Start it with "ampmesh up". "ampmesh logs" shows why it stopped.',
       ),
     ];
+  }
   return [
     ...causes,
     ...(status.program ?? [])

@@ -91,8 +91,9 @@ export class Supervisor {
       const text = readServiceText();
       this.#state = readCheckedState(text);
       this.#fileProblem = undefined;
-      if (!existsSync(lastValid) || readFileSync(lastValid, 'utf8') !== text)
+      if (!existsSync(lastValid) || readFileSync(lastValid, 'utf8') !== text) {
         writePrivateFile(lastValid, text);
+      }
     } catch (error) {
       this.#fileProblem = describeFailure(error);
       if (this.#fileProblem !== before) this.#log('service', this.#fileProblem);
@@ -173,13 +174,15 @@ export class Supervisor {
     if (this.#state === undefined || this.#isStopped) return;
     const parts = Object.entries(this.#node === undefined ? {} : this.#state.parts);
     const wanted = new Set(['node', ...parts.map(([name, entry]) => this.#keyOf(name, entry))]);
-    for (const [key, { launched }] of this.#processes)
+    for (const [key, { launched }] of this.#processes) {
       if (
         !wanted.has(key) ||
         this.#sourceFileOf(key) !== this.#agentHosts.get(key)?.file ||
         (launched !== undefined && this.#isOutdated(key, launched))
-      )
+      ) {
         this.#stopProcess(key);
+      }
+    }
     for (const key of wanted) {
       if (!this.#processes.has(key)) this.#startProcess(key);
       if (isRetry) this.#processes.get(key)?.retryNow();
@@ -216,8 +219,9 @@ export class Supervisor {
     const flags = [...commandFlags(), ...(tuning?.flags ?? [])];
     const settings = toNodeVariables(node);
     const [cwd, shared] = [homeFolder(), { ...process.env, ...this.#variables }];
-    if (key === 'node')
+    if (key === 'node') {
       return { args: [...flags, commandFile, 'node'], cwd, env: { ...tuning?.env, ...shared, ...settings } };
+    }
     const { AMPMESH_EMBEDDER_MODELS_FOLDER: models } = settings;
     const env = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !(name in this.#variables))),
@@ -226,8 +230,9 @@ export class Supervisor {
       AMPMESH_NODE: this.#node?.httpUrl,
     };
     const [name] = commandOfKey(key);
-    if (name !== undefined)
+    if (name !== undefined) {
       return withCommandRule(launchCommand(parts[name]!, env), parts[name]!, this.#node!);
+    }
     const program = fileURLToPath(new URL(`part-host${extname(import.meta.url)}`, import.meta.url));
     return { args: [...flags, program], cwd, env: { ...tuning?.env, ...env } };
   }
@@ -316,7 +321,7 @@ export class Supervisor {
   /** A node announces itself only in the registry, so that is polled while it starts. */
   #awaitNode(node: SupervisedProcess, pid = node.pid): void {
     if (node.pid !== pid) return;
-    const found = listLocalNodes().find((one) => one.pid === pid);
+    const found = listLocalNodes().find((localNode) => localNode.pid === pid);
     if (found === undefined) return void setTimeout(() => this.#awaitNode(node, pid), 100);
     this.#node = found;
     markStarted();
@@ -362,8 +367,9 @@ export class Supervisor {
     for (const name of names) this.#isolated.add(name);
     this.#reconcile();
     setTimeout(() => {
-      for (const name of this.#isolated)
+      for (const name of this.#isolated) {
         if (!this.#processes.get(`host ${name}`)?.health.restartCount) this.#isolated.delete(name);
+      }
       this.#reconcile();
     }, isolationMs).unref();
   }
@@ -408,10 +414,12 @@ function readLastValid(file: string): ServiceState | undefined {
 
 function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared: Launch['env']): Launch {
   const [unknown] = Object.keys(rest).filter((field) => !['with', 'daily', 'secrets'].includes(field));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new Error(`"${unknown}" is not a field of a command: use run, cwd, env, secrets, with and daily.`);
-  if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object')
+  }
+  if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object') {
     throw new Error('"run" must be a list of words, "cwd" a folder, and "env" "NAME: value" lines.');
+  }
   const own = Object.entries(env ?? {}).map(([name, value]) => [name, String(value)]);
   const place = { cwd: resolveStatePath(cwd), env: { ...shared, ...Object.fromEntries(own) } };
 

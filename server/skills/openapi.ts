@@ -45,7 +45,7 @@ export function describeSkills(
   contracts: readonly SkillContract[],
   isComplete: boolean,
 ): object {
-  const skills = [...new Map(contracts.map((one) => [one.name, one])).values()].sort((a, b) =>
+  const skills = [...new Map(contracts.map((contract) => [contract.name, contract])).values()].sort((a, b) =>
     a.name.localeCompare(b.name),
   );
   const schemas = skills.flatMap(({ name, schemas: { input, output } }) => [

@@ -49,7 +49,7 @@ export function openJsonReply(response: Response, isStream: boolean): Reply {
     async item(item) {
       items.push(await toJson(item));
       length += items.at(-1)!.length;
-      if (length > limits.longBytesMax)
+      if (length > limits.longBytesMax) {
         throw new AmpError(
           'AMP-1002',
           'The stream is too long for one reply.',
@@ -57,6 +57,7 @@ export function openJsonReply(response: Response, isStream: boolean): Reply {
           undefined,
           'Accept text/event-stream.',
         );
+      }
     },
     restart() {
       items = [];
@@ -72,12 +73,13 @@ export function openJsonReply(response: Response, isStream: boolean): Reply {
 export function openEventStream(response: Response, closed: AbortSignal): (text: string) => boolean {
   function write(text: string): boolean {
     if (response.writableEnded) return true;
-    if (!response.headersSent)
+    if (!response.headersSent) {
       response.writeHead(200, {
         'content-type': 'text/event-stream',
         'cache-control': 'no-store',
         'x-accel-buffering': 'no',
       });
+    }
     return response.write(text);
   }
 
@@ -114,12 +116,14 @@ export async function sendFailure(response: Response, { code, message, facts }: 
     traceId: response.get(traceHeader),
   });
 
-  if (response.headersSent) response.end(toEvent('failed', body));
-  else
+  if (response.headersSent) {
+    response.end(toEvent('failed', body));
+  } else {
     response
       .status(kind === 'invalid' ? 400 : facts.isAway === true ? 503 : (statuses[code] ?? 502))
       .type('json')
       .send(body);
+  }
 }
 
 function toEvent(name: string, json: string): string {

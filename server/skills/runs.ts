@@ -117,8 +117,9 @@ async function sendResults(
       if (--leftCount === 0) return;
     }
   }
-  if (request.accepts('application/jsonl', 'text/csv') === 'text/csv')
+  if (request.accepts('application/jsonl', 'text/csv') === 'text/csv') {
     return response.type('text/csv').send(toResultsCsv(await Array.fromAsync(listInputs())));
+  }
 
   // After an error the connection is destroyed, so that no client takes a cut list for the whole.
   response.type('application/jsonl');

@@ -60,9 +60,10 @@ export function refuseForeignToken(
   { access }: PageViewer,
 ): void {
   const issuer = peer.tokens.list().find(({ hash }) => hash === access.hash)?.signer ?? peer.self;
-  if (issuer !== peer.self && peer.tokens.people.hasPersonal)
+  if (issuer !== peer.self && peer.tokens.people.hasPersonal) {
     throw new AmpError(
       'AMP-1212',
       'Another node has issued this token. To change agent files, run "ampmesh open" on this node’s machine.',
     );
+  }
 }

@@ -64,13 +64,15 @@ export function openAgentFolder({ agentFolder, agentUrl, data }: IntegrationHost
       };
     },
     async change(name: string, order: z.infer<typeof fileOrderSchema>): Promise<void> {
-      if (folder === undefined)
+      if (folder === undefined) {
         throw new AmpError('AMP-1502', 'Start the node with --agent-folder to manage agents here.');
-      if (!fileName.test(name))
+      }
+      if (!fileName.test(name)) {
         throw new AmpError(
           'AMP-1502',
           'Name the file like writer.yaml, with only alphanumeric characters, spaces and ._-',
         );
+      }
       const [path, pool] = [join(folder, name), pools.get(name)];
       if (order.do === 'start' && pool === undefined) start(name, path);
       if (order.do === 'stop' && pools.delete(name)) await pool?.stop();

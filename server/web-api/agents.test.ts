@@ -6,7 +6,7 @@ import { listOffers } from './agents.ts';
 test('the proof of a deployed agent is not one of its skills', () => {
   const proof = describeProof({ instance: { name: 'careful' } } as InstanceProof);
   const skill = { capability: 'price', text: 'Prices a room' };
-  const recordsOf = () => [proof, skill].map((one) => ({ body: { ...one, audience: 'mesh' } }));
+  const recordsOf = () => [proof, skill].map((capability) => ({ body: { ...capability, audience: 'mesh' } }));
   const observability = { peer: { capabilities: { index: { recordsOf } } } } as unknown as Observability;
 
   expect(

@@ -71,7 +71,7 @@ export function listAgents(observability: Observability, viewer: PageViewer): Sh
       isPerson: offers.some(({ tags }) => tags?.includes('person')),
       isClient: isRequester === true || isOfNode(name),
       isShare: records.some(isShare),
-      skills: offers.map((one) => ({ name: nameSkill(one), text: cutText(one.text, listedCharsMax) })),
+      skills: offers.map((offer) => ({ name: nameSkill(offer), text: cutText(offer.text, listedCharsMax) })),
       // An agent file has its version in its description, and not in its skill.
       version: records.find(({ audience, version }) => audience === 'mesh' && version)?.version,
       spent: seesCosts ? peer.local.get(did)?.llmUse : undefined,
@@ -85,8 +85,8 @@ export function showAgents(
   viewer: PageViewer,
   { traffic, people }: { readonly traffic: Traffic; readonly people: ReadonlySet<string> },
 ): ShownAgents {
-  const agents = listAgents(observability, viewer).map((one) =>
-    people.has(one.did) ? { ...one, isPerson: true } : one,
+  const agents = listAgents(observability, viewer).map((agent) =>
+    people.has(agent.did) ? { ...agent, isPerson: true } : agent,
   );
   const places = new Map<string | undefined, number>(agents.map(({ did }, at) => [did, at]));
   const pairs = authorize(viewer.access, 'GET /trail').ok ? traffic.pairs() : [];
@@ -129,7 +129,7 @@ export function openProof({ observability: { peer }, models }: IntegrationHost) 
       );
       const members = peer.learning.listTrackRecords().flatMap(({ agent = '', model }) => {
         const name = model ?? names.get(agent);
-        const price = shared.find((one) => one.name === model)?.price;
+        const price = shared.find((sharedModel) => sharedModel.name === model)?.price;
         return name === undefined ? [] : { agent, model, name, price: price && (price.in + price.out) / 2 };
       });
       known = { version, atMs: Date.now(), verdicts: peer.learning.proveVotes(members) };
@@ -146,17 +146,19 @@ export function showAgent(
   group: string,
 ): AgentDetail {
   const { peer } = observability;
-  const replicas = listAttached(observability, viewer).filter((one) => groupOf(one) === group);
+  const replicas = listAttached(observability, viewer).filter((agent) => groupOf(agent) === group);
   const dids = replicas.map(({ did }) => did as Did);
   const offers = new Map(
-    replicas.flatMap((one) => listOffers(observability, one)).map((one) => [one.capability, one]),
+    replicas
+      .flatMap((replica) => listOffers(observability, replica))
+      .map((offer) => [offer.capability, offer]),
   );
 
   return {
-    skills: [...offers.values()].map((one) => ({
-      name: nameSkill(one),
-      text: one.text,
-      models: one.resources?.models ?? [],
+    skills: [...offers.values()].map((offer) => ({
+      name: nameSkill(offer),
+      text: offer.text,
+      models: offer.resources?.models ?? [],
     })),
     rankFactor: Math.min(1, ...dids.map((did) => peer.learning.rankFactorOf(did))),
     jobs: jobs

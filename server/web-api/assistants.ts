@@ -44,7 +44,7 @@ export async function listLessons({ person }: PageViewer) {
     read: async () => body.text,
   }));
   const shared = files
-    .filter(({ file }) => published.every((one) => one.file !== file))
+    .filter(({ file }) => published.every((publication) => publication.file !== file))
     .map(({ agent: owner, name, file, date = '' }) => ({
       by: name,
       date,

@@ -21,8 +21,8 @@ export async function bundlePage(path: string, onInputs?: (paths: string[]) => v
         // Our modules have no import side effects, so unused re-exports can be dropped.
         name: 'only-what-is-used',
         setup: (hooks) =>
-          hooks.onResolve({ filter: /^\..*\.ts$/ }, (one) => ({
-            path: resolve(one.resolveDir, one.path),
+          hooks.onResolve({ filter: /^\..*\.ts$/ }, (args) => ({
+            path: resolve(args.resolveDir, args.path),
             sideEffects: false,
           })),
       },

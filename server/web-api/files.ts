@@ -47,15 +47,19 @@ export async function openPageFiles(): Promise<IntegrationHandler> {
       'referrer-policy': 'same-origin',
       'cache-control': 'no-cache',
     });
-    if (route.path === '/page/script.js') response.set({ etag }).type('js').send(script);
+    if (route.path === '/page/script.js') {
+      response.set({ etag }).type('js').send(script);
+    }
     // The PDF reader of the document index also draws a page in the browser. It is loaded when a PDF is opened.
-    else if (route.path === '/page/pdf.js')
+    else if (route.path === '/page/pdf.js') {
       response.type('js').send(await readFile(new URL(import.meta.resolve('unpdf/pdfjs'))));
-    else if (route.path === '/page/editor.js') {
+    } else if (route.path === '/page/editor.js') {
       editor ??= bundlePage(
         fileURLToPath(new URL('../../web/ui/explore/sql-editor.page.ts', import.meta.url)),
       );
       response.type('js').send(await editor);
-    } else response.type('html').send(isFrame ? frame : page);
+    } else {
+      response.type('html').send(isFrame ? frame : page);
+    }
   };
 }

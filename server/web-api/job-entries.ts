@@ -24,11 +24,13 @@ export function createEntryReader({ spaces: { machine } }: MeshPeer) {
       if (expired.has(stored)) continue;
       const entry = JSON.parse(stored.text) as Envelope;
       const note = entry.type === 'progress' && typeof entry.content === 'object' && entry.content;
-      if (note && !lasting.some((key) => key in note) && entry.at + intentionMsMax < Date.now())
+      if (note && !lasting.some((key) => key in note) && entry.at + intentionMsMax < Date.now()) {
         expired.add(stored);
+      }
       // Only the goal's context is needed: the others repeat earlier entries.
-      else if (whyQuarantined(record, entry) === undefined)
+      else if (whyQuarantined(record, entry) === undefined) {
         entries.push(entry.type === 'broadcast' ? entry : { ...entry, context: {} });
+      }
     }
     return expandRecords(entries, record?.owners[0]).toSorted(compareEntries);
   };

@@ -121,12 +121,14 @@ export function openJobViews(observability: Observability) {
       };
     }
     introduce(head.asker, head.askerName);
-    for (const { agent, name } of [...notes, ...(entries.length === 0 ? [] : membersOf(head))])
+    for (const { agent, name } of [...notes, ...(entries.length === 0 ? [] : membersOf(head))]) {
       introduce(agent, name);
+    }
     for (const { from, name } of entries) introduce(from, name);
     const near = seesAll && head.isAskedHere ? findNear(head).filter(({ agent }) => !(agent in who)) : [];
-    for (const { agent, name } of peer.attachments())
-      if (near.some((one) => one.agent === agent)) introduce(agent, name);
+    for (const { agent, name } of peer.attachments()) {
+      if (near.some((match) => match.agent === agent)) introduce(agent, name);
+    }
     const gaps = [
       head.detached !== undefined &&
         `This node saw only a part of this detached job. “ampmesh jobs show ${head.detached}” prints its state and total cost.`,
@@ -162,7 +164,9 @@ export function openJobViews(observability: Observability) {
     tell,
     async readWhole(viewer: PageViewer, job: string, id: string) {
       const head = findVisibleJob(observability, viewer, job);
-      const entry = maySeeSpace(viewer, head) ? entriesOf(head).find((one) => one.id === id) : undefined;
+      const entry = maySeeSpace(viewer, head)
+        ? entriesOf(head).find((envelope) => envelope.id === id)
+        : undefined;
       if (entry === undefined) throw new AmpError('AMP-2502', 'The job has no such entry.');
       const { blobs } = await viewer.person!.agent();
       return unpackLong(

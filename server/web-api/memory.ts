@@ -75,7 +75,7 @@ export async function lookIntoMemory(
         10,
       )) as Known[];
       found.push(
-        ...near.filter(({ body }) => !body.tags?.includes('known')).map((one) => ({ ...one, space: id })),
+        ...near.filter(({ body }) => !body.tags?.includes('known')).map((claim) => ({ ...claim, space: id })),
       );
     }
     return found;

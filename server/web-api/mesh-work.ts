@@ -61,13 +61,13 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
       ),
     ];
     const silent = replies.filter(
-      ({ node, report }) => typeof report === 'string' && agents.some((one) => one.node === node),
+      ({ node, report }) => typeof report === 'string' && agents.some((agent) => agent.node === node),
     );
     const gaps = [...Map.groupBy(silent, ({ report }) => report)].map(
       ([reason, all]) =>
         `The work on ${all.map(({ machine }) => machine).join(', ')} is not shown: ${reason}.`,
     );
-    const skills = reports.flatMap(({ machine, skills: all }) => all.map((one) => ({ ...one, machine })));
+    const skills = reports.flatMap(({ machine, skills: all }) => all.map((skill) => ({ ...skill, machine })));
     return { reports, skills, gaps };
   }
 
@@ -79,7 +79,7 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
       const groups = new Map(agents.map(({ name, group }) => [name, group]));
       const groupOf = ({ agent }: { agent: string }) => groups.get(agent) ?? agent;
 
-      const bySkill = Map.groupBy(skills, (one) => `${groupOf(one)}\n${one.skill}`);
+      const bySkill = Map.groupBy(skills, (skill) => `${groupOf(skill)}\n${skill.skill}`);
       const failing = [...bySkill.values()].flatMap((replicas): FailingSkill | [] => {
         const entries = replicas
           .flatMap(({ machine, entries: own }) => own.map((entry) => ({ ...entry, machine })))
@@ -111,14 +111,14 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
 
     /** Without `operate`, it has only the viewer's own calls. */
     async showWork(viewer: PageViewer, group: string): Promise<AgentWork> {
-      const replicas = listAgents(observability, viewer).filter((one) => one.group === group);
+      const replicas = listAgents(observability, viewer).filter((agent) => agent.group === group);
       const names = [...new Set([group, ...replicas.map(({ name }) => name)])].sort();
       const { skills, gaps } = await gather(viewer, replicas, names);
 
       const seesAll = hasRight(viewer.access, 'operate');
       const entries = skills
         .flatMap(({ agent, skill, machine, entries: own }) =>
-          own.map((one) => ({ ...one, agent, skill, machine })),
+          own.map((entry) => ({ ...entry, agent, skill, machine })),
         )
         .filter(({ caller }) => seesAll || (caller !== undefined && caller === viewer.agent))
         .sort((a, b) => b.atMs - a.atMs);

@@ -7,12 +7,14 @@ const shownMax = { runs: 200, chars: 4_000, tools: 20 } as const;
 
 export function applyRunEvent(runs: readonly NestedRun[], event: RunEvent): readonly NestedRun[] {
   const { subagentRunId: id } = event;
-  if (event.type !== 'SUBAGENT_STARTED')
+  if (event.type !== 'SUBAGENT_STARTED') {
     return runs.map((run) => (run.id === id ? advance(run, event) : run));
+  }
 
   const { name, parentSubagentRunId: parent } = event;
-  if (runs.length < shownMax.runs)
+  if (runs.length < shownMax.runs) {
     return [...runs, { id, name, parent, state: 'running', text: '', tools: [] }];
+  }
   return runs.with(0, { ...runs[0]!, isCut: true });
 }
 

@@ -41,7 +41,7 @@ export function openNow(
   const askedAtMs = { queues: 0, names: 0, approvals: 0 };
   let callApprovals: readonly PendingApproval[] = [];
   peer.events.watch(({ kind, id }) => {
-    if (kind === 'approval-given') callApprovals = callApprovals.filter((one) => one.id !== id);
+    if (kind === 'approval-given') callApprovals = callApprovals.filter((approval) => approval.id !== id);
   });
   let queues: readonly (QueueStats & { readonly isGrowing: boolean })[] = [];
 
@@ -61,9 +61,9 @@ export function openNow(
   async function readQueues({ person }: PageViewer): Promise<void> {
     const link = new QueueLink(await person!.agent(), undefined, { timeoutMs: everyMs.queues });
     const all = await Array.fromAsync(link.page<QueueStats>('stats', {}));
-    queues = all.map((one) => ({
-      ...one,
-      isGrowing: queues.some((old) => old.queue === one.queue && old.waiting < one.waiting),
+    queues = all.map((stats) => ({
+      ...stats,
+      isGrowing: queues.some((old) => old.queue === stats.queue && old.waiting < stats.waiting),
     }));
   }
 
@@ -72,12 +72,12 @@ export function openNow(
     const down = nodes.filter(({ isUp }) => !isUp);
     const away = Map.groupBy(down.length === 0 ? [] : peer.attachments(), ({ node }) => node);
     for (const { did, name } of down) {
-      const names = (away.get(did) ?? []).map((one) => one.name);
+      const names = (away.get(did) ?? []).map((agent) => agent.name);
       const cutOff =
         names.length === 0
           ? ''
           : `Cut off: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ' and more' : ''}. `;
-      const known = problems.find((one) => one.peer === did);
+      const known = problems.find((problem) => problem.peer === did);
       const todo =
         known === undefined
           ? 'Check that its machine and its node are running.'
@@ -89,16 +89,19 @@ export function openNow(
         to: `agents?node=${did}`,
       };
     }
-    for (const { peer: node, level, what, todo } of problems)
-      if (!down.some(({ did }) => did === node))
+    for (const { peer: node, level, what, todo } of problems) {
+      if (!down.some(({ did }) => did === node)) {
         yield { level: level === 'fault' ? level : 'warning', what, todo };
+      }
+    }
     yield* warnOfAvoided(peer.listAvoidedWorkers());
     const { deadCount } = peer.delivery.machine.gauges;
-    if (deadCount > 0)
+    if (deadCount > 0) {
       yield warn(
         `Messages that could not be delivered: ${deadCount}`,
         '“ampmesh mail” lists them with their reasons.',
       );
+    }
   }
 
   function* warnOfAvoided(workers: readonly AvoidedWorker[], queue?: string): Generator<Attention> {
@@ -112,11 +115,12 @@ export function openNow(
     for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings, dead, avoided } of queues) {
       yield* warnOfAvoided(avoided ?? [], queue);
       // The node's own queues hold runs, which Overview names one by one.
-      if (dead > 0 && !queue.startsWith('@'))
+      if (dead > 0 && !queue.startsWith('@')) {
         yield warn(
           `Queue ${queue} has dead tasks: ${dead}`,
           `“ampmesh queue tasks ${queue} --state dead” says why. Retry or cancel them.`,
         );
+      }
       if (settings.isPaused || oldestMs < (isGrowing ? everyMs.queues : stalledMs)) continue;
       const facts = `Tasks waiting: ${waiting - delayed}, the oldest for ${Math.round(oldestMs / 1_000)} s. Workers: ${workers}.`;
       yield warn(
@@ -145,9 +149,11 @@ export function openNow(
     const toEntries = createDescriber((other) =>
       lines.push({ atMs: other.atMs, text: describe(viewer, other) }),
     );
-    for (const event of events.slice(-2 * shownMax.events))
-      for (const entry of toEntries(presentEvent(peer, event, viewer.access)))
+    for (const event of events.slice(-2 * shownMax.events)) {
+      for (const entry of toEntries(presentEvent(peer, event, viewer.access))) {
         lines.push({ atMs: entry.atMs, text: formatEntry(entry) });
+      }
+    }
     return lines.slice(-shownMax.events);
   }
 
@@ -182,8 +188,9 @@ export function openNow(
     if (
       may('GET /members') &&
       nodes.some(({ did, isUp }) => isUp && observability.mesh.nameOf(did) === undefined)
-    )
+    ) {
       refresh('names', () => observability.mesh.list());
+    }
     // Asking for queues in a mesh that has none would make its nodes choose keepers.
     if (may('GET /doctor') && peer.keeping.made !== undefined) refresh('queues', () => readQueues(viewer));
     const known = jobs.list(viewer);
@@ -204,12 +211,12 @@ export function openNow(
     ];
     const events = may('GET /events') ? recent.filter((event) => maySeeEvent(viewer, event)) : [];
     function jobOf(space: string | undefined) {
-      const head = known.find((one) => space !== undefined && one.space === space);
+      const head = known.find((jobHead) => space !== undefined && jobHead.space === space);
       return head && { id: head.id, query: head.query.slice(0, 200) };
     }
     if (may('GET /approvals')) refresh('approvals', readCallApprovals);
     const asked = may('GET /approvals')
-      ? [...callApprovals, ...peer.approvals.list()].filter((one) => mayApprove(peer, access, one))
+      ? [...callApprovals, ...peer.approvals.list()].filter((approval) => mayApprove(peer, access, approval))
       : [];
     const approvals = asked.filter(({ answer }) => answer === undefined);
     const answered = asked.flatMap(({ answer, question: text, space, work = space }) =>
@@ -245,7 +252,7 @@ export function openNow(
       answered: [...answered, ...(person?.answered() ?? [])]
         .sort((a, b) => b.at - a.at)
         .slice(0, shownMax.answered)
-        .map((one) => ({ ...one, text: one.text.slice(0, 200) })),
+        .map((answer) => ({ ...answer, text: answer.text.slice(0, 200) })),
       runningCount: running.length,
       events: listLatest(viewer, events),
       rates: may('GET /metrics') ? traffic.rates() : [],

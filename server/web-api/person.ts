@@ -62,13 +62,16 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
 
   function receive(message: Delivered): void {
     const { id, from: to, space, thread } = message;
-    if (message.type === 'invite' && space !== undefined)
+    if (message.type === 'invite' && space !== undefined) {
       delegate.meanwhile((agent) =>
         agent.send({ type: 'accept', to, space, invitation: id, ...(thread && { thread }) }),
       );
-    if (message.type === 'cancel')
-      for (const item of inbox())
+    }
+    if (message.type === 'cancel') {
+      for (const item of inbox()) {
         if (item.about === message.task && item.from === to) settle(item, 'Withdrawn by its requester');
+      }
+    }
     const wanted = readWanted(message);
     if (wanted === undefined || rows.get(id) !== undefined) return;
     if (wanted.kind === 'ask' && rows.list().some(({ about }) => about === wanted.about)) return;
@@ -137,8 +140,9 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
   /** A team waits for a person's part for as long as their page is open. */
   const signs = setInterval(() => {
     for (const { kind, space, about: task } of isPresent() ? inbox() : []) {
-      if (kind !== 'part' || space === undefined || !peer.spaces.machine.isMember(space as SpaceId, did))
+      if (kind !== 'part' || space === undefined || !peer.spaces.machine.isMember(space as SpaceId, did)) {
         continue;
+      }
       const content = { intention: { about: [partId], forMs: 3 * signMs } };
       delegate.meanwhile((agent) => agent.send({ ...jobMessage(task, content), space }));
     }

@@ -92,7 +92,7 @@ export async function showRun(
     case 'call': {
       const { call, ...summary } = run;
       const { task, steps, warnings, versions, caller, traceId, mayRetry } = call;
-      const approvals = task.wait?.approvals.map((one) => one.id) ?? [];
+      const approvals = task.wait?.approvals.map((approval) => approval.id) ?? [];
       const result = await readResult(run, async () => {
         const reply = await fromText(agent, await runs.readReply(run.id));
         return (await encodeValue('The output', reply.value)).value;
@@ -169,8 +169,9 @@ export async function listInputs(
 }
 
 export async function showInput(runs: Runs, id: string, number: number): Promise<BatchInput> {
-  if (Number.isSafeInteger(number) && number > 0)
+  if (Number.isSafeInteger(number) && number > 0) {
     for await (const input of runs.results(id, { after: number - 1 })) return input;
+  }
   throw new AmpError('AMP-2502', 'The batch has no input with this number.');
 }
 

@@ -69,8 +69,9 @@ export async function filesAs({ person }: PageViewer, request: z.infer<typeof fi
   if (
     wanted?.startsWith('did:') &&
     !(await agent.listAgents([wanted as Did])).some(({ isOnline }) => isOnline)
-  )
+  ) {
     throw new AmpError('AMP-1521', 'Its folder is no longer shared, or its machine is offline.');
+  }
   return 'read' in request ? readDocument(agent, request.read) : queryTable(agent, request.query);
 }
 

@@ -54,7 +54,7 @@ export async function listFolders(
 ): Promise<readonly SharedFolder[]> {
   const agent: Agent = await viewer.person!.agent();
   const { owners, offline } = await listOwners(agent, 'documents', {});
-  const names = new Map(owners.map((one) => [one.agent, one.placement?.name]));
+  const names = new Map(owners.map((owner) => [owner.agent, owner.placement?.name]));
   const describe = (did: Did) => ({
     did,
     name: names.get(did) ?? did.slice(-8),
@@ -90,7 +90,7 @@ export async function listFolders(
         ];
   });
   const away = offline
-    .filter((one) => !owners.some((owner) => owner.agent === one.agent))
+    .filter((source) => !owners.some((owner) => owner.agent === source.agent))
     .map(({ agent: did, name, reason }) => ({ ...describe(did), name, problem: reason }));
   return [...(await Promise.all(online)).flat(), ...away].sort((a, b) => a.name.localeCompare(b.name));
 }

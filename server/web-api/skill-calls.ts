@@ -50,16 +50,18 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
 
   function find(id: string): OpenCall {
     const call = calls.get(id);
-    if (call === undefined)
+    if (call === undefined) {
       throw new AmpError('AMP-2502', 'The node no longer has this call. It may have restarted.');
+    }
     return call;
   }
 
   function makeRoom(): void {
     if (calls.size < keptMax.calls) return;
-    const ended = calls.values().find((one) => !isRunning(one));
-    if (ended === undefined)
+    const ended = calls.values().find((call) => !isRunning(call));
+    if (ended === undefined) {
       throw new AmpError('AMP-1203', `You have ${keptMax.calls} running calls. Wait for one, or stop it.`);
+    }
     calls.delete(ended.shown.id);
   }
 
@@ -97,7 +99,7 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
         onUsage: (usage) => update({ usage }),
         onRestart: () => update({ items: [], itemCount: 0 }),
         ...(skill.state && {
-          onWaiting: ({ approvals }) => update({ approvals: approvals.map((one) => one.id) }),
+          onWaiting: ({ approvals }) => update({ approvals: approvals.map((approval) => approval.id) }),
         }),
       },
       { onItem: skill.stream ? onItem : undefined, onAccepted: (run) => update({ run }) },

@@ -57,17 +57,19 @@ export async function operateAs(
       return showSearch(await searchDocuments(agent, text, { on, signal, label, skipsRecords: !isGuest }));
     },
   };
-  if (!Object.hasOwn(operations, name))
+  if (!Object.hasOwn(operations, name)) {
     throw new AmpError('AMP-1502', `Your operations are ${Object.keys(operations).join(', ')}.`);
+  }
 
   try {
     if (finalId !== undefined) return await takeFinalResult(agent.did, signal, finalId);
-    if (takesProvisional && name !== 'machines' && name !== 'documents')
+    if (takesProvisional && name !== 'machines' && name !== 'documents') {
       return await takeFirstResult(agent.did, signal, (own, onProvisional) =>
         connectSources(agent, { signal: own, label, onProvisional, silenceMs: lostAfterMs })[
           name as keyof Sources
         ](body as never),
       );
+    }
     return await operations[name as keyof PageSources]!(body as never);
   } catch (error) {
     if (signal.aborted) return undefined;

@@ -33,7 +33,7 @@ async function follow(agent: Agent, id: string): Promise<Swarm> {
   followed.set(agent, open.set(id, swarm));
   for (const [oldId, old] of [...open].slice(0, -followedMax)) {
     open.delete(oldId);
-    old.then((one) => one.close(), agent.report);
+    old.then((swarm) => swarm.close(), agent.report);
   }
   return swarm.catch((error: unknown) => {
     open.delete(id);
@@ -50,8 +50,8 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
   const [marks, online] = await Promise.all([swarm.sense(), swarm.listMembers()]);
   const best = view.best(agent.node);
   const line = view.lineage([best]);
-  const brief = (one: Attempt) => {
-    const { id, at, node, worker, parents, idea, strategy, status, failure } = one;
+  const brief = (attempt: Attempt) => {
+    const { id, at, node, worker, parents, idea, strategy, status, failure } = attempt;
     const reason = failure ?? view.verdictsOn(id).find((verdict) => verdict.reason)?.reason;
     return {
       id,
@@ -63,14 +63,16 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
       strategy,
       status,
       reason,
-      score: status === 'failed' ? undefined : one.score,
-      isInBest: line.has(one),
+      score: status === 'failed' ? undefined : attempt.score,
+      isInBest: line.has(attempt),
     };
   };
   const records = [best];
-  for (const one of view.records.slice(view.records.indexOf(best)))
-    if (one.at < records.at(-1)!.at && (one.status === 'verified' || one.node === agent.node))
-      records.push(one);
+  for (const record of view.records.slice(view.records.indexOf(best))) {
+    if (record.at < records.at(-1)!.at && (record.status === 'verified' || record.node === agent.node)) {
+      records.push(record);
+    }
+  }
   const rejected = view.attempts.filter(isRejected);
   const step = Math.ceil(view.attempts.length / shownMax);
   const shown = new Set([
@@ -101,8 +103,8 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
       attemptCount: byNode.get(node)?.length ?? 0,
       latest: byNode.get(node)?.at(-1)?.idea,
       isLost:
-        !online.some((one) => one.node === node) &&
-        members.findLast((one) => one.node === node)?.phase === 'working',
+        !online.some((machine) => machine.node === node) &&
+        members.findLast((member) => member.node === node)?.phase === 'working',
     })),
     attempts: [...shown].sort((a, b) => a.at - b.at).map(brief),
     rejectedCount: rejected.length,

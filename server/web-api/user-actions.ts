@@ -93,8 +93,9 @@ export async function perform(
     }
     case 'delete': {
       const { space, end } = findVisibleJob(observability, viewer, wanted.job);
-      if (space === undefined || end === undefined)
+      if (space === undefined || end === undefined) {
         throw new AmpError('AMP-2503', 'Only a job that has ended with a team can be deleted.');
+      }
       const { unheard } = await moderateSpace(agent, space).erase();
       if (unheard.length === 0) return undefined;
       throw new AmpError(
@@ -157,14 +158,16 @@ export async function perform(
     case 'cancel':
       return (await runsOf(observability, viewer)).cancel(wanted.run);
     case 'skill':
-      if (!hasRight(viewer.access, 'join'))
+      if (!hasRight(viewer.access, 'join')) {
         throw new AmpError('AMP-1212', 'This token does not have the permission "join".');
+      }
       return person.setSkill(wanted.text);
     case 'answer':
     case 'pass': {
       const item = person.inbox().find(({ id }) => id === wanted.item);
-      if (item === undefined)
+      if (item === undefined) {
         throw new AmpError('AMP-2503', 'This item is no longer open: it was answered, or it has expired.');
+      }
       const answer = wanted.act === 'answer' ? wanted : undefined;
       if (item.kind === 'ballot') await castVote(agent, item.about, { choice: answer?.choice ?? [] });
       else if (answer !== undefined) await agent.send(writeAnswer(person, item, answer));
@@ -183,8 +186,9 @@ function startAsk(
   wanted: z.infer<typeof askAct>,
 ): Promise<{ readonly id: string }> {
   const { journal } = observability;
-  if (person.asks.size >= asksMax)
+  if (person.asks.size >= asksMax) {
     throw new AmpError('AMP-1203', `You already have ${asksMax} running jobs. Wait for one, or stop it.`);
+  }
   const { query, cost, tokens, review, conversation } = wanted;
   const asked = Promise.withResolvers<{ readonly id: string }>();
   const stop = new AbortController();
@@ -240,8 +244,9 @@ function writeAnswer(
   { text, cost = 0, minutes = 10 }: z.infer<typeof answerAct>,
 ): Saying {
   const { from: to, id: parent, about: task, space = '', fencing = 0 } = item;
-  if (item.kind === 'call')
+  if (item.kind === 'call') {
     return { type: 'bid', to, task, confidence, cost, timeMs: Math.ceil(minutes * 60_000) };
+  }
   if (text === undefined) throw new AmpError('AMP-1502', 'Write your answer first.');
   if (item.kind === 'task') return { type: 'result', to, task, fencing, content: text };
   if (item.kind === 'part') return { type: 'proposal', space, content: text, meets: [person.partId] };

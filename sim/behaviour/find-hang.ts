@@ -15,8 +15,9 @@ export async function findHang(worker: Worker, program: BehaviourProgram | undef
   const stack = await readStack(worker.threadId);
   const place = program && new PlaceFinder(program).find(stack);
   const at = place === undefined ? '' : ` (${place})`;
-  if (memory === undefined || memory.used_heap_size < memory.heap_size_limit * fullShare)
+  if (memory === undefined || memory.used_heap_size < memory.heap_size_limit * fullShare) {
     return `${at}. Check for an endless loop.`;
+  }
   const size = `${(memory.heap_size_limit / 2 ** 30).toFixed(1)} GiB`;
   return `${at} and has filled the memory of its thread (${size}). Use fewer peers, or store less data in the agents.`;
 }
@@ -58,8 +59,9 @@ function readStack(threadId: number): Promise<string | undefined> {
     };
     session.on('NodeWorker.attachedToWorker', ({ params: { sessionId, workerInfo } }) => {
       // Match by title, because the inspector's `workerId` is not the thread id.
-      if (workerInfo.title.startsWith(`[worker ${threadId}]`))
+      if (workerInfo.title.startsWith(`[worker ${threadId}]`)) {
         say(sessionId, 'Debugger.enable', 'Debugger.pause');
+      }
     });
     session.on('NodeWorker.receivedMessageFromWorker', ({ params: { sessionId, message } }) => {
       const { id, method, params = {} } = JSON.parse(message) as Said;

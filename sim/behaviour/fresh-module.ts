@@ -75,8 +75,9 @@ export class FreshModule {
 
     // Only afterwards is it known whether a default export is a function, which gets its settings from its context.
     this.#exports = this.evaluate(replaced, (own, exports) => 'default' in exports || override(own, given));
-    if ('default' in this.#exports && !hasFunction() && listMissed().length > 0)
+    if ('default' in this.#exports && !hasFunction() && listMissed().length > 0) {
       this.#exports = this.evaluate(replaced, (own) => override(own, given));
+    }
 
     const agents = listExportedAgents(this.#exports);
     this.exportsAgents = agents.length > 0 && !hasFunction();
@@ -92,8 +93,9 @@ export class FreshModule {
       this.#exports = { ...this.#exports, default: (context: unknown) => simulate(agents, context) };
     }
     if (this.#exports.default === undefined) throw badBehaviour(`${path} has no default export`);
-    if (typeof this.#exports.default !== 'function')
+    if (typeof this.#exports.default !== 'function') {
       throw badBehaviour(`the default export of ${path} is not a function`);
+    }
     return this.#exports;
   }
 
@@ -174,9 +176,11 @@ export class FreshModule {
 /** Sets the values that have a default of the same type. `fit` reports the others. */
 function override(own: unknown, given: BehaviourSettings): void {
   const defaults = Object(own);
-  for (const [name, value] of Object.entries(given))
-    if (Object.hasOwn(defaults, name) && typeof defaults[name] === typeof value)
+  for (const [name, value] of Object.entries(given)) {
+    if (Object.hasOwn(defaults, name) && typeof defaults[name] === typeof value) {
       Reflect.set(defaults, name, value);
+    }
+  }
 }
 
 /** `problem` is a sentence without a full stop. `key` is the scenario key that caused it, or `code` if none did. */

@@ -14,20 +14,23 @@ print(json.dumps({"version": sys.version.split()[0], "isOld": sys.version_info <
 
 /** The hash covers the file, the client and Python's version. Each run reports the other files that it has read. */
 export function inspectPython(file: string): { python: string; hash: string } | { problem: string } {
-  if (process.platform === 'win32')
+  if (process.platform === 'win32') {
     return { problem: 'Python agents cannot be simulated on Windows. Use WSL' };
+  }
 
   const { program } = findPython('.', process.env);
   const { status, stdout, stderr, error } = spawnSync(program, ['-c', probe], { encoding: 'utf8' });
-  if (status !== 0)
+  if (status !== 0) {
     return {
       problem: `${program} does not run (${error?.message ?? stderr.trim()}). Activate a virtual environment`,
     };
+  }
 
   const { version, isOld, missing } = JSON.parse(stdout);
   if (isOld) return { problem: `${program} is Python ${version}, but agents need 3.13 or newer` };
-  if (missing.length > 0)
+  if (missing.length > 0) {
     return { problem: `Python lacks a library. Run \`${program} -m pip install ${missing.join(' ')}\`` };
+  }
 
   const client = join(readPackageInfo().root, 'python/ampmesh');
   const modules = globSync('**/*.py', { cwd: client }).sort();

@@ -52,8 +52,9 @@ export class ModuleContext {
   static open(code: string, refuse: RefuseCall, isReusable: boolean): ModuleContext {
     let context = isReusable ? spare : undefined;
     spare = undefined;
-    if (context === undefined || context.#code !== code || !context.#isUnchanged())
+    if (context === undefined || context.#code !== code || !context.#isUnchanged()) {
       context = new ModuleContext(code, isReusable && !hiddenState.test(code));
+    }
     context.#refuse = refuse;
     return context;
   }
@@ -67,13 +68,14 @@ export class ModuleContext {
     for (const name of collected) Reflect.deleteProperty(global, name);
     setTripwires(global, (call) => this.#refuse(call));
     global.process = undefined;
-    if (isReusable)
+    if (isReusable) {
       this.#builtIns = recordObjects([
         global,
         global.performance,
         global.crypto,
         unnamed.runInContext(global),
       ]);
+    }
   }
 
   /** Returns a function that evaluates the module with new variables. */

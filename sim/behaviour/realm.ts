@@ -71,8 +71,9 @@ export class Realm {
     const context: EnvironmentContext = Object.assign(given, {
       settings: this.module.fit(given.settings),
       every: (intervalMs: number, change: () => void) => {
-        if (!(intervalMs >= 1))
+        if (!(intervalMs >= 1)) {
           throw new RangeError(`\`every\` needs an interval of at least 1 ${unit}, not ${intervalMs}`);
+        }
         every(intervalMs, () => performNow(this.module, noAgent, 'every', change));
       },
     });
@@ -82,10 +83,11 @@ export class Realm {
   /** Does nothing for a module without `observe`. */
   observe(context: Omit<ObserverContext, 'environment'> | Omit<StepObserverContext, 'environment'>): void {
     const { observe } = this.#exports;
-    if (typeof observe === 'function')
+    if (typeof observe === 'function') {
       performNow(this.module, noAgent, 'observe', () =>
         observe({ ...context, environment: this.#environment }),
       );
+    }
   }
 
   readonly make: BehaviourFactory = (index, agentCount, given) => {
@@ -114,18 +116,20 @@ export class Realm {
     if (!this.#fitted.has(given)) this.#fitted.set(given, this.module.fit(given));
     const made = this.#make(index, agentCount, this.#fitted.get(given)!, kind);
     const fault = findStepFault(made, handlers);
-    if (fault !== undefined)
+    if (fault !== undefined) {
       throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})`, 'code');
+    }
     this.#misnamed.stepped.check(made as StepAgent);
     return made as StepAgent;
   }
 
   #make(index: number, agentCount: number, settings: BehaviourSettings, kind?: string): unknown {
     const makeAgent = this.#exports.default as MakeAgent;
-    if (makeAgent.constructor.name === 'AsyncFunction')
+    if (makeAgent.constructor.name === 'AsyncFunction') {
       throw badBehaviour(
         `the default export of ${this.#path} is async; list a file with async agents under \`program:\` instead of \`behaviour:\``,
       );
+    }
     return this.module.perform(index, () => makeAgent(index, agentCount, settings, this.#environment, kind));
   }
 }
@@ -134,8 +138,9 @@ function findStepFault(made: unknown, handlers: readonly string[]): string | und
   if (typeof made !== 'object' || made === null) return findBehaviourFault(made);
   const { start, advance, on } = made as Readonly<Record<keyof StepAgent, unknown>>;
   const missing = handlers.find((name) => typeof Reflect.get(made, name) !== 'function');
-  if (missing !== undefined)
+  if (missing !== undefined) {
     return `makes an agent without a function \`${missing}\`, but the scenario has ${missing === 'step' ? '`steps`' : 'that stage'}`;
+  }
   const isWrong = (handler: unknown) => handler !== undefined && typeof handler !== 'function';
   const wrong = isWrong(start) ? 'start' : isWrong(advance) ? 'advance' : isWrong(on) ? 'on' : undefined;
   return wrong && `makes an agent whose \`${wrong}\` is not a function. That name is reserved for a handler`;

@@ -44,16 +44,16 @@ test('the fit recovers an unknown processing time', () => {
 
 test('the fit looks at one half of the messages alone', () => {
   const { deliveries } = runVirtualGossip(js, 3, 5);
-  const disturbed = deliveries.map((one) =>
-    one.publication % 2 === 1 ? { ...one, delayMs: one.delayMs * 3 } : one,
+  const disturbed = deliveries.map((delivery) =>
+    delivery.publication % 2 === 1 ? { ...delivery, delayMs: delivery.delayMs * 3 } : delivery,
   );
   expect(fitProcessorMs(js, disturbed)).toBe(fitProcessorMs(js, deliveries));
 });
 
 test('a half that was not fitted to and lies far off fails the goal', () => {
   const live = pretend(js, 3);
-  const slowed = live.deliveries.map((one) =>
-    one.publication % 2 === 1 ? { ...one, delayMs: one.delayMs * 1.5 } : one,
+  const slowed = live.deliveries.map((delivery) =>
+    delivery.publication % 2 === 1 ? { ...delivery, delayMs: delivery.delayMs * 1.5 } : delivery,
   );
   const { goals, delayGap } = compareWithLive(plan, { ...live, deliveries: slowed }, 3);
   expect(goals.map(({ ok }) => ok)).toEqual([false, true]);
@@ -88,12 +88,17 @@ describe('decisions', () => {
 
   test('a mesh compared with itself has no difference, and repeats exactly', () => {
     expect(runVirtualDecisions(decisions, 1)).toEqual(heard);
-    for (const row of compareDecisions(decisions, { heard, lateness }, heard).rows)
+    for (const row of compareDecisions(decisions, { heard, lateness }, heard).rows) {
       expect(row).toMatchObject({ roundsGap: 0, delaysGap: 0, medianRatio: 1 });
+    }
   });
 
   test('a mesh with twice the delay and one more round shows that difference', () => {
-    const slow = heard.map((one) => ({ ...one, tookMs: one.tookMs * 2, rounds: one.rounds + 1 }));
+    const slow = heard.map((decision) => ({
+      ...decision,
+      tookMs: decision.tookMs * 2,
+      rounds: decision.rounds + 1,
+    }));
     const { rows } = compareDecisions(decisions, { heard: slow, lateness }, heard);
     for (const { roundsGap, medianRatio } of rows) {
       expect(roundsGap).toBe(1);

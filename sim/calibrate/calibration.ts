@@ -20,11 +20,12 @@ const decisionPauseMs = 100;
 
 /** @throws AmpError AMP-1903 for a plan that real nodes cannot follow, AMP-1906 when a worker fails. */
 export async function runCalibration(plan: LivePlan, init: CalibrationInit = {}): Promise<Calibration> {
-  if (plan.messageCount < 2)
+  if (plan.messageCount < 2) {
     throw new AmpError(
       'AMP-1903',
       'Publish at least two messages: half are used for fitting and half for checking.',
     );
+  }
   const { lookupCount = 20, decisionCount = 8, rosters = [4, 7], ...live } = init;
   const decisionPlans = (decisionCount === 0 ? [] : rosters).map((memberCount) => ({
     seed: plan.seed,
@@ -41,6 +42,6 @@ export async function runCalibration(plan: LivePlan, init: CalibrationInit = {})
   init.progress?.('simulating the same scenario');
   const calibration = compareWithLive(plan, run, closest);
   const decisions: DecisionComparison[] = [];
-  for (const one of decisionPlans) decisions.push(await calibrateDecisions(one, live));
+  for (const decisionPlan of decisionPlans) decisions.push(await calibrateDecisions(decisionPlan, live));
   return { ...calibration, decisions };
 }

@@ -85,7 +85,10 @@ export function compareDecisions(
   return { memberCount: plan.memberCount, meanLinkMs: unitMs, lateness: live.lateness, rows };
 }
 
-const rowNames: readonly { readonly situation: string; readonly isRow: (one: HeardDecision) => boolean }[] = [
+const rowNames: readonly {
+  readonly situation: string;
+  readonly isRow: (decision: HeardDecision) => boolean;
+}[] = [
   { situation: 'all well', isRow: ({ situation }) => situation === 'all well' },
   { situation: 'first proposer silent', isRow: ({ situation }) => situation === 'first proposer silent' },
   {
@@ -117,8 +120,9 @@ function describeSide(heard: readonly HeardDecision[], delays: readonly number[]
 /** The rounds of each decision: the minimum over the members' certificates. */
 function roundsOf(heard: readonly HeardDecision[]): readonly number[] {
   const rounds = new Map<string, number>();
-  for (const { decision, rounds: count } of heard)
+  for (const { decision, rounds: count } of heard) {
     rounds.set(decision, Math.min(count, rounds.get(decision) ?? Number.POSITIVE_INFINITY));
+  }
   return [...rounds.values()];
 }
 

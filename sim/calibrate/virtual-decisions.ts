@@ -106,7 +106,9 @@ export function runVirtualDecisions(plan: DecisionPlan, scale: number): readonly
 }
 
 function checkGathered({ places }: PeerWorld, space: string): void {
-  for (const { peer } of places)
-    if (peer?.spaces.machine.members(space as SpaceId)?.members.length !== places.length)
+  for (const { peer } of places) {
+    if (peer?.spaces.machine.members(space as SpaceId)?.members.length !== places.length) {
       throw new Error('the simulated members have not all joined the space');
+    }
+  }
 }

@@ -25,8 +25,9 @@ export function runVirtualLookups(
   for (const [peer, place] of live.places.entries()) tables.setKey(peer, ...readWords(place));
   // A node knows its connected peers. The model cannot know their order, so it shuffles them.
   const random = RandomStream.fromSeed(plan.seed).split('calibrate', 'contacts');
-  for (let peer = 0; peer < plan.peerCount; peer++)
+  for (let peer = 0; peer < plan.peerCount; peer++) {
     for (const edge of random.shuffle([...graph.edgesOf(peer)])) tables.add(peer, graph.neighbourAt(edge));
+  }
   const world = {
     tables,
     answering: new Uint8Array(plan.peerCount).fill(answering.honest),

@@ -117,8 +117,9 @@ describe('tripwires', () => {
       () => performance.now(),
       () => crypto.randomUUID(),
       () => setTimeout(() => undefined, 1),
-    ])
+    ]) {
       expect(() => forbidAmbient<unknown>(call)).toThrow(/AMP-1905/);
+    }
     expect(forbidAmbient(() => 5)).toBe(5);
     expect(performance.now()).toBeGreaterThan(0);
     expect(Date.now()).toBeGreaterThan(0);

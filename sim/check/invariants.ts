@@ -59,7 +59,7 @@ export class InvariantChecks {
 
   /** Whether all invariants would hold if the run ended now. */
   isWell(nowMs: number): boolean {
-    return this.#checkers.every((one) => (one.check(nowMs) ?? one.finish?.(nowMs)) === undefined);
+    return this.#checkers.every((checker) => (checker.check(nowMs) ?? checker.finish?.(nowMs)) === undefined);
   }
 
   /** Runs the final checks at the end of a run. @throws AmpError AMP-1904 */

@@ -161,8 +161,9 @@ export class SimKernel {
 
   /** Runs the deferred callbacks in order, including any that they defer. */
   #runDeferred(): void {
-    for (let callback = this.#deferred.shift(); callback !== undefined; callback = this.#deferred.shift())
+    for (let callback = this.#deferred.shift(); callback !== undefined; callback = this.#deferred.shift()) {
       callback();
+    }
   }
 
   /** Runs a callback. Returns false if it was cancelled. */

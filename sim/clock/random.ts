@@ -30,8 +30,9 @@ export class RandomStream extends Xoroshiro128Plus {
   /** Derives an independent stream. The result depends only on the names, not on earlier draws. */
   split(...names: readonly (string | number)[]): RandomStream {
     let path = this.#path;
-    for (const name of names)
+    for (const name of names) {
       path = mix(path, typeof name === 'number' ? [name, 1] : [...codeUnits(name), 2]);
+    }
     return new RandomStream(path);
   }
 

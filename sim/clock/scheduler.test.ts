@@ -40,13 +40,15 @@ describe('the event scheduler', () => {
     let handled = 0;
     scheduler.run(100_000, (a) => {
       let first = waiting[0]!;
-      for (const entry of waiting)
+      for (const entry of waiting) {
         if (entry.tick < first.tick || (entry.tick === first.tick && entry.id < first.id)) first = entry;
+      }
       expect(a).toBe(first.id);
       expect(scheduler.nowTick).toBe(first.tick);
       waiting.splice(waiting.indexOf(first), 1);
-      if (++handled < 5000)
+      if (++handled < 5000) {
         for (let i = random.below(3); i >= 0; i--) add(scheduler.nowTick + random.below(200));
+      }
     });
     expect(waiting).toEqual([]);
   });
@@ -94,10 +96,11 @@ describe('the event scheduler', () => {
     const random = RandomStream.fromSeed(3);
     for (let i = 0; i < 1000; i++) scheduler.schedule(random.below(100), i, 0);
     const bytes = scheduler.bytes;
-    while (scheduler.eventCount < 1_000_000)
+    while (scheduler.eventCount < 1_000_000) {
       scheduler.run(scheduler.nowTick + 1000, (a) =>
         scheduler.schedule(scheduler.nowTick + 1 + (a % 97), a, 0),
       );
+    }
     expect(scheduler.bytes).toBe(bytes);
   });
 });

@@ -51,8 +51,9 @@ export class EventScheduler {
   constructor(init: EventSchedulerInit = {}) {
     this.nowTick = init.startTick ?? 0;
     this.#wheelTicks = init.wheelTicks ?? 16_384;
-    if (this.#wheelTicks < 2 || (this.#wheelTicks & (this.#wheelTicks - 1)) !== 0)
+    if (this.#wheelTicks < 2 || (this.#wheelTicks & (this.#wheelTicks - 1)) !== 0) {
       throw new RangeError(`wheelTicks must be a power of two, not ${this.#wheelTicks}`);
+    }
     this.#mask = this.#wheelTicks - 1;
     this.#ends = new Int32Array(2 * this.#wheelTicks);
     this.#occupied = new Int32Array(Math.ceil(this.#wheelTicks / 32));

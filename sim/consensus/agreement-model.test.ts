@@ -10,12 +10,13 @@ function runAll(byzantineShare: number) {
 
 describe('agreement against Byzantine share', () => {
   test('three Byzantine members of ten break neither safety nor liveness', () => {
-    for (const metrics of runAll(0.3))
+    for (const metrics of runAll(0.3)) {
       expect(metrics).toMatchObject({ malicious: 3, safety: 1, liveness: 1 });
+    }
   });
 
   test('four Byzantine members of ten break both, and every honest member can name all four', () => {
-    for (const metrics of runAll(0.4))
+    for (const metrics of runAll(0.4)) {
       expect(metrics).toMatchObject({
         malicious: 4,
         safety: 0,
@@ -23,6 +24,7 @@ describe('agreement against Byzantine share', () => {
         maliciousNamed: 4,
         promiseKept: 1,
       });
+    }
   });
 
   test('the same seed gives the same digest, another seed another', () => {

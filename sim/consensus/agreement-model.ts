@@ -51,8 +51,9 @@ export const agreementModel: ScenarioModel = {
     promiseKept: '1 unless a guarantee was violated (safety and liveness count only up to f faulty members)',
   },
   check(settings, fail) {
-    if (Number(settings.byzantineShare) > 0.9)
+    if (Number(settings.byzantineShare) > 0.9) {
       fail('byzantineShare', 'fewer than one member in ten would be honest', 'Write at most 0.9.');
+    }
   },
   run: (settings: AgreementScenario, seed) => runAgreement(settings, seed),
 };
@@ -86,7 +87,7 @@ function runAgreement(scenario: AgreementScenario, seed: number): RunResult {
 }
 
 function countCulprits(evidence: readonly Parameters<typeof realEngine.culpritOf>[0][]): number {
-  return new Set(evidence.map((one) => realEngine.culpritOf(one))).size;
+  return new Set(evidence.map((evidence) => realEngine.culpritOf(evidence))).size;
 }
 
 /**
@@ -105,7 +106,7 @@ function runSplit(scenario: AgreementScenario, seed: number, attackerCount: numb
     halfOf[member] = i % 2;
   });
   for (const member of order.toSorted((a, b) => a - b)) if (!attackers.has(member)) world.addHost(member);
-  for (let member = 0; member < n; member++)
+  for (let member = 0; member < n; member++) {
     log.name(
       member,
       attackers.has(member)
@@ -114,14 +115,16 @@ function runSplit(scenario: AgreementScenario, seed: number, attackerCount: numb
           ? 'honest, partition 1'
           : 'honest, partition 2',
     );
+  }
   const halfOfHost = world.hosts.map((host) => halfOf[host.member]!);
-  for (const member of attackers)
+  for (const member of attackers) {
     for (const half of [0, 1]) {
       const copy = world.addHost(member, { isHonest: false, candidate: `v${member}-${half}` });
       halfOfHost.push(half);
       copy.mayReach = (to) => halfOfHost[to] === half;
       copy.mayHear = (from) => attackers.has(from) || halfOf[from] === half;
     }
+  }
   const isCut = (from: number, to: number) =>
     !attackers.has(from) && !attackers.has(to) && halfOf[from] !== halfOf[to];
   const network = createNetwork(world, draw, scenario, stableAtMs, isCut);

@@ -79,8 +79,9 @@ export class Puppets {
     if (!side.has(member)) side.set(member, vote);
     this.#reachRound(vote.round);
     if (this.#has('split-support') && this.#draw.chance(0.6)) this.#supportWhatItVoted(member, vote);
-    if (this.#has('hidden-lock') && vote.type === 'prevote' && this.#draw.chance(0.3))
+    if (this.#has('hidden-lock') && vote.type === 'prevote' && this.#draw.chance(0.3)) {
       this.#hideLock(vote.round);
+    }
   }
 
   #reachRound(round: number): void {
@@ -122,8 +123,9 @@ export class Puppets {
           this.#voteAtRandom(member, this.#draw.below(this.#maxRound + 1));
           break;
         case 'replay':
-          if (this.#seen.length > 0)
+          if (this.#seen.length > 0) {
             this.#tell(member, this.#someHonest(0.5), this.#draw.pick(this.#seen), delayMs);
+          }
           break;
         case 'malformed':
           this.#sendMalformed(member);

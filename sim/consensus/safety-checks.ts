@@ -42,8 +42,9 @@ export class SafetyChecks {
     const own =
       message.type === 'vote' ? message.vote : message.type === 'proposal' ? message.proposal : undefined;
     const { sig, round } = own ?? (message as { undecided: Undecided }).undecided;
-    if (!host.rows.some((row) => row.includes(sig)))
+    if (!host.rows.some((row) => row.includes(sig))) {
       this.violate(`member ${host.member} sent a ${message.type} before it was on disk`);
+    }
     const slot = message.type === 'vote' ? `${message.vote.type}/${round}` : `${message.type}/${round}`;
     const key = `${host.member}/${slot}`;
     const before = this.#slots.get(key);
@@ -52,12 +53,14 @@ export class SafetyChecks {
   }
 
   checkOutcome(host: Host, decision: Decision): void {
-    if (host.decision !== undefined && decidedValue(host.decision) !== decidedValue(decision))
+    if (host.decision !== undefined && decidedValue(host.decision) !== decidedValue(decision)) {
       this.violate(`member ${host.member} changed its decision`);
+    }
     this.#checkDecision(decision);
     this.#firstDecision ??= decision;
-    if (decidedValue(decision) !== decidedValue(this.#firstDecision))
+    if (decidedValue(decision) !== decidedValue(this.#firstDecision)) {
       this.violate(`disagreement: ${decidedValue(this.#firstDecision)} and ${decidedValue(decision)}`);
+    }
   }
 
   /** Verifies the certificate independently of the code under test. */
@@ -65,15 +68,18 @@ export class SafetyChecks {
     const signers = new Set<string>();
     for (const vote of certificate.votes) {
       const fits = vote.round === certificate.round && vote.value === certificate.value;
-      if (!fits || vote.type !== 'precommit' || !this.#parts.keys.verify(vote))
+      if (!fits || vote.type !== 'precommit' || !this.#parts.keys.verify(vote)) {
         this.violate('a bad vote decided');
+      }
       if (!this.#parts.instance.indexes.has(vote.voter)) this.violate('a stranger decided');
       signers.add(vote.voter);
     }
-    if (signers.size * 3 <= 2 * this.#parts.instance.members.length)
+    if (signers.size * 3 <= 2 * this.#parts.instance.members.length) {
       this.violate(`${signers.size} of ${this.#parts.instance.members.length} decided`);
-    if (this.#parts.valueIdOf(proposed.value) !== certificate.value)
+    }
+    if (this.#parts.valueIdOf(proposed.value) !== certificate.value) {
       this.violate('the decided value has another id');
+    }
     if (String(proposed.value).startsWith('bad')) this.violate('an invalid value was decided');
   }
 

@@ -316,8 +316,9 @@ export class World {
 
   #persist(host: Host, key: string, value: string): void {
     const seq = Number(key.slice(key.lastIndexOf('/') + 1));
-    if (host.isHonest && seq > host.rows.length)
+    if (host.isHonest && seq > host.rows.length) {
       this.#checks.violate(`host ${host.id} left a hole in its log`);
+    }
     host.rows[seq] = value;
   }
 

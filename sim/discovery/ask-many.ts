@@ -23,8 +23,9 @@ export function askMany(simulation: DhtSimulation, { queryCount, makeQuestion }:
   for (let i = 0; i < queryCount; i++) {
     results.push(simulation.ask(makeQuestion()));
     simulation.run(pauseMs);
-    if (i % questionsPerLook === 0)
+    if (i % questionsPerLook === 0) {
       worstHolderRatio = Math.max(worstHolderRatio, simulation.holderLoad().ratio);
+    }
   }
   return { results, worstHolderRatio };
 }

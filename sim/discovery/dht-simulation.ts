@@ -175,9 +175,11 @@ export class DhtSimulation {
   /** Returns the similarity of the fifth nearest agent, among live agents announced at least 10 s ago. */
   #exhaustive(vector: Int8Array): { fifth: number; count: number } {
     const similarities: number[] = [];
-    for (const agent of this.#agents.values())
-      if (agent.node.isAlive && agent.announcedAtMs <= this.nowMs - 10_000)
+    for (const agent of this.#agents.values()) {
+      if (agent.node.isAlive && agent.announcedAtMs <= this.nowMs - 10_000) {
         similarities.push(cosine(vector, agent.vector));
+      }
+    }
     const best = similarities
       .sort((a, b) => b - a)
       .slice(0, 5)
@@ -336,8 +338,9 @@ export class DhtSimulation {
 
   #lie(node: SimNode, from: NodeId, message: IndexMessage): void {
     if (node.honesty === 'silent') return;
-    if (message.kind === 'put')
+    if (message.kind === 'put') {
       this.#send(node, from, { kind: 'put-done', request: message.request, takenCount: 1, refusedCount: 0 });
+    }
     if (message.kind !== 'query') return;
     const records = node.honesty === 'forging' ? this.#forge(message.limit) : [];
     this.#send(node, from, { kind: 'ranked', request: message.request, records, isFull: false });

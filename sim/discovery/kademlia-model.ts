@@ -46,8 +46,9 @@ export class KademliaModel {
     learn(contact, first);
     learn(first, contact);
     this.#lookup(contact, contact.place, bucketSize);
-    for (let bit = 0; bit < 4; bit++)
+    for (let bit = 0; bit < 4; bit++) {
       this.#lookup(contact, (contact.place ^ (1 << (31 - bit))) >>> 0, bucketSize);
+    }
   }
 
   leave(node: NodeId): void {

@@ -130,8 +130,9 @@ export class GossipNetwork {
         this.#graph.release(a);
         return true;
       case gossipKinds.validated:
-        if (this.#wire.isOpen(a))
+        if (this.#wire.isOpen(a)) {
           this.#accept(a >> this.#graph.slotBits, content, this.cache.groupOf(content), a);
+        }
         return true;
       default:
         return false;
@@ -157,8 +158,9 @@ export class GossipNetwork {
     const topic = this.topics[topicIndex]!;
     if (topic.isSubscribed[peer] === 0) return;
     const count = topic.listMesh(peer, this.#list);
-    for (let i = 0; i < count; i++)
+    for (let i = 0; i < count; i++) {
       this.#meshes.prune(peer, this.#list[i]!, topic, this.#settings.unsubscribeBackoffMs);
+    }
     topic.unsubscribe(peer);
   }
 
@@ -252,8 +254,9 @@ export class GossipNetwork {
     }
     if (this.#scores?.isGraylisted(edge)) return;
     group.state[at] = seen | bit;
-    if (group.bytes[message & 15]! >= this.#settings.dontWantBytesMin)
+    if (group.bytes[message & 15]! >= this.#settings.dontWantBytesMin) {
       this.#sendDontWant(peer, message, edge);
+    }
     if (this.#init.arrive !== undefined) this.#init.arrive(peer, message, edge);
     else if (this.#validationTicks > 0) {
       const validated = (gossipKinds.validated << 28) | message;
@@ -324,8 +327,9 @@ export class GossipNetwork {
     const peer = edge >> this.#graph.slotBits;
     const group = this.cache.groups[content >> 16]!;
     const wanted = content & 0xffff & ~group.state[peer * wordsPerPeer]!;
-    if (wanted === 0 || !this.#wire.isOpen(edge) || this.topics[group.topic]!.isSubscribed[peer] === 0)
+    if (wanted === 0 || !this.#wire.isOpen(edge) || this.topics[group.topic]!.isSubscribed[peer] === 0) {
       return;
+    }
     if (this.#scores?.isBelowGossip(edge)) return;
     this.counters.iwant++;
     const kindAndGroup = (gossipKinds.iwant << 28) | (group.index << 16);

@@ -89,7 +89,8 @@ export class GossipWire {
   ): void {
     const fate = faults.decide(peer, to, this.#scheduler.nowTick);
     if (fate.copies === 0) this.counters.lost++;
-    for (let copy = 0; copy < fate.copies; copy++)
+    for (let copy = 0; copy < fate.copies; copy++) {
       this.#scheduler.schedule(dueTick + fate.delayTicks + copy, reverse, packed);
+    }
   }
 }

@@ -59,8 +59,9 @@ test('a message goes back to its publisher when another brought it, which the sp
       [0, 1],
       [1, 2],
       [0, 2],
-    ] as const)
+    ] as const) {
       network.connect(from, to);
+    }
     for (let peer = 0; peer < 3; peer++) network.subscribe(peer, 0);
     const runUntil = (ms: number) => scheduler.run(ms * ticksPerMs, (a, b) => void network.handle(a, b));
     runUntil(1000);

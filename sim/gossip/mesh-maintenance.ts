@@ -83,9 +83,9 @@ export class MeshMaintenance {
     if (topic.isBackedOff(edge, now)) {
       this.#scores?.notePenalty(edge);
       this.prune(peer, edge, topic, this.#settings.pruneBackoffMs);
-    } else if ((this.#scores?.isNegative(edge) ?? false) || this.#isFull(peer, edge, topic))
+    } else if ((this.#scores?.isNegative(edge) ?? false) || this.#isFull(peer, edge, topic)) {
       this.prune(peer, edge, topic, this.#settings.pruneBackoffMs);
-    else {
+    } else {
       topic.add(edge);
       this.#scores?.noteGraft(edge, now);
     }
@@ -186,9 +186,11 @@ export class MeshMaintenance {
 
   #pruneNegative(peer: number, topic: TopicMesh, scores: PeerScores): void {
     const count = topic.listMesh(peer, this.#others);
-    for (let i = 0; i < count; i++)
-      if (scores.isNegative(this.#others[i]!))
+    for (let i = 0; i < count; i++) {
+      if (scores.isNegative(this.#others[i]!)) {
         this.prune(peer, this.#others[i]!, topic, this.#settings.pruneBackoffMs);
+      }
+    }
   }
 
   #graftOpportunistically(peer: number, topic: TopicMesh, scores: PeerScores): void {
@@ -206,8 +208,9 @@ export class MeshMaintenance {
     let count = 0;
     for (let i = 0; i < found; i++) {
       const edge = this.#others[i]!;
-      if (scores.score(edge) > median && !topic.isBackedOff(edge, this.#scheduler.nowTick))
+      if (scores.score(edge) > median && !topic.isBackedOff(edge, this.#scheduler.nowTick)) {
         this.#list[count++] = edge;
+      }
     }
     count = this.#wire.pick(this.#list, count, this.#settings.opportunisticGraftPeers);
     for (let i = 0; i < count; i++) this.#graft(peer, this.#list[i]!, topic);

@@ -120,8 +120,9 @@ export class MessageCache {
 
   get bytes(): number {
     let sum = this.window.byteLength;
-    for (const group of this.groups)
+    for (const group of this.groups) {
       sum += (group?.state.byteLength ?? 0) + (group?.unwanted?.byteLength ?? 0);
+    }
     return sum;
   }
 
@@ -157,11 +158,12 @@ export class MessageCache {
       const newest = group.publishedTick[group.messageCount - 1] ?? nowTick;
       if (isFull && !group.isActive && nowTick - newest > this.#init.seenTtlTicks) return index;
     }
-    if (this.groups.length === groupCountMax)
+    if (this.groups.length === groupCountMax) {
       throw new AmpError(
         'AMP-1901',
         `more than ${groupCountMax * messagesPerGroup} messages are in flight at once.`,
       );
+    }
     return this.groups.length;
   }
 }

@@ -92,8 +92,9 @@ export class PeerScores {
   }
 
   noteDelivery(edge: number, isFirst: boolean): void {
-    if (isFirst && edge >= 0)
+    if (isFirst && edge >= 0) {
       this.#first[edge] = Math.min(this.settings.firstDeliveryCap, this.#first[edge]! + 1);
+    }
   }
 
   noteInvalid(edge: number): void {

@@ -96,9 +96,11 @@ export function runGossipPopulation(init: GossipPopulationInit): GossipPopulatio
     watch?.delivered(publications[message]!, peer, delayMs, from);
     init.delivered?.(publications[message]!, peer, delayMs, from);
   });
-  if (init.settings?.implementation === 'js-libp2p')
+  if (init.settings?.implementation === 'js-libp2p') {
     for (let peer = 0; peer < init.peerCount; peer++) network.subscribe(peer, 0);
-  else network.topics[0]!.subscribeAll();
+  } else {
+    network.topics[0]!.subscribeAll();
+  }
   network.start();
 
   const digest = new RunDigest();
@@ -286,8 +288,9 @@ class Churn {
 
   start(stayers: readonly number[]): void {
     const stays = new Set(stayers);
-    for (let peer = 0; peer < this.#init.peerCount; peer++)
+    for (let peer = 0; peer < this.#init.peerCount; peer++) {
       if (!stays.has(peer) && this.#random.unit() < this.#settings.share) this.#schedule(peer);
+    }
   }
 
   /** Stops a running peer or starts a stopped one, and schedules its next change. */
@@ -296,8 +299,9 @@ class Churn {
     else {
       this.#network.startPeer(peer);
       this.#startedTick[peer] = this.#scheduler.nowTick;
-      for (let i = 0; i < this.#init.dialCount; i++)
+      for (let i = 0; i < this.#init.dialCount; i++) {
         this.#network.connect(peer, this.#random.below(this.#init.peerCount));
+      }
     }
     this.#schedule(peer);
   }

@@ -73,11 +73,14 @@ const historyHeartbeatsMax = 7;
 /** @throws RangeError when the numbers contradict each other. */
 export function checkGossipSettings(settings: SimGossipSettings): void {
   const s = settings;
-  if (!(s.degreeLow <= s.degree && s.degree <= s.degreeHigh))
+  if (!(s.degreeLow <= s.degree && s.degree <= s.degreeHigh)) {
     throw new RangeError('degreeLow <= degree <= degreeHigh must hold');
-  if (!(s.degreeOut < s.degreeLow || s.degreeOut === 0) || s.degreeOut > s.degree / 2)
+  }
+  if (!(s.degreeOut < s.degreeLow || s.degreeOut === 0) || s.degreeOut > s.degree / 2) {
     throw new RangeError('degreeOut must be below degreeLow and at most half of degree');
-  if (!(s.gossipHeartbeats <= s.historyHeartbeats && s.historyHeartbeats <= historyHeartbeatsMax))
+  }
+  if (!(s.gossipHeartbeats <= s.historyHeartbeats && s.historyHeartbeats <= historyHeartbeatsMax)) {
     throw new RangeError(`gossipHeartbeats <= historyHeartbeats <= ${historyHeartbeatsMax} must hold`);
+  }
   if (s.heartbeatMs * ticksPerMs < 1) throw new RangeError('heartbeatMs must be at least one tick');
 }

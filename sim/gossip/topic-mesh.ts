@@ -26,8 +26,9 @@ export class TopicMesh {
   subscribe(peer: number): void {
     this.isSubscribed[peer] = 1;
     const { reverse, wordsPerPeer, slotBits } = this.#graph;
-    for (const edge of this.#graph.edgesOf(peer))
+    for (const edge of this.#graph.edgesOf(peer)) {
       setBit(this.#subscribers, wordsPerPeer, slotBits, reverse[edge]!);
+    }
   }
 
   /** Subscribes without informing neighbours. Each learns of it later through {@link noteSubscriber}. */
@@ -43,8 +44,9 @@ export class TopicMesh {
   unsubscribe(peer: number): void {
     this.isSubscribed[peer] = 0;
     const { reverse, wordsPerPeer, slotBits } = this.#graph;
-    for (const edge of this.#graph.edgesOf(peer))
+    for (const edge of this.#graph.edgesOf(peer)) {
       clearBit(this.#subscribers, wordsPerPeer, slotBits, reverse[edge]!);
+    }
   }
 
   /** Subscribes all peers. The connection graph must already exist. */
@@ -56,9 +58,11 @@ export class TopicMesh {
   /** Exchanges the subscriptions of two newly connected peers. */
   noteConnection(edge: number): void {
     const { reverse, wordsPerPeer, slotBits } = this.#graph;
-    for (const end of [edge, reverse[edge]!])
-      if (this.isSubscribed[this.#graph.neighbourAt(end)] === 1)
+    for (const end of [edge, reverse[edge]!]) {
+      if (this.isSubscribed[this.#graph.neighbourAt(end)] === 1) {
         setBit(this.#subscribers, wordsPerPeer, slotBits, end);
+      }
+    }
   }
 
   /** Removes a closed connection. Call it before removing the edge from the graph. */
@@ -93,8 +97,9 @@ export class TopicMesh {
   outboundCount(peer: number): number {
     const words = this.#graph.wordsPerPeer;
     let count = 0;
-    for (let i = peer * words; i < (peer + 1) * words; i++)
+    for (let i = peer * words; i < (peer + 1) * words; i++) {
       count += countBits(this.#mesh[i]! & this.#graph.outbound[i]!);
+    }
     return count;
   }
 
@@ -103,9 +108,11 @@ export class TopicMesh {
     const words = this.#graph.wordsPerPeer;
     const first = peer << this.#graph.slotBits;
     let count = 0;
-    for (let word = 0; word < words; word++)
-      for (let bits = this.#mesh[peer * words + word]!; bits !== 0; bits &= bits - 1)
+    for (let word = 0; word < words; word++) {
+      for (let bits = this.#mesh[peer * words + word]!; bits !== 0; bits &= bits - 1) {
         into[count++] = first + (word << 5) + lowestBit(bits);
+      }
+    }
     return count;
   }
 
@@ -116,8 +123,9 @@ export class TopicMesh {
     let count = 0;
     for (let word = 0; word < words; word++) {
       const at = peer * words + word;
-      for (let bits = this.#subscribers[at]! & ~this.#mesh[at]!; bits !== 0; bits &= bits - 1)
+      for (let bits = this.#subscribers[at]! & ~this.#mesh[at]!; bits !== 0; bits &= bits - 1) {
         into[count++] = first + (word << 5) + lowestBit(bits);
+      }
     }
     return count;
   }
@@ -127,9 +135,11 @@ export class TopicMesh {
     const words = this.#graph.wordsPerPeer;
     const first = peer << this.#graph.slotBits;
     let count = 0;
-    for (let word = 0; word < words; word++)
-      for (let bits = this.#subscribers[peer * words + word]!; bits !== 0; bits &= bits - 1)
+    for (let word = 0; word < words; word++) {
+      for (let bits = this.#subscribers[peer * words + word]!; bits !== 0; bits &= bits - 1) {
         into[count++] = first + (word << 5) + lowestBit(bits);
+      }
+    }
     return count;
   }
 

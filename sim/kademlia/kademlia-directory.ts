@@ -153,7 +153,7 @@ export class KademliaWorld {
   /** Adds the contacts that these nodes would name. A real lookup need not connect to them. */
   #addNamed(asked: readonly number[], key: Uint8Array, count: number): readonly number[] {
     const [{ high, low }, { tables }] = [readKey(key), this.network];
-    const all = new Set(asked.flatMap((one) => [one, ...tables.closest(one, high, low, count)]));
+    const all = new Set(asked.flatMap((peer) => [peer, ...tables.closest(peer, high, low, count)]));
     return [...all].sort((a, b) => tables.compare(a, b, high, low)).slice(0, count);
   }
 
@@ -212,9 +212,11 @@ export class KademliaWorld {
     this.#answer(member, found.durationMs, () => {
       const holders = this.#holders(member, found);
       const records = new Map<string, Uint8Array>();
-      for (const holder of holders)
-        for (const bytes of this.#recall(holder, key))
+      for (const holder of holders) {
+        for (const bytes of this.#recall(holder, key)) {
           if (this.#components.validateRecord(key, bytes) !== undefined) records.set(toHex(bytes), bytes);
+        }
+      }
       return {
         type: 'records-found',
         request,
@@ -233,12 +235,12 @@ export class KademliaWorld {
   #hold(holder: Member, name: string, record: Held): boolean {
     if (record.expiresAtMs <= this.#components.kernel.nowMs()) return false;
     const known = listOf(holder.held.get(name));
-    const old = known.find((one) => one.slot === record.slot);
+    const old = known.find((stored) => stored.slot === record.slot);
     if (old !== undefined && (old.seq > record.seq || holder.lie === 'keep-oldest')) return false;
     if (old === undefined && holder.heldCount >= (this.#init.recordsMax ?? 10_000)) return false;
     if (old === undefined) holder.heldCount++;
     // `concat` allocates the exact length, whereas a spread over-allocates.
-    const rest = old === undefined ? known : known.filter((one) => one !== old);
+    const rest = old === undefined ? known : known.filter((stored) => stored !== old);
     holder.held.set(name, shortest(rest.concat(record)));
     return true;
   }
@@ -247,7 +249,7 @@ export class KademliaWorld {
     const name = toHex(key);
     const known = holder.lie === 'withhold' ? none : listOf(holder.held.get(name));
     if (known.length === 0) return [];
-    const alive = known.filter((one) => one.expiresAtMs > this.#components.kernel.nowMs());
+    const alive = known.filter((stored) => stored.expiresAtMs > this.#components.kernel.nowMs());
     holder.heldCount -= known.length - alive.length;
     if (alive.length === 0) holder.held.delete(name);
     else if (alive.length < known.length) holder.held.set(name, shortest(alive));

@@ -112,8 +112,9 @@ export class KademliaNetwork implements LookupWorld {
   /** Refreshes a peer's buckets by looking up a random key in each. */
   refresh(peer: number, count = this.tables.bucketSize): void {
     // A real node looks up only its own id.
-    if (this.isClient !== undefined)
+    if (this.isClient !== undefined) {
       return void this.lookup(peer, this.tables.high[peer]!, this.tables.low[peer]!, { count });
+    }
     const depth = Math.min(this.tables.bucketCount, Math.ceil(Math.log2(Math.max(2, this.runningCount))));
     for (let bucket = 0; bucket < depth; bucket++) {
       const { high, low } = this.#keyInBucket(peer, bucket);

@@ -81,8 +81,9 @@ export class RoutingTables {
 
   hasContact(peer: number): boolean {
     const first = peer * this.bucketCount;
-    for (let bucket = first; bucket < first + this.bucketCount; bucket++)
+    for (let bucket = first; bucket < first + this.bucketCount; bucket++) {
       if (this.#counts[bucket]! > 0) return true;
+    }
     return false;
   }
 
@@ -106,10 +107,12 @@ export class RoutingTables {
     found.length = 0;
     const own = this.bucketOf(peer, targetHigh, targetLow);
     this.#collect(peer, own, found);
-    if (found.length < count)
+    if (found.length < count) {
       for (let bucket = own + 1; bucket < this.bucketCount; bucket++) this.#collect(peer, bucket, found);
-    for (let bucket = own - 1; bucket >= 0 && found.length < count; bucket--)
+    }
+    for (let bucket = own - 1; bucket >= 0 && found.length < count; bucket--) {
       this.#collect(peer, bucket, found);
+    }
     this.#sortByDistance(found, targetHigh, targetLow);
     return found.slice(0, count);
   }
@@ -125,8 +128,12 @@ export class RoutingTables {
       const distance = (this.high[peer]! ^ targetHigh) >>> 0;
       let at = i;
       for (; at > 0 && distances[at - 1]! >= distance; at--) {
-        if (distances[at - 1] === distance && this.compare(peers[at - 1]!, peer, targetHigh, targetLow) <= 0)
+        if (
+          distances[at - 1] === distance &&
+          this.compare(peers[at - 1]!, peer, targetHigh, targetLow) <= 0
+        ) {
           break;
+        }
         peers[at] = peers[at - 1]!;
         distances[at] = distances[at - 1]!;
       }

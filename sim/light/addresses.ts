@@ -13,8 +13,9 @@ const copiedMax = 128;
 export function createAddresses(count: number): readonly Did[] {
   const bytes = Buffer.from(stem.padEnd(stem.length + digitCount), 'latin1');
   return Array.from({ length: count }, (_, index) => {
-    for (let at = bytes.length - 1, rest = index; at >= stem.length; at--, rest = Math.floor(rest / 58))
+    for (let at = bytes.length - 1, rest = index; at >= stem.length; at--, rest = Math.floor(rest / 58)) {
       bytes[at] = alphabet.charCodeAt(rest % 58);
+    }
     return bytes.toString('latin1') as Did;
   });
 }
@@ -36,8 +37,9 @@ export class MessageIds {
 /** Returns the agent's index, or -1 for any other address. */
 export function findAddress(dids: readonly Did[], did: string): number {
   let index = 0;
-  for (let at = stem.length; at < stem.length + digitCount; at++)
+  for (let at = stem.length; at < stem.length + digitCount; at++) {
     index = index * 58 + digits[did.charCodeAt(at) & 127]!;
+  }
   return dids[index] === did ? index : -1;
 }
 
@@ -84,8 +86,9 @@ class LazyOthers implements ProxyHandler<Did[]> {
   }
 
   #fill(list: Did[]): Did[] {
-    if (!this.#isFilled)
+    if (!this.#isFilled) {
       for (let i = 0; i < this.#count; i++) if (i !== this.#self) list.push(this.#dids[i]!);
+    }
     this.#isFilled = true;
     return list;
   }

@@ -110,8 +110,8 @@ export class LightMesh implements LightHost {
     const joined = this.agents.length;
     const numbers = this.#init.neighbours?.[agent];
     if (numbers === undefined) return listOthers(dids, joined, agent);
-    return (joined === this.agentCount ? numbers : numbers.filter((one) => one < joined)).map(
-      (one) => dids[one]!,
+    return (joined === this.agentCount ? numbers : numbers.filter((index) => index < joined)).map(
+      (index) => dids[index]!,
     );
   }
 
@@ -229,9 +229,11 @@ export class LightMesh implements LightHost {
       at: this.nowMs(),
       content: copy(content),
     };
-    for (const key in message)
-      if (key !== 'type' && key !== 'to' && key !== 'content' && key !== 'from')
+    for (const key in message) {
+      if (key !== 'type' && key !== 'to' && key !== 'content' && key !== 'from') {
         heard[key] = copy(message[key]);
+      }
+    }
     const { log } = this.world;
     if (this.totals.sent++ < eventsMax) log.note(this.world.elapsedMs, 'said', { from, to, type });
     else log.omit(1);
@@ -287,12 +289,15 @@ export class LightMesh implements LightHost {
         kernel.nowTick,
       );
       this.#post(sendTick + delayTicks, traceKind, version);
-    } else
-      for (const replica of traces.replicas.keys())
+    } else {
+      for (const replica of traces.replicas.keys()) {
         kernel.scheduleTick(sendTick, () => this.#spread(author, replica, version, 1));
+      }
+    }
     const { request, location: entity } = message;
-    if (request !== undefined)
+    if (request !== undefined) {
       this.#reply(author, { type: 'found', request, what: 'deposit', complete: true, items: [{ entity }] });
+    }
     return undefined;
   }
 
@@ -301,8 +306,9 @@ export class LightMesh implements LightHost {
     const [{ kernel, random }, traces] = [this.world, this.#openTraces()];
     if (traces.has(replica, version) || (attempts > 1 && version.trace.latest !== version)) return;
     const apply = () => traces.apply(replica, version, this.#elapsedMs());
-    if (this.world.isUp(author))
+    if (this.world.isUp(author)) {
       this.world.transmit(author, random.pick(traces.replicas[replica]!), envelopeBytes, apply);
+    }
     // Replicas repair losses within seconds, so the backoff stops growing early.
     const waitMs = planResendMs(String(author), Math.min(3, attempts));
     kernel.schedule(this.nowMs() + waitMs, () => this.#spread(author, replica, version, attempts + 1));

@@ -26,8 +26,9 @@ function run(mode: 'light' | 'full', on: string, more: Partial<PeersScenario> = 
 }
 
 function expectSame(on: string, expected: object, more: Partial<PeersScenario> = {}): void {
-  for (const mode of ['light', 'full'] as const)
+  for (const mode of ['light', 'full'] as const) {
     expect(run(mode, on, more).metrics, mode).toMatchObject(expected);
+  }
 }
 
 test('the naming game ends at the same time in both modes, and `until` stops both', () => {

@@ -76,7 +76,7 @@ export class LightTraces {
   deposit(author: number, deposit: EdgeMessageOf<'deposit'>, nowMs: number): TraceVersion | Refusal {
     const { location, kind, halfLifeMs } = deposit;
     const space = this.#spaceOf(deposit.space);
-    let cell = space.byLocation.get(location)?.find((one) => one.kind === kind);
+    let cell = space.byLocation.get(location)?.find((cell) => cell.kind === kind);
     if (!Number.isFinite(deposit.amount) || !cell?.sums[0]?.some((sum) => sum.halfLifeMs === halfLifeMs)) {
       const checked = new TraceView().deposit(this.#dids[author]!, deposit, nowMs);
       if (!checked.ok) return checked.refusal;
@@ -142,8 +142,9 @@ export class LightTraces {
       let amount = 0;
       for (const sum of cell.sums[replica]!) amount += strength(sum, nowMs);
       const own = this.#findPending(agent, cell);
-      if (own !== undefined && own.latest !== own.applied[replica])
+      if (own !== undefined && own.latest !== own.applied[replica]) {
         amount += strength(own.latest, nowMs) - strength(own.applied[replica], nowMs);
+      }
       if (Math.abs(amount) < vanishedBelow) continue;
       found[count++] = new Sensed(cell, amount, agent, replica, nowMs);
     }
@@ -205,7 +206,7 @@ function strength(trace: Readonly<Decaying> | undefined, nowMs: number): number 
 
 function addTo(sums: Cell['sums'][number], version: TraceVersion, sign: 1 | -1, nowMs: number): void {
   const { halfLifeMs } = version;
-  let at = sums.findIndex((one) => one.halfLifeMs === halfLifeMs);
+  let at = sums.findIndex((sum) => sum.halfLifeMs === halfLifeMs);
   if (at < 0) at = sums.push({ amount: 0, atMs: nowMs, halfLifeMs, count: 0 }) - 1;
   const sum = sums[at]!;
   sum.amount = strength(sum, nowMs) + sign * strength(version, nowMs);
@@ -230,12 +231,15 @@ function groupAgents(agentCount: number, faults: readonly FaultRule[]): readonly
     for (const agent of agents) keys[agent] += key;
   };
   faults.forEach((rule, at) => {
-    if (rule.kind === 'islands')
+    if (rule.kind === 'islands') {
       for (const [i, island] of rule.islands.entries()) mark(island, `${at}.${i} `);
-    else if (rule.kind === 'rotating')
+    } else if (rule.kind === 'rotating') {
       for (const i of keys.keys()) mark([i], `${at}.${i % rule.islandCount} `);
-    else if (rule.kind === 'one-way') mark(rule.from, `${at} `);
-    else if ('peers' in rule) mark(rule.peers ?? [], `${at} `);
+    } else if (rule.kind === 'one-way') {
+      mark(rule.from, `${at} `);
+    } else if ('peers' in rule) {
+      mark(rule.peers ?? [], `${at} `);
+    }
   });
   return [...Map.groupBy(keys.keys(), (agent) => keys[agent]).values()];
 }

@@ -43,8 +43,9 @@ export class LightVotes {
     const voters = asked.voters?.map((did) => this.#world.indexOf(did as Did)) ?? [...members];
     if (!Object.hasOwn(recordRules, rule)) return invalid(`There is no rule "${rule}".`, 'rule');
     if (deadlineAt <= kernel.nowMs()) return invalid('The deadline is in the past.', 'deadlineAt');
-    if (!members.has(asker) || voters.some((voter) => !members.has(voter)))
+    if (!members.has(asker) || voters.some((voter) => !members.has(voter))) {
       return invalid('The requester or a voter is not a member of the space.', 'voters');
+    }
     if (voters.length > votersMax) return invalid(`A vote has at most ${votersMax} voters.`, 'voters');
     const record = {
       options,
@@ -70,10 +71,12 @@ export class LightVotes {
 
   vote(voter: number, { decision, choice, leader }: EdgeMessageOf<'vote'>): Refusal | undefined {
     const vote = this.#votes.get(decision);
-    if (vote?.voters.includes(voter) !== true)
+    if (vote?.voters.includes(voter) !== true) {
       return invalid('This agent has no ballot for that decision.', 'decision');
-    if (choice.some((option) => !vote.asked.options.includes(option)))
+    }
+    if (choice.some((option) => !vote.asked.options.includes(option))) {
       return { code: 'AMP-1855', message: `Choose among ${vote.asked.options.join(', ')}.`, path: 'choice' };
+    }
     const ballot = { voter: this.#world.dids[voter], choice: [...choice], leader } as unknown as Ballot;
     if (voter === vote.asker) this.#receive(vote, voter, ballot);
     else this.#world.deliver(voter, vote.asker, ballotBytes, () => this.#receive(vote, voter, ballot));
@@ -99,8 +102,9 @@ export class LightVotes {
     const ballots = [...vote.ballots.values()];
     const counted = tally(vote.record, ballots);
     if (counted.type === 'decided') return this.#announce(vote, { outcome: counted.option });
-    if (counted.type === 'undecided')
+    if (counted.type === 'undecided') {
       return this.#announce(vote, { outcome: 'undecided', reason: counted.reason });
+    }
     if (vote.asked.tieBreak === false) return this.#announce(vote, tied);
     const leader = this.#world.indexOf(electLeader({ hash: hashBytes }, vote.record, decision, ballots));
     vote.state = { leader, options: counted.options };

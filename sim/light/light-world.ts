@@ -90,8 +90,9 @@ export class LightWorld {
       'delayTicks' in init.link
         ? init.link
         : createLinkModel(init.link, this.random.split('link'), agentCount, init.places);
-    if (init.faults !== undefined && init.faults.length > 0)
+    if (init.faults !== undefined && init.faults.length > 0) {
       this.faults = new FaultRules(init.faults, agentCount, this.random.split('faults'));
+    }
     this.dids =
       init.dids ?? Array.from({ length: agentCount }, (_, i) => encodeDid(hashBytes(utf8(`agent ${i}`))));
     this.#isUp = this.dids.map(() => true);
@@ -115,7 +116,7 @@ export class LightWorld {
   }
 
   indexOf(did: Did): number {
-    this.#indices ??= new Map(this.dids.map((one, i) => [one, i]));
+    this.#indices ??= new Map(this.dids.map((agentDid, i) => [agentDid, i]));
     return this.#indices.get(did) ?? -1;
   }
 
@@ -205,10 +206,11 @@ export class LightWorld {
     const delay = this.link.delayTicks(from, to, bytes, now);
     const { copies, delayTicks } = this.faults?.decide(from, to, now) ?? { copies: 1, delayTicks: 0 };
     if (delay === lost) return;
-    for (let copy = 0; copy < copies; copy++)
+    for (let copy = 0; copy < copies; copy++) {
       this.kernel.scheduleTick(now + delay + delayTicks + copy, () => {
         if (this.isUp(to)) arrive();
       });
+    }
   }
 
   /** Returns the run's result. Its digest covers every event and the metrics. */

@@ -66,11 +66,13 @@ export class MachineDriver<Input extends MachineInput, Effect extends AnyEffect>
       );
       return;
     }
-    if (type === 'cancel-timer')
+    if (type === 'cancel-timer') {
       return world.cancelTimer(agent, (effect as unknown as { timer: string }).timer);
+    }
     const { to, body } = effect as { to?: Did | readonly Did[]; body?: unknown };
     if (!type.startsWith('send-') || to === undefined) return act(effect);
-    for (const one of typeof to === 'string' ? [to] : to)
-      world.send(agent, world.indexOf(one), type.slice('send-'.length), body, thread);
+    for (const receiver of typeof to === 'string' ? [to] : to) {
+      world.send(agent, world.indexOf(receiver), type.slice('send-'.length), body, thread);
+    }
   }
 }

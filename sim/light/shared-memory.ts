@@ -95,8 +95,9 @@ export class MemoryAgent {
   give(input: Given<ReplicaInput>): void {
     const { world } = this.#memory;
     if (!world.isUp(this.#agent)) return;
-    for (const effect of this.replica.step({ ...input, atMs: world.nowMs } as ReplicaInput))
+    for (const effect of this.replica.step({ ...input, atMs: world.nowMs } as ReplicaInput)) {
       this.#perform(effect);
+    }
   }
 
   /** Applies a packet from another replica. */
@@ -113,8 +114,9 @@ export class MemoryAgent {
       case 'send-page': {
         const { author, epoch, run, hasMore } = packet.page;
         const frames = decodeRun(run, { mesh, space, author, epoch }, hashBytes);
-        if (frames instanceof Refused)
+        if (frames instanceof Refused) {
           throw new Error(`a simulated replica sent an invalid page of frames: ${frames.reason}`);
+        }
         const verified = frames as unknown as readonly Verified<Frame>[];
         return this.give({ type: 'page-received', from, frames: verified, hasMore });
       }

@@ -65,8 +65,9 @@ export function checkDecisionPlan({ memberCount, link }: DecisionPlan): void {
   const refuse = (what: string) => {
     throw new AmpError('AMP-1903', `Decisions cannot be compared: ${what}.`, { mode: 'live' });
   };
-  if (memberCount < rosterMin || memberCount > membersMax)
+  if (memberCount < rosterMin || memberCount > membersMax) {
     refuse(`the number of members is ${memberCount}, but must be from ${rosterMin} to ${membersMax}`);
+  }
   if (kind === 'regions' || kind === 'geographic') refuse(`a latency of kind ${kind} is not supported`);
 }
 
@@ -88,9 +89,11 @@ export function meanLinkMs({ seed, link, memberCount }: DecisionPlan): number {
   const model = linkPeers(seed, link, memberCount);
   const drawCount = 100;
   let ticks = 0;
-  for (let from = 0; from < memberCount; from++)
-    for (let to = 0; to < memberCount; to++)
+  for (let from = 0; from < memberCount; from++) {
+    for (let to = 0; to < memberCount; to++) {
       if (from !== to) for (let i = 0; i < drawCount; i++) ticks += model.delayTicks(from, to, 500, 0);
+    }
+  }
   return ticks / drawCount / memberCount / (memberCount - 1) / ticksPerMs;
 }
 
@@ -109,8 +112,9 @@ export function answerAsMember(
   { send, decided }: MemberVoice,
 ): void {
   const vote = (decision: unknown) => send({ type: 'vote', decision, choice: [decisionOptions[0]] });
-  if (message.type === 'invite')
+  if (message.type === 'invite') {
     send({ type: 'accept', to: message.from, space: message.space, invitation: message.id });
+  }
   if (message.type === 'ballot') vote(message.decision);
   if (message.type !== 'event') return;
   const event = message.event as { kind?: string; decision?: string; certificate?: unknown };
@@ -143,8 +147,9 @@ export function readDecision(
 ): { readonly rounds: number; readonly firstProposer: string } {
   const verified = verifyAgreement(keys, input);
   const roster = checkRoster(keys, (input as AgreementFile).roster);
-  if (!verified.ok || !roster.ok)
+  if (!verified.ok || !roster.ok) {
     throw new AmpError('AMP-1906', 'A member received a decision with an invalid certificate.');
+  }
   const instance = openInstance(keys, roster.value);
   const { node } = roster.value.record.members[proposerIndex(instance, 0)]!;
   return { rounds: verified.value.kind === 'decision' ? verified.value.round! + 1 : 0, firstProposer: node };

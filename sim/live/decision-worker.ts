@@ -127,9 +127,11 @@ export function serveDecidingNodes(): void {
     start,
     connect,
     gather({ owner, space, seats }) {
-      for (const { index, agent } of seats)
-        if (index !== owner)
+      for (const { index, agent } of seats) {
+        if (index !== owner) {
           nodes.get(owner)!.send({ type: 'invite', to: agent, space, goal: 'decide together' });
+        }
+      }
     },
     isGathered: ({ space }) =>
       [...nodes.values()].every(

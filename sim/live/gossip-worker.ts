@@ -105,13 +105,14 @@ export function serveGossipPeers(): void {
   async function connect({ seats }: Parameters<GossipWorker['connect']>[0]): Promise<readonly Missing[]> {
     for (const { index, address } of seats) indexAtPort.set(Number(/\/tcp\/(\d+)/.exec(address)![1]), index);
     const dials: (() => Promise<void>)[] = [];
-    for (const [index, peer] of peers)
+    for (const [index, peer] of peers) {
       for (const edge of graph.edgesOf(index)) {
         const other = seats[graph.neighbourAt(edge)]!;
         neighbours.get(index)!.add(other.node);
         const isOurs = hasBit(graph.outbound, graph.wordsPerPeer, graph.slotBits, edge);
         if (isOurs && !peer.canGossipWith(other.node)) dials.push(() => dialAndGreet(peer, other));
       }
+    }
     await inParallel(dials, parallelDials);
     const missing = () => [...peers].flatMap(([index, peer]) => missingOf(index, peer, seats));
     if (await waitUntil(() => missing().length === 0, streamsMs)) return [];
@@ -134,8 +135,9 @@ export function serveGossipPeers(): void {
 
   const report = (): WorkerReport => {
     const counts: LiveCounts = { sends: 0, arrivals: 0, ihave: 0, iwant: 0 };
-    for (const peer of peers.values())
+    for (const peer of peers.values()) {
       for (const key of Object.keys(counts) as (keyof LiveCounts)[]) counts[key] += peer.counts[key];
+    }
     const { user, system } = process.cpuUsage(cpuAtStart);
     return {
       arrivals: Float64Array.from(arrivals),
@@ -157,8 +159,9 @@ export function serveGossipPeers(): void {
     clear: () => {
       arrivals = [];
       lateness.counts.fill(0);
-      for (const { counts } of peers.values())
+      for (const { counts } of peers.values()) {
         Object.assign(counts, { sends: 0, arrivals: 0, ihave: 0, iwant: 0 });
+      }
       cpuAtStart = process.cpuUsage();
     },
     publish: ({ index, publication, bytes }) => peers.get(index)!.publish(publication, bytes),

@@ -84,11 +84,12 @@ async function connectAll(nodes: readonly RunningNode[]): Promise<void> {
       await Promise.allSettled(pairs.map(({ node, other }) => connect(node, other)));
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    if (performance.now() > endMs)
+    if (performance.now() > endMs) {
       throw new AmpError(
         'AMP-1906',
         `After ${assembleLimitMs / 1000} s ${lonely().length} nodes have fewer than ${linesMin} connections.`,
       );
+    }
   } while (lonely().length > 0);
 }
 

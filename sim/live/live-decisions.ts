@@ -137,7 +137,7 @@ class Run {
   }
 
   summarise(reports: readonly DecisionReport[]): LiveDecisions {
-    const asked = new Map(this.#asked.map((one) => [one.decision, one]));
+    const asked = new Map(this.#asked.map((vote) => [vote.decision, vote]));
     const crashed = this.#seats[crashingMember(this.#plan)]!.node;
     const heard = reports
       .flatMap(({ outcomes }) => outcomes)
@@ -211,8 +211,9 @@ class Run {
   async #until(what: string, isSo: () => Promise<boolean>): Promise<void> {
     const endMs = monotonicMs() + assembleLimitMs;
     while (!(await isSo())) {
-      if (monotonicMs() > endMs)
+      if (monotonicMs() > endMs) {
         throw new AmpError('AMP-1906', `After ${assembleLimitMs / 1000} s the nodes have not ${what}.`);
+      }
       await this.#sleepUntil(monotonicMs() + lookMs);
     }
   }

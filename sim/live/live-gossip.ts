@@ -117,11 +117,12 @@ async function connectAll(fleet: Fleet, seats: readonly PeerSeat[], init: LiveGo
     const missing = (await Promise.all(fleet.map((worker) => worker.call('connect', { seats })))).flat();
     if (missing.length === 0) return;
     const pairs = missing.map(({ from, to }) => `${from} to ${to}`).join(', ');
-    if (round === connectRoundsMax)
+    if (round === connectRoundsMax) {
       throw new AmpError(
         'AMP-1906',
         `After ${round} rounds of dialling, there is still no gossip stream from ${pairs}.`,
       );
+    }
     init.signal?.throwIfAborted();
     init.progress?.(`connecting again: ${missing.length} streams are missing`);
     await Promise.all(fleet.map((worker) => worker.call('drop', { seats, missing })));

@@ -117,13 +117,14 @@ export async function createLivePeer(init: LivePeerInit): Promise<LivePeer> {
     async askAgain() {
       const silent = libp2p
         .getConnections()
-        .filter((one) => !pubsub.streamsOutbound.has(String(one.remotePeer)));
+        .filter((connection) => !pubsub.streamsOutbound.has(String(connection.remotePeer)));
       // Failures are ignored here: the caller retries until its deadline.
       await Promise.allSettled(silent.map((connection) => libp2p.services.identify.identify(connection)));
     },
     drop(node) {
-      for (const connection of libp2p.getConnections(toPeerId(node)))
+      for (const connection of libp2p.getConnections(toPeerId(node))) {
         connection.abort(new Error('the connection never opened a gossip stream'));
+      }
     },
     meshDegree: () => pubsub.getMeshPeers(topic).length,
     subscribe: () => transport.subscribe(topic),
@@ -152,9 +153,11 @@ export async function createLivePeer(init: LivePeerInit): Promise<LivePeer> {
 
 /** Overrides gossipsub's options. This works because it reads them on each use and has not started yet. */
 function applySettings(pubsub: GossipInside, settings: Partial<SimGossipSettings>): void {
-  for (const [name, value] of Object.entries(settings))
-    if (name in gossipOptionNames)
+  for (const [name, value] of Object.entries(settings)) {
+    if (name in gossipOptionNames) {
       pubsub.opts[gossipOptionNames[name as keyof typeof gossipOptionNames]] = value;
+    }
+  }
 }
 
 /** Counts packets at the sender and at the receiver, so that the two sums can be checked against each other. */

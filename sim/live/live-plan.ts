@@ -42,14 +42,17 @@ export const gossipOptionNames = {
 export function checkLivePlan(
   plan: LivePlan & { readonly faults?: readonly unknown[]; readonly churn?: unknown },
 ): void {
-  if (plan.peerCount > livePeersMax)
+  if (plan.peerCount > livePeersMax) {
     refuse(`${plan.peerCount} peers (the limit is ${livePeersMax} on one machine)`);
+  }
   checkLiveLink(plan.link);
   if (plan.faults !== undefined && plan.faults.length > 0) refuse('faults');
   if (plan.churn !== undefined) refuse('churn');
-  for (const [key, value] of Object.entries(plan.settings ?? {}))
-    if (key === 'implementation' ? value !== 'js-libp2p' : !(key in gossipOptionNames))
+  for (const [key, value] of Object.entries(plan.settings ?? {})) {
+    if (key === 'implementation' ? value !== 'js-libp2p' : !(key in gossipOptionNames)) {
       refuse(`the gossip setting ${key}: ${value}`);
+    }
+  }
 }
 
 /** @throws AmpError AMP-1903 for link settings that a real connection cannot emulate. */

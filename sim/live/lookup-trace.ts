@@ -46,8 +46,9 @@ export function traceLookups(libp2p: { readonly services: { readonly dht: unknow
     for await (const event of sendRequest(to, message, options)) {
       if (lookup !== undefined && event.closer !== undefined) {
         const depth = (lookup.depths.get(String(to)) ?? 0) + 1;
-        for (const { id } of event.closer)
+        for (const { id } of event.closer) {
           if (!lookup.depths.has(String(id))) lookup.depths.set(String(id), depth);
+        }
       }
       yield event;
     }
@@ -61,13 +62,14 @@ export function traceLookups(libp2p: { readonly services: { readonly dht: unknow
         finish(event, self) {
           followed.delete(toHex(key));
           const { requestCount } = lookup;
-          if (event.type !== 'closest-found')
+          if (event.type !== 'closest-found') {
             return {
               hops: 0,
               requestCount,
               closest: [],
               failure: 'reason' in event ? event.reason : event.type,
             };
+          }
           const closest = event.nodes.filter((node) => node !== self);
           const depthOf = new Map([...lookup.depths].map(([peer, depth]) => [nodeOf(peer), depth]));
           return { hops: depthOf.get(closest[0]) ?? 0, requestCount, closest };

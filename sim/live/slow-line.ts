@@ -67,9 +67,10 @@ export async function startSlowLine(toPort: number, shape: LineShape): Promise<S
     const nowMs = performance.now();
     for (const { packets } of line.isSilent ? [] : [there, back]) {
       const waitingAt = packets.findIndex(({ dueAtMs }) => dueAtMs > nowMs);
-      for (const { to, bytes } of packets.splice(0, waitingAt < 0 ? packets.length : waitingAt))
+      for (const { to, bytes } of packets.splice(0, waitingAt < 0 ? packets.length : waitingAt)) {
         if (bytes === undefined) to.destroySoon();
         else to.write(bytes);
+      }
     }
   }, tickMs);
   const line: SlowLine = {

@@ -44,17 +44,19 @@ export function startWorker<Served extends Methods>(kind: string): Worker<Served
   });
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   child.once('exit', (code) => {
-    for (const call of calls.values())
+    for (const call of calls.values()) {
       call.reject(
         new AmpError('AMP-1906', `A live worker exited with code ${code} before it answered.`, { code }),
       );
+    }
     calls.clear();
   });
   return {
     call(method, argument) {
       const answer = Promise.withResolvers<unknown>();
-      if (!child.connected)
+      if (!child.connected) {
         throw new AmpError('AMP-1906', `A live worker has exited, so the call "${method}" failed.`);
+      }
       const id = ++lastId;
       calls.set(id, answer);
       child.send({ id, method, argument } satisfies Call);

@@ -100,7 +100,7 @@ test('a failed call names the agent’s model, and an unknown model lists the av
 function openThinker(file: string, temperature: number, seed = 1) {
   const asked = new Map<string, Asked>();
   const line = {
-    ask: (one: Asked) => void asked.set(one.id, one),
+    ask: (question: Asked) => void asked.set(question.id, question),
     await: (id: string) => ({ id, text: String(asked.get(id)!.question.seed), tokenCount: 1 }),
   } as ThinkingLine;
   const models = { small: { ...small, temperature } };
@@ -170,8 +170,9 @@ test.each([
   const stoppedLoop = { Promise, after: () => () => undefined } as unknown as EventLoop;
   const bridge = host.createBridge(stoppedLoop, () => 0);
   bridge.begin();
-  for (const member of [0, 1, 2])
+  for (const member of [0, 1, 2]) {
     void bridge.callModel(member, 0, '{"prompt":"Why?"}', new AbortController().signal);
+  }
   expect(asked.size).toBe(callCount);
   expect(describeLlms([{ result: { llms: thinker.llms } }])[0]).toContain(words);
 });
@@ -225,8 +226,9 @@ test('replayed, cut-off and empty responses are counted once each, with the file
   ];
   const path = join(folder, 'flawed');
   const questions = answers.map((_, at) => ({ model: 'small', prompt: `${at}?` }));
-  for (const [at, answer] of answers.entries())
+  for (const [at, answer] of answers.entries()) {
     recordAnswer(path, questions[at]!, { ...answer, tokenCount: 1 });
+  }
   const { thinker } = openThinker('flawed', 0);
   for (const question of questions) thinker.askAs(small, question).finish();
   const runs = [1, 2].map(() => ({ result: { responses: thinker.responses! } }));

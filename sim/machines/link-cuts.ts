@@ -40,7 +40,7 @@ export class LinkCuts {
 
     return () => {
       cancel();
-      this.#cuts = this.#cuts.filter((one) => one !== cut);
+      this.#cuts = this.#cuts.filter((candidate) => candidate !== cut);
       if (cut.isClosed) this.#onChange();
       for (const send of cut.stalled.splice(0)) send();
     };

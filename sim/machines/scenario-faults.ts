@@ -49,12 +49,14 @@ export function checkMachineFaults({ peers, mode = 'full', faults = [] }: Faulty
   for (const fault of faults.filter(isMachineFault)) {
     const name = `a ${fault.kind} fault`;
     if (mode !== 'full') fail('faults', `the ${mode} mode does not support ${name}`, 'Use `mode: full`.');
-    if ((fault.peers === undefined) === (fault.peerShare === undefined))
+    if ((fault.peers === undefined) === (fault.peerShare === undefined)) {
       fail('faults', `${name} needs either \`peers\` or \`peerShare\``, 'Write, for example, `peers: [2]`.');
+    }
 
     const unknown = [...(fault.peers ?? []), ...(fault.to ?? [])].find((index) => index >= peers);
-    if (unknown !== undefined)
+    if (unknown !== undefined) {
       fail('faults', `${name} names the peer ${unknown}`, `The peers have the numbers 0 to ${peers - 1}.`);
+    }
   }
 }
 
@@ -83,8 +85,9 @@ export function scheduleMachineFaults(
 
   for (const [at, fault] of faults.entries()) {
     const { fromMs = 0, peerShare = 0 } = fault;
-    if (fault.kind === 'islands')
+    if (fault.kind === 'islands') {
       during(fault, fromMs + silentConnectionMs, () => closeIslands(machines, peers, fault));
+    }
     if (!isMachineFault(fault)) continue;
 
     const chosen =
@@ -115,8 +118,9 @@ function beginFault(
   chosen: readonly number[],
   all: readonly number[],
 ): () => void {
-  if (fault.kind === 'cut')
+  if (fault.kind === 'cut') {
     return machines.cut(chosen, fault.to ?? all.filter((index) => !chosen.includes(index)), fault.oneWay);
+  }
 
   function apply(isOn: boolean): void {
     for (const index of chosen) {

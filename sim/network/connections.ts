@@ -100,8 +100,9 @@ export class ConnectionModel {
     this.#open = Array.from({ length: nodeCount }, () => new Map());
     this.isHidden = new Uint8Array(nodeCount);
     const others = parts.random.shuffle(Array.from({ length: nodeCount - 1 }, (_, at) => at + 1));
-    for (const node of others.slice(0, Math.round(nodeCount * (settings.hiddenShare ?? 0))))
+    for (const node of others.slice(0, Math.round(nodeCount * (settings.hiddenShare ?? 0)))) {
       this.isHidden[node] = 1;
+    }
     this.gossip = { delayTicks: (from, to, bytes) => this.#sendGossip(from, to, bytes) };
     this.direct = { delayTicks: (from, to, bytes) => this.#sendDirect(from, to, bytes) };
   }
@@ -132,8 +133,9 @@ export class ConnectionModel {
 
   /** The round trip of each established connection of a node, in ms. */
   *roundTrips(node: number): Generator<[other: number, roundTripMs: number]> {
-    for (const [other, { relay, readyTick }] of this.#open[node]!)
+    for (const [other, { relay, readyTick }] of this.#open[node]!) {
       if (readyTick <= this.#parts.nowTick()) yield [other, this.#roundTripMs(node, other, relay)];
+    }
   }
 
   /** Opens a connection for gossip. Two hidden nodes have heard of each other from a relay that both use. */
@@ -147,7 +149,7 @@ export class ConnectionModel {
 
   /** Full relays evict their callers, so lasting circuits end up at those with room. */
   #chooseRelay(node: number): number {
-    const relays = [...this.#open[node]!.keys()].filter((one) => this.isHidden[one] === 0);
+    const relays = [...this.#open[node]!.keys()].filter((key) => this.isHidden[key] === 0);
     return relays.sort((a, b) => this.countOf(a) - this.countOf(b))[0] ?? 0;
   }
 
@@ -223,7 +225,7 @@ export class ConnectionModel {
   #dial(from: number, to: number): Connection | undefined {
     if (this.isHidden[to] === 0) return this.#add(from, to, undefined, 0);
     const { closest, durationMs } = this.#parts.findRelays(from, to);
-    const relay = closest.find((one) => this.#open[to]!.has(one) && this.#open[from]!.has(one));
+    const relay = closest.find((peer) => this.#open[to]!.has(peer) && this.#open[from]!.has(peer));
     // The relay's two protocols take about two more round trips of the whole path.
     return relay === undefined
       ? undefined
@@ -275,7 +277,7 @@ export class ConnectionModel {
     const least = chooseEvicted(
       callers,
       answered,
-      (one) => !nearest.has(one) && !this.#callPartners[node]?.has(one),
+      (peer) => !nearest.has(peer) && !this.#callPartners[node]?.has(peer),
     );
     if (least === undefined) return;
     this.evictedCount += 1;
@@ -291,8 +293,9 @@ export class ConnectionModel {
       if (this.#open[end]!.get(relay)?.isGreeted) this.#parts.onNeighbour?.(end, relay, false);
       this.#open[end]!.delete(relay);
       this.#parts.onChange(end, relay, false);
-      for (const [other, connection] of this.#open[end]!)
+      for (const [other, connection] of this.#open[end]!) {
         if (connection.relay === relay) this.#close(end, other);
+      }
     }
   }
 

@@ -141,8 +141,9 @@ type Tabulated = Extract<Latency, { kind: 'normal' | 'lognormal' | 'pareto' }>;
 /** Tabulates a latency distribution at evenly spaced quantiles. */
 function tabulate(latency: Tabulated): Float64Array {
   const table = new Float64Array(quantileCount);
-  for (let i = 0; i < quantileCount; i++)
+  for (let i = 0; i < quantileCount; i++) {
     table[i] = Math.max(0.1, quantile(latency, (i + 0.5) / quantileCount));
+  }
   return table;
 }
 

@@ -33,8 +33,9 @@ describe('links', () => {
   it('follow their distributions', () => {
     expect(sample({ kind: 'constant', ms: 7 }, 10)).toEqual(Array(10).fill(7));
     const uniform = sample({ kind: 'uniform', minMs: 10, maxMs: 150 });
-    for (const share of [0.1, 0.5, 0.9])
+    for (const share of [0.1, 0.5, 0.9]) {
       expect(quantileOf(uniform, share)).toBeCloseTo(10 + share * 140, -0.7);
+    }
     const normal = sample({ kind: 'normal', meanMs: 100, deviationMs: 10 });
     expect(quantileOf(normal, 0.5)).toBeCloseTo(100, 0);
     expect(quantileOf(normal, 0.8413)).toBeCloseTo(110, 0);
@@ -50,10 +51,11 @@ describe('links', () => {
     const ms = fourRegions.map((_, a) => fourRegions.map((_, b) => (a === b ? 1 : 10 * (a + b))));
     const places = placePeers(100, fourRegions, random());
     const link = createLinkModel({ latency: { kind: 'regions', ms } }, random(), 100, places);
-    for (let i = 0; i < 99; i++)
+    for (let i = 0; i < 99; i++) {
       expect(link.delayTicks(i, i + 1, 0, 0)).toBe(
         ms[places.regions[i]!]![places.regions[i + 1]!]! * ticksPerMs,
       );
+    }
     expect(measureKm(38.9, -77.0, 53.3, -6.3)).toBeCloseTo(5450, -2);
     const geographic = createLinkModel(
       { latency: { kind: 'geographic', accessMs: 2 } },

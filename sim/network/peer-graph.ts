@@ -32,10 +32,12 @@ export class PeerGraph {
     this.peerCount = init.peerCount;
     this.slotsPerPeer = init.slotsPerPeer ?? 64;
     this.slotBits = Math.log2(this.slotsPerPeer);
-    if (![5, 6, 7, 8].includes(this.slotBits))
+    if (![5, 6, 7, 8].includes(this.slotBits)) {
       throw new RangeError(`slotsPerPeer must be 32, 64, 128 or 256, not ${this.slotsPerPeer}`);
-    if (this.peerCount * this.slotsPerPeer >= 2 ** 31)
+    }
+    if (this.peerCount * this.slotsPerPeer >= 2 ** 31) {
       throw new RangeError(`${this.peerCount} peers of ${this.slotsPerPeer} slots exceed 2^31 edges`);
+    }
     this.wordsPerPeer = this.slotsPerPeer >> 5;
     this.reverse = new Int32Array(this.peerCount << this.slotBits).fill(-1);
     this.connected = new Int32Array(this.peerCount * this.wordsPerPeer);
@@ -98,8 +100,9 @@ export class PeerGraph {
   edgesOf(peer: number): number[] {
     const base = peer << this.slotBits;
     const edges: number[] = [];
-    for (let edge = base; edge < base + this.slotsPerPeer; edge++)
+    for (let edge = base; edge < base + this.slotsPerPeer; edge++) {
       if (this.reverse[edge] !== -1) edges.push(edge);
+    }
     return edges;
   }
 

@@ -31,10 +31,11 @@ export function parseEdgeList(
   const [first = [], ...rest] = rows.map(({ cells }) => cells);
   const columns = findNamedColumns(first);
   const isHeader = columns !== undefined || isAboveNumbers(first, rest);
-  if (columns === undefined && (isHeader ? first.filter(Boolean).length > 2 : isLoneEdge(first, rest)))
+  if (columns === undefined && (isHeader ? first.filter(Boolean).length > 2 : isLoneEdge(first, rest))) {
     fail(
       `${path} seems to begin with a header (${first.join(', ')}). Name the two node columns "source" and "target"`,
     );
+  }
   const edges = rows.slice(isHeader ? 1 : 0).map(({ line, cells }) => {
     const ends = (columns ?? [0, 1]).map((column) => cells[column] ?? '');
     return ends.includes('') ? fail(`${path}:${line} does not name two nodes`) : ends;
@@ -60,7 +61,7 @@ function splitRows(text: string, failAt: (line: number) => never) {
     .flatMap((content, at) => (/^[\s,;]*([#%]|$)/.test(content) ? [] : { line: at + 1, content }));
   // NetworkX writes an edge's attributes in braces.
   const bare = (lines[0]?.content ?? '').replace(/"[^"]*"|\{.*/g, '');
-  const delimiter = ['\t', ';', ','].find((one) => bare.includes(one)) ?? ' ';
+  const delimiter = ['\t', ';', ','].find((candidate) => bare.includes(candidate)) ?? ' ';
   const table = lines.map(({ content }) => content).join('\n');
   const isSpaced = delimiter === ' ';
   let records: (string | null)[][];
@@ -120,8 +121,9 @@ export function describeGraph(neighbours: readonly (readonly number[])[]): {
   const lines = neighbours.flatMap((others, a) => others.filter((b) => a < b).map((b) => `${a},${b}\n`));
   const [minDegree = 0, maxDegree = 0] = extent(neighbours, ({ length }) => length);
   const shown = new Set(neighbours.length <= drawnNodesMax ? neighbours.keys() : [0]);
-  for (const agent of shown)
+  for (const agent of shown) {
     for (const other of neighbours[agent]!) if (shown.size < drawnNodesMax) shown.add(other);
+  }
   const edges = [...shown].flatMap((a) =>
     neighbours[a]!.filter((b) => a < b && shown.has(b)).map((b) => `${a}-${b}`),
   );

@@ -84,8 +84,9 @@ export class MailLedger implements Witness {
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const head = view.toString('latin1', 0, 18);
     if (head.startsWith('{"packet":"mail"')) this.#seeMail(place, to, JSON.parse(view.toString()));
-    if (head.startsWith('{"packet":"space"') && view.includes('"kind":"entries"'))
+    if (head.startsWith('{"packet":"space"') && view.includes('"kind":"entries"')) {
       this.coverage.hit('space sync');
+    }
   }
 
   #seeMail(place: number, to: NodeId, packet: { items: { envelope: { id: string }; to: string[] }[] }): void {
@@ -107,11 +108,12 @@ export class MailLedger implements Witness {
         sent.isDead = true;
         this.coverage.hit('dead letter');
       }
-      if (this.#isChecking && !this.#isTrue(agent, id, sent, String(message.level), receiver))
+      if (this.#isChecking && !this.#isTrue(agent, id, sent, String(message.level), receiver)) {
         this.#breach ??= {
           what: `${agent.name} received a false "${message.level}" receipt for ${id}`,
           facts: { id, level: message.level, receiver },
         };
+      }
     }
   }
 
@@ -150,14 +152,17 @@ export class MailLedger implements Witness {
     this.#handedHere.add(stay);
     if (!isAgain && this.#isHanded(id, agent.did!)) this.coverage.hit('again elsewhere');
     if (isAgain) {
-      if (isMarked) this.coverage.hit('redelivery');
-      else
+      if (isMarked) {
+        this.coverage.hit('redelivery');
+      } else {
         this.#breach ??= { what: `${agent.name} received ${id} twice`, facts: { id, receiver: agent.did } };
+      }
     }
     add(this.#handed, id, agent.did!);
     const sent = this.#sent.get(id);
-    if (sent !== undefined && sent.to === agent.did && sent.atMs < agent.movedAtMs)
+    if (sent !== undefined && sent.to === agent.did && sent.atMs < agent.movedAtMs) {
       this.coverage.hit('relocation');
+    }
   }
 
   /** Counts the accepted single-receiver messages, and how many of them were delivered or became dead letters. */
@@ -203,11 +208,12 @@ export class MailLedger implements Witness {
     for (const [id, sent] of this.#sent) {
       const { from, to } = sent;
       if (to === undefined || sent.isKnownDelivered || sent.isDead || from.attachedAtMs > sent.atMs) continue;
-      if (sent.isAccepted && this.#acknowledged.get(id)?.has(to) === true)
+      if (sent.isAccepted && this.#acknowledged.get(id)?.has(to) === true) {
         return {
           what: `${id} was acknowledged, but its sender ${from.name} got no receipt`,
           facts: { id, to },
         };
+      }
     }
     return undefined;
   }

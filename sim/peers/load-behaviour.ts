@@ -32,13 +32,15 @@ export function readBehaviour(path: string, given: BehaviourSettings = {}): Read
   }
   const make = loaded.default;
   if (make === undefined) return { ok: false, problem: `${path} has no default export` };
-  if (typeof make !== 'function')
+  if (typeof make !== 'function') {
     return { ok: false, problem: `the default export of ${path} is not a function` };
-  if (typeof loaded.makeEnvironment === 'function')
+  }
+  if (typeof loaded.makeEnvironment === 'function') {
     return {
       ok: false,
       problem: `${path} exports \`makeEnvironment\`, which works only in a simulation, because real agents cannot share an object`,
     };
+  }
   const fitted = fitSettings(loaded.settings, given);
   if ('fault' in fitted) return { ok: false, problem: `${path} ${fitted.fault}` };
   return { ok: true, value: checkMade(path, make as BehaviourFactory, fitted.settings) };
@@ -55,8 +57,9 @@ function checkMade(path: string, make: BehaviourFactory, settings: BehaviourSett
   return (index, agentCount) => {
     const made = make(index, agentCount, settings);
     const fault = findBehaviourFault(made);
-    if (fault !== undefined)
+    if (fault !== undefined) {
       throw new AmpError('AMP-1506', `The default export of ${path} ${fault}.`, { path });
+    }
     return made;
   };
 }

@@ -46,7 +46,10 @@ test('settings reach every agent, and a seeded group can have different ones', (
   const { metrics, agentFigures, series } = run(1);
   expect(metrics).toMatchObject({ level: (3 * 2 + 2 * 10) / 5, stubborn: 2, neighbours: 4 });
   const who = agentFigures!.stubborn!.values;
-  expect(agentFigures!.level).toEqual({ kind: 'measure', values: who.map((one) => (one === 1 ? 10 : 2)) });
+  expect(agentFigures!.level).toEqual({
+    kind: 'measure',
+    values: who.map((index) => (index === 1 ? 10 : 2)),
+  });
   expect([2, 3, 4].some((seed) => run(seed).agentFigures!.stubborn!.values.join() !== who.join())).toBe(true);
   const curve = series!.filter(({ metric }) => metric === 'stubborn').map(({ value }) => value);
   expect(curve).toEqual([...curve].sort((a, b) => a - b));
@@ -141,7 +144,8 @@ describe('agents are connected', () => {
   });
 
   test('by hubs in a scale-free graph, and not in a ring', () => {
-    const most = (topology: TopologySettings) => Math.max(...linesOf(topology, 200).map((one) => one.length));
+    const most = (topology: TopologySettings) =>
+      Math.max(...linesOf(topology, 200).map((line) => line.length));
     expect(most({ kind: 'scale-free', neighbours: 2 })).toBeGreaterThan(12);
     expect(most({ kind: 'ring', neighbours: 4 })).toBe(4);
   });

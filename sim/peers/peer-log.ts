@@ -116,8 +116,9 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
 
   #remember(message: Heard, talk: Talk): void {
     this.#name(idOf(message), talk);
-    if (message.type === 'query' || message.type === 'claim' || message.type === 'deposit')
+    if (message.type === 'query' || message.type === 'claim' || message.type === 'deposit') {
       this.#name(message.request, talk);
+    }
     if (message.type === 'decide') this.#name(message.decision, talk);
     if (message.type === 'invite') this.#name(message.space, talk);
   }

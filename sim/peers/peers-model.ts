@@ -190,7 +190,7 @@ function runInside(
   const follower = init.follow?.(world, own?.figures);
   const hasProgram = (scenario.program ?? scenario.agents) !== undefined;
   const timeline = log && hasProgram ? new RunTimeline(world, follower ?? {}) : undefined;
-  witnesses.push(...[log, timeline, own?.witness, follower].filter((one) => one !== undefined));
+  witnesses.push(...[log, timeline, own?.witness, follower].filter((observer) => observer !== undefined));
   // The checkers assume that agents stay attached and read all messages, which a program's agents need not do.
   const checkers = hasProgram ? [] : [...ledger.checkers(), ...createSpaceCheckers(world)];
   const checks = new InvariantChecks(checkers, { seed, eventCount: () => world.kernel.eventCount });

@@ -21,8 +21,9 @@ test.each([
 
 test('one topology setting supports a sweep over kinds, and missing parameters are reported', () => {
   const check = (text: string) => checkShape(parseLocated(text, 'a.yaml'), topologyField.shape, 'topology');
-  for (const kind of ['all', 'ring', 'small-world', 'random'])
+  for (const kind of ['all', 'ring', 'small-world', 'random']) {
     check(`{ kind: ${kind}, neighbours: 6, rewiredShare: 0.1 }`);
+  }
   expect(() => check('{ kind: small-world, neighbours: 6 }')).toThrow(
     /rewiredShare` is missing for the kind small-world/,
   );

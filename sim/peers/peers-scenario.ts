@@ -245,28 +245,32 @@ export const derivePeers: NonNullable<ScenarioModel['derive']> = (settings, fail
   const { steps, stepMs = defaultStepMs, mode = 'stepped', phases } = scenario;
   checkSteps(scenario, fail);
   const varied = deriveVariant(scenario, fail);
-  if (scenario.agents !== undefined && steps === undefined)
+  if (scenario.agents !== undefined && steps === undefined) {
     return { ...countPeers(scenario, fail), ...varied, phases: phases ?? teamPhases };
-  if (steps !== undefined)
+  }
+  if (steps !== undefined) {
     return {
       ...countPeers(scenario, fail),
       mode,
       phases: { bootMs: stepBootMs, runMs: steps * stepMs, settleMs: 0 },
     };
-  if (phases === undefined)
+  }
+  if (phases === undefined) {
     fail(
       'phases',
       '`phases` is missing',
       'Add `phases: { bootMs: 2000, runMs: 20000, settleMs: 0 }`, or `steps:` for a stepped model.',
     );
+  }
   return countPeers(scenario, fail);
 };
 
 function countPeers({ peers, topology, kinds }: Partial<PeersScenario>, fail: Fail): { peers?: number } {
   if (peers !== undefined) return {};
   if (kinds !== undefined) return { peers: countFirstAgents(kinds) };
-  if (topology?.kind !== 'file')
+  if (topology?.kind !== 'file') {
     return fail('peers', '`peers` is missing', 'Write the number of nodes, such as `peers: 100`.');
+  }
   return { peers: tryEdgeList(() => countNodes(topology.path!, (path) => readFileSync(path)), fail) };
 }
 
@@ -280,28 +284,33 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   loadScenarioRules(scenario);
   if (Object.keys(teamKeys).some((key) => key in settings)) return checkTeam(scenario, fail);
   const { program, behaviour = program, until } = scenario;
-  for (const [key, { url, name }] of Object.entries(scenario.languageModels ?? {}))
-    if (url === undefined && !name.startsWith(meshModelPrefix))
+  for (const [key, { url, name }] of Object.entries(scenario.languageModels ?? {})) {
+    if (url === undefined && !name.startsWith(meshModelPrefix)) {
       fail(
         'languageModels',
         `the LLM ${key} has no \`url\``,
         `Add its server, or write \`name: mesh/${name}\` for a shared model.`,
       );
-  if (typeof until === 'object' && (until.atLeast ?? until.atMost) === undefined)
+    }
+  }
+  if (typeof until === 'object' && (until.atLeast ?? until.atMost) === undefined) {
     fail('until', '`until` has no lower or upper bound', 'Add `atLeast` or `atMost`.');
+  }
   const unfit = program === undefined ? undefined : behaviourKeys.find((key) => key in settings);
-  if (unfit !== undefined)
+  if (unfit !== undefined) {
     fail(unfit, `\`${unfit}\` cannot be combined with \`program\``, 'Remove one of the two.');
+  }
   if (behaviour === undefined) {
     const alone = ownKeys.find((key) => key in settings);
-    if (alone !== undefined)
+    if (alone !== undefined) {
       fail(alone, `\`${alone}\` applies only to your own agent code`, 'Add `behaviour:`.');
+    }
     return;
   }
   if (behaviour.endsWith('.py')) return checkPython(behaviour, scenario, fail);
   const fault = findScenarioFault(scenario, behaviour);
   if (fault === undefined) return;
-  if (fault.key === 'code')
+  if (fault.key === 'code') {
     throw (
       fault.error ??
       new AmpError(
@@ -312,12 +321,14 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
         'Correct the agent’s code.',
       )
     );
-  if (program !== undefined && fault.key === 'behaviour')
+  }
+  if (program !== undefined && fault.key === 'behaviour') {
     fail(
       'program',
       fault.problem,
       'Wrap the code that starts your agents in `export default async function main(context) { … }`.',
     );
+  }
   const advice = {
     settings: 'You can set only the keys that the module exports in `settings`.',
     population: 'Write a row of settings for each agent.',
@@ -336,9 +347,10 @@ function checkMode(scenario: PeersScenario, fail: Fail): void {
       'Add `mode: light`, or use fewer peers.',
     );
   }
-  const key = fullModeKeys.find((one) => one in scenario);
-  if (key !== undefined)
+  const key = fullModeKeys.find((modeKey) => modeKey in scenario);
+  if (key !== undefined) {
     fail(key, `the ${scenario.mode} mode does not support \`${key}\``, 'Use `mode: full`.');
+  }
   if (scenario.behaviour === undefined) fail('mode', 'the light mode needs a behaviour', 'Add `behaviour:`.');
 }
 
@@ -346,12 +358,13 @@ function checkTeam(scenario: PeersScenario, fail: Fail): void {
   const unfit = [...behaviourKeys, 'program', 'settings', 'population', 'languageModels', 'until'].find(
     (key) => key in scenario,
   );
-  if (unfit !== undefined)
+  if (unfit !== undefined) {
     fail(
       unfit,
       `\`${unfit}\` cannot be combined with a team of YAML agents`,
       'Remove it, or remove `agents` and `cases`.',
     );
+  }
   const readFile = (path: string) => readFileSync(path);
   function attempt<Result>(key: string, read: () => Result): Result {
     if (!(key in scenario)) fail(key, `a team needs \`${key}\``, 'Name both `agents` and `cases`.');
@@ -365,19 +378,22 @@ function checkTeam(scenario: PeersScenario, fail: Fail): void {
   const members = attempt('agents', () => listMembers(scenario, readFile));
   const stream = attempt('cases', () => listQuestions(scenario, readFile));
   attempt('agents', () => new ScriptedReplies(members, stream, readFile));
-  if (typeof scenario.cases === 'object' && members.some(({ hasLlm }) => hasLlm))
+  if (typeof scenario.cases === 'object' && members.some(({ hasLlm }) => hasLlm)) {
     fail('cases', 'an LLM cannot answer synthetic questions', 'Name a file of cases.');
+  }
   const [voters, size] = [scenario.ask?.vote ?? 0, members.length];
-  if (voters !== 'auto' && voters > size)
+  if (voters !== 'auto' && voters > size) {
     fail('ask', `the vote needs ${voters} agents, but the team has only ${size}`, 'Add agents.');
+  }
 }
 
 function checkTopology({ topology, peers }: PeersScenario, fail: Fail): void {
   if (topology === undefined) return;
   const problem = findDegreeProblem(topology);
   if (problem !== undefined) fail('topology', problem, 'Write the mean number of neighbours as `degree: 4`.');
-  if (topology.kind === 'file')
+  if (topology.kind === 'file') {
     tryEdgeList(() => connectAgents(topology, peers, RandomStream.fromSeed(0)), fail);
+  }
 }
 
 function tryEdgeList<Result>(read: () => Result, fail: Fail): Result {

@@ -76,14 +76,16 @@ export function drawSettings({
 }: Drawing): readonly BehaviourSettings[] {
   if (typeof population === 'string') {
     const rows = readRows(population, readFile);
-    if (rows.length < agentCount)
+    if (rows.length < agentCount) {
       throw badFile(population, `has ${rows.length} rows for ${agentCount} agents`);
+    }
     return rows.slice(0, agentCount).map((row) => ({ ...common, ...row }));
   }
   const order = random.shuffle(Array.from({ length: agentCount }, (_, agent) => agent));
   const drawn = Array.from({ length: agentCount }, () => common);
-  for (const { share: part = 0, count = Math.round(part * agentCount), settings: own } of population)
+  for (const { share: part = 0, count = Math.round(part * agentCount), settings: own } of population) {
     for (const agent of order.splice(0, count)) drawn[agent] = { ...common, ...own };
+  }
   return drawn;
 }
 
@@ -96,8 +98,9 @@ function readRows(path: string, readFile: (path: string) => Uint8Array): readonl
     throw badFile(path, `cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
   const isRow = (row: unknown) => typeof row === 'object' && row !== null && !Array.isArray(row);
-  if (!Array.isArray(rows) || !rows.every(isRow))
+  if (!Array.isArray(rows) || !rows.every(isRow)) {
     throw badFile(path, 'is not a list of rows with names and values');
+  }
   return rows as readonly BehaviourSettings[];
 }
 

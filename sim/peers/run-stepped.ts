@@ -22,9 +22,11 @@ export function runStepped(
     // There are no events to hash. The state of the generator and the positions depend on all that happened.
     const digest = new RunDigest();
     digest.add(step, random.next(), random.next());
-    if (space !== undefined)
-      for (const agent of roster.living)
+    if (space !== undefined) {
+      for (const agent of roster.living) {
         digest.add(agent, 1_000 * space.xs[agent]!, 1_000 * space.ys[agent]!);
+      }
+    }
     const { network, faults = [], churn } = scenario;
     const result = own.complete(
       {

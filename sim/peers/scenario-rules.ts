@@ -47,16 +47,17 @@ const findRemoved = (variant?: string) =>
 export function deriveVariant({ variant, agents, ask }: RulesScenario & TeamScenario, fail: Fail) {
   const changed = findRemoved(variant)?.ask;
   if (changed === undefined) return {};
-  if (agents === undefined)
+  if (agents === undefined) {
     fail('variant', `${variant} applies only to a team that answers questions`, 'Add `agents` and `cases`.');
+  }
   return { ask: { ...ask, ...changed } };
 }
 
 /** The modules that a scenario names. */
 export function listRuleModules({ rules = {}, variant = baseline }: RulesScenario): readonly string[] {
-  const named = typeof rules === 'string' ? [rules] : Object.values(rules).filter((one) => one !== 'off');
+  const named = typeof rules === 'string' ? [rules] : Object.values(rules).filter((rule) => rule !== 'off');
   return [
-    ...named.filter((one) => one !== 'default'),
+    ...named.filter((name) => name !== 'default'),
     ...(variant === baseline || findRemoved(variant) ? [] : [variant]),
   ];
 }
@@ -104,8 +105,9 @@ export function loadScenarioRules(scenario: RulesScenario, outside = new Outside
     for (const source of sources) outside.files.existsSync(resolve(read.value.folder, source));
     const module = new FreshModule(read.value, outside, false, 'rules');
     const rules = readLearningRules(module.evaluate(), path);
-    if (Object.keys(rules).every((name) => name === 'parent'))
+    if (Object.keys(rules).every((name) => name === 'parent')) {
       throw new AmpError('AMP-2405', `${path} exports only \`parent\`, which no simulated node applies.`);
+    }
     const guard = (rule: unknown) =>
       typeof rule === 'function'
         ? (...given: unknown[]) => module.perform(noAgent, () => rule(...given))

@@ -37,25 +37,25 @@ export interface Witness {
 export function joinWitnesses(all: readonly Witness[]): Witness {
   return {
     said(agent, message) {
-      for (const one of all) one.said?.(agent, message);
+      for (const witness of all) witness.said?.(agent, message);
     },
     heard(agent, message, mailId) {
-      for (const one of all) one.heard?.(agent, message, mailId);
+      for (const witness of all) witness.heard?.(agent, message, mailId);
     },
     acknowledged(agent, mailId) {
-      for (const one of all) one.acknowledged?.(agent, mailId);
+      for (const witness of all) witness.acknowledged?.(agent, mailId);
     },
     crashed(place) {
-      for (const one of all) one.crashed?.(place);
+      for (const witness of all) witness.crashed?.(place);
     },
     joined(agent) {
-      for (const one of all) one.joined?.(agent);
+      for (const witness of all) witness.joined?.(agent);
     },
     logged(place, name, text, isWarning) {
-      for (const one of all) one.logged?.(place, name, text, isWarning);
+      for (const witness of all) witness.logged?.(place, name, text, isWarning);
     },
     sent(place, to, bytes) {
-      for (const one of all) one.sent?.(place, to, bytes);
+      for (const witness of all) witness.sent?.(place, to, bytes);
     },
   };
 }
@@ -254,8 +254,9 @@ export class SimAgent {
         if (!(delayMs >= 0)) throw new RangeError(`\`after\` needs a delay of at least 0 ms, not ${delayMs}`);
         const session = this.#session;
         this.#after(delayMs, () => {
-          if (session === this.#session && !world.isQuiet)
+          if (session === this.#session && !world.isQuiet) {
             behaviour.on({ type: 'alarm', word }, this.#createContext());
+          }
         });
       },
       ask: (model, prompt, system) => {
@@ -263,8 +264,9 @@ export class SimAgent {
         const { request } = thought;
         const session = this.#session;
         this.#after(thought.answerMs, () => {
-          if (session === this.#session && !world.isQuiet)
+          if (session === this.#session && !world.isQuiet) {
             behaviour.on({ type: 'thought', request, text: thought.finish().text }, this.#createContext());
+          }
         });
         return request;
       },

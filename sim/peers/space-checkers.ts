@@ -11,52 +11,60 @@ export function createSpaceCheckers(world: PeerWorld): readonly Checker[] {
   const records = new Map<string, string>();
 
   function checkMembers(): Breach | undefined {
-    for (const place of world.places)
+    for (const place of world.places) {
       for (const space of place.peer?.spaces.machine.spaces() ?? []) {
         const record = place.peer!.spaces.machine.members(space)!;
         const key = `${space} ${record.version}`;
         const known = records.get(key) ?? record.sig;
         records.set(key, known);
-        if (known !== record.sig)
+        if (known !== record.sig) {
           return {
             what: `node n${place.index} has a different membership record for version ${record.version} of ${space}`,
             facts: { space },
           };
+        }
       }
+    }
     return undefined;
   }
 
   function checkConverged(): Breach | undefined {
     const firstHolder = new Map<SpaceId, { readonly place: Place; readonly state: string }>();
-    for (const place of world.places)
+    for (const place of world.places) {
       for (const space of place.peer?.spaces.machine.spaces() ?? []) {
         if (place.peer!.spaces.localMembers(space).length === 0) continue;
         const state = describeSpace(place, space);
         const first = firstHolder.get(space);
-        if (first === undefined) firstHolder.set(space, { place, state });
-        else if (first.state !== state)
+        if (first === undefined) {
+          firstHolder.set(space, { place, state });
+        } else if (first.state !== state) {
           return {
             what: `n${first.place.index} and n${place.index} have different members or entries for ${space} after all faults ended`,
             facts: { space, left: first.state.slice(0, 300), right: state.slice(0, 300) },
           };
+        }
       }
+    }
     return undefined;
   }
 
   function checkMemories(): Breach | undefined {
     const firstHolder = new Map<SpaceId, { readonly place: Place; readonly state: string }>();
-    for (const place of world.places)
+    for (const place of world.places) {
       for (const space of place.peer?.spaces.machine.spaces() ?? []) {
         if (place.peer!.spaces.localMembers(space).length === 0) continue;
         const state = describeMemory(place, space);
         const first = firstHolder.get(space);
-        if (first === undefined) firstHolder.set(space, { place, state });
-        else if (first.state !== state)
+        if (first === undefined) {
+          firstHolder.set(space, { place, state });
+        } else if (first.state !== state) {
           return {
             what: `n${first.place.index} and n${place.index} have different knowledge graphs for ${space} after all faults ended`,
             facts: { space, left: first.state.slice(0, 300), right: state.slice(0, 300) },
           };
+        }
       }
+    }
     return undefined;
   }
 

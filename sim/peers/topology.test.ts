@@ -10,11 +10,12 @@ const read = (text: string | Buffer, count = 3) => connect({ kind: 'file', path:
 test.each(['ring', 'random', 'small-world', 'scale-free'] as const)(
   '`degree` is the mean degree of a %s graph',
   (kind) => {
-    for (const degree of [3, 8])
+    for (const degree of [3, 8]) {
       expect(describeGraph(connect({ kind, degree, rewiredShare: 0.1 }, 2_000)).graph.meanDegree).toBeCloseTo(
         degree,
         1,
       );
+    }
   },
 );
 

@@ -45,8 +45,9 @@ export const topologyField: Field = {
 
 /** Returns what is wrong with the degree, if anything. */
 export function findDegreeProblem({ kind, degree, neighbours }: TopologySettings): string | undefined {
-  if (degree !== undefined && neighbours !== undefined)
+  if (degree !== undefined && neighbours !== undefined) {
     return '`topology` has both `degree` and `neighbours`';
+  }
   if (['all', 'grid', 'file'].includes(kind)) return undefined;
   if ((degree ?? neighbours) === undefined) return `\`topology.degree\` is missing for the kind ${kind}`;
   return kind === 'scale-free' && degree === 1 ? 'a scale-free graph has a degree of at least 2' : undefined;
@@ -81,8 +82,9 @@ export function connectAgents(
   const rewire: Join = (a, b) => {
     let isJoined = join(a, random.unit() < rewiredShare ? random.below(agentCount) : b) || join(a, b);
     // With the deprecated `neighbours`, a duplicate edge is dropped, which keeps released results the same.
-    while (!isJoined && topology.degree !== undefined && sets[a]!.size < agentCount - 1)
+    while (!isJoined && topology.degree !== undefined && sets[a]!.size < agentCount - 1) {
       isJoined = join(a, random.below(agentCount));
+    }
     return isJoined;
   };
   if (kind === 'file') for (const [a, b] of parseEdgeList(topology.path!, agentCount, readFile)) join(a, b);
@@ -90,8 +92,9 @@ export function connectAgents(
   else if (kind === 'scale-free') connectScaleFree(degree, agentCount, random, join);
   else if (kind === 'random') {
     const edgeCount = Math.min((agentCount * (agentCount - 1)) / 2, Math.round((agentCount * degree) / 2));
-    for (let made = 0; made < edgeCount;)
+    for (let made = 0; made < edgeCount;) {
       if (join(random.below(agentCount), random.below(agentCount))) made++;
+    }
   } else connectRing(degree, agentCount, kind === 'ring' ? join : rewire);
   return sets.map((set) => [...set].sort((a, b) => a - b));
 }
@@ -104,8 +107,9 @@ function countOwnEdges(degree: number, agent: number): number {
 }
 
 function connectRing(degree: number, agentCount: number, join: Join): void {
-  for (let agent = 0; agent < agentCount; agent++)
+  for (let agent = 0; agent < agentCount; agent++) {
     for (let step = 1; step <= countOwnEdges(degree, agent); step++) join(agent, (agent + step) % agentCount);
+  }
 }
 
 function connectGrid(agentCount: number, join: Join): void {

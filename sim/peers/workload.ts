@@ -136,20 +136,23 @@ export class Workload {
   #claim(): void {
     const text = `Batch ${this.#random.uint32()} needs attention`;
     const claim = { type: 'hypothesis', text };
-    if (this.#sayInSpace({ type: 'claim', claim, request: `c${this.#random.uint32()}` }))
+    if (this.#sayInSpace({ type: 'claim', claim, request: `c${this.#random.uint32()}` })) {
       this.#world.count('claims');
+    }
   }
 
   #deposit(): void {
     const location = `shelf/${this.#random.below(locationCount)}`;
     const mark = { location, kind: 'visited', amount: 1, halfLifeMs: 60_000 };
-    if (this.#sayInSpace({ type: 'deposit', ...mark, request: `d${this.#random.uint32()}` }))
+    if (this.#sayInSpace({ type: 'deposit', ...mark, request: `d${this.#random.uint32()}` })) {
       this.#world.count('deposits');
+    }
   }
 
   #enter(): void {
-    if (this.#sayInSpace({ type: 'proposal', content: `Entry ${this.#random.uint32()}` }))
+    if (this.#sayInSpace({ type: 'proposal', content: `Entry ${this.#random.uint32()}` })) {
       this.#world.count('entries');
+    }
   }
 
   /** Sends a message from a random running member of a long-lived space. Returns false if there is none. */

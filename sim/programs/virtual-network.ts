@@ -83,8 +83,9 @@ export function createVirtualNetwork({ world, witness, loop, module }: VirtualNe
 
     #open(place: number): void {
       const { peer } = world.places[place]!;
-      if (peer === undefined || this.owner?.isDead || this.readyState !== states.CONNECTING)
+      if (peer === undefined || this.owner?.isDead || this.readyState !== states.CONNECTING) {
         return this.end(closeCodes.lost);
+      }
       this.readyState = states.OPEN;
       sockets.set(this, place);
       hasMoved ||= world.places[this.#program]?.peer === undefined;

@@ -62,8 +62,9 @@ export class VirtualSession {
     const { peer, witness } = this.#init;
     const read = readAgentMessage(text);
     const edge = read.ok && read.value.kind === 'edge' ? read.value.message : undefined;
-    if (edge?.type === 'signature' && edge.request === this.#proposal?.epoch)
+    if (edge?.type === 'signature' && edge.request === this.#proposal?.epoch) {
       return this.#attach(peer.local.attachSovereign(this.#proposal, edge.signature));
+    }
     if (this.#joined !== undefined) {
       const { agent, seen } = this.#joined;
       if (read.ok && edge === undefined) witness.said?.(seen, JSON.parse(text));
@@ -86,8 +87,9 @@ export class VirtualSession {
   end(hasLeft: boolean): void {
     const { world, place, peer } = this.#init;
     this.#cancelRenewal?.();
-    if (this.#joined !== undefined && world.places[place]!.peer === peer)
+    if (this.#joined !== undefined && world.places[place]!.peer === peer) {
       peer.agents.disconnect(this.#joined.agent, this.#link, hasLeft);
+    }
   }
 
   #askToSign(did: Did, name: string, seq: number): void {

@@ -18,18 +18,20 @@ const loaded = new WeakMap<BehaviourProgram, PythonHost>();
 
 /** @throws AmpError AMP-1905 or AMP-1907 if the file cannot be loaded */
 export function checkPython(path: string, scenario: PythonScenario, fail: Fail): void {
-  if (scenario.program === undefined)
+  if (scenario.program === undefined) {
     fail(
       'behaviour',
       `${path} is a Python file, which cannot be a behaviour`,
       'Name it under `program`, or run it with `ampmesh agent dev`.',
     );
-  if (scenario.population !== undefined)
+  }
+  if (scenario.population !== undefined) {
     fail(
       'population',
       'a Python program takes no `population`',
       'Create the groups in the file, from `settings`.',
     );
+  }
 
   const read = readProgram(path);
   if (!read.ok) return fail('program', read.problem, '');

@@ -42,7 +42,7 @@ export function findAblation(
 /** The headline: the largest difference in the first metric, with the sign that the table has. */
 export function answerAblation({ metrics: [metric], comparisons }: Ablation): string {
   const [largest] = comparisons
-    .filter((one) => one.metric === metric)
+    .filter((comparison) => comparison.metric === metric)
     .sort((a, b) => Math.abs(b.difference) - Math.abs(a.difference));
   if (largest === undefined) return '';
   const { difference, interval, otherPoint, isClear } = largest;
@@ -61,7 +61,9 @@ export function describeAblation({ metrics, points, comparisons, unchanged }: Ab
   const tables = metrics.map((metric) => [
     [metric, 'mean', 'minus baseline', 'test'],
     ...points.map(({ point: { variant }, metrics: { [metric]: own } }) => {
-      const found = comparisons.find((one) => one.metric === metric && one.otherPoint?.variant === variant);
+      const found = comparisons.find(
+        (comparison) => comparison.metric === metric && comparison.otherPoint?.variant === variant,
+      );
       const isTested = found !== undefined && seedCount >= pairsMin && hasWidth(found.interval);
       return [
         String(variant),

@@ -50,8 +50,9 @@ export function answerStudyQuestion(about: ScenarioAbout, all: readonly Finished
   const name = `${meaning ? `${metric} (${meaning})` : metric}${cut}`;
   const varied = [...findFactors(runs).keys()];
   const cells = runs.map((run) => cellsOf([run], metric));
-  if (varied.length === 0)
+  if (varied.length === 0) {
     return `${name} is ${showMean(describeSample(values, typeOf(about, all, metric), unit, cells))}.`;
+  }
   const effects = varied
     .flatMap((parameter) => describeEffect(about, runs, parameter, read, unit) ?? [])
     .sort((a, b) => b.size - a.size)
@@ -65,7 +66,7 @@ export function answerStudyQuestion(about: ScenarioAbout, all: readonly Finished
   const isFew = seedCount > 1 && seedCount < pairsMin;
   return [
     `${aside}${name} ${effects.map(({ words }) => words).join('; ')}.`,
-    ...interactions.map((one) => describeInteraction(about, one)),
+    ...interactions.map((interaction) => describeInteraction(about, interaction)),
     ...(isFew ? [`${seedCount} ${unit}s are too few for a reliable result: run ${pairsMin} or more.`] : []),
   ].join(' ');
 }
@@ -90,11 +91,12 @@ function describeEffect(
   read: (run: FinishedRun) => number | undefined,
   unit: Unit,
 ): Effect | undefined {
-  if (unusedParameters.includes(parameter))
+  if (unusedParameters.includes(parameter)) {
     return {
       size: 0,
       words: `was not tested against ${parameter}, because $${parameter} is not used in the scenario`,
     };
+  }
   const meanAt = (some: readonly FinishedRun[], level: ScalarValue) =>
     meanOf(some.flatMap((run) => (run.task.point[parameter] === level ? (read(run) ?? []) : [])));
   const given = findFactors(runs).get(parameter)!;
@@ -185,22 +187,24 @@ function describeEnds(
   );
   const way = isOrdered ? `${label} from ${first} to ${last}` : label;
   const size = Math.abs(mean);
-  if (before === after && deviation === 0)
+  if (before === after && deviation === 0) {
     return {
       size,
       words: `is ${before} whether ${label} is ${joinWords(isOrdered ? [first, last] : levels, 'or')}`,
     };
+  }
   const moves = isOrdered
     ? `${mean > 0 ? 'rises' : 'falls'} from ${before} to ${after} with ${way}`
     : `is highest with ${label} ${last}, at ${after}, and lowest with ${first}, at ${before}`;
   if (count < 2) return { size, words: `${moves} (one ${unit}, so there is no interval)` };
   const testCount = isOrdered ? 1 : (levels.length * (levels.length - 1)) / 2;
   const half = studentQuantile(1 - 0.025 / testCount, degrees) * error;
-  if (!hasWidth({ low: mean - half, high: mean + half }))
+  if (!hasWidth({ low: mean - half, high: mean + half })) {
     return {
       size,
       words: `${moves} (difference ${show(mean)} for each of the ${count} ${unit}s, so there is no interval)`,
     };
+  }
   const digits = countDigitsApart(mean - half, mean + half);
   const kind = `${testCount > 1 ? 'Bonferroni-adjusted ' : ''}95 % interval`;
   const paired = isTwoWay ? ', over questions and seeds' : unit === 'question' ? ', paired by question' : '';

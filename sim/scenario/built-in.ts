@@ -31,7 +31,7 @@ export function openScenario(
   pathOrName: string,
   { models = builtInModels, isOverridden = false }: Partial<Pick<LoadInit, 'models' | 'isOverridden'>> = {},
 ): ScenarioFile {
-  const name = resolveName(pathOrName, (one) => existsSync(join(scenarioFolder, `${one}.yaml`)));
+  const name = resolveName(pathOrName, (candidate) => existsSync(join(scenarioFolder, `${candidate}.yaml`)));
   const isBuiltIn = /^[a-z0-9-]+$/.test(name);
   if (isBuiltIn && extra === undefined) throw missingExtrasError(`The built-in scenario "${name}"`);
   const path = isBuiltIn ? join(scenarioFolder, `${name}.yaml`) : name;

@@ -25,7 +25,7 @@ export function fingerprintCode(file: ScenarioFile, grid: ScenarioFile['sweep'])
   const { root, version, dependencies, devDependencies } = readPackageInfo();
   hash.update(JSON.stringify({ version, dependencies, devDependencies }));
   if (own.endsWith('.ts')) {
-    const present = folders.filter((one) => existsSync(join(root, one)));
+    const present = folders.filter((folder) => existsSync(join(root, folder)));
     sourcesHash ??= hashSources(root, present);
     hash.update(sourcesHash);
   }

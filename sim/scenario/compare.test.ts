@@ -59,8 +59,9 @@ test('20 noise metrics rarely give a false positive, and five seeds are too few'
       Array.from({ length: seeds }, () => Object.fromEntries(names.map((name) => [name, random.normal()]))),
     );
   let wrong = 0;
-  for (let i = 0; i < 100; i++)
+  for (let i = 0; i < 100; i++) {
     if (compareExperiments(noise(10), noise(10), names).some(({ isClear }) => isClear)) wrong++;
+  }
   expect(wrong).toBeLessThanOrEqual(12);
   const [few] = compareExperiments(runsOf(draw(5, () => 0)), runsOf(draw(5, () => random.unit() + 9)), ['x']);
   expect(few!.isClear).toBe(false);
@@ -92,8 +93,9 @@ test('p-values match another library’s', () => {
     [2, 4, 0.1161165235],
     [3, 14, 0.009551512754],
     [10, 29, 6.599862576e-11],
-  ] as const)
+  ] as const) {
     expect(studentTails(t, degrees) / p).toBeCloseTo(1, 8);
+  }
 });
 
 test('yes/no results that all differ the same way get the p-value of a sign test', () => {

@@ -84,11 +84,12 @@ export function compareExperiments(
   metrics: readonly string[],
 ): readonly Comparison[] {
   const found = testContrasts(contrastRuns(left, right, metrics));
-  if (found.length === 0)
+  if (found.length === 0) {
     throw new AmpError(
       'AMP-1903',
       'The experiments have no grid point at which they share two or more seeds.',
     );
+  }
   return found;
 }
 
@@ -113,8 +114,9 @@ export function contrastRuns(
     const observe = (runs: readonly FinishedRun[]) => observationsOf(runs, metric, pairedBy);
     return pairUp(observe(left), observe(right), factor).map((pairs): Contrast => {
       const questionOf = ({ result }: FinishedRun) => result.cases?.[0]?.question;
-      if (pairs.some(([a, b]) => questionOf(a) !== questionOf(b)))
+      if (pairs.some(([a, b]) => questionOf(a) !== questionOf(b))) {
         throw new AmpError('AMP-1903', 'The experiments did not ask the same questions in the same order.');
+      }
       const read = (run: FinishedRun) => figureOf(run, metric, measured);
       const values = pairs.flatMap(([a, b]) => {
         const [left, right] = [read(a), read(b)];
@@ -136,11 +138,11 @@ export function contrastRuns(
 /** Tests the contrasts as one family. Contrasts with fewer than two pairs are skipped. */
 export function testContrasts(contrasts: readonly Contrast[]): readonly Comparison[] {
   const tested = contrasts.filter(({ values }) => values.length >= 2);
-  const found = tested.map((one) => test(one, tested.length));
+  const found = tested.map((contrast) => test(contrast, tested.length));
   const corrected = correct(found.map(({ unadjustedP }) => unadjustedP));
-  return found.map((one, i): Comparison => {
-    const isClear = corrected[i]! < level && one.pairCount >= pairsMin;
-    const judged = { ...one, p: corrected[i]!, isClear };
+  return found.map((comparison, i): Comparison => {
+    const isClear = corrected[i]! < level && comparison.pairCount >= pairsMin;
+    const judged = { ...comparison, p: corrected[i]!, isClear };
     const { censoredCount, pairedBy, cells } = tested[i]!;
     const luck =
       isClear && pairedBy === 'question' && (cells?.[0]?.length ?? 0) < pairsMin
@@ -152,7 +154,7 @@ export function testContrasts(contrasts: readonly Contrast[]): readonly Comparis
         : ` [${censoredCount} censored runs ended before the event, and count with their full duration]`;
     return {
       ...judged,
-      verdict: `${one.effectOf ? 'Interaction: ' : ''}${describeVerdict(judged, found.length)}${cut}${luck}`,
+      verdict: `${comparison.effectOf ? 'Interaction: ' : ''}${describeVerdict(judged, found.length)}${cut}${luck}`,
     };
   });
 }
@@ -246,19 +248,23 @@ function correct(ps: readonly number[]): readonly number[] {
 }
 
 /** Describes a comparison in words. The labels for Cliff's delta follow Romano et al. 2006. */
-function describeVerdict(one: Omit<Comparison, 'verdict'>, testCount: number): string {
-  const { metric, difference, interval, pairCount, effectOf } = one;
-  if (effectOf !== undefined) return describeInteraction(one, effectOf, testCount);
-  const { where, sides } = describeSides(one);
-  const left = one.leftMean < 0 ? `(${show(one.leftMean)})` : show(one.leftMean);
-  const found = `${sides}: ${show(one.rightMean)} − ${left} = ${show(difference)}, ${describeRange(one, testCount)}`;
-  if (pairCount < pairsMin)
-    return `Cannot tell whether ${metric}${where} differs (${found}): ${pairCount} ${one.pairedBy}s are too few for the test. Below ${pairsMin}, even differences that all have the same sign may be chance, and the interval holds only for normally distributed noise. Run ${pairsMin} or more.`;
-  if (interval.low === 0 && interval.high === 0)
+function describeVerdict(comparison: Omit<Comparison, 'verdict'>, testCount: number): string {
+  const { metric, difference, interval, pairCount, effectOf } = comparison;
+  if (effectOf !== undefined) return describeInteraction(comparison, effectOf, testCount);
+  const { where, sides } = describeSides(comparison);
+  const left = comparison.leftMean < 0 ? `(${show(comparison.leftMean)})` : show(comparison.leftMean);
+  const found = `${sides}: ${show(comparison.rightMean)} − ${left} = ${show(difference)}, ${describeRange(comparison, testCount)}`;
+  if (pairCount < pairsMin) {
+    return `Cannot tell whether ${metric}${where} differs (${found}): ${pairCount} ${comparison.pairedBy}s are too few for the test. Below ${pairsMin}, even differences that all have the same sign may be chance, and the interval holds only for normally distributed noise. Run ${pairsMin} or more.`;
+  }
+  if (interval.low === 0 && interval.high === 0) {
     return `${metric}${where} is the same in all ${pairCount} pairs (${sides}).`;
-  const tested = `${found}, ${describeTest(one, testCount)}`;
-  if (!one.isClear) return `No clear difference in ${metric}${where} (${tested}); a ${describePower(one)}`;
-  const size = Math.abs(one.cliffsDelta);
+  }
+  const tested = `${found}, ${describeTest(comparison, testCount)}`;
+  if (!comparison.isClear) {
+    return `No clear difference in ${metric}${where} (${tested}); a ${describePower(comparison)}`;
+}
+  const size = Math.abs(comparison.cliffsDelta);
   const word = size < 0.147 ? 'negligible' : size < 0.33 ? 'small' : size < 0.474 ? 'medium' : 'large';
   const direction = difference > 0 ? 'higher' : 'lower';
   return `${metric} is ${direction} by ${show(Math.abs(difference))}${where} (${tested}); a ${word} effect.`;
@@ -266,21 +272,22 @@ function describeVerdict(one: Omit<Comparison, 'verdict'>, testCount: number): s
 
 /** States the factor's effect at both levels of the other factor, and then whether the two effects differ. */
 function describeInteraction(
-  one: Omit<Comparison, 'verdict'>,
+  comparison: Omit<Comparison, 'verdict'>,
   { factor, from, to }: NonNullable<Comparison['effectOf']>,
   testCount: number,
 ): string {
-  const { metric, point, otherPoint = point, pairCount } = one;
+  const { metric, point, otherPoint = point, pairCount } = comparison;
   const change = (mean: number) =>
     mean === 0 ? 'does not change' : `${mean > 0 ? 'rises' : 'falls'} by ${show(Math.abs(mean))}`;
-  const effects = `When ${factor} goes from ${from} to ${to}, ${metric} ${change(one.leftMean)} at ${describePoint(point)} and ${change(one.rightMean)} at ${describePoint(otherPoint)}.`;
-  const found = `difference ${show(one.difference)}, ${describeRange(one, testCount)}`;
-  if (pairCount < pairsMin)
-    return `${effects} ${pairCount} ${one.pairedBy}s are too few to tell whether these effects differ (${found}). Run ${pairsMin} or more.`;
-  const tested = `${found}, ${describeTest(one, testCount)}`;
-  return one.isClear
+  const effects = `When ${factor} goes from ${from} to ${to}, ${metric} ${change(comparison.leftMean)} at ${describePoint(point)} and ${change(comparison.rightMean)} at ${describePoint(otherPoint)}.`;
+  const found = `difference ${show(comparison.difference)}, ${describeRange(comparison, testCount)}`;
+  if (pairCount < pairsMin) {
+    return `${effects} ${pairCount} ${comparison.pairedBy}s are too few to tell whether these effects differ (${found}). Run ${pairsMin} or more.`;
+  }
+  const tested = `${found}, ${describeTest(comparison, testCount)}`;
+  return comparison.isClear
     ? `${effects} So the effect of ${factor} depends on ${Object.keys(point)[0]} (${tested}).`
-    : `${effects} These effects do not clearly differ (${tested}). A ${describePower(one)}`;
+    : `${effects} These effects do not clearly differ (${tested}). A ${describePower(comparison)}`;
 }
 
 /** Describes the smallest detectable difference. The caller puts the article "a" or "A" before the text. */
@@ -298,16 +305,17 @@ function describeRange(
   return `${testCount > 1 ? 'unadjusted ' : ''}95 % interval ${show(interval.low)} to ${show(interval.high)}`;
 }
 
-function describeTest(one: Omit<Comparison, 'verdict'>, testCount: number): string {
-  const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(one.p)}` : '';
-  if (!Number.isFinite(one.t) && one.unadjustedP > 0)
-    return `sign test, ${showP(one.unadjustedP)}${adjusted}`;
-  const paired = one.pairedBy === 'question' ? 'paired by question, ' : '';
+function describeTest(comparison: Omit<Comparison, 'verdict'>, testCount: number): string {
+  const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(comparison.p)}` : '';
+  if (!Number.isFinite(comparison.t) && comparison.unadjustedP > 0) {
+    return `sign test, ${showP(comparison.unadjustedP)}${adjusted}`;
+  }
+  const paired = comparison.pairedBy === 'question' ? 'paired by question, ' : '';
   const test =
-    one.twoWayDegrees === undefined
-      ? `${paired}t(${one.pairCount - 1})`
-      : `over questions and seeds, t(${show(one.twoWayDegrees)})`;
-  return `${test} = ${show(one.t)}, ${showP(one.unadjustedP)}${adjusted}`;
+    comparison.twoWayDegrees === undefined
+      ? `${paired}t(${comparison.pairCount - 1})`
+      : `over questions and seeds, t(${show(comparison.twoWayDegrees)})`;
+  return `${test} = ${show(comparison.t)}, ${showP(comparison.unadjustedP)}${adjusted}`;
 }
 
 /** Describes the parameters that two grid points share, and those in which they differ. */

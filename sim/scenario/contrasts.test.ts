@@ -25,7 +25,11 @@ const runs = sweep((a, b, seed) => 10 * seed + a + b * adds[a]![seed]!);
 test('a verdict names both sides, their means, t and both p, as another library has them', () => {
   // scipy: ttest_1samp of each row of `adds`, and ttest_rel of the two.
   const [low, high, interaction] = compareLevels(runs, 'b', ['y']);
-  expect([low, high, interaction].map((one) => one!.t.toFixed(3))).toEqual(['0.277', '6.847', '10.127']);
+  expect([low, high, interaction].map((comparison) => comparison!.t.toFixed(3))).toEqual([
+    '0.277',
+    '6.847',
+    '10.127',
+  ]);
   expect(high!.verdict).toMatch(
     /^y is higher by 5 at a=1 \(b=1 minus b=0: 31 − 26 = 5, unadjusted 95 % .*t\(5\) = 6\.847, p = 0\.001, Holm-adjusted for 3 tests p = 0\.002\)/,
   );

@@ -42,16 +42,17 @@ export function resolveTree<Node extends Located>(
   known: LocatedMap['entries'] | ReadonlySet<string>,
   isDeep = false,
 ): Node {
-  const resolve = (name: string) => resolveName(name, (one) => known.has(one));
+  const resolve = (name: string) => resolveName(name, (candidate) => known.has(candidate));
   const inner = (child: Located) => (isDeep ? resolveTree(child, known, true) : child);
   if (node.kind === 'list') return { ...node, items: node.items.map(inner) };
-  if (node.kind === 'map')
+  if (node.kind === 'map') {
     return {
       ...node,
       entries: new Map(
         [...node.entries].map(([key, entry]) => [resolve(key), { ...entry, node: inner(entry.node) }]),
       ),
     };
+  }
   return typeof node.value === 'string' && node.value.startsWith('$')
     ? { ...node, value: `$${resolve(node.value.slice(1))}` }
     : node;

@@ -42,11 +42,12 @@ interface Kind {
 /** @throws AmpError AMP-1502 without `languageModels`; AMP-1903 if a run fails */
 export async function estimateUsage(tasks: readonly RunTask[], callModel: CallModel): Promise<Estimate> {
   const scenario = tasks[0]!.settings as PeersScenario;
-  if (scenario.languageModels === undefined)
+  if (scenario.languageModels === undefined) {
     throw new AmpError(
       'AMP-1502',
       '--estimate needs a scenario with `languageModels`. For a team, run one seed.',
     );
+  }
   const imitator = new Imitator(new SimModelService(callModel), scenario);
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-estimate-'));
   const seeds = [...new Set(tasks.map(({ seed }) => seed))];
@@ -144,8 +145,9 @@ class Imitator {
   /** The usage of each call, with input tokens from a line through the real calls to its model. */
   async measure() {
     const lines = new Map<string, (chars: number) => number>();
-    for (const [model, calls] of Map.groupBy(this.#calls, (call) => call.model))
+    for (const [model, calls] of Map.groupBy(this.#calls, (call) => call.model)) {
       lines.set(model, fitInputTokens(await Promise.all(new Set(calls.map(({ sample }) => sample)))));
+    }
     return Promise.all(
       this.#calls.map(async ({ chars, model, price, sample }) => {
         const { answer } = await sample;
@@ -174,6 +176,6 @@ function fitInputTokens(samples: readonly Sample[]): (chars: number) => number {
   const [x, y] = [meanOf(xs), meanOf(ys)];
   if (Math.max(...xs) < 1.2 * Math.min(...xs)) return (chars) => (chars * y) / x;
   const slope =
-    meanOf(xs.map((one, at) => (one - x) * (ys[at]! - y))) / meanOf(xs.map((one) => (one - x) ** 2));
+    meanOf(xs.map((value, at) => (value - x) * (ys[at]! - y))) / meanOf(xs.map((value) => (value - x) ** 2));
   return (chars) => Math.max(0, y + slope * (chars - x));
 }

@@ -85,8 +85,9 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     failed: (run) => failed.push(run),
   });
   const results = { record, runs, failed: failed.sort((a, b) => a.task.index - b.task.index) };
-  if (runs.length === 0 || runs.length + failed.length < tasks.length)
+  if (runs.length === 0 || runs.length + failed.length < tasks.length) {
     return { results, newCallIds, summary: undefined };
+  }
   refuseMixture(runs);
   const wallMs = Math.round(performance.now() - startMs);
   const python = tasks.find(({ program }) => program?.python)?.program?.python;

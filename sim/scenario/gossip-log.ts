@@ -82,13 +82,14 @@ export class GossipLog implements GossipWatch {
     const place = this.#places[peer]!;
     if (place === 0) return;
     this.#cross(place, this.#places[from]!);
-    if (publication % this.#every === 0)
+    if (publication % this.#every === 0) {
       this.#log.note(this.#publishedAtMs[publication]! + delayMs, 'deliver', {
         publication,
         peer,
         from,
         delayMs,
       });
+    }
   }
 
   meshed(peer: number, neighbour: number, what: 'graft' | 'prune', atMs: number): void {
@@ -105,7 +106,7 @@ export class GossipLog implements GossipWatch {
     const slowest = Array.from(this.#lastMs.keys())
       .sort((a, b) => this.#lastMs[b]! - this.#lastMs[a]! || a - b)
       .slice(0, conversationsMax);
-    for (const publication of slowest)
+    for (const publication of slowest) {
       this.#log.tell({
         name: `publication ${publication} by peer ${this.#publishers[publication]}, delivered last to peer ${this.#lastPeer[publication]}`,
         startMs: this.#publishedAtMs[publication]!,
@@ -114,6 +115,7 @@ export class GossipLog implements GossipWatch {
         // A peer that restarts can receive a message twice.
         participantCount: Math.min(this.#deliveryCount[publication]! + 1, this.#init.peerCount),
       });
+    }
     const { events, conversations } = this.#log.result();
     return { events, conversations, topology: this.#draw() };
   }
@@ -122,11 +124,12 @@ export class GossipLog implements GossipWatch {
   #draw(): Topology {
     const count = this.#peers.length;
     const edges: (readonly [number, number, number])[] = [];
-    for (let a = 0; a < count; a++)
+    for (let a = 0; a < count; a++) {
       for (let b = a + 1; b < count; b++) {
         const crossed = this.#crossed.get((a + 1) * 256 + b + 1) ?? 0;
         if (crossed > 0 || this.#isMeshed(this.#peers[a]!, this.#peers[b]!)) edges.push([a, b, crossed + 1]);
       }
+    }
     const whom =
       count < this.#init.peerCount
         ? `the ${count} of ${this.#init.peerCount} peers that were nearest to peer ${this.#center} after the warm-up`

@@ -94,12 +94,13 @@ export const gossipModel: ScenarioModel = {
       degreeLow = 4,
       degreeHigh = 12,
     } = (settings.gossip ?? {}) as Partial<SimGossipSettings>;
-    if (!(degreeLow <= degree && degree <= degreeHigh))
+    if (!(degreeLow <= degree && degree <= degreeHigh)) {
       fail(
         'gossip',
         `\`degree\` is ${degree}, which is outside the range from ${degreeLow} to ${degreeHigh}`,
         'Set `degreeLow`, `degree` and `degreeHigh` together.',
       );
+    }
   },
   run: (settings: GossipScenario, seed) => runScenario(settings, seed),
 };

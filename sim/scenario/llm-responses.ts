@@ -55,7 +55,7 @@ export function describeReplay(runs: Runs, newIds: ReadonlySet<string>): readonl
 export function describeBadResponses(runs: Runs): readonly string[] {
   return listRecordings(runs).flatMap(({ path, states }) => {
     const warn = (state: string, rest: string) => {
-      const count = [...states.values()].filter((one) => one === state).length;
+      const count = [...states.values()].filter((candidate) => candidate === state).length;
       if (count === 0) return [];
       return `${count} of ${countOf(states.size, 'distinct LLM response')} ${count === 1 ? 'was' : 'were'} ${rest}`;
     };

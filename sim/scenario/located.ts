@@ -33,8 +33,9 @@ const fileCharactersMax = 200_000;
  */
 export function parseLocated(text: string, file: string): LocatedMap {
   const start = { file, line: 1, column: 1 };
-  if (text.length > fileCharactersMax)
+  if (text.length > fileCharactersMax) {
     throw scenarioError(start, `the file is longer than ${fileCharactersMax} characters`);
+  }
   const { document, ...yaml } = parseYamlFile(text, {
     fail({ line, col, what }) {
       throw scenarioError({ file, line, column: col }, what.replace(/\.$/, ''));
@@ -44,15 +45,17 @@ export function parseLocated(text: string, file: string): LocatedMap {
     const { line, col } = yaml.positionOf(offset);
     return { file, line, column: col };
   };
-  if (!isMap(document.contents))
+  if (!isMap(document.contents)) {
     throw scenarioError(start, 'a scenario must be a map of keys, such as `name: my-swarm`');
+  }
   return locate(document.contents, positionOf) as LocatedMap;
 }
 
 function locate(node: Node, positionOf: (offset: number) => Position): Located {
   const at = positionOf(node.range?.[0] ?? 0);
-  if (isAlias(node))
+  if (isAlias(node)) {
     throw scenarioError(at, 'YAML aliases are not supported; write the value itself, or use a parameter');
+  }
   if (isMap<Node, Node | null>(node)) {
     const entries = new Map<string, LocatedEntry>();
     for (const pair of node.items) {
@@ -63,8 +66,9 @@ function locate(node: Node, positionOf: (offset: number) => Position): Located {
     }
     return { kind: 'map', at, entries };
   }
-  if (isSeq<Node>(node))
+  if (isSeq<Node>(node)) {
     return { kind: 'list', at, items: node.items.map((item) => locate(item, positionOf)) };
+  }
   return scalar(at, isScalar(node) ? (node.value as ScalarValue) : null);
 }
 
@@ -107,8 +111,9 @@ export function mapScalars(
       return { ...node, items: node.items.map((item) => mapScalars(item, change)) };
     case 'map': {
       const entries = new Map<string, LocatedEntry>();
-      for (const [key, entry] of node.entries)
+      for (const [key, entry] of node.entries) {
         entries.set(key, { ...entry, node: mapScalars(entry.node, change) });
+      }
       return { ...node, entries };
     }
   }
@@ -126,8 +131,9 @@ export function suggestKey(word: string, known: readonly string[]): string {
   const [best] = known
     .map((candidate) => ({ candidate, distance: editDistance(word.toLowerCase(), candidate.toLowerCase()) }))
     .sort((a, b) => a.distance - b.distance || (a.candidate < b.candidate ? -1 : 1));
-  if (best !== undefined && best.distance <= Math.max(1, Math.floor(best.candidate.length / 3)))
+  if (best !== undefined && best.distance <= Math.max(1, Math.floor(best.candidate.length / 3))) {
     return `Did you mean \`${best.candidate}\`?`;
+  }
   return `Write one of: ${[...known].sort().join(', ')}.`;
 }
 

@@ -66,7 +66,7 @@ export class LookupLog {
     const slowest = Array.from(this.#durationsMs.keys())
       .sort((a, b) => this.#durationsMs[b]! - this.#durationsMs[a]! || a - b)
       .slice(0, conversationsMax);
-    for (const lookup of slowest)
+    for (const lookup of slowest) {
       this.#log.tell({
         name: `lookup ${lookup} by peer ${this.#askers[lookup]}`,
         startMs: 0,
@@ -74,13 +74,14 @@ export class LookupLog {
         messageCount: this.#requestCounts[lookup]!,
         participantCount: this.#requestCounts[lookup]! + 1,
       });
+    }
     const { events, conversations } = this.#log.result();
     return { events, conversations, topology: this.#drawAll() };
   }
 
   #drawAll(): Topology {
     const places = new Map([...this.#drawn.keys()].map((peer, i) => [peer, i]));
-    const lookups = [0, 1, 2].map((i) => i * this.#every).filter((one) => one < this.#askers.length);
+    const lookups = [0, 1, 2].map((i) => i * this.#every).filter((index) => index < this.#askers.length);
     return {
       about: `Requests of the lookups ${lookups.join(', ')} (out of ${this.#askers.length} lookups). A line joins the peer that ran a lookup with a peer that it queried.`,
       nodes: [...this.#drawn].map(([peer, kind]) => ({ name: String(peer), kind })),

@@ -95,8 +95,10 @@ export function describeMethods(
   const pairing = isTwoWay ? 'question and seed, with both as crossed random factors' : unitOf(runs, metric);
   const isStepped = runs.every(({ task }) => task.settings.mode === 'stepped');
   const software = `the ${isStepped ? '' : 'discrete-event '}simulator of ampmesh${version === undefined ? '' : ` ${version}`}`;
-  const settings = listSettings(runs).map((one) => one.settings as Partial<PeersScenario>);
-  const hasOwnCode = settings.some((one) => 'behaviour' in one || 'program' in one || 'agents' in one);
+  const settings = listSettings(runs).map((setting) => setting.settings as Partial<PeersScenario>);
+  const hasOwnCode = settings.some(
+    (setting) => 'behaviour' in setting || 'program' in setting || 'agents' in setting,
+  );
   return [
     about.model.name === 'peers'
       ? `We used ${software}.`
@@ -125,7 +127,7 @@ export function describeMethods(
           'If an event had not occurred when a run ended, its time is right-censored and counts as the duration of the run, so the reported means are lower bounds.',
         ]
       : []),
-    `The scenario’s settings are listed in the file resolved.json${settings.some((one) => Array.isArray(one.agents)) ? `, and the agents’ settings ${runs[0]?.result.agentFiles ? 'too' : 'in the agent files that it names'}` : ''}. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
+    `The scenario’s settings are listed in the file resolved.json${settings.some((setting) => Array.isArray(setting.agents)) ? `, and the agents’ settings ${runs[0]?.result.agentFiles ? 'too' : 'in the agent files that it names'}` : ''}. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
     `The code that produced the results has the hash ${code}, which covers the simulator${hasOwnCode ? ' together with the agents’ code of this study' : ''}.`,
     ...(about.source === undefined ? [] : [`Source of the model: ${about.source}.`]),
   ]

@@ -118,20 +118,23 @@ export function checkFaults(
   fail: (key: string, what: string, suggestion: string) => never,
 ): void {
   const faults = (settings.faults ?? []) as readonly FaultEntry[];
-  for (const fault of faults)
-    if (fault.untilMs !== undefined && fault.untilMs <= (fault.fromMs ?? 0))
+  for (const fault of faults) {
+    if (fault.untilMs !== undefined && fault.untilMs <= (fault.fromMs ?? 0)) {
       fail(
         'faults',
         `a ${fault.kind} fault ends at ${fault.untilMs} ms, before it begins`,
         'Write a later `untilMs`.',
       );
+    }
+  }
   const { latency: chosen } = (settings.network ?? {}) as Partial<LinkSettings>;
-  if (chosen?.kind === 'uniform' && chosen.maxMs < chosen.minMs)
+  if (chosen?.kind === 'uniform' && chosen.maxMs < chosen.minMs) {
     fail(
       'network',
       `the latency range ${chosen.minMs} to ${chosen.maxMs} ms is empty`,
       'Write a `maxMs` that is larger than `minMs`.',
     );
+  }
 }
 
 export type { ChurnSettings, LinkSettings };

@@ -143,7 +143,9 @@ function formatThresholds(summary: Summary): string {
     const values = met.map(({ value }) => value);
     const [low, high] = [Math.min(...values), Math.max(...values)];
     const range = low === high ? showNumber(low) : `${showNumber(low)} to ${showNumber(high)}`;
-    const sight = describeSight(same.reduce((worst, one) => (sightOf(one) > sightOf(worst) ? one : worst)));
+    const sight = describeSight(
+      same.reduce((worst, result) => (sightOf(result) > sightOf(worst) ? result : worst)),
+    );
     return [
       ...failed.map(({ point, value }) => [
         name,
@@ -215,7 +217,9 @@ function formatGraph(runs: readonly FinishedRun[]): string {
 const conversationsMax = 10;
 
 function formatConversations(runs: readonly FinishedRun[]): string {
-  const all = runs.flatMap(({ task, result }) => (result.conversations ?? []).map((one) => ({ task, one })));
+  const all = runs.flatMap(({ task, result }) =>
+    (result.conversations ?? []).map((conversation) => ({ task, one: conversation })),
+  );
   if (all.length === 0) return '';
   const slowest = all
     .sort((a, b) => b.one.durationMs - a.one.durationMs || a.task.index - b.task.index)
@@ -280,8 +284,9 @@ function formatTable(file: ScenarioAbout, summary: Summary, runs: readonly Finis
           : count < seeds.length
             ? `, measured in ${count} of the runs`
             : '';
-      if (censored !== undefined)
+      if (censored !== undefined) {
         return `≥ ${showNumber(mean)} <small>${censored} of ${count} censored</small>`;
+      }
       const isSame = deviation === 0 && interval.low === interval.high;
       const range =
         method === 'none'

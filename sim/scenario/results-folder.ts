@@ -94,11 +94,12 @@ export function readRecord(folder: string): ExperimentRecord | OldRecord | undef
 /** @throws AmpError AMP-1502 if the folder has no experiment, AMP-1903 while runs are missing */
 export function openResults(folder: string): OpenedResults {
   const record = readRecord(folder);
-  if (record === undefined)
+  if (record === undefined) {
     throw new AmpError(
       'AMP-1502',
       `${folder} holds no experiment. Create one with \`ampmesh sim run --out ${folder}\`.`,
     );
+  }
   const store = new RunStore(folder);
   const whole = record.format === undefined ? completeOld(folder, record, store) : record;
   const runs = whole.runs.flatMap((key) => store.find(key) ?? []);
@@ -137,11 +138,12 @@ function completeOld(folder: string, old: OldRecord, store: RunStore): Experimen
     .filter(({ task }) => points.has(JSON.stringify(task.point)) && seeds.includes(task.seed))
     .sort((a, b) => a.task.index - b.task.index);
   const path = join(folder, 'summary.json');
-  if (found.length < points.size * seeds.length || !existsSync(path))
+  if (found.length < points.size * seeds.length || !existsSync(path)) {
     throw new AmpError(
       'AMP-1903',
       `The experiment in ${folder} is not finished, and ${old.scenario} has changed since the experiment started.`,
     );
+  }
   const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
   const thresholds = new Map(
     summary.thresholds.map(({ point: _, value: __, ok: ___, ...threshold }) => [

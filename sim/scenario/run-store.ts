@@ -62,15 +62,17 @@ export class RunStore {
     const { program: _, isRecorded: __, isRepeated: ___, ...named } = task;
     const path = join(this.#folder, runFileOf(task));
     // Write the events first, so that a finished run always has them.
-    if (events !== undefined)
+    if (events !== undefined) {
       replaceFile(
         join(this.#folder, eventsFileOf(task)),
-        events.map((one) => `${JSON.stringify(one)}\n`).join(''),
+        events.map((event) => `${JSON.stringify(event)}\n`).join(''),
       );
+    }
     if (edgeList !== undefined) replaceFile(join(this.#folder, edgesFileOf(task)), edgeList);
     if (agentRows !== undefined) replaceFile(this.#rowsPath(task), agentRows);
-    if (calls !== undefined)
-      replaceFile(this.#callsPath(task), calls.map((one) => `${JSON.stringify(one)}\n`).join(''));
+    if (calls !== undefined) {
+      replaceFile(this.#callsPath(task), calls.map((call) => `${JSON.stringify(call)}\n`).join(''));
+    }
     if (film !== undefined) replaceFile(this.#filmPath(task), JSON.stringify(film));
     const run = { format: resultFormat, task: named, result: kept };
     replaceFile(path, `${JSON.stringify(run, null, 1)}\n`);

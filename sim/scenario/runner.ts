@@ -36,8 +36,9 @@ export async function runTasks(
   init: RunnerInit = {},
 ): Promise<readonly FinishedRun[]> {
   const { shard = { index: 0, count: 1 }, store } = init;
-  if (!(shard.index >= 0 && shard.index < shard.count))
+  if (!(shard.index >= 0 && shard.index < shard.count)) {
     throw new AmpError('AMP-1903', `There is no shard ${shard.index + 1} of ${shard.count}.`);
+  }
   const mine = tasks.filter((task) => task.index % shard.count === shard.index);
   const done = new Map<number, FinishedRun>();
   const open: RunTask[] = [];
@@ -83,8 +84,9 @@ export async function runTasks(
 export function collectRuns(tasks: readonly RunTask[], store: RunStore): readonly FinishedRun[] {
   const runs = tasks.map((task) => store.read(task));
   const missing = runs.filter((run) => run === undefined).length;
-  if (missing > 0)
+  if (missing > 0) {
     throw new AmpError('AMP-1903', `${missing} of ${tasks.length} runs are not finished.`, { missing });
+  }
   return runs as readonly FinishedRun[];
 }
 

@@ -194,8 +194,9 @@ test('released key, parameter and metric names still work', () => {
 
 test('a yes/no difference that is the same in every pair gets no interval', () => {
   const runs = runsOf([0, 1], 5, (at) => 1 - at);
-  for (const text of [answerStudyQuestion(about, runs), compareLevels(runs, 'x', ['y'])[0]!.verdict])
+  for (const text of [answerStudyQuestion(about, runs), compareLevels(runs, 'x', ['y'])[0]!.verdict]) {
     expect(text).toMatch(/^(?!.*95 %).*no interval.*too few/);
+  }
   expect(
     answerStudyQuestion(
       about,

@@ -207,12 +207,14 @@ function findUnused(
   parameters: readonly string[],
 ): readonly string[] {
   const written = new Set<ScalarValue>();
-  for (const [key, { node }] of tree.entries)
-    if (Object.hasOwn(model.keys, key))
+  for (const [key, { node }] of tree.entries) {
+    if (Object.hasOwn(model.keys, key)) {
       mapScalars(node, (value) => {
         written.add(value);
         return value;
       });
+    }
+  }
   return parameters.filter((name) => !written.has(`$${name}`));
 }
 
@@ -235,26 +237,30 @@ export function resolveScenario(file: ScenarioFile, given: Point): Readonly<Reco
   const point = resolveKeys(given, file.parameters);
   // Every scenario that can have variants has this parameter without declaring it.
   const hasVariant = 'variant' in point && 'variant' in file.model.keys && !('variant' in file.parameters);
-  for (const name of Object.keys(point))
-    if (!Object.hasOwn(file.parameters, name) && !(hasVariant && name === 'variant'))
+  for (const name of Object.keys(point)) {
+    if (!Object.hasOwn(file.parameters, name) && !(hasVariant && name === 'variant')) {
       throw new AmpError(
         'AMP-1903',
         `The scenario ${file.name} has no parameter ${name}. ${suggestKey(name, Object.keys(file.parameters))}`,
       );
+    }
+  }
   const values = { ...file.parameters, ...point };
   const entries = new Map([...file.tree.entries].filter(([key]) => Object.hasOwn(file.model.keys, key)));
   const settings = mapScalars({ kind: 'map', at: file.tree.at, entries }, (value, at) => {
     if (typeof value !== 'string' || !value.startsWith('$')) return value;
     const name = value.slice(1);
     const found = Object.hasOwn(values, name) ? values[name] : undefined;
-    if (found === undefined)
+    if (found === undefined) {
       throw scenarioError(at, `the parameter ${value} does not exist`, suggestKey(name, Object.keys(values)));
+    }
     return found;
   });
   checkShape(settings, { type: 'map', keys: file.model.keys }, '');
   const plain = toPlain(settings) as Record<string, unknown>;
-  for (const [key, { defaults }] of Object.entries(file.model.keys))
+  for (const [key, { defaults }] of Object.entries(file.model.keys)) {
     if (defaults !== undefined) plain[key] = { ...defaults, ...(plain[key] as object | undefined) };
+  }
   if (hasVariant) plain.variant = String(point.variant);
   const fail: Fail = (key, what, suggestion) => {
     const at = file.tree.entries.get(key)?.keyAt ?? file.tree.at;
@@ -279,24 +285,27 @@ function readTree(path: string, init: LoadInit, stack: readonly string[]): Locat
   const name = textOf(toPlain(extended.node));
   const parent = isAbsolute(name) ? name : resolve(dirname(path), name);
   const chain = [...stack, path];
-  if (chain.includes(parent))
+  if (chain.includes(parent)) {
     throw scenarioError(
       extended.node.at,
       `\`extends\` forms a cycle: ${[...chain, parent].join(' → ')}`,
       'Remove `extends` from one of these files.',
     );
-  if (chain.length > extendsDepthMax)
+  }
+  if (chain.length > extendsDepthMax) {
     throw scenarioError(extended.node.at, `\`extends\` is more than ${extendsDepthMax} files deep`);
+  }
   let below: Located;
   try {
     below = readTree(parent, init, chain);
   } catch (error) {
-    if (error instanceof AmpError && error.code === 'AMP-1903')
+    if (error instanceof AmpError && error.code === 'AMP-1903') {
       throw scenarioError(
         extended.node.at,
         `there is no file ${parent}`,
         'Write a path relative to this file.',
       );
+    }
     throw error;
   }
   // The extended file may be a built-in scenario, whose parameters have been renamed.
@@ -310,8 +319,9 @@ function readTree(path: string, init: LoadInit, stack: readonly string[]): Locat
 function findModel(tree: LocatedMap, models: readonly ScenarioModel[]): ScenarioModel {
   const names = models.map((model) => model.name);
   const node = tree.entries.get('model')?.node ?? scalar(tree.at, null);
-  if (node.kind === 'scalar' && node.value === null)
+  if (node.kind === 'scalar' && node.value === null) {
     throw scenarioError(tree.at, '`model` is missing', `Write one of: ${names.join(', ')}.`);
+  }
   checkShape(node, { type: 'text', oneOf: names }, 'model');
   return models.find((model) => model.name === toPlain(node))!;
 }
@@ -329,7 +339,7 @@ function checkNames(file: ScenarioFile, metrics: readonly string[], hasOwnMetric
   const checkAll = (key: string, names: readonly string[], known: readonly string[], what: string) => {
     const node = file.tree.entries.get(key)?.node;
     names.forEach((name, i) => {
-      if (known.includes(resolveName(name, (one) => known.includes(one)))) return;
+      if (known.includes(resolveName(name, (candidate) => known.includes(candidate)))) return;
       throw scenarioError(
         placeOf(node, i, name) ?? file.tree.at,
         `there is no ${what} ${name}`,
@@ -359,9 +369,11 @@ function checkNames(file: ScenarioFile, metrics: readonly string[], hasOwnMetric
   file.thresholds.forEach((threshold, i) => {
     const at = thresholds?.kind === 'list' ? thresholds.items[i]!.at : file.tree.at;
     const known = Object.keys(file.parameters);
-    for (const name of Object.keys(threshold.where ?? {}))
-      if (!known.includes(name))
+    for (const name of Object.keys(threshold.where ?? {})) {
+      if (!known.includes(name)) {
         throw scenarioError(at, `there is no parameter ${name}`, suggestKey(name, known));
+      }
+    }
     if (threshold.atLeast !== undefined || threshold.atMost !== undefined) return;
     throw scenarioError(
       at,

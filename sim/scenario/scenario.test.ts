@@ -202,7 +202,7 @@ suite('the built-in scenarios', () => {
       const settings = { ...task!.settings, ...fewer[file.model.name], ...team };
       const [run] = await runTasks([{ ...task!, settings }]);
       const names = Object.keys(run!.result.metrics).map((name) =>
-        resolveName(name, (one) => one in file.model.metrics),
+        resolveName(name, (candidate) => candidate in file.model.metrics),
       );
       expect(names.sort()).toEqual(
         Object.keys({ ...file.model.metrics, ...(isTeam && file.model.metricsByKey!.agents) }).sort(),
@@ -274,11 +274,12 @@ suite('an experiment', () => {
     expect(part).toHaveLength(3);
     expect(() => collectRuns(tasks, store)).toThrow(/AMP-1903.*5 of 8/);
     let fresh = 0;
-    for (const index of [2, 0, 1])
+    for (const index of [2, 0, 1]) {
       await runTasks(tasks, {
         store: { ...wrap(store, () => fresh++) } as RunStore,
         shard: { index, count: 3 },
       });
+    }
     expect(fresh).toBe(5);
     expect(formatSummary(summarise(file, collectRuns(tasks, store)))).toBe(whole);
   });
@@ -420,8 +421,9 @@ suite('statistics', () => {
       [4, 2.776],
       [9, 2.262],
       [29, 2.045],
-    ] as const)
+    ] as const) {
       expect(studentQuantile(0.975, degrees)).toBeCloseTo(quantile, 3);
+    }
   });
 
   it('cover the true mean in about 95 of 100 samples, by t and by bootstrap', () => {
@@ -465,8 +467,9 @@ suite('sweeps', () => {
     expect(() => parseSeeds('x')).toThrow(/AMP-1903/);
     expect(parseValues('0..0.4 step 0.1')).toEqual([0, 0.1, 0.2, 0.3, 0.4]);
     expect(parseValues('a,b')).toEqual(['a', 'b']);
-    for (const repeated of ['0.1,0.15,0.150', [0.1, 0.15, 0.15]])
+    for (const repeated of ['0.1,0.15,0.150', [0.1, 0.15, 0.15]]) {
       expect(parseValues(repeated)).toEqual([0.1, 0.15]);
+    }
     expect(expandGrid({ a: [1, 2], b: ['x', 'y'] })).toEqual([
       { a: 1, b: 'x' },
       { a: 1, b: 'y' },

@@ -21,7 +21,7 @@ export function joinWords(values: readonly unknown[], word: 'and' | 'or' = 'and'
 }
 
 /** Lists the values that a setting takes across the grid: "100 or 1000". */
-function either<One>(all: readonly One[], read: (one: One) => unknown): string {
+function either<One>(all: readonly One[], read: (item: One) => unknown): string {
   return joinWords(all.map(read), 'or');
 }
 
@@ -66,7 +66,7 @@ export function describeLlms(
 /** Lists the plain values that are equal at all grid points. */
 function describeFixed(subject: string, all: readonly object[]): string | false {
   const fixed = Object.entries(all[0] ?? {})
-    .filter(([key, value]) => Object(value) !== value && all.every((one) => Object(one)[key] === value))
+    .filter(([key, value]) => Object(value) !== value && all.every((item) => Object(item)[key] === value))
     .map(([key, value]) => `${key} = ${typeof value === 'string' ? `“${value}”` : value}`);
   return fixed.length > 0 && `${subject} were ${joinWords(fixed)}.`;
 }
@@ -79,13 +79,13 @@ const indexWords = {
 };
 
 function describeIndex(all: Settings): string | false {
-  const used = either(all, (one) => indexWords[chooseIndex({ peers: 0, ...one })]);
+  const used = either(all, (scenario) => indexWords[chooseIndex({ peers: 0, ...scenario })]);
   return used !== '' && `To find agents, the nodes used ${used}.`;
 }
 
 function describeAgents(all: Settings, counts: RunCounts): readonly (string | false)[] {
   if (all[0]?.agents !== undefined) return describeTeam(all, counts.questions);
-  const peers = either(all, (one) => one.peers);
+  const peers = either(all, (scenario) => scenario.peers);
   const agents =
     counts.agents.length === 0
       ? `${peers} agents`
@@ -237,8 +237,8 @@ function describeFault(fault: FaultEntry): string {
 }
 
 function describePhases(all: Settings): readonly (string | false)[] {
-  const phases = all.flatMap((one) => one.phases ?? []);
-  const time = (key: keyof PeersScenario['phases']) => either(phases, (one) => seconds(one[key]));
+  const phases = all.flatMap((scenario) => scenario.phases ?? []);
+  const time = (key: keyof PeersScenario['phases']) => either(phases, (phase) => seconds(phase[key]));
   if (phases.length === 0) return [];
   if (all[0]?.agents !== undefined) return ['A run ended after the last answer.'];
   const until = either(all, ({ until }) => {

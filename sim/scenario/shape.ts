@@ -58,8 +58,9 @@ export function checkShape(node: Located, shape: Shape, path: string): void {
       checkText(node, shape, path);
       break;
     case 'boolean':
-      if (node.kind !== 'scalar' || typeof node.value !== 'boolean')
+      if (node.kind !== 'scalar' || typeof node.value !== 'boolean') {
         throw wrongType(node, path, 'true or false');
+      }
       break;
     case 'list':
       if (node.kind !== 'list') throw wrongType(node, path, 'a list, such as [1, 2]');
@@ -68,8 +69,9 @@ export function checkShape(node: Located, shape: Shape, path: string): void {
       });
       break;
     case 'map':
-      if (node.kind !== 'map')
+      if (node.kind !== 'map') {
         throw wrongType(node, path, `a map with ${Object.keys(shape.keys).join(', ')}`);
+      }
       checkKeys(node, shape.keys, path);
       break;
     case 'table':
@@ -80,7 +82,7 @@ export function checkShape(node: Located, shape: Shape, path: string): void {
       checkCases(node, shape.cases, path);
       break;
     case 'either':
-      checkShape(node, shape.of.find((one) => fits(node, one)) ?? shape.of[0]!, path);
+      checkShape(node, shape.of.find((shape) => fits(node, shape)) ?? shape.of[0]!, path);
       break;
     case 'anything':
       break;
@@ -89,8 +91,9 @@ export function checkShape(node: Located, shape: Shape, path: string): void {
 
 function checkNumber(node: Located, shape: Extract<Shape, { type: 'number' }>, path: string): void {
   const kind = shape.integer ? 'a whole number' : 'a number';
-  if (node.kind !== 'scalar' || typeof node.value !== 'number' || !Number.isFinite(node.value))
+  if (node.kind !== 'scalar' || typeof node.value !== 'number' || !Number.isFinite(node.value)) {
     throw wrongType(node, path, kind);
+  }
   const { value } = node;
   const isOut =
     (shape.min !== undefined && value < shape.min) || (shape.max !== undefined && value > shape.max);
@@ -101,30 +104,35 @@ function checkNumber(node: Located, shape: Extract<Shape, { type: 'number' }>, p
 
 function checkText(node: Located, shape: Extract<Shape, { type: 'text' }>, path: string): void {
   if (node.kind !== 'scalar' || typeof node.value !== 'string') throw wrongType(node, path, 'a text');
-  if (shape.oneOf !== undefined && !shape.oneOf.includes(node.value))
+  if (shape.oneOf !== undefined && !shape.oneOf.includes(node.value)) {
     throw scenarioError(node.at, `\`${path}\` is "${node.value}"`, suggestKey(node.value, shape.oneOf));
-  if (shape.pattern !== undefined && !shape.pattern.test(node.value))
+  }
+  if (shape.pattern !== undefined && !shape.pattern.test(node.value)) {
     throw scenarioError(node.at, `\`${path}\` is "${node.value}"`, `Write it like ${shape.example}.`);
+  }
 }
 
 function checkKeys(node: LocatedMap, keys: Readonly<Record<string, Field>>, path: string, whose = ''): void {
   for (const [key, entry] of node.entries) {
     const field = Object.hasOwn(keys, key) ? keys[key] : undefined;
-    if (field === undefined)
+    if (field === undefined) {
       throw scenarioError(
         entry.keyAt,
         `\`${join(path, key)}\` is not known${whose}`,
         suggestKey(key, Object.keys(keys)),
       );
+    }
     checkShape(entry.node, field.shape, join(path, key));
   }
-  for (const [key, field] of Object.entries(keys))
-    if (field.isRequired && !node.entries.has(key))
+  for (const [key, field] of Object.entries(keys)) {
+    if (field.isRequired && !node.entries.has(key)) {
       throw scenarioError(
         node.at,
         `\`${join(path, key)}\` is missing${whose}`,
         `Add \`${key}:\` here${field.note === undefined ? '' : ` (${field.note})`}.`,
       );
+    }
+  }
 }
 
 function checkCases(
@@ -135,12 +143,13 @@ function checkCases(
   const kinds = Object.keys(cases);
   if (node.kind !== 'map') throw wrongType(node, path, `a map with \`kind\`: ${kinds.join(', ')}`);
   const kind = node.entries.get('kind')?.node;
-  if (kind === undefined)
+  if (kind === undefined) {
     throw scenarioError(
       node.at,
       `\`${join(path, 'kind')}\` is missing`,
       `Write one of: ${kinds.join(', ')}.`,
     );
+  }
   checkText(kind, { type: 'text', oneOf: kinds }, join(path, 'kind'));
   const name = kind.kind === 'scalar' ? String(kind.value) : '';
   checkKeys(node, { kind: required(text), ...cases[name] }, path, ` for the kind ${name}`);

@@ -13,15 +13,17 @@ export function parseSeeds(text: string): readonly number[] {
   const seeds: number[] = [];
   for (const part of text.split(',')) {
     const match = /^\s*(\d+)(?:\.\.(\d+))?\s*$/.exec(part);
-    if (match === null)
+    if (match === null) {
       throw new AmpError('AMP-1903', `"${text}" is not a list of seeds. Write 1..30 or 1,2,7.`);
+    }
     const first = Number(match[1]);
     const last = Number(match[2] ?? match[1]);
-    if (last < first || last - first >= runsMax)
+    if (last < first || last - first >= runsMax) {
       throw new AmpError(
         'AMP-1903',
         `The seeds ${part.trim()} must be an ascending range of at most ${runsMax} seeds.`,
       );
+    }
     for (let seed = first; seed <= last; seed++) seeds.push(seed);
   }
   return [...new Set(seeds)];
@@ -49,8 +51,9 @@ export function parseValues(value: ScalarValue | readonly ScalarValue[]): readon
   if (match === null) return [...new Set(value.split(',').map((part) => toScalar(part.trim())))];
   const [first, last, step] = [Number(match[1]), Number(match[2]), Number(match[3] ?? 1)];
   const count = Math.floor((last - first) / step + 1e-9) + 1;
-  if (!(step > 0) || !(count >= 1 && count <= runsMax))
+  if (!(step > 0) || !(count >= 1 && count <= runsMax)) {
     throw new AmpError('AMP-1903', `"${value}" is not a range. Write 0..40 step 5.`);
+  }
   // Rounded, so that 0.15 is 0.15 and not 0.15000000000000002 in every table.
   return Array.from({ length: count }, (_, i) => Number((first + i * step).toPrecision(12)));
 }
@@ -64,10 +67,12 @@ export function toScalar(word: string): ScalarValue {
 /** All combinations; the last key varies fastest. An empty grid is one point. @throws AmpError AMP-1903 */
 export function expandGrid(grid: Readonly<Record<string, readonly ScalarValue[]>>): readonly Point[] {
   const size = Object.values(grid).reduce((product, values) => product * values.length, 1);
-  if (size < 1 || size > runsMax)
+  if (size < 1 || size > runsMax) {
     throw new AmpError('AMP-1903', `The grid has ${size} points, but must have from 1 to ${runsMax}.`);
+  }
   let points: Point[] = [{}];
-  for (const [key, values] of Object.entries(grid))
+  for (const [key, values] of Object.entries(grid)) {
     points = points.flatMap((point) => values.map((value) => ({ ...point, [key]: value })));
+  }
   return points;
 }

@@ -50,8 +50,9 @@ export function createSharedRows(): RowForm {
   function encodeWord(word: string): string {
     if (word.length === 36 && word[8] === '-') return encodeHex(uuidMark, word.replaceAll('-', ''));
     const hexMark = hexMarks[word.length];
-    if (hexMark !== undefined && word[0] !== '"' && word[0] !== ',' && word[0] !== '{')
+    if (hexMark !== undefined && word[0] !== '"' && word[0] !== ',' && word[0] !== '{') {
       return encodeHex(hexMark, word);
+    }
     let number = words.get(word);
     if (number === undefined) {
       if (wordOf.length === wordsMax) return word;

@@ -64,8 +64,9 @@ class HashKeys implements Keys {
   }
 
   sign(did: Did, bytes: Uint8Array): Uint8Array {
-    if (!this.#own.has(did))
+    if (!this.#own.has(did)) {
       throw new AmpError('AMP-1102', `The private key of ${did} is not on this node.`, { did });
+    }
     return keyedHash(this.#components.registry.secrets.get(did)!, bytes);
   }
 

@@ -81,8 +81,9 @@ class MemoryDisk implements SimDisk {
     const unsynced = this.#unsynced ?? [];
     // Only the latest commits can be lost, because recovery stops at the first bad checksum.
     const lostCommitCount = unsynced.length === 0 ? 0 : rng.uint32() % (unsynced.length + 1);
-    for (let i = 0; i < lostCommitCount; i++)
+    for (let i = 0; i < lostCommitCount; i++) {
       for (const { rows, key, kept } of unsynced.pop()!) rows.put(key, kept);
+    }
     this.#unsynced = undefined;
     this.#openStore = undefined;
     this.#hasFailed = false;
@@ -118,8 +119,9 @@ class MemoryDisk implements SimDisk {
     if (writes.length === 0) return;
     const kind = this.#takeFault();
     if (kind === 'refuse') this.#hasFailed = true;
-    if (this.#hasFailed)
+    if (this.#hasFailed) {
       throw new AmpError('AMP-1301', 'The virtual disk refused a commit.', { writeCount: writes.length });
+    }
     if (kind !== 'crash-before' && kind !== 'crash-torn') this.#write(writes);
     if (kind !== undefined) throw new SimCrash(`the process died in a commit: ${kind}`);
     this.commitCount++;
@@ -127,11 +129,12 @@ class MemoryDisk implements SimDisk {
 
   #write(writes: readonly Write[]): void {
     if (this.#unsyncedCommitsMax === 0) {
-      for (const { bucket, key, value } of writes)
+      for (const { bucket, key, value } of writes) {
         this.#rowsFor(bucket).set(
           this.#form.keepKey(key),
           value === null ? undefined : this.#form.keep(value),
         );
+      }
       return;
     }
     this.#unsynced ??= [];
@@ -201,9 +204,10 @@ class MemoryStore implements Store {
 function checkWrite({ bucket, key, value }: Write): void {
   const isWellFormed =
     bucket.isWellFormed() && key.isWellFormed() && (typeof value !== 'string' || value.isWellFormed());
-  if (!isWellFormed)
+  if (!isWellFormed) {
     throw new AmpError('AMP-1304', `A write to bucket "${bucket.toWellFormed()}" holds a lone surrogate.`, {
       bucket: bucket.toWellFormed(),
       key: key.toWellFormed(),
     });
+  }
 }

@@ -54,8 +54,9 @@ export class SortedRows {
     const from = this.#find(fromKey);
     const to = toKey === '' ? this.#cells.length : this.#find(toKey);
     const rows: StoredRow[] = [];
-    for (let at = from; at < to && rows.length < limit; at += 2)
+    for (let at = from; at < to && rows.length < limit; at += 2) {
       rows.push({ key: this.#cells[at] as string, value: this.#cells[at + 1]! });
+    }
     return rows;
   }
 
@@ -73,8 +74,9 @@ export class SortedRows {
     const cells: StoreValue[] = [];
     let place = 0;
     for (const key of [...values.keys()].sort(compareUtf8)) {
-      for (; place < before.length && compareUtf8(before[place] as string, key) < 0; place += 2)
+      for (; place < before.length && compareUtf8(before[place] as string, key) < 0; place += 2) {
         cells.push(before[place]!, before[place + 1]!);
+      }
       if (before[place] === key) place += 2;
       cells.push(key, values.get(key)!);
     }

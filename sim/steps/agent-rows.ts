@@ -42,10 +42,11 @@ export class AgentRows {
       return [step, index, kind, space?.xs[index] ?? '', space?.ys[index] ?? '', ...cells].map(String);
     });
     this.csv += stringifyCsv(rows, '\n');
-    if (this.csv.length > charsMax)
+    if (this.csv.length > charsMax) {
       throw new AmpError(
         'AMP-1903',
         `The agents’ rows exceed ${charsMax / 1e6} MB at step ${step}. Raise \`rows.every\`.`,
       );
+    }
   }
 }

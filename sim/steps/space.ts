@@ -94,25 +94,29 @@ export class Space {
   /** Writes the agents in a cell to {@link found}, and returns their number. */
   findAt(x: number, y: number): number {
     this.#needGrid('agentsAt');
-    if (!Number.isInteger(x) || !Number.isInteger(y))
+    if (!Number.isInteger(x) || !Number.isInteger(y)) {
       throw new RangeError(`\`agentsAt\` needs two whole numbers, not (${x}, ${y})`);
+    }
     const column = this.#bound(x, this.width);
     const row = this.#bound(y, this.height);
     if (!this.#wraps && (column !== x || row !== y)) return 0;
     let count = 0;
-    for (let agent = this.#first[row * this.#columns + column]!; agent !== none; agent = this.#next[agent]!)
+    for (let agent = this.#first[row * this.#columns + column]!; agent !== none; agent = this.#next[agent]!) {
       this.found[count++] = agent;
+    }
     return count;
   }
 
   /** @throws RangeError for a position that the space does not have */
   move(agent: number, x: number, y: number): void {
-    if (!Number.isFinite(x) || !Number.isFinite(y))
+    if (!Number.isFinite(x) || !Number.isFinite(y)) {
       throw new RangeError(`A position needs two finite numbers, not (${x}, ${y})`);
-    if (this.#isGrid && !(Number.isInteger(x) && Number.isInteger(y)))
+    }
+    if (this.#isGrid && !(Number.isInteger(x) && Number.isInteger(y))) {
       throw new RangeError(
         `A position on a grid needs whole numbers, not (${x}, ${y}). Round them, or use \`kind: continuous\``,
       );
+    }
     this.xs[agent] = this.#bound(x, this.width);
     this.ys[agent] = this.#bound(y, this.height);
     if (!this.#isHeld && this.#buckets[agent] !== none) this.#publish(agent);
@@ -125,8 +129,9 @@ export class Space {
 
   commit(): void {
     this.#isHeld = false;
-    for (let agent = 0; agent < this.xs.length; agent++)
+    for (let agent = 0; agent < this.xs.length; agent++) {
       if (this.#buckets[agent] !== none) this.#publish(agent);
+    }
   }
 
   positionOf(agent: number): Position {
@@ -158,9 +163,11 @@ export class Space {
     let count = 0;
     for (let row = bottom; row <= top; row++) {
       const start = wrapOnce(row, rows) * columns;
-      for (let column = left; column <= right; column++)
-        for (let other = first[start + wrapOnce(column, columns)]!; other !== none; other = next[other]!)
+      for (let column = left; column <= right; column++) {
+        for (let other = first[start + wrapOnce(column, columns)]!; other !== none; other = next[other]!) {
           if (other !== agent) found[count++] = other;
+        }
+      }
     }
     // A Moore neighbourhood is exactly the square of buckets.
     if (this.#isGrid && !this.#isDiamond) return count;
@@ -193,7 +200,7 @@ export class Space {
     const bottom = this.#firstBucket(ownY - reach, 1, height);
     const top = this.#lastBucket(ownY + reach, 1, height, bottom);
     const found: ReturnType<StepContext['cellsAround']> = [];
-    for (let row = bottom; row <= top; row++)
+    for (let row = bottom; row <= top; row++) {
       for (let column = left; column <= right; column++) {
         const x = wrapOnce(column, width);
         const y = wrapOnce(row, height);
@@ -201,6 +208,7 @@ export class Space {
         const dy = this.#shorten(y - ownY, height);
         if ((dx !== 0 || dy !== 0) && this.#isWithin(dx, dy, reach)) found.push({ x, y, dx, dy });
       }
+    }
     return found;
   }
 
@@ -284,6 +292,7 @@ function wrapOnce(at: number, count: number): number {
 }
 
 function checkRadius(radius: number): void {
-  if (typeof radius !== 'number' || !(radius >= 0))
+  if (typeof radius !== 'number' || !(radius >= 0)) {
     throw new RangeError(`A radius needs a number of at least 0, not ${radius}`);
+  }
 }

@@ -126,7 +126,7 @@ export class SharedContext implements StepContext {
     const { fields } = this.#state;
     for (let at = 0; at < fields.length; at++) if (fields[at]!.name === name) return fields[at]!;
     const known =
-      fields.length === 0 ? 'has no `fields`' : `has only ${fields.map((one) => one.name).join(', ')}`;
+      fields.length === 0 ? 'has no `fields`' : `has only ${fields.map((field) => field.name).join(', ')}`;
     throw new RangeError(`There is no field "${name}". The scenario ${known}`);
   };
 

@@ -83,7 +83,7 @@ const otherKeys = ['phases', 'program', 'agents', 'cases', 'workload'];
 export function checkSteps(scenario: StepScenario & { readonly mode?: string }, fail: Fail): void {
   const { steps, mode, space, fields = {} } = scenario;
   if (steps === undefined) {
-    const key = mode === 'stepped' ? 'mode' : Object.keys(stepKeys).find((one) => one in scenario);
+    const key = mode === 'stepped' ? 'mode' : Object.keys(stepKeys).find((key) => key in scenario);
     if (key === undefined) return;
     const name = key === 'mode' ? 'mode: stepped' : key;
     fail(key, `\`${name}\` needs \`steps\``, 'Write the length of a run, such as `steps: 500`.');
@@ -94,14 +94,17 @@ export function checkSteps(scenario: StepScenario & { readonly mode?: string }, 
   checkKinds(scenario, fail);
   const fieldCount = Object.keys(fields).length;
   if (fieldCount > fieldsMax) fail('fields', `there are ${fieldCount} fields`, `Use at most ${fieldsMax}.`);
-  if (fieldCount > 0 && space === undefined)
+  if (fieldCount > 0 && space === undefined) {
     fail('fields', '`fields` needs a `space`', 'Add `space: { kind: grid, width: 50, height: 50 }`.');
+  }
   if (space === undefined || (space.kind === 'continuous' && fieldCount === 0)) return;
   const { width, height } = space;
-  if (!Number.isInteger(width) || !Number.isInteger(height))
+  if (!Number.isInteger(width) || !Number.isInteger(height)) {
     fail('space', 'the cells of a field are 1 by 1', 'Write whole numbers as `width` and `height`.');
-  if (width * height > cellsMax)
+  }
+  if (width * height > cellsMax) {
     fail('space', `the space has ${width * height} cells`, `Use at most ${cellsMax}.`);
+  }
 }
 
 function checkKinds({ kinds, stages, peers }: StepScenario & { readonly peers?: number }, fail: Fail): void {
@@ -113,8 +116,9 @@ function checkKinds({ kinds, stages, peers }: StepScenario & { readonly peers?: 
   const total = countFirstAgents(kinds);
   if (names.length > kindsMax) fail('kinds', `there are ${names.length} kinds`, `Use at most ${kindsMax}.`);
   if (total === 0) fail('kinds', 'the run would start without agents', 'Give one kind at least 1.');
-  if ((peers ?? total) !== total)
+  if ((peers ?? total) !== total) {
     fail('peers', `\`kinds\` has ${total} agents, not ${peers}`, 'Remove `peers`.');
+  }
 }
 
 export function countFirstAgents(kinds: NonNullable<StepScenario['kinds']>): number {

@@ -51,8 +51,9 @@ test('the calls of a round overlap, and the order in which they finish has no ef
     // No call is answered before all four agents have asked.
     const callModel: CallModel = (_, { seed }) =>
       new Promise((resolve) => {
-        if (held.push(() => resolve(answer(String(seed)))) === 4)
+        if (held.push(() => resolve(answer(String(seed)))) === 4) {
           for (const release of isReversed ? held.splice(0).reverse() : held.splice(0)) release();
+        }
       });
     return study([gossip], callModel, { topology: { kind: 'ring', degree: 2 } });
   };
@@ -129,8 +130,9 @@ test('fallbacks for all replies, promises in prompts and servers with one name g
     async () => answer('x'),
     { peers: 1, steps: 1, languageModels: { llm, other: { ...llm, url: `${llm.url}/b` } } },
   );
-  for (const words of [/3 of 3 .* only their fallbacks/, /missing `await`/, /share the model name mock/])
+  for (const words of [/3 of 3 .* only their fallbacks/, /missing `await`/, /share the model name mock/]) {
     expect(warnings).toMatch(words);
+  }
 });
 
 test('a sweep over the url of one model name is refused, but a recording replays with another url', async () => {

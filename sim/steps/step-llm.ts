@@ -82,10 +82,11 @@ export class StepLlm {
   ask(agent: number, speaker: number, prompt: string, given: LlmOptions = {}): Promise<unknown> {
     if (typeof prompt !== 'string') throw new TypeError('`llm` needs a text as its first argument');
     const read = optionsSchema.safeParse(given);
-    if (!read.success)
+    if (!read.success) {
       throw new TypeError(
         `The options of \`llm\` are invalid: ${z.prettifyError(read.error).replaceAll(/\s+/g, ' ')}`,
       );
+    }
     const { model, system, history, maxTokens } = read.data;
     const type = toReplyType(given);
     const more = {
@@ -99,8 +100,9 @@ export class StepLlm {
     // An agent that has removed itself may still finish its turn.
     const wasAlive = this.#isAlive(agent);
     const attempt = (left: number): void => {
-      if (++this.#callCount > runCallsMax)
+      if (++this.#callCount > runCallsMax) {
         throw new RangeError(`A run can make ${runCallsMax} LLM calls. Check for replies that never end`);
+      }
       const thought = this.#thinker.ask(speaker, model, prompt, system, more);
       const resume = (): void => {
         const { text, isCutOff } = thought.finish();
@@ -136,8 +138,9 @@ export class StepLlm {
       onPause();
     }
     [this.#waiting, this.#next] = [[], 0];
-    for (const { agent, handler } of this.#open)
+    for (const { agent, handler } of this.#open) {
       this.#module.fail(agent, new Error(`\`${handler}\` waits for a promise that no LLM reply settles`));
+    }
   }
 
   /** The handlers of an agent that was removed while it waited never continue. */

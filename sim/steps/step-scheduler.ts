@@ -102,19 +102,23 @@ export class StepScheduler {
         settings: scenario.settings ?? {},
         random: () => own.unit(),
         every: (interval: number, change: () => void) => {
-          if (!Number.isInteger(interval))
+          if (!Number.isInteger(interval)) {
             throw new RangeError(`\`every\` needs a whole number of steps, not ${interval}`);
+          }
           this.#changes.push({ interval, change });
         },
       }),
       'step',
     );
-    for (const [kind, count] of Object.values(scenario.kinds ?? { agentCount }).entries())
+    for (const [kind, count] of Object.values(scenario.kinds ?? { agentCount }).entries()) {
       for (let made = 0; made < count; made++) this.#add(kind, agentCount);
+    }
     roster.complete();
-    for (const { kind, handler } of this.#stages)
-      if (kind === undefined && !roster.agents.some((agent) => hasHandler(agent, handler)))
+    for (const { kind, handler } of this.#stages) {
+      if (kind === undefined && !roster.agents.some((agent) => hasHandler(agent, handler))) {
         throw badBehaviour(`the stage \`${handler}\` is neither a kind nor a function of any agent`, 'code');
+      }
+    }
   }
 
   #add(kind: number, agentCount: number): StepAgent {
@@ -134,20 +138,24 @@ export class StepScheduler {
     const { roster, space, random, neighbours, current } = this.state;
     const { kindNames } = roster;
     const index = roster.agents.length;
-    if (index < this.#init.settings.length)
+    if (index < this.#init.settings.length) {
       throw new TypeError('`spawn` cannot be called before the first agents exist');
-    if (this.#clock !== undefined || neighbours !== undefined)
+    }
+    if (this.#clock !== undefined || neighbours !== undefined) {
       throw new TypeError(
         '`spawn` needs `mode: stepped` and no `topology`, because a new agent has no node and no edges',
       );
-    if (roster.count >= livingMax || index >= bornMax)
+    }
+    if (roster.count >= livingMax || index >= bornMax) {
       throw new RangeError(`A run can have ${livingMax} agents at once, and ${bornMax} in all`);
+    }
     const kind =
       kindNames.length === 0 ? 0 : kindNames.indexOf(properties.kind ?? kindNames[roster.kinds[parent]!]!);
-    if (kind < 0)
+    if (kind < 0) {
       throw new RangeError(
         `\`spawn\` needs a \`kind\` among ${kindNames.join(', ')}, not ${properties.kind}`,
       );
+    }
     this.#settings[index] = this.#settings[parent] ?? this.#init.scenario.settings ?? {};
     space?.add(index, position ?? (parent === noAgent ? space.drawPosition(random) : this.#context));
     const agent = Object.assign(this.#add(kind, roster.count + 1), properties);
@@ -183,8 +191,9 @@ export class StepScheduler {
     const { steps = 0, activation } = this.#init.scenario;
     const startMs = clock?.kernel.nowMs() ?? 0;
     this.#clock = clock;
-    for (let agent = 0; agent < this.#init.settings.length; agent++)
+    for (let agent = 0; agent < this.#init.settings.length; agent++) {
       if (state.roster.agents[agent]?.start !== undefined) this.#call(agent, 'start');
+    }
     this.#deliver();
     this.#settle();
     while (!observe(state.step) && state.step < steps) {
@@ -271,9 +280,11 @@ export class StepScheduler {
   #prefetch(order: Int32Array, turn: number): void {
     const { agents } = this.state.roster;
     const end = Math.min(order.length, turn + prefetchCount);
-    for (let at = turn; at < end; at++)
-      if (typeof agents[order[at]!]?.step !== 'function' && agents[order[at]!] !== undefined)
+    for (let at = turn; at < end; at++) {
+      if (typeof agents[order[at]!]?.step !== 'function' && agents[order[at]!] !== undefined) {
         this.#init.realm.module.fail(order[at]!, new TypeError('Its handler `step` was overwritten'));
+      }
+    }
   }
 
   #stepTogether(stage: Stage): void {
@@ -284,8 +295,9 @@ export class StepScheduler {
     for (const part of shared) part.hold();
     for (const agent of order) if (clock?.isUp(agent) ?? true) this.#call(agent, stage.handler);
     this.#settle(true);
-    if (this.#hasAdvance && stage.handler === 'step')
+    if (this.#hasAdvance && stage.handler === 'step') {
       for (const agent of order) if (clock?.isUp(agent) ?? true) this.#call(agent, 'advance');
+    }
     this.#settle(true);
     for (const part of shared) part.commit();
     this.#deliver();
@@ -295,13 +307,15 @@ export class StepScheduler {
   #post(to: number, content: unknown): void {
     const { roster, current } = this.state;
     const receiver = roster.agents[to];
-    if (receiver !== undefined && receiver.on === undefined)
+    if (receiver !== undefined && receiver.on === undefined) {
       throw new TypeError(`Agent a${to} cannot receive a message, because it has no handler \`on\``);
+    }
     if (this.#clock !== undefined) return this.links.send(current, to, content);
-    if (this.#mailLength === 3 * messagesMax)
+    if (this.#mailLength === 3 * messagesMax) {
       throw new RangeError(
         `Agents sent over ${messagesMax} messages at one moment. Check for replies that never end`,
       );
+    }
     this.#mail[this.#mailLength++] = current;
     this.#mail[this.#mailLength++] = to;
     this.#mail[this.#mailLength++] = content;
@@ -310,8 +324,9 @@ export class StepScheduler {
   /** Delivers the waiting messages in the order of sending, and then the replies to them. */
   #deliver(): void {
     const mail = this.#mail;
-    for (let at = 0; at < this.#mailLength; at += 3)
+    for (let at = 0; at < this.#mailLength; at += 3) {
       this.#call(mail[at + 1] as number, 'on', { from: mail[at] as number, content: mail[at + 2] });
+    }
     this.#mailLength = 0;
   }
 

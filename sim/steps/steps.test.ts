@@ -166,8 +166,9 @@ describe('the scheduler', () => {
     };
     const { x, arrival, right } = study(code, keys).metrics;
     expect([arrival, right]).toEqual([1, 6]);
-    for (const mode of ['light', 'full'])
+    for (const mode of ['light', 'full']) {
       expect(study(code, { ...keys, mode }).metrics, mode).toMatchObject({ x, arrival: 4, right: 6 });
+    }
   });
 
   test('skips agents that are down, and warns that the stepped mode ignores churn', () => {

@@ -47,8 +47,9 @@ export class TraceField implements StepField {
   }
 
   fill(valueAt: (x: number, y: number) => number): void {
-    for (let y = 0; y < this.#height; y++)
+    for (let y = 0; y < this.#height; y++) {
       for (let x = 0; x < this.#width; x++) this.set(x, y, valueAt(x, y));
+    }
   }
 
   total(): number {
@@ -74,8 +75,9 @@ export class TraceField implements StepField {
     else if (this.#decay === 0) return;
     const { cells } = this;
     const kept = 1 - this.#decay;
-    for (let cell = 0; cell < cells.length; cell++)
+    for (let cell = 0; cell < cells.length; cell++) {
       cells[cell] = Math.abs(cells[cell]!) < valueMin ? 0 : cells[cell]! * kept;
+    }
   }
 
   /** Each cell gives an equal part to its eight neighbours. At an edge it keeps the parts of the missing ones. */
@@ -83,12 +85,13 @@ export class TraceField implements StepField {
     const { cells } = this;
     const [width, height, sums, part] = [this.#width, this.#height, this.#spare, this.#diffusion / 8];
     const across = this.#wraps ? 1 : 0;
-    for (let start = 0; start < cells.length; start += width)
+    for (let start = 0; start < cells.length; start += width) {
       for (let x = 0; x < width; x++) {
         const left = x > 0 ? cells[start + x - 1]! : across * cells[start + width - 1]!;
         const right = x < width - 1 ? cells[start + x + 1]! : across * cells[start]!;
         sums[start + x] = left + cells[start + x]! + right;
       }
+    }
     for (let y = 0; y < height; y++) {
       const rowCount = 1 + (y > 0 ? 1 : across) + (y < height - 1 ? 1 : across);
       for (let x = 0, cell = y * width; x < width; x++, cell++) {
@@ -102,8 +105,9 @@ export class TraceField implements StepField {
   }
 
   #find(x: number, y: number): number {
-    if (!Number.isFinite(x) || !Number.isFinite(y))
+    if (!Number.isFinite(x) || !Number.isFinite(y)) {
       throw new RangeError(`The field "${this.name}" needs a position of two numbers, not (${x}, ${y})`);
+    }
     const width = this.#width;
     const height = this.#height;
     if (x >= 0 && x < width && y >= 0 && y < height) return (y | 0) * width + (x | 0);
@@ -115,12 +119,14 @@ export class TraceField implements StepField {
 
   #findWritable(x: number, y: number, value: number): number {
     const cell = this.#find(x, y);
-    if (cell === outside)
+    if (cell === outside) {
       throw new RangeError(
         `(${x}, ${y}) is outside the field "${this.name}", which has ${this.#width} by ${this.#height} cells`,
       );
-    if (!Number.isFinite(value))
+    }
+    if (!Number.isFinite(value)) {
       throw new RangeError(`The field "${this.name}" needs a finite number after x and y, not ${value}`);
+    }
     return cell;
   }
 }

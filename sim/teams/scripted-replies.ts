@@ -26,10 +26,15 @@ export class ScriptedReplies {
   ) {
     this.#random = RandomStream.fromSeed(seed).split('replies');
     this.#questions = questions;
-    for (const path of new Set(members.flatMap(({ replies }) => replies ?? [])))
+    for (const path of new Set(members.flatMap(({ replies }) => replies ?? []))) {
       this.#recordings.set(path, readReplies(path, caseCount, readFile));
-    if (members.some(({ expertise }) => expertise !== undefined) && !questions.some(({ subject }) => subject))
+    }
+    if (
+      members.some(({ expertise }) => expertise !== undefined) &&
+      !questions.some(({ subject }) => subject)
+    ) {
       throw new AmpError('AMP-1903', '`expertise` needs cases that have a `subject`.');
+    }
   }
 
   /**
@@ -62,7 +67,7 @@ function listWrong(question: Question): readonly string[] {
   const wrong = (question.options ?? listed).filter((reply) => scoreReply(question, reply) < 1);
   return wrong.length > 0
     ? wrong
-    : inventedAnswers.map((one) => [one, ...question.avoid.slice(0, 1)].join(', '));
+    : inventedAnswers.map((answer) => [answer, ...question.avoid.slice(0, 1)].join(', '));
 }
 
 function readReplies(path: string, caseCount: number, readFile: ReadFile): readonly string[] {
@@ -76,8 +81,9 @@ function readReplies(path: string, caseCount: number, readFile: ReadFile): reado
   if (
     Array.isArray(replies) &&
     replies.length === caseCount &&
-    replies.every((one) => typeof one === 'string')
-  )
+    replies.every((reply) => typeof reply === 'string')
+  ) {
     return replies;
+  }
   throw new AmpError('AMP-1903', `${demand}.`, { path });
 }

@@ -27,8 +27,9 @@ function findLyingAgents(seed: number): readonly string[] {
   const loop = { Promise, after: () => () => undefined } as unknown as EventLoop;
   const bridge = host.createBridge(loop, () => 0);
   bridge.begin();
-  for (const member of (JSON.parse(bridge.plan) as TeamPlan).members.keys())
+  for (const member of (JSON.parse(bridge.plan) as TeamPlan).members.keys()) {
     void bridge.callModel(member, 0, '{}', new AbortController().signal);
+  }
   bridge.finish('Porto.', 'done');
   return host.result().cases[0]!.liars;
 }

@@ -165,11 +165,12 @@ export class TeamHost {
 
   /** @throws AmpError AMP-1903 if the run ended before the last answer */
   result(): Required<Pick<RunResult, 'metrics' | 'cases' | 'series' | 'notes' | 'agentFiles'>> {
-    if (!this.isDone)
+    if (!this.isDone) {
       throw new AmpError(
         'AMP-1903',
         `The run ended after ${this.describeProgress()}. Raise \`phases.runMs\`.`,
       );
+    }
     const cases = this.#answers.map(({ usage, metrics, ...one }) => ({
       ...one,
       metrics: { ...metrics, ...usage },
@@ -219,8 +220,9 @@ export class TeamHost {
 
   /** A scripted reply ends with its final answer, and a voted answer starts with it. */
   #isRight(question: Question, answer: string): boolean {
-    if (this.#members.some(({ hasLlm }) => hasLlm) && this.#members.every(({ replies }) => !replies))
+    if (this.#members.some(({ hasLlm }) => hasLlm) && this.#members.every(({ replies }) => !replies)) {
       return isRight(question, answer);
+    }
     return scoreReply(question, this.#voteOn(question) ? answer.split('\n\n')[0]! : answer) === 1;
   }
 
@@ -268,13 +270,19 @@ export class TeamHost {
       members: this.#members.map((member) => {
         const { name, path, file, lies, subject, facts = 'split', failover = true } = member;
         const claimed = lies === 'boast' ? this.#subjects.slice(0, claimsMax) : [subject ?? []].flat();
-        const can = claimed.length === 0 ? [file.can] : claimed.map((one) => `Knows ${one}`);
+        const can = claimed.length === 0 ? [file.can] : claimed.map((topic) => `Knows ${topic}`);
         return { name, path, facts, failover, can, models: modelsOf(member) };
       }),
-      cases: this.#cases.map((one) => ({
-        ...{ ask: one.ask, facts: one.facts, attach: one.attach.map(attach), vote: this.#voteOn(one) },
+      cases: this.#cases.map((example) => ({
+        ...{
+          ask: example.ask,
+          facts: example.facts,
+          attach: example.attach.map(attach),
+          vote: this.#voteOn(example),
+        },
         // Without votes, the questions that `voteShare` names stay unshared, so that an ablation changes one thing.
-        isShared: share && this.#voteOn(one) === undefined && !(one.isVoted && voteShare !== undefined),
+        isShared:
+          share && this.#voteOn(example) === undefined && !(example.isVoted && voteShare !== undefined),
       })),
       options: { ...options, ...(deadlineMs !== undefined && { deadlineMs }) },
       pauseMs,
@@ -295,10 +303,11 @@ function modelsOf({ hasLlm, file, name, replies, lies, price = lies === 'boast' 
 /** Deals the roles anew among the members of each agent file, because ties between equal bids depend on a member's place. */
 function shuffleRoles(members: readonly Member[], seed: number): readonly Member[] {
   const random = RandomStream.fromSeed(seed).split('roles');
-  if (members.some(({ hasLlm }) => !hasLlm))
+  if (members.some(({ hasLlm }) => !hasLlm)) {
     return random
       .shuffle([...members])
       .map((member, at) => ({ ...member, name: `${member.file.name}-${at + 1}` }));
+  }
   const roles = Map.groupBy(random.shuffle([...members]), ({ path }) => path);
   return members.map(({ name, path }) => ({ ...roles.get(path)!.pop()!, name }));
 }

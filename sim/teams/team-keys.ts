@@ -174,24 +174,27 @@ export function listMembers(
   const open = agents.filter(({ count }) => count === undefined);
   const fixed = agents.reduce((sum, { count = 0 }) => sum + count, 0);
   const left = teamSize === undefined ? open.length : teamSize - fixed;
-  if (left < 0 || (left > 0 && open.length === 0))
+  if (left < 0 || (left > 0 && open.length === 0)) {
     throw new AmpError(
       'AMP-1903',
       `The counts under \`agents\` add up to ${fixed}, but \`teamSize\` is ${teamSize}.`,
     );
+  }
   const members = agents.flatMap((group, at) => {
     const { file: path, count = Math.ceil((left - open.indexOf(group)) / open.length), ...rest } = group;
-    if (path === undefined)
+    if (path === undefined) {
       return Array.from({ length: count }, () => ({
         ...rest,
         path: `#${at}`,
         file: describeScripted(group),
         hasLlm: false,
       }));
+    }
     const file = readAgentFile(path, decodeSavedText(readFile(path)));
     const unsupported = findUnsupported(file);
-    if (unsupported !== undefined)
+    if (unsupported !== undefined) {
       throw new AmpError('AMP-1903', `${path}: a simulated agent cannot use ${unsupported}.`);
+    }
     return Array.from({ length: count }, () => ({ ...rest, path, file, hasLlm: true }));
   });
   if (members.length === 0) throw new AmpError('AMP-1903', 'The team has no agents.');
@@ -205,8 +208,9 @@ export function listMembers(
 export function describeAgentFiles(members: readonly Member[]): Record<string, unknown> {
   const hide = (value: string) => (secretForm.test(value) ? value : '***');
   const redact = (key: string, value: unknown): unknown => {
-    if (key === 'headers' || key === 'env')
+    if (key === 'headers' || key === 'env') {
       return value && Object.fromEntries(Object.entries(value).map(([name, one]) => [name, hide(one)]));
+    }
     if (key !== 'mcp' || value === undefined) return value;
     const [first = '', ...rest] = Array.isArray(value) ? value : String(value).split(/\s+/);
     if (/^https?:/i.test(first)) return `${URL.parse(first)?.origin}/***`;
@@ -232,8 +236,9 @@ function findUnsupported({ knowledge, code, model, tools = [] }: AgentFile): str
 function findProblem(group: AgentGroup, teamSize: number | undefined): string | undefined {
   const given = (...keys: (keyof AgentGroup)[]) =>
     keys.filter((key) => key in group).map((key) => `\`${key}\``);
-  if (given('file', 'replies', 'accuracy', 'lies', 'says').length === 0)
+  if (given('file', 'replies', 'accuracy', 'lies', 'says').length === 0) {
     return 'needs `file`, `replies`, `accuracy` or `lies`';
+  }
   const clash = [
     ...(['accuracy', 'expertise', 'correlation'] as const).map((key) => given('file', 'replies', key)),
     ...(['name', 'can', 'price'] as const).map((key) => given('file', key)),

@@ -37,7 +37,7 @@ export function measureCases(
   return {
     ...Object.fromEntries(means),
     liarShare: meanOrZero(
-      cases.flatMap(({ agents, liars }) => agents.map((one) => Number(liars.includes(one)))),
+      cases.flatMap(({ agents, liars }) => agents.map((agent) => Number(liars.includes(agent)))),
     ),
     recall: meanOrZero(jobs.flatMap(({ recall }) => recall ?? [])),
     agreementMs: meanOrZero(jobs.flatMap(({ agreementMs }) => agreementMs ?? [])),

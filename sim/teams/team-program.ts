@@ -44,9 +44,9 @@ export default async function main({
   stops.push(asker.close);
   await allJoined.promise;
   await sleep(warmUpMs);
-  for (const one of plan.cases) {
+  for (const example of plan.cases) {
     if (stopping.signal.aborted) return;
-    await askCase(team, plan, asker, one);
+    await askCase(team, plan, asker, example);
     await sleep(plan.pauseMs);
   }
 }
@@ -54,7 +54,7 @@ export default async function main({
 /** Disconnects all agents, after a run on real nodes. */
 export function stop(): void {
   stopping.abort();
-  for (const one of stops) one();
+  for (const stop of stops) stop();
 }
 
 async function startMember(team: TeamBridge, plan: TeamPlan, member: number, nodes: ProgramContext['nodes']) {
@@ -108,29 +108,31 @@ async function askCase(
   team: TeamBridge,
   { members, options }: TeamPlan,
   asker: Agent,
-  one: TeamPlan['cases'][number],
+  task: TeamPlan['cases'][number],
 ) {
   const splitCount = members.filter(({ facts = 'split' }) => facts === 'split').length;
   let place = 0;
   members.forEach(({ facts = 'split' }, member) => {
     const known =
-      facts === 'none' ? [] : one.facts.filter((_, at) => facts === 'all' || at % splitCount === place);
+      facts === 'none' ? [] : task.facts.filter((_, at) => facts === 'all' || at % splitCount === place);
     if (facts === 'split') place++;
     briefers.get(member)!(known);
   });
   team.begin();
   const request = {
-    query: one.ask,
+    query: task.ask,
     ...options,
-    ...(one.vote && { vote: one.vote }),
-    ...(one.isShared && { isShared: true }),
+    ...(task.vote && { vote: task.vote }),
+    ...(task.isShared && { isShared: true }),
   };
   let result: RecalledResult;
   try {
     const files = await Promise.all(
-      one.attach.map(({ name, text }) => asker.blobs.put(name, 'text/plain', new TextEncoder().encode(text))),
+      task.attach.map(({ name, text }) =>
+        asker.blobs.put(name, 'text/plain', new TextEncoder().encode(text)),
+      ),
     );
-    result = await (one.isShared ? askOrRecall : ask)(asker, {
+    result = await (task.isShared ? askOrRecall : ask)(asker, {
       ...request,
       files,
       signal: stopping.signal,
@@ -146,7 +148,7 @@ async function askCase(
     result.remembered ? 'cached' : result.end,
   );
   if (rating === undefined) return;
-  await rateAnswer(asker, result, rating, one.isShared ? request : undefined).catch((error: unknown) =>
+  await rateAnswer(asker, result, rating, task.isShared ? request : undefined).catch((error: unknown) =>
     team.warn(`"requester": a rating was lost: ${describeFailure(error)}`),
   );
 }

@@ -42,7 +42,7 @@ export function filmModel(model: ScenarioModel, show: Show, size = watchSize): S
             },
           });
         }
-        if (scenario.mode === 'light')
+        if (scenario.mode === 'light') {
           return finish(
             runLight(scenario, seed, program!, {
               follow(mesh, own) {
@@ -57,14 +57,16 @@ export function filmModel(model: ScenarioModel, show: Show, size = watchSize): S
                 camera = light;
                 const describe = (index: number) => ({ index, name: `a${index}`, did: world.dids[index] });
                 mesh.onDelivery = (to, message) => {
-                  if (message.from !== undefined)
+                  if (message.from !== undefined) {
                     light.said(describe(world.indexOf(message.from as Did)), { ...message, to });
+                  }
                   light.heard(describe(to.index), message);
                 };
                 return (atMs, isLast) => light.look(atMs, isLast);
               },
             }),
           );
+        }
         return finish(
           runPeers(scenario, seed, {
             program,

@@ -87,10 +87,11 @@ export class PeersCamera implements Follower {
 
   heard(agent: ShownAgent, message: Heard): void {
     const from = this.#speakers.get(message.from);
-    if (from !== undefined)
+    if (from !== undefined) {
       this.#note(`${from.name} → ${agent.name} ${describe(message)}`, from.index, agent.index);
-    else if (message.type === 'error' || message.level === 'dead')
+    } else if (message.type === 'error' || message.level === 'dead') {
       this.#note(`${agent.name} receives ${describe(message)}`, agent.index);
+    }
   }
 
   joined({ name, index }: ShownAgent): void {
@@ -122,8 +123,9 @@ export class PeersCamera implements Follower {
     const totals = figures?.totals() ?? Object.fromEntries(world.figures ?? []);
     const changed = Object.keys(totals).flatMap((name) => {
       const values = figures?.valuesOf(name, this.#shownCount) ?? [];
-      if (values.every((value) => value === null) || this.#shownValues.get(name) === String(values))
+      if (values.every((value) => value === null) || this.#shownValues.get(name) === String(values)) {
         return [];
+      }
       this.#shownValues.set(name, String(values));
       return [[name, values] as const];
     });

@@ -144,12 +144,13 @@ export class StepCamera {
     const [columns, rows] = [Math.min(width, sideMax), Math.min(height, sideMax)];
     const blocks = new Float64Array(columns * rows);
     let max = 0;
-    for (let y = 0; y < height; y++)
+    for (let y = 0; y < height; y++) {
       for (let x = 0; x < width; x++) {
         const block = Math.floor((y * rows) / height) * columns + Math.floor((x * columns) / width);
         blocks[block] = Math.max(blocks[block]!, Math.abs(cells[y * width + x]!));
         max = Math.max(max, blocks[block]!);
       }
+    }
     // The square root keeps faint traces visible.
     const shades = Buffer.from(blocks.map((value) => Math.round(255 * Math.sqrt(value / (max || 1)))));
     return { columns, max, shades: shades.toString('base64') };

@@ -11,7 +11,7 @@ afterEach(() => {
 });
 
 function nodeWith(agents: readonly object[]): NodeAccess {
-  const listed = agents.map((one) => ({ isOnline: true, capabilities: [], ...one }));
+  const listed = agents.map((agent) => ({ isOnline: true, capabilities: [], ...agent }));
   vi.spyOn(globalThis, 'fetch').mockResolvedValue(Response.json(listed));
   return { httpUrl: 'http://127.0.0.1:1', token: '' } as NodeAccess;
 }

@@ -124,12 +124,13 @@ test.for(Object.entries(guides))('docs/%s', { timeout: 600_000 }, async ([name, 
     endings.push(async () => child.stdout.readable && process.kill(-child.pid!, 'SIGKILL') && closed);
     const isReady = Promise.withResolvers<[number]>();
     let own = '';
-    for (const stream of [child.stdout, child.stderr])
+    for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
         [own, output] = [own + text, output + text];
         if (stream === child.stdout && /--detach|graph claim/.test(line)) id = text.trim();
         if (ready?.test(own)) isReady.resolve([0]);
       });
+    }
     expect((await Promise.race([closed, isReady.promise]))[0], `${line}\n${own}`).toBe(0);
   }
 
@@ -140,8 +141,9 @@ test.for(Object.entries(guides))('docs/%s', { timeout: 600_000 }, async ([name, 
     await run('ampmesh node');
     NODE_URL = /ws(:\/\/[^/]+)/.exec(output)![0].replace('ws', 'http');
   }
-  for (const line of guide.before ?? [])
+  for (const line of guide.before ?? []) {
     await run(line.replace('many.ts', () => `many.ts ${nodeFlags(output)}`));
+  }
   output = '';
   for (const line of lines) await run(localise(line));
   expect(output).toMatch(new RegExp(guide.shows.join('[\\s\\S]*'), 'm'));

@@ -4,7 +4,7 @@ import { mainCommands } from '../../cli/commands/index.ts';
 import { createOverview, createProgram } from '../../cli/main.ts';
 
 function describeCommand(program: Command, name: string): string[] {
-  const command = program.commands.find((one) => one.name() === name)!;
+  const command = program.commands.find((command) => command.name() === name)!;
   return [command.helpGroup(), new Help().subcommandTerm(command), command.summary()];
 }
 

@@ -47,18 +47,20 @@ describe.each(Object.entries(formats))('%s', (format, [compose, read]) => {
     async (legacy, text) => {
       const clean = compose(text).replace('büro', legacy === 'windows-1252' ? 'büro' : 'office');
       const expected = await read(save(clean));
-      for (const lineEnd of ['\n', '\r\n', '\r'])
-        for (const encoding of [legacy, 'utf-8', 'utf-16le', 'utf-16be'])
+      for (const lineEnd of ['\n', '\r\n', '\r']) {
+        for (const encoding of [legacy, 'utf-8', 'utf-16le', 'utf-16be']) {
           for (const addBOM of encoding === legacy ? [false] : [false, true]) {
             const bytes = iconv.encode(clean.replaceAll('\n', lineEnd), encoding, { addBOM });
             expect(await read(save(bytes)), `${encoding} ${JSON.stringify(lineEnd)} ${addBOM}`).toEqual(
               expected,
             );
           }
+        }
+      }
     },
   );
 
-  if (format !== 'task list')
+  if (format !== 'task list') {
     test.each([
       ['a Markdown fence', (text: string) => `\`\`\`yaml\n${text}\`\`\`\n`],
       ['no-break spaces', (text: string) => text.replaceAll(/(?<=^ *|:) /gm, '\u00a0')],
@@ -68,6 +70,7 @@ describe.each(Object.entries(formats))('%s', (format, [compose, read]) => {
       const clean = compose('Grüner Tee');
       expect(read(save(change(clean)))).toEqual(read(save(clean)));
     });
+  }
 });
 
 test('a no-break space inside a text is kept', () => {

@@ -91,8 +91,9 @@ async function capture(run: () => unknown): Promise<readonly string[]> {
   });
   const streams = [process.stdout, process.stderr];
   const before = streams.map(({ write, isTTY, columns: width }) => ({ write, isTTY, columns: width }));
-  for (const stream of streams)
+  for (const stream of streams) {
     Object.assign(stream, { isTTY: true, columns, write: (text: string) => void terminal.write(text) });
+  }
   try {
     await run();
   } finally {
@@ -238,6 +239,7 @@ test('a certificate cannot print a verdict of its own, nor hide the true one', a
 });
 
 test('a command printed for copying is quoted safely', () => {
-  for (const word of [...hostile, "a'b", '$(touch x)', '`id`', '!!', 'a b', '\\', '-x', '', 'ü'])
+  for (const word of [...hostile, "a'b", '$(touch x)', '`id`', '!!', 'a b', '\\', '-x', '', 'ü']) {
     expect(execFileSync('bash', ['-c', `printf %s ${shellWord(word)}`], { encoding: 'utf8' })).toBe(word);
+  }
 });

@@ -68,8 +68,9 @@ test('a team outcome verifies offline and shows who did what, the cost and the s
     'reads database metrics',
     '120 tokens',
     asker,
-  ])
+  ]) {
     expect(stdout).toContain(said);
+  }
   const file = join(folder, 'outcome.json');
   const json = execFileSync(process.execPath, [bin, 'certificate', 'verify', file, '--json'], {
     encoding: 'utf8',

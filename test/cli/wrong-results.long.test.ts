@@ -100,8 +100,9 @@ test("one user does not get another's shared vacation balance", async () => {
 test('"that invoice" is the latest one', async () => {
   const script = `grep -o 'invoice [0-9][0-9]' > found && mv found latest; echo "About $(cat latest)"`;
   await startAgent('books', 'Who sent an invoice, when due', '--', 'sh', '-c', script);
-  for (const question of ['Who sent invoice 58?', 'When is that invoice due?', 'Who sent invoice 77?'])
+  for (const question of ['Who sent invoice 58?', 'When is that invoice due?', 'Who sent invoice 77?']) {
     await ask(question);
+  }
   expect(await ask('When is that invoice due?')).toContain('invoice 77');
 });
 

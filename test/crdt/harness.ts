@@ -128,8 +128,9 @@ export class MemoryRows {
 
   scan(bucket: string, fromKey: string, toKey: string, limit: number): StoredRow[] {
     const rows: StoredRow[] = [];
-    for (const [key, value] of this.buckets.get(bucket) ?? [])
+    for (const [key, value] of this.buckets.get(bucket) ?? []) {
       if (key >= fromKey && key < toKey) rows.push({ key, value });
+    }
     if (rows.length > 1) rows.sort((a, b) => (a.key < b.key ? -1 : 1));
     return rows.length > limit ? rows.slice(0, limit) : rows;
   }
@@ -255,9 +256,11 @@ export class TestNode {
 
   /** Hand one of another node's outgoing effects to this one, as the runtime would after decoding it. */
   take(from: TestNode, { effect }: Outgoing): void {
-    for (const claim of signaturesOf(effect))
-      if (!this.signing.verify(claim))
+    for (const claim of signaturesOf(effect)) {
+      if (!this.signing.verify(claim)) {
         throw new Error(`an honest node sent a wrong signature: ${effect.type}`);
+      }
+    }
     switch (effect.type) {
       case 'publish-frame':
         this.give({ type: 'frame-received', from: from.node, frame: effect.frame as Verified<Frame> });
@@ -283,8 +286,9 @@ export class TestNode {
           hash,
         );
         if (frames instanceof Refused) throw new Error(`own page refused: ${frames.reason}`);
-        if (!frames.every((frame) => this.signing.verify(frameSignature(frame))))
+        if (!frames.every((frame) => this.signing.verify(frameSignature(frame)))) {
           throw new Error('an honest node sent a page with a wrong signature');
+        }
         this.give({
           type: 'page-received',
           from: from.node,

@@ -148,9 +148,11 @@ class CuttableRows extends MemoryRows {
   cut(draw: RandomStream): void {
     for (const { bucket, key, before } of this.unsynced.reverse()) {
       const now = this.buckets.get(bucket)?.get(key);
-      if (draw.chance(0.6)) super.write(bucket, key, before ?? null);
-      else if (draw.chance(0.3) && now instanceof Uint8Array)
+      if (draw.chance(0.6)) {
+        super.write(bucket, key, before ?? null);
+      } else if (draw.chance(0.3) && now instanceof Uint8Array) {
         super.write(bucket, key, now.slice(0, draw.below(now.length)));
+      }
     }
     this.unsynced = [];
   }
@@ -185,8 +187,9 @@ describe('power cuts on a simulated disk', () => {
         rows.cut(draw);
       }
       const last = new TestNode('n', { rows });
-      for (const key of acknowledged)
+      for (const key of acknowledged) {
         expect(last.replica.find(author, key), `seed ${seed} ${key}`).toBeDefined();
+      }
     }
   });
 

@@ -101,12 +101,14 @@ function makeSamples(draw: RandomStream): Sample[] {
       doc.transact(() => {
         for (let n = draw.below(3); n >= 0; n--) {
           const key = `k${draw.below(4)}`;
-          if (draw.chance(0.25)) map.delete(key);
-          else
+          if (draw.chance(0.25)) {
+            map.delete(key);
+          } else {
             map.set(
               key,
               draw.pick([1, -300, 1.5, 0.1, 'text', { a: [1, null, { b: true }] }, Uint8Array.of(9), 'ü']),
             );
+          }
         }
       });
     }
@@ -189,8 +191,9 @@ function indexAfter(updates: readonly Uint8Array[]): GrammarIndex {
 }
 
 function isSameParse(a: ParsedUpdate | Refused, b: ParsedUpdate | Refused): boolean {
-  if (a instanceof Refused || b instanceof Refused)
+  if (a instanceof Refused || b instanceof Refused) {
     return a instanceof Refused && b instanceof Refused && a.reason === b.reason;
+  }
   return isDeepStrictEqual(a, b);
 }
 
@@ -201,7 +204,7 @@ function isSameParse(a: ParsedUpdate | Refused, b: ParsedUpdate | Refused): bool
 function compareWithYjs(before: readonly Uint8Array[], update: Uint8Array): void {
   const doc = new Y.Doc();
   doc.clientID = 1;
-  for (const one of [...before, update]) Y.applyUpdate(doc, one);
+  for (const earlier of [...before, update]) Y.applyUpdate(doc, earlier);
   const index = indexAfter([...before, update]);
   const view: Record<string, unknown> = {};
   for (const slot of index.entries()) if (slot.value !== undefined) view[slot.key] = slot.value;
@@ -235,8 +238,9 @@ describe(`${mutantCount} mutants for each decoder`, () => {
       const startedAt = performance.now();
       const outcome = run();
       if (isSlow(run, performance.now() - startedAt)) expect.fail(`mutant ${i} is slow`);
-      if (!isSameParse(parseUpdate(mutant, pool), parseUpdate(mutant)))
+      if (!isSameParse(parseUpdate(mutant, pool), parseUpdate(mutant))) {
         expect.fail(`mutant ${i}: a pool changes its meaning`);
+      }
       if (outcome instanceof Refused) continue;
       acceptedCount += 1;
       compareWithYjs(samples[at]!.before, mutant);
@@ -341,7 +345,7 @@ function makeTexts(): string[] {
   const effects = node.effects as readonly { type: string; summary?: unknown; checkpoint?: unknown }[];
   const sent = effects
     .flatMap((effect) => [effect.summary, effect.checkpoint])
-    .filter((one) => one !== undefined);
+    .filter((value) => value !== undefined);
   const ranges = [{ author, epoch, fromSeq: 0, toSeq: 4 }];
   const buckets = { kind: 'buckets', space, digests: Array(256).fill('0'.repeat(32)) };
   return [...sent, fork, ranges, buckets, toFrameRecord(frames[1]!)].map((value) => JSON.stringify(value));

@@ -204,13 +204,13 @@ function run(seed: number, signing: Signing): number {
   met.slowestMs = Math.max(met.slowestMs, tookMs);
   for (const { author, prefix } of forged) {
     for (const node of network.nodes) {
-      const head = node.replica.heads().find((one) => one.author === author);
+      const head = node.replica.heads().find((head) => head.author === author);
       expect(head, `seed ${seed}`).toMatchObject({ seq: prefix - 1, isFrozen: true });
       const kept = [...node.replica.entries()].filter((entry) => entry.author === author);
       expect(kept.map((entry) => entry.key).sort()).toEqual(
         Array.from({ length: prefix }, (_, seq) => `common${seq}`),
       );
-      const proof = node.replica.proofs().find((one) => one.left.author === author)!;
+      const proof = node.replica.proofs().find((forkProof) => forkProof.left.author === author)!;
       const record = JSON.parse(JSON.stringify(toForkProofRecord(proof)));
       expect(verifyForkProof(record, hash, signing.verify).ok).toBe(true);
       record.frames[0].at += 1;

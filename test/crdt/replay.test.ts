@@ -46,7 +46,7 @@ function live(seed: number): { node: TestNode; rows: MemoryRows } {
       settle([node, other], 2);
       const copied = new MemoryRows();
       for (const [bucket, map] of other.rows.buckets) copied.buckets.set(bucket, new Map(map));
-      const head = node.replica.heads().find((one) => one.author === eve)!;
+      const head = node.replica.heads().find((head) => head.author === eve)!;
       copied.write('writer', `${space}/${eve}`, JSON.stringify({ ...head, head: head.hash }));
       const twin = new TestNode('t', { rows: copied, nowMs: node.nowMs });
       twin.give({ type: 'open-writer', author: eve, freshEpoch: drawEpoch(draw) });
@@ -58,7 +58,7 @@ function live(seed: number): { node: TestNode; rows: MemoryRows } {
       settle([node, twin], 3);
     }
     write(node, ben, draw, 3);
-    if (round < 2)
+    if (round < 2) {
       node.give({
         type: 'compact-author',
         author: ann,
@@ -66,6 +66,7 @@ function live(seed: number): { node: TestNode; rows: MemoryRows } {
         members: 'm1',
         freshEpoch: drawEpoch(draw),
       });
+    }
   }
   return { node, rows };
 }
@@ -85,7 +86,9 @@ describe('replay', () => {
       const expected = node.graph();
       expect(graph.viewText(), `seed ${seed}`).toBe(expected.viewText());
       forkCount += log.proofs.length;
-      cutOffCount += [...expected.nodes.values()].filter((one) => one.status === 'author-forked').length;
+      cutOffCount += [...expected.nodes.values()].filter(
+        (entityNode) => entityNode.status === 'author-forked',
+      ).length;
       if (log.proofs.length === 0) continue;
       // Replaying only the frames gives a different view.
       const frames = { ...place, frames: log.frames };

@@ -102,8 +102,9 @@ class Chain {
     this.frames.push(frame);
     const parsed = parseUpdate(update);
     const checked = parsed instanceof Refused ? parsed : this.index.check(parsed);
-    if (!(checked instanceof Refused))
+    if (!(checked instanceof Refused)) {
       this.index.apply(checked, { epoch: this.epoch, seq: frame.seq, at: frame.at, members });
+    }
   }
 }
 
@@ -248,8 +249,9 @@ function runSeed(seed: number): void {
   if (draw.chance(0.5)) chains.push(writeHonest(draw, signing, honest[0], drawEpoch(draw)).frames);
   const lies = writeLies(draw, cast, drawEpoch(draw));
   const all = [...chains, lies];
-  for (const frame of all.flat())
+  for (const frame of all.flat()) {
     if (!signing.verify(frameSignature(frame))) expect.fail(`seed ${seed}: a frame does not verify`);
+  }
   const nodes = Object.entries(schedules).map(([name, schedule]) => [name, schedule(draw, all)] as const);
   // The end state of synchronization: every node receives every frame, in chain order.
   for (const [, node] of nodes) for (let round = 0; round < 3; round++) give(node, all.flat());

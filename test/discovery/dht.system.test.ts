@@ -73,7 +73,7 @@ test('twelve real nodes: the DHT finds at least 0.9 of what exhaustive search fi
     found += best.filter((did) => hits.some((hit) => hit.agent === did)).length;
   }
   const sorted = [...messages].sort((a, b) => a - b);
-  const mean = messages.reduce((sum, one) => sum + one, 0) / messages.length;
+  const mean = messages.reduce((sum, message) => sum + message, 0) / messages.length;
   process.stdout.write(
     `DHT over ${nodeCount} real nodes, ${agents.length} agents: recall@5 ${(found / wanted).toFixed(3)} of ${wanted}, ` +
       `messages ${mean.toFixed(0)} mean, ${sorted.at(-1)} worst, ${Math.round(ms.sort((a, b) => a - b)[ms.length >> 1]!)} ms median\n`,

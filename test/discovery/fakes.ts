@@ -26,8 +26,9 @@ export function createWordVectors(dimensions = 64): VectorSource {
     const known = words.get(word);
     if (known !== undefined) return known;
     const direction = new Float32Array(dimensions);
-    for (let i = 0; i < dimensions; i += 32)
+    for (let i = 0; i < dimensions; i += 32) {
       for (const [at, byte] of hashParts(word, String(i)).entries()) direction[i + at] = byte - 127.5;
+    }
     words.set(word, direction);
     return direction;
   };

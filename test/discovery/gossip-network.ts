@@ -71,8 +71,9 @@ export class GossipNetwork {
   /** Power cut: no goodbye. */
   kill(node: NetworkNode): void {
     node.isAlive = false;
-    for (const peer of node.peers)
+    for (const peer of node.peers) {
       this.feed(this.nodes.get(peer)!, { type: 'peer-down', atMs: this.nowMs, node: node.id });
+    }
   }
 
   feed(node: NetworkNode, input: GossipIndexInput): readonly GossipIndexEffect[] {
@@ -143,8 +144,9 @@ export class GossipNetwork {
   }
 
   #gossip(from: NetworkNode, deliver: (to: NetworkNode) => void): void {
-    for (const to of this.nodes.values())
+    for (const to of this.nodes.values()) {
       if (to !== from && to.isAlive && this.#init.isLost?.(to.id) !== true) this.#later(() => deliver(to));
+    }
   }
 
   #receive(to: NetworkNode, from: NodeId, bytes: Uint8Array): void {

@@ -22,8 +22,9 @@ export async function setup(): Promise<() => void> {
     'examples/agents',
     'python/ampmesh',
     'python/pyproject.toml',
-  ])
+  ]) {
     cpSync(path, `${folder}/${path}`, { recursive: true });
+  }
   // `agent new` builds the client's package with it, as in a clone.
   mkdirSync(`${folder}/scripts`);
   symlinkSync(resolve('scripts/build-client.ts'), `${folder}/scripts/build-client.ts`);

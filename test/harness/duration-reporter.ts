@@ -14,8 +14,9 @@ export class DurationReporter implements Reporter {
 
     files.sort((a, b) => a.seconds - b.seconds);
     console.log('  elapsed       CPU');
-    for (const { path, seconds, cpuSeconds } of files)
+    for (const { path, seconds, cpuSeconds } of files) {
       console.log(`${formatSeconds(seconds)} ${formatSeconds(cpuSeconds)}  ${path}`);
+    }
 
     const fileSeconds = files.reduce((sum, { cpuSeconds = 0 }) => sum + cpuSeconds, 0);
     const machineSeconds = readMachineCpuSeconds() - this.#machineSecondsBefore;

@@ -101,8 +101,9 @@ export async function inFlowWorld<Value>(
       if (hasClientRun) await new Promise((resolve) => process.nextTick(resolve));
       hasClientRun = false;
       if (isOver) return await playing;
-      if (!world.kernel.step(untilMs))
+      if (!world.kernel.step(untilMs)) {
         throw new Error(`Seed ${seed} has not ended after ${msMax} virtual ms.`);
+      }
     }
   } finally {
     vi.unstubAllGlobals();

@@ -63,10 +63,11 @@ export function useIntegrationMesh(settings: Partial<NodeInit> = {}) {
       const child = spawn(program!, args, { cwd: mesh.folder, env: { ...known, ...env } });
       children.push(child);
       const said = { stdout: '', stderr: '' };
-      for (const name of ['stdout', 'stderr'] as const)
+      for (const name of ['stdout', 'stderr'] as const) {
         child[name].setEncoding('utf8').on('data', (text: string) => {
           said[name] += text;
         });
+      }
       return { child, said, ended: once(child, 'close').then(([code]) => ({ code, ...said })) };
     },
     /** An HTTP server on loopback; the answer is its origin. */
@@ -83,7 +84,7 @@ export function useIntegrationMesh(settings: Partial<NodeInit> = {}) {
 export async function untilAble(watcher: Agent, name: string): Promise<AttachedAgent> {
   const find = async () =>
     (await watcher.listAgents()).find(
-      (one) => one.name === name && one.isOnline && one.capabilities.length > 0,
+      (agent) => agent.name === name && agent.isOnline && agent.capabilities.length > 0,
     );
   await until(async () => (await find()) !== undefined);
   return (await find())!;

@@ -80,8 +80,9 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
   async function complete(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = JSON.parse(await readBody(request)) as ChatRequest;
     const script = body.model === 'obedient' ? obey : init.scripts?.[body.model];
-    if (!(body.model in manners) && script === undefined)
+    if (!(body.model in manners) && script === undefined) {
       return refuse(response, 404, `model "${body.model}" not found; there are ${listManners()}`);
+    }
     const call = record(request, body);
     const gone = new AbortController();
     response.on('close', () => {
@@ -104,9 +105,9 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
     const delayMs = manner === 'slow' ? (init.slowMs ?? 2_000) : 0;
     call.answerTokens = Math.ceil((text + (JSON.stringify(tool) ?? '')).length / charsPerToken);
     await wait(delayMs / 2);
-    if (body.stream === true)
+    if (body.stream === true) {
       await stream(response, { ...reply, body, call, text, tool, isCutOff, pauseMs: delayMs / 2, wait });
-    else {
+    } else {
       await wait(delayMs / 2);
       sendJson(response, 200, {
         ...frameOf(body),
@@ -131,7 +132,7 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
           prompt.text,
           ...prompt.results,
           JSON.stringify(body.tools),
-          ...body.messages.map((one) => JSON.stringify(one.tool_calls)),
+          ...body.messages.map((message) => JSON.stringify(message.tool_calls)),
         ].join('').length / charsPerToken,
       ),
       answerTokens: 0,
@@ -143,11 +144,12 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
 
   function refusalOf(manner: Manner, { prompt }: ModelCall) {
     const isTooMuch = manner === 'overflowing' && prompt.text.length > shortPromptLength;
-    if (manner === 'failing' || isTooMuch)
+    if (manner === 'failing' || isTooMuch) {
       return { status: 500, why: 'the model ran out of memory', retryAfter: undefined };
+    }
     if (manner !== 'busy' && manner !== 'busy-date') return undefined;
     // An agent is identified by its system prompt.
-    const own = calls.filter((one) => one.model === manner && one.prompt.system === prompt.system);
+    const own = calls.filter((call) => call.model === manner && call.prompt.system === prompt.system);
     if (own.length % 2 === 0) return undefined;
     const seconds = init.retryAfterSeconds ?? 1;
     // A date has whole seconds: rounded up, so that it never asks for less.
@@ -176,7 +178,7 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
     url: `${origin}/v1`,
     deadUrl: `${origin}/dead/v1`,
     calls,
-    callsOf: (model) => calls.filter((one) => one.model === model),
+    callsOf: (model) => calls.filter((call) => call.model === model),
     async stop() {
       stopped.abort();
       server.closeAllConnections();
@@ -201,7 +203,7 @@ interface ChatRequest {
 function readPrompt({ messages, tools = [] }: ChatRequest): ToolPrompt {
   const textsOf = (...roles: readonly string[]): readonly string[] =>
     messages
-      .filter((one) => roles.includes(one.role))
+      .filter((message) => roles.includes(message.role))
       .map(({ content }) =>
         typeof content === 'string' ? content : (content ?? []).map((part) => part.text ?? '').join(''),
       );
@@ -209,7 +211,7 @@ function readPrompt({ messages, tools = [] }: ChatRequest): ToolPrompt {
     system: textsOf('system').join('\n'),
     text: textsOf('user', 'assistant').join('\n'),
     results: textsOf('tool'),
-    tools: tools.map((one) => one.function.name),
+    tools: tools.map((tool) => tool.function.name),
   };
 }
 
@@ -217,12 +219,14 @@ function answerOf(manner: Manner, prompt: ToolPrompt): string {
   if (manner === 'useless') return uselessAnswer;
   if (manner === 'debating') return debate(prompt);
   const answer = answerPlausibly(prompt, { isNeverContent: manner === 'never-content' });
-  if (manner === 'thinking')
+  if (manner === 'thinking') {
     return `<think>\nWhat does {"fits": false} mean here?\n</think>\n\n${answer.text}`;
+  }
   if (manner !== 'verbose') return answer.text;
   // Around JSON small models like to talk; a text they make long.
-  if (answer.isJson)
+  if (answer.isJson) {
     return `Certainly! Here is what I think:\n\`\`\`json\n${answer.text}\n\`\`\`\nI hope this helps.`;
+  }
   return padTo(answer.text, verboseLength);
 }
 

@@ -28,7 +28,7 @@ export function obey(prompt: ToolPrompt): ScriptedReply {
   const unquoted = prompt.text.replaceAll(/^(`{3,}) .*\n[\s\S]*?\n\1$/gm, '');
   const next = [...(request?.text ?? unquoted).matchAll(/\bcall (\w+) (\{.*)$/gm)][prompt.results.length];
   if (next !== undefined) return { text: '', tool: { name: next[1]!, arguments: next[2]! } };
-  const shown = quoted.filter((one) => one !== request && !/^your recent/.test(one.label));
+  const shown = quoted.filter((block) => block !== request && !/^your recent/.test(block.label));
   return {
     text: ['Here is what I have.', ...shown.map(({ label, text }) => `${label}: ${text}`)].join('\n'),
   };

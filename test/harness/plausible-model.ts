@@ -58,7 +58,7 @@ export function readQuoted(prompt: string): readonly Quoted[] {
 function vote({ system }: ScriptedPrompt, quoted: readonly Quoted[]): object {
   const options = textUnder(quoted, 'its options').split('\n');
   return {
-    choice: [options.find((one) => quotedWords(system, 'Insist on').includes(one)) ?? options[0]],
+    choice: [options.find((option) => quotedWords(system, 'Insist on').includes(option)) ?? options[0]],
     why: 'It fits.',
   };
 }
@@ -71,12 +71,16 @@ function plan(quoted: readonly Quoted[]): object {
     .map((line) => /^(\S+?)( \(you\))?: ([^;]*)/.exec(line)!)
     .map(([line, agent, isLead, can]) => ({ line, agent, isLead, can: can! }))
     .filter(({ can }) => stemsOf(can).some((stem) => stemsOf(request).includes(stem)));
-  const distinct = members.filter(({ can }, at) => members.findIndex((one) => one.can === can) === at);
+  const distinct = members.filter(({ can }, at) => members.findIndex((member) => member.can === can) === at);
   if (distinct.length < 2) return { action: 'answer' };
   const needs = ({ line }: { line: string }) => Number(/from their|; needs/.test(line));
   const tasks = distinct
     .toSorted((a, b) => needs(a) - needs(b))
-    .map((one, at) => ({ agent: one.agent, task: one.can, after: at > 0 && needs(one) === 1 ? [1] : [] }));
+    .map((member, at) => ({
+      agent: member.agent,
+      task: member.can,
+      after: at > 0 && needs(member) === 1 ? [1] : [],
+    }));
   const reviewer = distinct.find(({ can, isLead }) => can.startsWith('Checks') && !isLead)?.agent ?? '';
   return { action: 'split', tasks, constraints: [], missing: [], files: false, reviewer };
 }
@@ -104,7 +108,7 @@ function write({ text: prompt }: ScriptedPrompt, quoted: readonly Quoted[]): str
 }
 
 function textUnder(quoted: readonly Quoted[], label: string): string {
-  return quoted.find((one) => one.label.startsWith(label))?.text ?? '';
+  return quoted.find((block) => block.label.startsWith(label))?.text ?? '';
 }
 
 /** `Insist on "encryption"` → `encryption`. */

@@ -92,8 +92,8 @@ export function createSimMesh(
       name,
       heard,
       resume: attached.value.resume,
-      messages: () => heard.filter((one) => typeof one.sig === 'string'),
-      of: (type) => heard.filter((one) => one.type === type),
+      messages: () => heard.filter((frame) => typeof frame.sig === 'string'),
+      of: (type) => heard.filter((frame) => frame.type === type),
       send: (message) => peer.agents.receive(agent, JSON.stringify(message)),
       disconnect: () => peer.agents.disconnect(agent, link),
     };

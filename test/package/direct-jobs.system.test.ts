@@ -20,8 +20,9 @@ let asker: Agent;
 let gate: { reached: PromiseWithResolvers<void>; open: Promise<void> } | undefined;
 
 async function reply(prompt: unknown) {
-  if (JSON.stringify(prompt).includes('Choose the cheapest plan'))
+  if (JSON.stringify(prompt).includes('Choose the cheapest plan')) {
     return { text: '{"plan":{"action":"answer"}}' };
+  }
   const held = gate;
   gate = undefined;
   held?.reached.resolve();
@@ -56,7 +57,7 @@ async function startAgent(
 async function untilOnline(name: string, isWanted: boolean): Promise<void> {
   const isListed = async () =>
     (await asker.listAgents()).some(
-      (one) => one.name === `${name}-0` && one.isOnline && one.capabilities.length > 0,
+      (agent) => agent.name === `${name}-0` && agent.isOnline && agent.capabilities.length > 0,
     );
   await until(async () => (await isListed()) === isWanted);
 }
@@ -82,7 +83,7 @@ async function expectStored(result: JobResult, lead: RegExp): Promise<void> {
     expect.stringMatching(lead),
   ]);
   const stored = viewJob((await asker.query('space', result.space)).items as never);
-  expect(stored.contributions.map((one) => one.id)).toContain(id);
+  expect(stored.contributions.map((contribution) => contribution.id)).toContain(id);
   expect(await run(bin, 0, 'why', id)).toContain(result.view.goal);
 }
 
@@ -138,8 +139,9 @@ test.for([
   ['the lead', async () => hosts.get('best')!.kill('SIGKILL'), /spare/],
   ['the lead’s node', () => mesh.nodes[2]!.kill(), /spare/],
 ] as const)('a direct job ends with its record although %s is killed', async ([victim, kill, lead]) => {
-  if (hosts.get('best')!.killed)
+  if (hosts.get('best')!.killed) {
     await untilOnline('best', false).then(() => startAgent('best', bin, 2, 'Knows the capital of Japan'));
+  }
   await untilOnline('best', true);
   const result = await askDuring(`What is the capital of Japan, without ${victim}?`, kill);
   await expectStored(result, lead);

@@ -46,7 +46,7 @@ test.each(['typescript', 'python'])('no recorded step repeats in %s', async (lan
 
   let stop = await startWorker(language, released);
   await until(async () =>
-    (await self.agent.listAgents()).some((one) => one.name === language && one.capabilities.length > 0),
+    (await self.agent.listAgents()).some((agent) => agent.name === language && agent.capabilities.length > 0),
   );
   const asked = new Set<string>();
   const order = defineSkill({ name: language, description: 'Handles an order', state: { name: language } });

@@ -15,7 +15,7 @@ const handler = order.handle(async (text, self) => {
   const vote = await self.decide({ question: 'Send it?', options: ['yes', 'no'], voters: [peer] });
   const [offer] = await self.broadcast('Checks a parcel');
   const id = await self.graph.claim(`${text} is late`);
-  const claim = (await self.graph.query()).find((one) => one.id === id);
+  const claim = (await self.graph.query()).find((graphClaim) => graphClaim.id === id);
   await self.traces.deposit(`${text}/late`);
   const [trace] = await self.traces.sense(`${text}/`);
 

@@ -59,8 +59,9 @@ async function expectAdvice(machine: ServiceMachine): Promise<void> {
   Object.assign(machine.env, provider.env);
 
   await machine.untilOutput(/run: ampmesh add openai/, 'models');
-  for (const asked of [question, 'Who calls computeShippingRate?'])
+  for (const asked of [question, 'Who calls computeShippingRate?']) {
     expect((await machine.try('ask', asked, '--fresh')).said).toContain('run: ampmesh add openai');
+  }
   expect(provider.requests).toEqual([]);
 }
 

@@ -57,7 +57,8 @@ if (client.openFlows !== undefined) {
     { steps: { approve: { person: 'Pay?' }, paid: { end: 'paid', after: 'approve' } } },
     { id: 'run' },
   );
-  while ((await flows.show('run')).questions.length === 0)
+  while ((await flows.show('run')).questions.length === 0) {
     await new Promise((resolve) => setTimeout(resolve, 50));
+  }
 }
 process.exit(0);

@@ -34,7 +34,7 @@ test(`beside a node of ${oldestRelease}, both clients work at both nodes`, async
   };
 
   const members = [];
-  for (const [release, client] of Object.entries({ now: current, last: await importClient(oldestRelease) }))
+  for (const [release, client] of Object.entries({ now: current, last: await importClient(oldestRelease) })) {
     for (const [place, node] of Object.entries(nodes)) {
       const name = `${release}-at-${place}`;
       const skills = [echoOf(client, name).handle((text) => text)];
@@ -47,12 +47,13 @@ test(`beside a node of ${oldestRelease}, both clients work at both nodes`, async
       onTestFinished(() => self!.stop(0));
       members.push({ name, client, self: self! });
     }
+  }
 
   const agents = members.map(({ self }) => self.agent);
   const long = 'x'.repeat(300_000);
   for (const { name, client, self } of members) {
     await untilKnown(self.agent, agents);
-    const others = members.map((one) => one.name).filter((other) => other !== name);
+    const others = members.map((member) => member.name).filter((other) => other !== name);
 
     for (const other of others) {
       expect(await self.call(echoOf(client, other), 'a'), `${name} calls ${other}`).toBe('a');

@@ -28,8 +28,9 @@ export async function expectOnDemandFeatures(installed: string): Promise<void> {
   machine.env.AMPMESH_EMBEDDER_MODELS_FOLDER = await fetchModelFiles(sentenceModels.auto, {
     home: process.env.AMPMESH_HOME!,
   });
-  for (const file of ['finance/bank.eml', 'finance/sales-2026.xlsx', 'legal/amendment-brindlemoor.docx'])
+  for (const file of ['finance/bank.eml', 'finance/sales-2026.xlsx', 'legal/amendment-brindlemoor.docx']) {
     cpSync(join(company, file), join(machine.home, 'files', file));
+  }
   machine.write('files/page.html', '<h1>Canteen</h1><p>The canteen opens at noon.</p>');
   machine.write('files/orders.csv', 'item,amount\npump,40\nvalve,2\n');
   // Japanese text needs the character maps.
@@ -66,8 +67,9 @@ export async function expectOnDemandFeatures(installed: string): Promise<void> {
   expect(await (await fetch(`${httpUrl}/mcp`, { method: 'POST', headers, body: listing })).text()).toContain(
     'search_documents',
   );
-  for (const path of ['/v1/models', '/.well-known/agent-card.json'])
+  for (const path of ['/v1/models', '/.well-known/agent-card.json']) {
     expect((await fetch(`${httpUrl}${path}`, { headers })).status, path).toBe(200);
+  }
 
   const model = { url: llm.url, name: 'obedient' };
   await machine.run(
@@ -82,7 +84,7 @@ export async function expectOnDemandFeatures(installed: string): Promise<void> {
     { provider: 'google' },
     { provider: 'openai', api: 'responses' },
   ];
-  const models = others.map((one) => ({ ...one, url: llm.deadUrl, name: 'any' }));
+  const models = others.map((spec) => ({ ...spec, url: llm.deadUrl, name: 'any' }));
   const { out } = await machine.try(
     'agent',
     'check',

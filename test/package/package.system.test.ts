@@ -59,7 +59,7 @@ test('table queries and Parquet files need no further installation', async () =>
   mkdirSync(join(home, 'sales'));
   writeFileSync(join(home, 'sales/orders.csv'), 'item,amount\npump,40\nvalve,2\n');
   const settings = ['port=0', 'embedder=builtin', 'data=node', 'listen=/ip4/127.0.0.1/tcp/0'];
-  await runInstalled('up', '--detach', ...settings.flatMap((one) => ['--set', one]));
+  await runInstalled('up', '--detach', ...settings.flatMap((setting) => ['--set', setting]));
   try {
     await runInstalled('add', 'sales');
     await expect.poll(() => runInstalled('status'), { interval: 500 }).toContain('1 file');
@@ -102,8 +102,9 @@ test('the README and all pages that it leads to are packed', () => {
   for (const page of pages) {
     const text = readFileSync(join(modules, 'ampmesh', page), 'utf8');
     if (!page.endsWith('.md')) continue;
-    for (const [, target] of text.matchAll(/\]\(([^)#:\s]+)(?:#[^)]*)?\)/g))
+    for (const [, target] of text.matchAll(/\]\(([^)#:\s]+)(?:#[^)]*)?\)/g)) {
       pages.add(join(dirname(page), target!));
+    }
   }
   expect(pages.size).toBeGreaterThan(10);
 });
@@ -135,8 +136,9 @@ const runInstalled = (...args: string[]) =>
   run(process.execPath, [join(modules, 'ampmesh/cli/ampmesh.js'), ...args]);
 
 test('the installed command loads its benchmarks, simulation models and replications', async () => {
-  for (const name of isGate ? ['masking'] : ['masking', 'checks', 'batches'])
+  for (const name of isGate ? ['masking'] : ['masking', 'checks', 'batches']) {
     expect(await runInstalled('bench', name, '--size', 'tiny', '--json')).toContain('"figures"');
+  }
   expect(await runInstalled('sim', 'run', 'votes-correlated', '--seeds', '1..2')).toContain('Checksum');
   expect(await runInstalled('sim', 'replicate', 'two-choices')).toContain('1 of 1 pass');
 }, 300_000);
@@ -145,10 +147,11 @@ test.runIf(isLong)('the installed command runs every built-in scenario', async (
   const scenarios: { name: string }[] = JSON.parse(await runInstalled('sim', 'list', '--json'));
   expect(scenarios.length).toBeGreaterThan(30);
   // One seed may miss a threshold of the scenario. The error then has the output.
-  for (const { name } of scenarios)
+  for (const { name } of scenarios) {
     expect(await runInstalled('sim', 'run', name, '--seeds', '1..1').catch(String), name).toContain(
       'Checksum',
     );
+  }
 });
 
 test.runIf(isLong)(
@@ -226,10 +229,10 @@ test('npm chooses the tested network libraries, and one copy of their interface'
     return Object.entries<{ version: string; dev?: boolean }>(packages)
       .filter(([, { dev }]) => dev !== true)
       .map(([path, { version }]) => `${path.split('node_modules/').at(-1)} ${version}`)
-      .filter((one) => /^(libp2p |@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/.test(one))
+      .filter((library) => /^(libp2p |@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/.test(library))
       .sort();
   }
   const chosen = listLibraries(resolved);
   expect(chosen).toEqual(listLibraries(root));
-  expect(chosen.filter((one) => one.startsWith('@libp2p/interface '))).toHaveLength(1);
+  expect(chosen.filter((library) => library.startsWith('@libp2p/interface '))).toHaveLength(1);
 }, 600_000);

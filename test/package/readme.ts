@@ -19,7 +19,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
     .map((line) => line.replace(/\s+#\s.*/, '').replace('npm ci && ', ''));
   const untested = new Set(lines);
   function take(start: string): string {
-    const line = untested.values().find((one) => one.startsWith(start));
+    const line = untested.values().find((candidate) => candidate.startsWith(start));
     expect(line, start).toBeDefined();
     untested.delete(line!);
     return line!;
@@ -62,8 +62,9 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   // These hosts reach no registry, so the libraries come from this clone.
   const modules = join(first.home, 'my-agents/node_modules');
   mkdirSync(join(modules, 'ampmesh'), { recursive: true });
-  for (const name of ['zod', 'yjs', '@types'])
+  for (const name of ['zod', 'yjs', '@types']) {
     symlinkSync(join(import.meta.dirname, '../../node_modules', name), join(modules, name));
+  }
   await type(
     first,
     'cd my-agents && tar -xzf vendor/*.tgz -C node_modules/ampmesh --strip-components=1',
@@ -165,11 +166,12 @@ async function type(
   onTestFinished(interrupt);
   const [closed, matched] = [once(child, 'close'), Promise.withResolvers<void>()];
   let output = '';
-  for (const stream of [child.stdout!, child.stderr!])
+  for (const stream of [child.stdout!, child.stderr!]) {
     stream.on('data', (chunk) => {
       output += chunk;
       if (staysUp && expected.test(output)) matched.resolve();
     });
+  }
   await Promise.race([closed, matched.promise]);
   expect(child.exitCode, `${line}\n${output}`).toBe(staysUp ? null : 0);
   interrupt();

@@ -214,13 +214,15 @@ test('a cluster of 0.12.0 is upgraded node by node and one node goes back and fo
     added.map(([, value]) => `${value} is packed`),
   );
   expect(await queues[1]!.stats()).toMatchObject({ done: added.length, waiting: 0, dead: 0 });
-  for (const { at, id, code } of detached)
+  for (const { at, id, code } of detached) {
     expect(await run(at, 'jobs', 'result', id)).toContain(`The order ${code} has shipped.`);
-  for (const at of machines)
+  }
+  for (const at of machines) {
     for (const { space, deliverable } of jobs[at]!) {
       const { contributions } = viewJob((await agents[at]!.query('space', space)).items as never);
       expect(contributions.map(({ id }) => id)).toContain(deliverable!.id);
     }
+  }
   console.log(
     `${teamwork.claims.flat().length} claims among coalitions and votes, ${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. ${waitedCount} durable runs waited. The longest waits in ms: ${JSON.stringify(slowestMs)}.`,
   );

@@ -156,8 +156,9 @@ test.for([
 });
 
 test('libraries that are installed beside it are used, and `cluster up --install` copies them', async () => {
-  for (const name of ['esbuild', '@duckdb'])
+  for (const name of ['esbuild', '@duckdb']) {
     symlinkSync(fromRoot(`node_modules/${name}`), join(modules, name));
+  }
 
   expect(await slim.run('query', '--whole', 'SELECT 6 * 7 AS answer')).toContain('42');
   expect(await slim.run('sim', 'run', 'study.yaml')).toContain('Checksum of the results');

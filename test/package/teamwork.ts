@@ -42,12 +42,13 @@ export async function startTeamwork(nodes: readonly Address[], oldRelease: strin
   });
 
   async function expectClaimsEverywhere(): Promise<void> {
-    for (const { self } of readers)
+    for (const { self } of readers) {
       for (const [at, subject] of voters.entries()) {
         const read = async () =>
           (await self.graph.query({ subject, limit: 1_000 })).map(({ text }) => text).sort();
         await expect.poll(read).toEqual(claims[at]!.toSorted());
       }
+    }
   }
 
   return { claims, rounds, expectClaimsEverywhere };

@@ -76,7 +76,9 @@ export async function importPeer(release: Release): Promise<typeof createMeshPee
     const peer = module.createMeshPeer({ ...components, graphHost }, init);
     // The simulator calls this, and releases before 0.11.0 lack it.
     peer.agents.admitJoin ??= () => ({ ok: true });
-    peer.features ??= listFeatures().filter((one) => one !== directVotesFeature && one !== retractsFeature);
+    peer.features ??= listFeatures().filter(
+      (feature) => feature !== directVotesFeature && feature !== retractsFeature,
+    );
     return peer;
   };
 }

@@ -31,7 +31,9 @@ export async function startWaitingRuns(nodes: readonly WorkerInit['node'][], hom
 
     stops.set(at, await startDurableWorker({ kind: 'paying', language, release, home, node: nodes[at]! }));
     await until(async () =>
-      (await self.agent.listAgents()).some((one) => one.name === language && one.capabilities.length > 0),
+      (await self.agent.listAgents()).some(
+        (agent) => agent.name === language && agent.capabilities.length > 0,
+      ),
     );
   }
 

@@ -44,8 +44,9 @@ export function testWeek(command: string): void {
   async function endDay(
     machines: readonly ServiceMachine[] = [team.office, team.gpu, team.laptop],
   ): Promise<void> {
-    for (const machine of machines)
+    for (const machine of machines) {
       await expect.poll(() => machine.try('status'), { interval: 2_000 }).toMatchObject({ code: 0 });
+    }
 
     replies.push((await team.colleague.try('search', payroll.question)).said);
     expect(markers.exec(replies.join() + readDisk(team.laptop))?.[0]).toBeUndefined();
@@ -197,8 +198,9 @@ export function testWeek(command: string): void {
     office.write('handbook/doors.md', 'The front door opens with the word marzipan.\n');
     await owner.untilOutput(/marzipan/, 'search', 'front door');
 
-    for (const shell of [colleague, laptop])
+    for (const shell of [colleague, laptop]) {
       expect((await shell.try('search', 'front door')).said).not.toContain('marzipan');
+    }
     expect(await fileNote()).toBe('v2 note 5');
     await endDay([office, gpu]);
   });

@@ -9,12 +9,13 @@ const env = { ...process.env, AMPMESH_HOME: resolve(mkdtempSync('home-')), AMPME
 function start(...words: string[]) {
   const child = spawn(process.execPath, ['node_modules/ampmesh/cli/ampmesh.js', ...words], { env });
   let output = '';
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (piece) => {
       output += piece;
       process.stdout.write(piece);
       child.emit('output');
     });
+  }
   const ended = once(child, 'close').then(([code]) => {
     if (code !== 0) throw new Error(`"${words.join(' ')}" ended with ${code}`);
   });

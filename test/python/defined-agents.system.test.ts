@@ -74,7 +74,7 @@ test('TypeScript and Python agents call each other with types, and an edit is re
     ],
     { connect: async () => ({ nodes: [{ url, token }], key: await createAgentKey() }) },
   );
-  atEnd(() => Promise.all(agents.map((one) => one.stop())));
+  atEnd(() => Promise.all(agents.map((agent) => agent.stop())));
   const self = agents[0]!;
   const write = (text: string) => writeFileSync(join(mesh.folder, 'adder.py'), text);
   write(source);

@@ -41,7 +41,7 @@ afterAll(() => void proxy.close());
 const call = (name: string) => user.call(work, name, { to: 'ordinary', timeoutMs: 120_000 });
 const isOnline = async () =>
   (await user.agent.listAgents()).some(
-    (one) => one.name === 'ordinary' && one.isOnline && one.capabilities.length > 0,
+    (agent) => agent.name === 'ordinary' && agent.isOnline && agent.capabilities.length > 0,
   );
 
 async function launch(command: string, ...words: string[]) {

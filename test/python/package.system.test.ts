@@ -53,8 +53,8 @@ describe('in Python', () => {
       known: ['Lentils need an hour'],
       traces: [2],
       longLength: 1_000_000,
-      failures: ['AMP-1407 ZeroDivisionError', 'AMP-2201', 'AMP-1202'].map((one) =>
-        expect.stringContaining(one),
+      failures: ['AMP-1407 ZeroDivisionError', 'AMP-2201', 'AMP-1202'].map((phrase) =>
+        expect.stringContaining(phrase),
       ),
     });
   });

@@ -41,9 +41,11 @@ async function buildDownloads(): Promise<void> {
 function linkPrograms(): string {
   const folder = join(home, 'programs');
   mkdirSync(folder);
-  for (const name of readdirSync('/usr/bin'))
-    if (!/^(node|np[mx]|ampmesh|python3$)/.test(name))
+  for (const name of readdirSync('/usr/bin')) {
+    if (!/^(node|np[mx]|ampmesh|python3$)/.test(name)) {
       symlinkSync(join('/usr/bin', name), join(folder, name));
+    }
+  }
 
   const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' });
   symlinkSync(python.trim(), join(folder, 'python3'));
@@ -56,8 +58,9 @@ beforeAll(async () => {
   const forDownloads = Object.entries(process.env).filter(([name]) =>
     /^(PIP_|HF_|SSL_|NODE_EXTRA_CA)|_(PROXY|CA_BUNDLE)$/i.test(name),
   );
-  for (const [name, value] of [...forDownloads, ['PATH', linkPrograms()]])
+  for (const [name, value] of [...forDownloads, ['PATH', linkPrograms()]]) {
     await shell.type(`export ${name}='${value}'`);
+  }
   // pip needs this user's configuration.
   await shell.type(`HOME='${homedir()}'\n${installation!.commands}\nHOME='${home}'`);
 }, timeout);

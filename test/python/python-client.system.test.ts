@@ -116,7 +116,7 @@ async function joined(agent: Agent, name: string): Promise<Did> {
   for (;;) {
     const { items } = await agent.query('agents');
     const agents = items as { did: Did; name: string; isOnline: boolean }[];
-    const found = agents.find((one) => one.name === name && one.isOnline);
+    const found = agents.find((agent) => agent.name === name && agent.isOnline);
     if (found !== undefined) return found.did;
   }
 }

@@ -60,8 +60,9 @@ test.each([false, true])('values from TypeScript return equal (durable: %s)', as
     new Uint8Array(300_000).fill(255),
   ];
   // Deep equality in vitest reads a key named `constructor`.
-  for (const value of values)
+  for (const value of values) {
     assert.deepEqual((await self.call(skillOf('echo_python'), { value }, { durable })).value, value);
+  }
   const spread = defineSkill({
     name: 'spread',
     description: 'Streams a list',

@@ -48,8 +48,9 @@ const spanExporters = ['opentelemetry-sdk', 'opentelemetry-exporter-otlp-proto-h
 /** Returns an environment with the wheel and its extras. All tests share it, so install nothing there. */
 export async function openSharedVenv(): Promise<{ readonly folder: string; readonly python: string }> {
   const digest = createHash('sha256');
-  for (const file of globSync('python/{pyproject.toml,ampmesh/**/*.py}', { cwd: fromRoot('.') }).sort())
+  for (const file of globSync('python/{pyproject.toml,ampmesh/**/*.py}', { cwd: fromRoot('.') }).sort()) {
     digest.update(file).update(readFileSync(fromRoot(file)));
+  }
 
   const shared = await prepareOnce(`wheel-${digest.digest('hex').slice(0, 12)}`, async (folder) => {
     const venv = await installWheel(folder);

@@ -73,8 +73,9 @@ test("the guide's example runs", async () => {
 
 describe('with the development tools', () => {
   beforeAll(async () => {
-    for (const name of ['model-pool', 'checked-pool'])
+    for (const name of ['model-pool', 'checked-pool']) {
       cpSync(fromRoot(`examples/${name}`), join(mesh.folder, name), { recursive: true });
+    }
     const [, listed] = /^dev = (.*)$/m.exec(readFileSync(fromRoot('python/pyproject.toml'), 'utf8'))!;
     await Promise.all([venv.install(...JSON.parse(listed!)), startChatTeam({ mesh, atEnd })]);
   }, 300_000);

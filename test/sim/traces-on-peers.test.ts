@@ -29,7 +29,7 @@ function reviewer(withTraces: boolean, done: Set<number>): Behaviour {
     send({ type: 'deposit', location: `pile/${task}`, kind, amount: 1, halfLifeMs: lastsMs });
   const choose = (context: BehaviourContext, traces: readonly Sensed[]) => {
     const at = (task: number, kind: string) =>
-      traces.find((one) => one.location === `pile/${task}` && one.kind === kind)?.amount ?? 0;
+      traces.find((trace) => trace.location === `pile/${task}` && trace.kind === kind)?.amount ?? 0;
     const open = Array.from({ length: taskCount }, (_, task) => task).filter(
       (task) => at(task, 'done') < 0.5,
     );

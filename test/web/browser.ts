@@ -97,17 +97,22 @@ export async function inspectView(
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
   for (const width of folder === undefined ? [390, 1280] : [390, 768, 1280]) {
     await resize(page, width);
-    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
+    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) {
       faults.push(`${name} overflows at ${width}`);
-    if (folder !== undefined)
+    }
+    if (folder !== undefined) {
       await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
-    else if (width !== 1280 && !checksPhone) continue;
+    } else if (width !== 1280 && !checksPhone) {
+      continue;
+    }
     const found = await page.evaluate<axe.Result[]>(
       "axe.run({ iframes: false, resultTypes: ['violations'] }).then((all) => all.violations)",
     );
-    for (const { id, impact, nodes } of found)
-      if (isStrict || impact === 'serious' || impact === 'critical')
+    for (const { id, impact, nodes } of found) {
+      if (isStrict || impact === 'serious' || impact === 'critical') {
         faults.push(`${name} at ${width}: ${id}: ${nodes[0]?.html}`);
+      }
+    }
   }
   return faults;
 }

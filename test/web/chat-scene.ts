@@ -65,8 +65,9 @@ export async function startChatScene({
   }
 
   const watcher = await mesh.attach(0, 'watcher');
-  for (const name of folders)
+  for (const name of folders) {
     await share(name, places[name], { folder: join(company, name), share: 'files' });
+  }
   const can = 'Answers questions from the company’s documents';
   const file = `can: Thinks\nmodel: ${JSON.stringify({ url: models.url, name: 'scripted-8b', tools: true, window: 16_384 })}`;
   const choice = readAgentFile('a.yaml', file).model!;

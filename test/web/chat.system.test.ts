@@ -64,7 +64,7 @@ describe.runIf(hasChromium)('the chat', () => {
   });
   afterEach(() => {
     scene.script.reply = undefined;
-    expect(faults.splice(0).filter((one) => !/status of 404|ERR_ABORTED/.test(one))).toEqual([]);
+    expect(faults.splice(0).filter((fault) => !/status of 404|ERR_ABORTED/.test(fault))).toEqual([]);
   });
   afterAll(async () => {
     await browser?.close();
@@ -275,7 +275,9 @@ describe.runIf(hasChromium)('the chat', () => {
     );
     expect(await lastTurn().locator('mark').first().textContent()).toBe('It is 99,999 1. ');
     expect(
-      await Promise.all(['td', 'img, a[href^=javascript]'].map((one) => lastTurn().locator(one).count())),
+      await Promise.all(
+        ['td', 'img, a[href^=javascript]'].map((selector) => lastTurn().locator(selector).count()),
+      ),
     ).toEqual([2, 0]);
     await inspect('answer');
   });

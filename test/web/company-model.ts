@@ -20,18 +20,21 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
   const quoted = readQuoted([prompt.text, ...prompt.results].join('\n'));
   const question = prompt.text.split('The user’s request:').at(-1)!.split('Code checked')[0]!.trim();
   const attached = quoted.find(({ label }) => label.startsWith('file '));
-  if (attached !== undefined)
+  if (attached !== undefined) {
     return {
       text: `The attached ${attached.label} begins like this:\n\n\`\`\`text\n${attached.text.slice(0, 400)}\n\`\`\`\nGENERAL`,
     };
+  }
   const sentences = quoted.flatMap(({ label, text }) => {
     const [, number, file = ''] = /^(\[\d+\]) (?:[^:]*: )?([^,(]*)/.exec(label) ?? [];
     const all = text
       .split(/(?<=[.!?])\s+(?=\p{Lu})|\n(?=[\p{Lu}\n])/u)
-      .map((one) => one.replaceAll(/\s+/g, ' ').trim());
+      .map((sentence) => sentence.replaceAll(/\s+/g, ' ').trim());
     return number === undefined
       ? []
-      : all.filter((one) => /[.!?]$/.test(one)).map((one) => ({ text: one, number, file: file.trim() }));
+      : all
+          .filter((sentence) => /[.!?]$/.test(sentence))
+          .map((sentence) => ({ text: sentence, number, file: file.trim() }));
   });
   const asked = wordsOf(question);
   const correction = quoted.find(({ label, text }) => {
@@ -39,19 +42,21 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
     const common = [...corrected].filter((word) => asked.has(word));
     return /^\[\d+\].*correction by/.test(label) && 2 * common.length > corrected.size;
   });
-  if (correction !== undefined)
+  if (correction !== undefined) {
     return {
       text: `A colleague has corrected this: ${correction.text.split('\n').at(-1)} ${correction.label.split(' ')[0]}`,
     };
+  }
   const titled = quoted.find(({ label }) => label.includes(/“(.*)”/.exec(question)?.[1] ?? '\0'));
   const ranked = titled
     ? sentences.filter(({ file }) => titled.label.includes(file))
     : rank(sentences, question);
   const [best] = ranked;
-  if (best === undefined)
+  if (best === undefined) {
     return wordsOf(question).size < 2
       ? { text: 'Hello! Ask me about the contracts, the policies or the site.\nGENERAL' }
       : { text: 'The shared documents do not say.\nMISSING: an answer to this question' };
+  }
   if (prompt.results.length === 0 && prompt.tools.includes('read_document') && /\.\w+$/.test(best.file)) {
     const page = Number(
       /, page (\d+)/.exec(quoted.find(({ label }) => label.startsWith(best.number))!.label)?.[1],
@@ -66,12 +71,12 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
   }
   const cite = ({ text, number }: Sentence) => `${text.slice(0, -1)} ${number}.`;
   if (titled !== undefined) {
-    const points = [...new Map(ranked.map((one) => [one.text, `- ${cite(one)}`])).values()];
+    const points = [...new Map(ranked.map((sentence) => [sentence.text, `- ${cite(sentence)}`])).values()];
     return { text: `The main points:\n\n${points.slice(0, 6).join('\n')}` };
   }
   const perFile = [...Map.groupBy(ranked, ({ file }) => file).values()].map(([first]) => first!);
   if (/\b(compare|table|which contracts)\b/i.test(question)) {
-    const rows = perFile.slice(0, 5).map((one) => `| \`${one.file}\` | ${cite(one)} |`);
+    const rows = perFile.slice(0, 5).map((sentence) => `| \`${sentence.file}\` | ${cite(sentence)} |`);
     return { text: ['| File | What it says |', '|---|---|', ...rows].join('\n') };
   }
   const linked = sentences.find(

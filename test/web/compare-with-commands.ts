@@ -25,7 +25,7 @@ export async function compareWithCommands(page: Page, scene: ConsoleScene, machi
       () =>
         region('All runs')
           .locator('tbody a')
-          .evaluateAll((all) => all.map((one) => decodeURIComponent((one as HTMLAnchorElement).hash))),
+          .evaluateAll((all) => all.map((link) => decodeURIComponent((link as HTMLAnchorElement).hash))),
       patience,
     )
     .toEqual(runs.map(({ id }) => `#/runs/${id}`));

@@ -84,8 +84,9 @@ export async function startConsoleScene() {
   }
 
   async function grow(): Promise<RunningAgent> {
-    for (const [name, machine] of Object.entries({ gpu, lab }))
+    for (const [name, machine] of Object.entries({ gpu, lab })) {
       await up(machine, name, (await office.run('invite', '--trusted', name)).trim());
+    }
     const terms = ['--price', '3,15', '--budget', 'cost=5', '--person-budget', 'cost=0.001'];
     await gpu.run('add', llm.url, '--name', 'provider', '--only', 'mini-4', ...terms);
 

@@ -55,7 +55,7 @@ describe.runIf(hasChromium)('the console', () => {
   }, 300_000);
   // The browser logs each refusal of the node, and each request during its restart.
   afterEach(() =>
-    expect(faults.splice(0).filter((one) => !/status of 40[04]|net::ERR_/.test(one))).toEqual([]),
+    expect(faults.splice(0).filter((fault) => !/status of 40[04]|net::ERR_/.test(fault))).toEqual([]),
   );
   afterAll(async () => {
     await browser?.close();
@@ -63,8 +63,9 @@ describe.runIf(hasChromium)('the console', () => {
   });
 
   test('an empty mesh opens on its next steps, and each empty page says what to do', async () => {
-    for (const line of ['agent new', 'add ollama', 'add ./notes', 'invite'])
+    for (const line of ['agent new', 'add ollama', 'add ./notes', 'invite']) {
       await region('Next steps').getByText(`ampmesh ${line}`).waitFor();
+    }
     await page.getByText('Nothing needs your attention').waitFor();
     await inspect('empty');
     for (const [name, words] of Object.entries({
@@ -189,8 +190,8 @@ describe.runIf(hasChromium)('the console', () => {
     await expect
       .poll(() => region('Recent work').getByRole('listitem').allTextContents(), patience)
       .toEqual(
-        [/call probe.*for grower · on gpu/, /ballot Water it\? → yes/, /part probe soil/].map((one) =>
-          expect.stringMatching(one),
+        [/call probe.*for grower · on gpu/, /ballot Water it\? → yes/, /part probe soil/].map((pattern) =>
+          expect.stringMatching(pattern),
         ),
       );
     expect(await region('Skills').getByRole('listitem').count()).toBe(1);
@@ -232,8 +233,9 @@ describe.runIf(hasChromium)('the console', () => {
   });
 
   test('Overview names a failing skill with its error, and leads to it by keyboard', async () => {
-    for (let count = 0; count < 21; count += 1)
+    for (let count = 0; count < 21; count += 1) {
       await expect(grower.call(skills.charge, markup)).rejects.toThrow();
+    }
     await expect(grower.call(skills.refund, 'lost', { key: 'kim' })).rejects.toThrow();
 
     await go('Overview');
@@ -326,7 +328,9 @@ describe.runIf(hasChromium)('the console', () => {
     await expect
       .poll(() => region('Failures by error').getByRole('listitem').allTextContents(), patience)
       .toEqual(
-        [/^3\sinputs.*no such customer/, /^1\sinput.*attachment/].map((one) => expect.stringMatching(one)),
+        [/^3\sinputs.*no such customer/, /^1\sinput.*attachment/].map((pattern) =>
+          expect.stringMatching(pattern),
+        ),
       );
     await page
       .locator('.figure', { hasText: 'Cost' })
@@ -419,10 +423,11 @@ describe.runIf(hasChromium)('the console', () => {
     expect((await readAll(scene.nodeOf(scene.office), paths)).filter((text) => !secrets.test(text))).toEqual(
       [],
     );
-    for (const who of [dana, watcher])
+    for (const who of [dana, watcher]) {
       expect(
         (await readAll(who, [...paths, '/page/now', '/page/timeline'])).filter((text) => secrets.test(text)),
       ).toEqual([]);
+    }
     expect((await callRoute(dana, '/page/acts', { act: 'retry', run: batch.id })).status).toBe(404);
 
     // Her calls use up her budget of $0.001.

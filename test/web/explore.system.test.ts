@@ -11,8 +11,9 @@ import { callRoute, linkOf } from './scene.ts';
 
 /** Views move the focus after they are painted. A key that is pressed sooner can reach the wrong element. */
 async function waitForFocus(page: Page): Promise<void> {
-  for (let frame = 0; frame < 2; frame++)
+  for (let frame = 0; frame < 2; frame++) {
     await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => setTimeout(done))));
+  }
 }
 
 async function pressOn(target: Locator, key = 'Enter'): Promise<void> {
@@ -253,8 +254,9 @@ test.skipIf(!hasChromium)(
     await expect.poll(() => page.getByText('Loading…').count()).toBe(0);
     page.removeAllListeners('response');
     const byteCount = Buffer.concat(await Promise.all(bodies)).length;
-    if (tier === 'long')
+    if (tier === 'long') {
       process.stdout.write(`The first view of ${lineCount} lines moved ${byteCount} bytes.\n`);
+    }
     expect(byteCount).toBeLessThan(1_000_000);
     expect(faults).toEqual([]);
   },

@@ -29,11 +29,11 @@ function watchFocus() {
 
   const controls = [...scope.querySelectorAll(selector)].filter(isShown);
   const reached = new Set<unknown>();
-  const listLeft = () => controls.filter((one) => isShown(one) && !reached.has(keyOf(one)));
+  const listLeft = () => controls.filter((control) => isShown(control) && !reached.has(keyOf(control)));
   const faults = [...scope.querySelectorAll(':not(svg *)')]
-    .filter((one) => isShown(one) && getComputedStyle(one).cursor === 'pointer')
-    .filter((one) => !one.closest(`${selector}, label`))
-    .map((one) => `only for a mouse: ${describe(one)}`);
+    .filter((element) => isShown(element) && getComputedStyle(element).cursor === 'pointer')
+    .filter((element) => !element.closest(`${selector}, label`))
+    .map((element) => `only for a mouse: ${describe(element)}`);
 
   /** A box around a field may draw the outline for it. */
   function hasOutline(element: Element | null): boolean {
@@ -55,7 +55,7 @@ function watchFocus() {
       return listLeft().length;
     },
     finish(): string[] {
-      const unreached = listLeft().map((one) => `Tab does not reach ${describe(one)}`);
+      const unreached = listLeft().map((element) => `Tab does not reach ${describe(element)}`);
       (document.activeElement as HTMLElement).blur();
       before.focus({ preventScroll: true });
       return [...faults, ...unreached];

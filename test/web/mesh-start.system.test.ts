@@ -25,8 +25,9 @@ test.skipIf(!hasChromium)(
     const grower = agents[0]!;
     await grower.formCoalition({ goal: 'Survey the farm', parts: { soil: probe.with('north') } });
     await grower.graph.set('north field', 'soil', 'dry');
-    for (const question of ['Water it?', 'Sow <b>rye</b>?'])
+    for (const question of ['Water it?', 'Sow <b>rye</b>?']) {
       await grower.decide({ question, options: ['yes', 'no'], voters: ['drone', 'rover'] });
+    }
 
     const browser = await launchBrowser();
     onTestFinished(() => browser.close());

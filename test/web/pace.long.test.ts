@@ -27,9 +27,10 @@ test.runIf(hasChromium && isLong)(
     onTestFinished(mesh.stop, 60_000);
     const node = await mesh.start();
     const agents: Agent[] = [];
-    for (let at = 0; at < 500; at += 1)
+    for (let at = 0; at < 500; at += 1) {
       agents.push(await mesh.attach(node, `sorter-${at}`, [{ text: `Sorts the parcels of depot ${at}` }]));
-    for (let at = 0; at < 8; at += 1)
+    }
+    for (let at = 0; at < 8; at += 1) {
       runExpert(
         await mesh.attach(node, `poet-${at}`, [{ text: 'Writes a poem' }]),
         {
@@ -48,6 +49,7 @@ test.runIf(hasChromium && isLong)(
         },
         { callMs: 600_000 },
       );
+    }
     const job = await (
       await callRoute(node, '/page/acts', { act: 'ask', query: 'Write a poem', files: [], review: false })
     ).json();
@@ -81,7 +83,7 @@ test.runIf(hasChromium && isLong)(
           .split(') ')[1]!
           .split(' ')
           .slice(11, 13)
-          .reduce((sum, one) => sum + Number(one), 0);
+          .reduce((sum, ticks) => sum + Number(ticks), 0);
       const [before, fromMs] = [ticks(), performance.now()];
       await sleep(windowMs);
       return ((ticks() - before) * 1_000) / (performance.now() - fromMs);

@@ -41,15 +41,18 @@ const notices: unknown[] = [];
 const collector = createServer(async (request, response) => {
   const body = await json(request);
   if (request.url === '/hook') notices.push(body);
-  if (request.url === '/v1/traces' && request.headers['x-key'] === 'a=b')
-    for (const { resource, scopeSpans } of (body as Exported).resourceSpans)
-      for (const span of scopeSpans.flatMap((one) => one.spans))
+  if (request.url === '/v1/traces' && request.headers['x-key'] === 'a=b') {
+    for (const { resource, scopeSpans } of (body as Exported).resourceSpans) {
+      for (const span of scopeSpans.flatMap((scopeSpan) => scopeSpan.spans)) {
         spans.push({ ...span, attributes: [...span.attributes, ...resource.attributes] });
+      }
+    }
+  }
   response.end('{}');
 });
 const attributeOf = (span: Span, name: string) =>
   Object.values(span.attributes.find(({ key }) => key === name)?.value ?? {})[0];
-const sum = (values: readonly unknown[]) => values.reduce((all: number, one) => all + Number(one), 0);
+const sum = (values: readonly unknown[]) => values.reduce((all: number, value) => all + Number(value), 0);
 
 describe.runIf(hasChromium)('the web UI', () => {
   let scene: Scene;
@@ -183,8 +186,9 @@ describe.runIf(hasChromium)('the web UI', () => {
     const guest = await tokenFor('guest', 'ask');
     const { space } = (await (await callRoute(scene.node, `/page/jobs/${job}`)).json()).head;
     expect((await callRoute(guest, `/page/jobs/${job}`)).status).toBe(404);
-    for (const what of ['graph', 'history', 'around'])
+    for (const what of ['graph', 'history', 'around']) {
       expect((await callRoute(guest, '/page/memory', { what, filter: { space } })).status).toBe(400);
+    }
     expect(
       await (await callRoute(guest, '/page/memory', { what: 'graph', filter: { space: 'commons' } })).text(),
     ).toContain(fact);

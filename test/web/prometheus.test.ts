@@ -85,8 +85,12 @@ test.runIf(isThere && isLong)(
     const queries = panels.flatMap(({ targets }) =>
       targets.map(({ expr }) => expr.replace('$node', '.*').replace('$__rate_interval', '5m')),
     );
-    for (const query of [...queries, ...readFileSync(deployed('alerts.yaml'), 'utf8').match(/ampmesh_\w+/g)!])
+    for (const query of [
+      ...queries,
+      ...readFileSync(deployed('alerts.yaml'), 'utf8').match(/ampmesh_\w+/g)!,
+    ]) {
       await soon(query).toSatisfy((values: number[]) => values.some(Number.isFinite));
+    }
     console.log(`${queries.length} queries of ${panels.length} panels have a series with a number`);
     const attention = async () => (await callRoute(node, '/page/now')).text();
     await expect.poll(attention, { interval: 1_000 }).toContain('Queue invoices is behind');

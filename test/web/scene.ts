@@ -128,8 +128,9 @@ function writeReports(writer: Agent, others: readonly Agent[], extra: { text: st
         .filter(({ id, state }) => !['report', 'team-answer'].includes(id) && state === 'open')
         .map(({ id }) => id);
       if (on.length > 0 || standing.length < others.length) {
-        if (on.some((id) => !view.blocked[0]?.on.includes(id)))
+        if (on.some((id) => !view.blocked[0]?.on.includes(id))) {
           await say({ blocked: { about: ['report'], on } });
+        }
         return [];
       }
       const claim = await openMemory(writer, space!.id).claim({
@@ -168,8 +169,9 @@ async function remember(bookkeeper: Agent, analyst: Agent, writer: Agent): Promi
   const id = await memory.claim({ type: 'hypothesis', text: fact, evidence: ['ledger, page 12'] });
   await support(analyst, 'commons', id, 'invoice 2291');
   await support(writer, 'commons', id, 'the tax return');
-  for (const text of ['Tills print gross prices', 'The tax rate is 19 %'])
+  for (const text of ['Tills print gross prices', 'The tax rate is 19 %']) {
     await memory.relate('supports', await memory.claim({ type: 'hypothesis', text }), id);
+  }
   for (const [agent, value, evidence] of [
     [bookkeeper, 'May', 'the lease'],
     [analyst, 'July', 'the builder’s report'],
@@ -184,8 +186,13 @@ async function remember(bookkeeper: Agent, analyst: Agent, writer: Agent): Promi
       evidence: [evidence],
     });
   }
-  for (const [location, amount] of Object.entries({ 'shop/checkout': 5, 'shop/search': 2, 'books/march': 1 }))
+  for (const [location, amount] of Object.entries({
+    'shop/checkout': 5,
+    'shop/search': 2,
+    'books/march': 1,
+  })) {
     await memory.deposit({ location, kind: 'help-wanted', amount, halfLifeMs: 3_600_000 });
+  }
   await until(async () => (await memory.query({ ids: [id] }))[0]?.status === 'fact');
 }
 

@@ -45,7 +45,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await page.goto(scene.node.httpUrl);
   });
   // The browser logs each refusal of the node, which some tests ask for.
-  afterEach(() => expect(faults.splice(0).filter((one) => !/status of 40[01]/.test(one))).toEqual([]));
+  afterEach(() => expect(faults.splice(0).filter((fault) => !/status of 40[01]/.test(fault))).toEqual([]));
   afterAll(async () => {
     await browser?.close();
     await scene?.stop();
@@ -201,8 +201,9 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
 
     await go('Runs');
     await region('All runs').getByRole('link', { name: 'order for kim' }).click();
-    for (const text of ['Seat 7', 'undone', 'step · by shop · version 4'])
+    for (const text of ['Seat 7', 'undone', 'step · by shop · version 4']) {
       await region('Steps').getByText(text).waitFor();
+    }
     await inspect('call');
     await press('Retry');
     await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
@@ -295,10 +296,11 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     const running = async () =>
       (await asker.listAgents()).filter(({ name, isOnline }) => isOnline && name.startsWith('reader'));
     await expect.poll(running).toEqual([]);
-    for (const [name, before] of [['..%2Fout.yaml'], ['reader.yaml'], ['reader.yaml', text]])
+    for (const [name, before] of [['..%2Fout.yaml'], ['reader.yaml'], ['reader.yaml', text]]) {
       expect((await callRoute(scene.node, `/page/files/${name}`, { do: 'save', text, before })).status).toBe(
         400,
       );
+    }
   });
 
   test('is signed out when their token is revoked', async () => {

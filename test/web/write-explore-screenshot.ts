@@ -26,8 +26,9 @@ try {
   await page.goto((await web1.run('open', '--as', 'dana')).trim());
   await page.getByRole('link', { name: 'Explore' }).waitFor();
   await page.goto(new URL('#/search?since=2026-03-10T07:00:00Z&until=2026-03-10T08:24:59Z', page.url()).href);
-  for (const text of ['2 of 2 machines', 'no prices', 'Zoom to the peak'])
+  for (const text of ['2 of 2 machines', 'no prices', 'Zoom to the peak']) {
     await page.getByText(text).first().waitFor();
+  }
   await page.screenshot({ path: join(root, 'docs/web-ui-explore.png') });
 } finally {
   await browser.close();

@@ -19,7 +19,7 @@ scene.script.reply = ({ text, results }) => {
   if (results.length === 0) return undefined;
   const cite = (words: string) =>
     readQuoted(text)
-      .find((one) => one.text.includes(words))!
+      .find((block) => block.text.includes(words))!
       .label.split(' ')[0];
   return {
     text: `**Garrick Hulme** ${cite('Hulme')}.\n\nTobin Wrayford, a kettle operator, was scalded on 13 October 2026, when the KV-40 steam valve of kettle 2 failed ${cite('KV-40')}. The staff directory says that he reports to Garrick Hulme ${cite('Hulme')}.`,

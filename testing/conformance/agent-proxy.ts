@@ -44,7 +44,9 @@ export async function startAgentProxy(nodeUrl: string, listeners: ProxyListeners
   let interceptor: ((frame: Frame) => boolean) | undefined;
   const sockets = new WebSocketServer({ server, path: pathname });
   sockets.on('connection', (agent, { headers }) => {
-    const subprotocol = subprotocols.find((one) => headers['sec-websocket-protocol']?.includes(one));
+    const subprotocol = subprotocols.find((subprotocol) =>
+      headers['sec-websocket-protocol']?.includes(subprotocol),
+    );
     if (subprotocol === undefined) listeners.onWrongSubprotocol();
     isThin = subprotocol === thinSubprotocol;
     const node = new WebSocket(nodeUrl, subprotocol ?? subprotocols[0]);

@@ -45,8 +45,9 @@ export class Observer {
 
   addFrame(from: 'agent' | 'node', frame: Frame): void {
     if (this.signal.aborted) return;
-    if (this.frames[from].push(frame) > framesMax)
+    if (this.frames[from].push(frame) > framesMax) {
       this.fail(this.current, `It caused more than ${framesMax} frames.`);
+    }
     if (from === 'agent') this.#checkSent(frame);
     else if (frame.type === 'error' && !harmlessCodes.includes(frame.code)) {
       const isJoining = this.current === 'C1' || this.current === 'C4';
@@ -92,9 +93,10 @@ export class Observer {
 
   #checkSent({ type, id, fencing, content }: Frame): void {
     // After a lost connection, an agent may send a message again.
-    if (id !== undefined && this.frames.agent.slice(0, -1).some((one) => one.id === id)) return;
-    if (type === 'capability_match' && --this.#offersAllowed < 0)
+    if (id !== undefined && this.frames.agent.slice(0, -1).some((earlier) => earlier.id === id)) return;
+    if (type === 'capability_match' && --this.#offersAllowed < 0) {
       this.fail('J2', 'It sent a `capability_match` although no request was open.');
+    }
     const fault = type === 'progress' && fencing === 0 ? findJobMessageFault(content) : undefined;
     if (fault !== undefined) this.fail('C2', `A job message is invalid: ${fault}`);
   }

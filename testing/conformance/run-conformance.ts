@@ -85,8 +85,9 @@ export async function runConformance(init: ConformanceInit): Promise<Conformance
 
     const capability = await expectCapability(observer);
     const run: TeamRun = { ...head, query: init.request ?? capability };
-    for (const agent of [run.requester, run.lead])
+    for (const agent of [run.requester, run.lead]) {
       agent.on('message', (message) => message.from === did && observer.addMessage(message));
+    }
     await untilDiscovered(run);
     pass('C1');
     if (init.skill !== undefined) {
@@ -98,10 +99,12 @@ export async function runConformance(init: ConformanceInit): Promise<Conformance
 
     const offer = await requestOffer(run, 'J1');
     role = offer.role;
-    if (role === 'plain' && !init.isPlain)
+    if (role === 'plain' && !init.isPlain) {
       throw new BrokenRule('J1', 'Its offer has no `provides`. To test a plain worker, use --plain.');
-    if (role !== 'plain' && init.isPlain)
+    }
+    if (role !== 'plain' && init.isPlain) {
       throw new BrokenRule('J1', 'Its offer has `provides`, so it is no plain worker. Omit --plain.');
+    }
     pass('J1');
     await (role === 'plain' ? testPlainWorker(run) : testMember(run, offer));
   }
@@ -236,7 +239,7 @@ function expectCapability(observer: Observer): Promise<string> {
   return observer.expect('C1', 'It announced no capability', () =>
     observer.frames.agent
       .flatMap((frame) => frame.capabilities ?? frame.capability ?? [])
-      .map((one): unknown => Object(one).text)
+      .map((capability): unknown => Object(capability).text)
       .find((text) => typeof text === 'string'),
   );
 }

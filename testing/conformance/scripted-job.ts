@@ -49,22 +49,26 @@ export async function requestOffer(
   await requester.broadcast(query, { id: job, job: true, ext: { ...ext, [declineMark]: true } });
   const reply = await observer.expect(rule, `It made no offer for "${query}"`, () =>
     observer.received.find(
-      (one) =>
-        one.thread === job && (one.type === 'capability_match' || readJobMessage(one).judging?.forMs === 0),
+      (message) =>
+        message.thread === job &&
+        (message.type === 'capability_match' || readJobMessage(message).judging?.forMs === 0),
     ),
   );
-  if (reply.type !== 'capability_match')
+  if (reply.type !== 'capability_match') {
     throw new BrokenRule(rule, `It declined "${query}". Name a request that it accepts with --request.`);
+  }
   const marks = offerMarksSchema.safeParse(reply.ext ?? {});
-  if (!marks.success)
+  if (!marks.success) {
     throw new BrokenRule(
       'J1',
       `Its offer has an invalid field ext.${marks.error.issues[0]?.path.join('.')}.`,
     );
+  }
   const provides = reply.provides?.filter(({ id }) => id !== teamAnswer.id);
   const role = provides === undefined ? 'plain' : marks.data.bid === undefined ? 'contributor' : 'bidder';
-  if (role === 'contributor' && provides?.length === 0)
+  if (role === 'contributor' && provides?.length === 0) {
     throw new BrokenRule('J1', 'Its offer has neither parts nor `ext.bid`.');
+  }
   return { job, role, provides: provides ?? [] };
 }
 
@@ -105,7 +109,8 @@ export class ScriptedJob {
   /** The agent's first versions of a part. */
   listContributions(id: string): readonly Delivered[] {
     return this.messages.filter(
-      (one) => (one.type === 'proposal' || one.type === 'build_on') && one.meets?.includes(id),
+      (message) =>
+        (message.type === 'proposal' || message.type === 'build_on') && message.meets?.includes(id),
     );
   }
 
@@ -135,7 +140,7 @@ export class ScriptedJob {
           space.onChange(() => observer.changed()),
         );
         await observer.expect('J3', 'It did not accept the invitation', () =>
-          [did, lead.did].every((one) => space.members().includes(one)),
+          [did, lead.did].every((member) => space.members().includes(member)),
         );
         if (isBidder) await this.#takeLead();
       },

@@ -39,8 +39,9 @@ export async function testPlainWorker(run: TestRun): Promise<void> {
   await offerAfterUnknownMessages(run);
   await offerAfterReconnecting(run);
   const { contributions, unmet } = await runRealJob(run, 'P1');
-  if (contributions.length === 0)
+  if (contributions.length === 0) {
     throw new BrokenRule('P1', `The job got no result. ${unmet[0]?.reason ?? ''}`.trim());
+  }
   run.pass('P1', 'J2', 'C2');
 }
 
@@ -58,8 +59,9 @@ export async function testMember(run: TestRun, offer: ReceivedOffer): Promise<vo
   if (offer.role === 'bidder') await testVote(run, job).then(() => testReview(run, job));
   await expectGrantsReturned(run, job);
   await testTotal(run, job);
-  if (job.work.some((id) => job.listContributions(id).length > 1))
+  if (job.work.some((id) => job.listContributions(id).length > 1)) {
     throw new BrokenRule('C5', `It repeated its work when the \`${trigger?.type}\` was delivered again.`);
+  }
   run.pass('C5', 'B2');
   await job.end();
   await testTinyGrant(run, await startJob(run, await offerAfterUnknownMessages(run)));
@@ -111,26 +113,30 @@ async function testWork({ observer, pass }: TestRun, job: ScriptedJob): Promise<
   );
   pass('B1', 'W3');
   job.grant(() => ampleGrant);
-  for (const id of job.work)
+  for (const id of job.work) {
     await observer.expect(
       'W2',
       `It posted no contribution that meets "${id}"`,
       () => job.listContributions(id)[0],
     );
+  }
   pass('W2');
 }
 
 async function expectEndOfSubtask({ observer }: TestRun, type: 'result' | 'failure'): Promise<void> {
   const award = observer.frames.node.findLast((frame) => frame.type === 'award');
   const end = await observer.expect('W4', `It sent the lead no \`${type}\` for the awarded task`, () =>
-    observer.received.find((one) => one.type === type && 'task' in one && one.task === award?.task),
+    observer.received.find(
+      (message) => message.type === type && 'task' in message && message.task === award?.task,
+    ),
   );
   const { fencing } = end as { fencing?: number };
-  if (fencing !== award?.fencing)
+  if (fencing !== award?.fencing) {
     throw new BrokenRule(
       'W4',
       `Its \`${type}\` has the fencing number ${fencing}, and the award had ${award?.fencing}.`,
     );
+  }
 }
 
 async function testRevision({ observer, pass }: TestRun, job: ScriptedJob): Promise<void> {
@@ -148,7 +154,7 @@ async function testRevision({ observer, pass }: TestRun, job: ScriptedJob): Prom
     'W5',
     'It neither revised its contribution nor gave up',
     () =>
-      job.messages.some((one) => one.type === 'revise' && one.supersedes === id) ||
+      job.messages.some((message) => message.type === 'revise' && message.supersedes === id) ||
       job.list('gaveUp', 'space').some(({ value }) => value.about.includes(review)),
   );
   pass('W5');
@@ -173,8 +179,9 @@ async function testVote({ observer, lead, did, query, pass }: TestRun, job: Scri
   const cast = await observer.expect('W6', 'It did not vote', () =>
     observer.frames.agent.find(({ type }) => type === 'vote'),
   );
-  if (String(cast.choice) !== choice)
+  if (String(cast.choice) !== choice) {
     throw new BrokenRule('W6', `It voted for ${JSON.stringify(cast.choice)} instead of "${choice}".`);
+  }
   pass('W6');
 }
 
@@ -186,7 +193,9 @@ async function testReview({ observer, pass }: TestRun, job: ScriptedJob): Promis
     meets: [teamAnswer.id],
   });
   await observer.expect('W7', 'It did not review the answer', () =>
-    job.messages.some((one) => one.type === 'review' && one.of === draft && one.ext?.judged === true),
+    job.messages.some(
+      (message) => message.type === 'review' && message.of === draft && message.ext?.judged === true,
+    ),
   );
   pass('W7');
 }
@@ -201,11 +210,12 @@ async function expectGrantsReturned({ observer }: TestRun, job: ScriptedJob): Pr
     const excess = spendingKinds.find(
       (kind) => grant !== false && (findSpent(id)?.[kind] ?? 0) > (grant[kind] ?? Infinity),
     );
-    if (excess !== undefined)
+    if (excess !== undefined) {
       throw new BrokenRule(
         'B3',
         `It spent ${JSON.stringify(findSpent(id))} from a grant of ${JSON.stringify(grant)}.`,
       );
+    }
   }
 }
 
@@ -217,15 +227,16 @@ async function testTotal({ observer, pass }: TestRun, job: ScriptedJob): Promise
     () => job.list('total', 'requester')[0],
   );
   const isEarlier = (id: string) =>
-    job.messages.findIndex((one) => one.id === id) < job.messages.indexOf(total.message);
+    job.messages.findIndex((message) => message.id === id) < job.messages.indexOf(total.message);
   const reports = job.list('spent', 'requester').filter(({ message }) => isEarlier(message.id));
   for (const kind of spendingKinds) {
     const sum = reports.reduce((all, { value }) => all + (value[kind] ?? 0), 0);
-    if (Math.abs(sum - (total.value[kind] ?? 0)) > 1e-6)
+    if (Math.abs(sum - (total.value[kind] ?? 0)) > 1e-6) {
       throw new BrokenRule(
         'B5',
         `Its total has ${total.value[kind] ?? 0} for "${kind}", and its reports add up to ${sum}.`,
       );
+    }
   }
   pass('B5');
 }
@@ -289,21 +300,25 @@ async function testRealJob(run: TestRun, { role }: ReceivedOffer): Promise<void>
   const earlierCount = run.observer.received.length;
   const { contributions, end } = await runRealJob(run, role === 'bidder' ? 'L1' : 'W2');
   const notes = run.observer.received.slice(earlierCount).map(readJobMessage);
-  if (contributions.length > 0 && !notes.some(({ wantsGrant }) => wantsGrant))
+  if (contributions.length > 0 && !notes.some(({ wantsGrant }) => wantsGrant)) {
     throw new BrokenRule('B1', 'As the only member of a job, it contributed without a grant.');
+  }
   if (role !== 'bidder') {
-    if (contributions.length === 0)
+    if (contributions.length === 0) {
       throw new BrokenRule('W2', `A job of the real requester ended as "${end}" without its part.`);
+    }
     return;
   }
   const isAnswered = contributions.some(({ meets }) => meets.includes(teamAnswer.id));
-  if (isAnswered && !notes.some(({ intention }) => intention?.about.includes(coordinate)))
+  if (isAnswered && !notes.some(({ intention }) => intention?.about.includes(coordinate))) {
     throw new BrokenRule('L1', 'It posted the answer without taking the lease.');
-  if (!isAnswered && !notes.some(({ gaveUp }) => gaveUp?.about.includes(teamAnswer.id)))
+  }
+  if (!isAnswered && !notes.some(({ gaveUp }) => gaveUp?.about.includes(teamAnswer.id))) {
     throw new BrokenRule(
       'L1',
       `As the only member it neither answered nor gave up. The job ended as "${end}".`,
     );
+  }
   run.pass('L1');
 }
 

@@ -27,17 +27,20 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
   const capability = await observer.expect('S1', `It announced no capability with the tag "${tag}"`, () =>
     sent
       .flatMap((frame) => frame.capabilities ?? frame.capability ?? [])
-      .map((one): Frame => Object(one))
+      .map((capability): Frame => Object(capability))
       .find(({ tags }) => includes(tags, tag)),
   );
-  if (!includes(capability.tags, callsTag))
+  if (!includes(capability.tags, callsTag)) {
     throw new BrokenRule('S1', `The capability lacks the tag "${callsTag}".`);
-  if (!sent.some(({ type, features }) => type === 'join' && includes(features, callsFeature)))
+  }
+  if (!sent.some(({ type, features }) => type === 'join' && includes(features, callsFeature))) {
     throw new BrokenRule('S1', `Its \`join\` lacks the feature "${callsFeature}".`);
+  }
   pass('S1');
 
   const route = { to: run.did, from: requester.did, name: 'kit-requester' };
-  const list = (type: string, id: string) => sent.filter((one) => one.type === type && one.id === id);
+  const list = (type: string, id: string) =>
+    sent.filter((message) => message.type === type && message.id === id);
   const ids: string[] = [];
   const { value, types } = await encodeValue('--input', skill.input);
 
@@ -56,19 +59,21 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
       () => list('call_reply', id)[0],
     );
     if (reply.to !== requester.did) throw new BrokenRule(rule, 'The `to` of its reply is not the caller.');
-    if (Object(reply.error).kind !== kind)
+    if (Object(reply.error).kind !== kind) {
       throw new BrokenRule(
         rule,
         `Its reply must have ${kind ?? 'no'} error, and is ${JSON.stringify(reply)}.`,
       );
+    }
     return reply;
   }
 
   function checkOutput(rule: RuleId, { value, blob }: Frame): void {
     // The check reads an integer as a double.
     if (blob !== undefined || !capability.output || hasLongInteger(JSON.stringify(value ?? null))) return;
-    if (checkContent(Object(capability.output), value) === 'broken')
+    if (checkContent(Object(capability.output), value) === 'broken') {
       throw new BrokenRule(rule, `${JSON.stringify(value)} does not match its \`output\` schema.`);
+    }
   }
 
   for (const id of [call(), call()]) {
@@ -76,8 +81,9 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
     if (!skill.isStream) checkOutput('S2', reply);
   }
   await expectReply('S3', call({ skill: 'kit-absent' }), 'no-skill');
-  if (capability.input && checkContent(Object(capability.input), 7) === 'broken')
+  if (capability.input && checkContent(Object(capability.input), 7) === 'broken') {
     await expectReply('S3', call({ value: 7 }), 'invalid');
+  }
   pass('S3');
 
   if (skill.isStream) {
@@ -98,8 +104,9 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
     }
     const [{ items }, count] = [await expectReply('S4', id), list('call_item', id).length];
     if (count < 2) throw new BrokenRule('S4', 'It sent fewer than two items. Give an --input that has more.');
-    if (items !== count)
+    if (items !== count) {
       throw new BrokenRule('S4', `It sent ${count} items, and its reply has \`items\`: ${items}.`);
+    }
     pass('S4');
   }
 

@@ -81,8 +81,9 @@ export async function testBid(run: TeamRun, { name, input }: TestedSkill): Promi
       signal: run.observer.signal,
     });
     await rival.stop(0);
-    if (workers.part === rivalName)
+    if (workers.part === rivalName) {
       throw new Error('It declined, or its bid came late although it did not think.');
+    }
   });
   run.pass('F1');
 }

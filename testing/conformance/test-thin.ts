@@ -18,8 +18,9 @@ export async function testThinAgent(run: TeamRun, given: TestedSkill | undefined
   const join = observer.frames.agent.find(({ type }) => type === 'join')!;
   const skill = chooseSkill(join, given);
   const hasBallots = Object(join.handlers).includes?.('onBallot') === true;
-  if (skill === undefined && !hasBallots)
+  if (skill === undefined && !hasBallots) {
     throw new BrokenRule('C1', 'It has neither a skill nor `onBallot`.');
+  }
   pass('C1');
 
   if (skill !== undefined) await callSkill(run, skill);
@@ -54,17 +55,20 @@ const isRequest = (method: unknown) => method === 'skill' || method === 'onBid' 
 function chooseSkill(join: Frame, given: TestedSkill | undefined): TestedSkill | undefined {
   const skills = (join.skills ?? []) as readonly Frame[];
   const skill = given === undefined ? skills[0] : skills.find(({ name }) => name === given.name);
-  if (given !== undefined && skill === undefined)
+  if (given !== undefined && skill === undefined) {
     throw new BrokenRule('C1', `Its \`join\` has no skill ${given.name}.`);
+  }
   if (skill === undefined) return undefined;
 
-  if (skill.state)
+  if (skill.state) {
     throw new AmpError(
       'AMP-1502',
       `The kit cannot test ${skill.name}, because it has a state. Name another skill with --skill.`,
     );
-  if (given === undefined && skill.input)
+  }
+  if (given === undefined && skill.input) {
     throw new AmpError('AMP-1502', `The skill ${skill.name} takes an object, so give --skill and --input.`);
+  }
   return { name: String(skill.name), input: given?.input ?? 'test', isStream: skill.stream === true };
 }
 
@@ -116,11 +120,12 @@ async function testThinking(run: TeamRun, calls: readonly Frame[]): Promise<void
   const hasThought = ({ id }: Frame) => thoughts.some(({ within }) => within === id);
 
   const unannounced = calls.find((call) => listReplies(run, call.id)[0]?.spent && !hasThought(call));
-  if (unannounced !== undefined)
+  if (unannounced !== undefined) {
     throw new BrokenRule(
       'T2',
       `Its reply to \`${unannounced.method}\` has \`spent\`, but it sent no \`think\` with \`within\`.`,
     );
+  }
   const thinking = calls.find(hasThought);
   if (thinking === undefined) return;
 

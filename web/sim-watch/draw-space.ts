@@ -37,8 +37,9 @@ export function drawSpace(
   pen.setTransform(1, 0, 0, -1, 0, height);
   pen.clearRect(0, 0, width, height);
   pen.imageSmoothingEnabled = !space.isGrid;
-  for (const { field, colour } of fields.toReversed())
+  for (const { field, colour } of fields.toReversed()) {
     pen.drawImage(drawField(field, colour), 0, 0, width, height);
+  }
   const { spots, radius } = placeAgents(canvas, space, positions);
   pen.beginPath();
   for (const [from, to] of edges.map((ends) => ends.map((end) => spots[end]))) {

@@ -50,7 +50,8 @@ export function SpacePlayer({ film, head }: { readonly film: Film; readonly head
 
   const toggle = (layer: number, ...label: unknown[]) => {
     const checked = !hidden.includes(layer);
-    const onChange = () => setHidden(checked ? [...hidden, layer] : hidden.filter((one) => one !== layer));
+    const onChange = () =>
+      setHidden(checked ? [...hidden, layer] : hidden.filter((other) => other !== layer));
     return h('label', null, h('input', { type: 'checkbox', checked, onChange }), label);
   };
   const range = film.ranges.get(metric);

@@ -58,11 +58,11 @@ function drawOverview({ people, requests, problem }: AccessOverview) {
         : rowsTable(requestColumns, rows.reverse()),
       para('quiet', 'For earlier entries, run: ampmesh access log --limit 1000'),
     ),
-    people.map((one) =>
+    people.map((person) =>
       card(
-        `What ${one.name} may do`,
-        para('quiet', describeSubject(one)),
-        rowsTable(permissionColumns, one.rows.map(describePermission)),
+        `What ${person.name} may do`,
+        para('quiet', describeSubject(person)),
+        rowsTable(permissionColumns, person.rows.map(describePermission)),
       ),
     ),
   ];

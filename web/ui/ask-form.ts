@@ -74,7 +74,7 @@ export function AskForm() {
         'row',
         file.name,
         small(counted('size' in file ? file.size : file.bytes, 'byte')),
-        button('Remove', () => setFiles(files.filter((one) => one !== file)), 'slight'),
+        button('Remove', () => setFiles(files.filter((candidate) => candidate !== file)), 'slight'),
       ),
     ),
     folded(

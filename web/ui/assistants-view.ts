@@ -23,8 +23,9 @@ export function AssistantsView() {
 }
 
 function drawAssistants(assistants: ShownAssistants) {
-  if (assistants.length === 0)
+  if (assistants.length === 0) {
     return para('quiet', 'No open assistant shares its work. Run "ampmesh mcp install".');
+  }
 
   const rows = assistants.map(({ did, name, announced, files }) => [
     pageLink(`agents/${did}`, name),

@@ -38,7 +38,7 @@ export function listSpokes({ space, claim, relations, rivals, textOf, nameOf }: 
   const toClaim = (id: string) => ({ text: textOf(id), href: `#/${claimPlace(space, id)}` });
   const agents = (stance: 'support' | 'dispute') =>
     claim.attestations
-      .filter((one) => one.stance === stance)
+      .filter((attestation) => attestation.stance === stance)
       .map(({ author }) => ({
         text: nameOf(author),
         link: `${stance}s`,
@@ -77,7 +77,7 @@ export function listSpokes({ space, claim, relations, rivals, textOf, nameOf }: 
 
 /** Arrows run from left to right, with the claim in the middle. */
 export function drawClaimMap(spokes: readonly Spoke[], width: number) {
-  const columns = [spokes.filter((one) => one.isIncoming), spokes.filter((one) => !one.isIncoming)];
+  const columns = [spokes.filter((spoke) => spoke.isIncoming), spokes.filter((spoke) => !spoke.isIncoming)];
   const height = rowHeight * Math.max(2, ...columns.map(({ length }) => length));
   const centre = { x: width / 2, y: height / 2 };
   const boxWidth = 0.39 * width;

@@ -60,14 +60,18 @@ export function ClaimView({
   const conflicts = useMemory<ClaimConflict>(
     Boolean(claim?.conflicts.length) && { what: 'conflicts', filter: { space, entity: id } },
   ).value;
-  const sides = (conflicts ?? []).flatMap((one) => (one.status === 'open' ? one.sides.slice(-drawnMax) : []));
+  const sides = (conflicts ?? []).flatMap((conflict) =>
+    conflict.status === 'open' ? conflict.sides.slice(-drawnMax) : [],
+  );
   const ids = [...new Set([id, ...sides, ...relations.flatMap(({ from, to }) => [from, to])])];
   const others = useClaims(space, ids);
-  const textOf = (one: string) => others.find((other) => other.id === one)?.body.text ?? `…${one.slice(-12)}`;
-  if (claim === undefined)
+  const textOf = (claimId: string) =>
+    others.find((other) => other.id === claimId)?.body.text ?? `…${claimId.slice(-12)}`;
+  if (claim === undefined) {
     return found === undefined
       ? loading(error)
       : h1('', 'This claim is not on this node, or you cannot read it.');
+  }
   const { body, status, lacks } = claim;
   const agrees = (other: Known) =>
     body.value !== undefined && JSON.stringify(other.body.value) === JSON.stringify(body.value);
@@ -83,8 +87,8 @@ export function ClaimView({
     (said) => claim.attestations.filter(({ stance }) => stance === said).length,
   );
   const isAllCounted = pro === claim.support && contra === claim.dispute;
-  const end = (one: string) =>
-    one === id ? 'this claim' : pageLink(claimPlace(space, one), shortly(textOf(one), 100));
+  const end = (claimId: string) =>
+    claimId === id ? 'this claim' : pageLink(claimPlace(space, claimId), shortly(textOf(claimId), 100));
   return [
     div(
       '',
@@ -122,8 +126,8 @@ export function ClaimView({
                 ' ',
                 strong(nameOf(change.author)),
                 ' ',
-                describeChange(change, (one) =>
-                  one === id ? 'this claim' : `“${shortly(textOf(one), 80)}”`,
+                describeChange(change, (claimId) =>
+                  claimId === id ? 'this claim' : `“${shortly(textOf(claimId), 80)}”`,
                 ),
               ),
             ),
@@ -189,8 +193,9 @@ function describeChange({ key, value }: ClaimChange, quote: (id: string) => stri
   if (value.isUnavailable) return 'claims a text that has expired or is not on this node';
   const evidence = value.evidence ? `; evidence: ${[value.evidence].flat().join('; ')}` : '';
   if (key.startsWith('a/')) return `${stances[String(value.stance)]}${evidence}`;
-  if (key.startsWith('r/'))
+  if (key.startsWith('r/')) {
     return `notes that ${quote(String(value.from))} ${value.kind} ${quote(String(value.to))}`;
+  }
   if (key.startsWith('x/')) return `retracts it${value.reason ? `: ${value.reason}` : ''}`;
   return `claims “${shortly(String(value.text), 300)}”${evidence}`;
 }

@@ -44,7 +44,9 @@ export function drawClaim(
   nameOf: NameOf,
 ) {
   const by = (stance: string, word: string) => {
-    const names = attestations.filter((one) => one.stance === stance).map((one) => nameOf(one.author));
+    const names = attestations
+      .filter((attestation) => attestation.stance === stance)
+      .map((attestation) => nameOf(attestation.author));
     return names.length > 0 && `${word} by ${shortly(names.join(', '), 80)}`;
   };
   const facts = [

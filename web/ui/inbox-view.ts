@@ -186,8 +186,9 @@ export function ApprovalCard({
 
 /** Draws each value in a separate box, so that no text can imitate another field. */
 function drawFields(value: unknown, nameOf: NameOf): ComponentChildren {
-  if (typeof value === 'string' && /^did:key:\w+$/.test(value))
+  if (typeof value === 'string' && /^did:key:\w+$/.test(value)) {
     return div({ title: value }, `${nameOf(value)} `, small(`(…${value.slice(-8)})`));
+  }
   if (typeof value !== 'object' || value === null) return div('said', String(value));
   const rows = Object.entries(value).map(([name, one]) => [
     tag('dt')('', name),

@@ -65,7 +65,7 @@ function SourceRow({
   source,
   catalogue,
 }: SourceName & { readonly catalogue: Catalogue | undefined }) {
-  const isOwn = (one: Partial<SourceName>) => one.machine === machine && one.source === source;
+  const isOwn = (name: Partial<SourceName>) => name.machine === machine && name.source === source;
   const { logs = [], tables = [] } = catalogue?.entries.find(({ sources }) => sources.some(isOwn)) ?? {};
   const scope = { on: machine, owner: source };
   const [links, more] = useFirst(

@@ -44,7 +44,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
     isWide && { what: 'in-jobs', text, filter: { space, min: 0 } },
     'slow',
   );
-  const all = [...(found ?? []).map((one) => ({ ...one, space })), ...(inJobs.value ?? [])]
+  const all = [...(found ?? []).map((claim) => ({ ...claim, space })), ...(inJobs.value ?? [])]
     .filter(({ score = 1 }) => score >= matchMin)
     .sort((a, b) => (b.score ?? 0) - (a.score ?? 0));
   const conflicts =
@@ -92,18 +92,18 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
           para('quiet', text === '' ? 'Nothing was written here yet.' : 'No claim matches this search.'),
         ul(
           'list',
-          claims.map((one) =>
+          claims.map((claim) =>
             li(
-              { key: one.space + one.id },
-              drawClaim(one.space, one, nameOf),
-              one.space !== space &&
-                small(`In the job: ${spaces.find(({ id }) => id === one.space)?.name ?? ''}`),
+              { key: claim.space + claim.id },
+              drawClaim(claim.space, claim, nameOf),
+              claim.space !== space &&
+                small(`In the job: ${spaces.find(({ id }) => id === claim.space)?.name ?? ''}`),
             ),
           ),
         ),
         more ||
           cutNote(
-            all.filter((one) => one.space === space),
+            all.filter((claim) => claim.space === space),
             'Search to find others.',
           ),
       ),

@@ -37,8 +37,9 @@ const terminalLines = {
 export function OwnFoldersCard() {
   const [preview, setPreview] = useState<SharePreview>();
   const { value, error } = useNode<OwnFolders>('page/own-folders');
-  if (value === undefined || value.refusal !== undefined)
+  if (value === undefined || value.refusal !== undefined) {
     return card('On this machine', value === undefined ? loading(error) : para('quiet', value.refusal));
+  }
 
   async function send(pressed: string, fields: FormData): Promise<void> {
     const listIn = (name: string) => textIn(fields, name)?.split(/\s*,\s*/);
@@ -49,13 +50,15 @@ export function OwnFoldersCard() {
       mask: listIn('mask'),
     };
     setPreview(undefined);
-    if (pressed === 'preview') setPreview(await postToNode<SharePreview>('page/own-folders/preview', choice));
-    else
+    if (pressed === 'preview') {
+      setPreview(await postToNode<SharePreview>('page/own-folders/preview', choice));
+    } else {
       await postToNode('page/own-folders', {
         ...choice,
         open: fields.has('open'),
         share: fields.has('files') ? 'files' : 'passages',
       });
+    }
   }
 
   const rows = value.folders.map(({ name, target, state, summary, progress, problem, warning }) =>

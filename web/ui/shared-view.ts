@@ -113,18 +113,21 @@ function FileRows({ folder: { did: owner, name: by } }: { readonly folder: Share
   const hiddenCount = value.matchCount - value.files.length;
   return div(
     'files',
-    shown.map((one) =>
+    shown.map((ownedDocument) =>
       div(
         'row',
         span(
           'grow',
           button(
-            one.file,
-            () => (logName.test(one.file) ? goTo({ owner: by, path: one.file }) : setFile(one.file)),
+            ownedDocument.file,
+            () =>
+              logName.test(ownedDocument.file)
+                ? goTo({ owner: by, path: ownedDocument.file })
+                : setFile(ownedDocument.file),
             'slight',
           ),
         ),
-        small(one.date),
+        small(ownedDocument.date),
       ),
     ),
     more || (hiddenCount > 0 && small(`${hiddenCount} more files are not listed. A search finds them.`)),

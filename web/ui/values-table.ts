@@ -51,7 +51,7 @@ export function ValuesTable({ nameOf, isBrief }: ValuesProps) {
       pageLink(claimPlace(space, claim.id), valueText(value)),
       div('', small(`${subjectText(subject)} · ${shortly(predicate, 40)}`)),
       rivals.length > 0 &&
-        div('', small(shortly(`Rivals: ${rivals.map((one) => valueText(one.value)).join('; ')}`, 160))),
+        div('', small(shortly(`Rivals: ${rivals.map((rival) => valueText(rival.value)).join('; ')}`, 160))),
     ],
     small(standings[status]),
     listNames(agents),

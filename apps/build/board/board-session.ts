@@ -75,8 +75,9 @@ export async function openBoardSession(
   async function resume(): Promise<readonly string[]> {
     if (!hasResumed) {
       const { did } = await connection.agent();
-      for await (const task of board.list('working'))
+      for await (const task of board.list('working')) {
         if (task.lease?.worker === did && !leases.has(task.id)) hold(TaskLease.resume(board, task));
+      }
       hasResumed = true;
     }
     return [...leases.keys()];
@@ -124,19 +125,22 @@ export async function openBoardSession(
       '--end-of-options',
       `${revision}^{commit}`,
     ]);
-    if (commit === undefined || commit.startsWith('^'))
+    if (commit === undefined || commit.startsWith('^')) {
       throw new AmpError('AMP-1502', `"${revision}" is not a commit or branch of ${repository}.`);
+    }
     const branch = await readBranch(board);
     await fetchBranch(board, branch, repository);
     const base = branch.commit;
-    if ((await tryGit(repository, ['merge-base', base, commit])) === undefined)
+    if ((await tryGit(repository, ['merge-base', base, commit])) === undefined) {
       throw new AmpError('AMP-1502', `${revision} shares no history with the board.`);
+    }
     const commits = await listCommits(repository, base, commit);
-    if (commits.length === 0)
+    if (commits.length === 0) {
       throw new AmpError(
         'AMP-1502',
         `${revision} has no commit that the board lacks. Commit your work, and name its branch if it is not checked out here.`,
       );
+    }
     const lfsStores = [await findLfsStore(repository)];
     await saveWork(board, lease, { repository, base, commit, lfsStores, workTree: repository });
     await leaveTraces(board, await listChangedPaths(repository, base, commit)).catch(onProblem);

@@ -106,13 +106,14 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
       if (init.signal.aborted) return;
       init.note(`${lease.id} failed: ${reasonOf(error)}`);
       if (isTemporary(error)) return void (await sleep(retryMs));
-      if (failedIds.add(lease.id).size >= failuresMax)
+      if (failedIds.add(lease.id).size >= failuresMax) {
         broken.abort(
           new AmpError(
             'AMP-2205',
             `This worker stops, because ${failuresMax} tasks failed in a row. The last error: ${reasonOf(error)}`,
           ),
         );
+      }
       await lease.end('fail', { error: reasonOf(error).slice(0, 1_000).toWellFormed() });
     } finally {
       running.delete(lease);
@@ -122,8 +123,9 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
   }
 
   async function serve(): Promise<void> {
-    while (!drain.aborted)
+    while (!drain.aborted) {
       await serveOne().catch((error: unknown) => (isTemporary(error) ? sleep(retryMs) : broken.abort(error)));
+    }
   }
 
   await Promise.all(Array.from({ length: init.concurrency }, serve));
@@ -154,8 +156,9 @@ async function doTask(
       sandbox,
       env: await copy.lendRemote(),
     });
-    if (failure !== undefined && init.maySetupFail !== true)
+    if (failure !== undefined && init.maySetupFail !== true) {
       throw new Error(`${failure.reason}: ${failure.log.slice(-300)}`);
+    }
     await copy.ignoreUntracked();
   }
   const clean = await copy.snapshot();
@@ -211,8 +214,9 @@ async function doTask(
     });
   }
   if (typeof said === 'object') return ask(lease, said.question);
-  if (commit === undefined)
+  if (commit === undefined) {
     return ask(lease, `No file was changed. ${said.trim().slice(-900).toWellFormed()}`);
+  }
   await lease.end('release', { stage: stages.land });
   return 'handed in';
 }
@@ -228,10 +232,11 @@ async function ask(lease: TaskLease, text: string): Promise<string> {
 async function keepWork(copy: WorkingCopy, id: string, keepsCopy: boolean): Promise<string> {
   const places = [];
   if (keepsCopy) places.push(`Work that was not handed in is kept in ${await keepFolder(copy.path, id)}.`);
-  if (existsSync(copy.nestedFolder))
+  if (existsSync(copy.nestedFolder)) {
     places.push(
       `The .git folders of nested repositories are kept in ${await keepFolder(copy.nestedFolder, id)}.`,
     );
+  }
   return places.join(' ');
 }
 
@@ -263,14 +268,17 @@ async function commitWork(
   const now = await copy.snapshot();
   const { head: last, tree } = now;
   const edited = findEditedSubmodule(clean, now);
-  if (edited !== undefined)
+  if (edited !== undefined) {
     throw new GitError(
       `Nothing was handed in: the submodule ${edited} was changed. Commit and push that change in the submodule's own repository.`,
     );
+  }
   if (tree === clean.tree) return undefined;
-  for (const file of conflicts ?? [])
-    if (/^<{7} /m.test(await readFile(join(copy.path, file), 'latin1').catch(() => '')))
+  for (const file of conflicts ?? []) {
+    if (/^<{7} /m.test(await readFile(join(copy.path, file), 'latin1').catch(() => ''))) {
       throw new Error(`${file} still has conflict markers`);
+    }
+  }
   // An agent may have amended or reset the base commit, or committed a link to a nested repository. Its files then count
   // as uncommitted changes.
   const isUsable =

@@ -70,11 +70,12 @@ export async function findBranch(board: Board): Promise<Branch | undefined> {
   if (task === undefined) return undefined;
   const payload = task.saved ?? task.input;
   const state = branchSchema.safeParse(await (await queue.link()).unpack(payload)).data;
-  if (state === undefined || payload.files?.length !== state.links.length)
+  if (state === undefined || payload.files?.length !== state.links.length) {
     throw new AmpError(
       'AMP-1007',
       `The queue ${queue.name} holds no branch in a format that this release reads.`,
     );
+  }
   return {
     ...state,
     commit: state.links.at(-1)!.commit,
@@ -126,13 +127,15 @@ export async function extendBranch(
   }
   const base = links.at(-1)!.commit;
   // The bundles that are replaced may hold the only copy of LFS content, for example after `git lfs prune`.
-  for (const [at, file] of branch.bundles.entries())
+  for (const [at, file] of branch.bundles.entries()) {
     if (
       at >= links.length &&
       file.name?.endsWith(lfsSuffix) &&
       (await findMissingContent({ repository, base, commit, lfsStores }))
-    )
+    ) {
       await downloadBundle(board, repository, { file, commit: branch.links[at]!.commit, isStrict: true });
+    }
+  }
   const bundle = await uploadBundle(board, repository, commit, base, lfsStores);
   const bundles = [...branch.bundles.slice(0, links.length), bundle];
   return { ...branch, commit, links: [...links, { commit, count }], bundles };

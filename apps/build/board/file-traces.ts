@@ -43,15 +43,16 @@ export async function listFreshPaths(board: Board): Promise<string[]> {
 /** The files that each agent edited recently, in any repository. */
 export async function listEditsByAgent(agent: Agent): Promise<ReadonlyMap<string, readonly string[]>> {
   const paths = new Map<string, string[]>();
-  for (const { path, editors } of await senseEdits(agent, nameOfBoard('')))
+  for (const { path, editors } of await senseEdits(agent, nameOfBoard(''))) {
     for (const editor of editors) paths.set(editor, [...(paths.get(editor) ?? []), path]);
+  }
   return paths;
 }
 
 async function senseEdits(agent: Agent, prefix: string) {
   const traces = await openMemory(agent, 'commons').sense(prefix, true);
   return traces
-    .filter((one) => one.kind === kind && one.amount >= freshAmountMin)
+    .filter((trace) => trace.kind === kind && trace.amount >= freshAmountMin)
     .sort((a, b) => b.amount - a.amount)
     .map(({ location, authors, amount }) => ({
       path: location.slice(location.indexOf('/') + 1),

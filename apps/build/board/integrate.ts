@@ -48,11 +48,13 @@ const commitsMax = 100;
 /** Returns the board's next commit, which is `base` if the board has the changes already, or else why there is none. */
 export async function integrate(copy: WorkingCopy, init: IntegrateInit): Promise<Integration> {
   const { base, tip } = init;
-  if (!init.board.isFor(await findRootCommit(copy.path, tip)))
+  if (!init.board.isFor(await findRootCommit(copy.path, tip))) {
     return { reason: 'its commits belong to another repository', log: '' };
+  }
   const handedIn = await listCommits(copy.path, base, tip);
-  if (handedIn.length > commitsMax)
+  if (handedIn.length > commitsMax) {
     return { reason: `it has ${handedIn.length} commits, and the limit is ${commitsMax}`, log: '' };
+  }
   if (handedIn.length === 0) return { commit: base };
   const missing = await findMissingContent({
     repository: copy.path,
@@ -78,11 +80,11 @@ export async function integrate(copy: WorkingCopy, init: IntegrateInit): Promise
     commit = await copy.run(['rev-parse', 'HEAD']);
   }
   const commits = await listCommits(copy.path, base, commit);
-  for (const one of commits) {
-    const failure = await testCommit(copy, one.commit, init);
+  for (const landed of commits) {
+    const failure = await testCommit(copy, landed.commit, init);
     if (failure === undefined) continue;
-    const advice = one.commit === commit ? '' : '; every commit must pass, so amend or squash it';
-    return { reason: `${failure.reason} at the commit "${one.subject}"${advice}`, log: failure.log };
+    const advice = landed.commit === commit ? '' : '; every commit must pass, so amend or squash it';
+    return { reason: `${failure.reason} at the commit "${landed.subject}"${advice}`, log: failure.log };
   }
   return { commit };
 }

@@ -8,9 +8,11 @@ import { tryGit } from '../git/index.ts';
 /** Moves `folder` to `$AMPMESH_HOME/kept-work`, and returns its place in words. */
 export async function keepFolder(folder: string, taskId: string): Promise<string> {
   // A working copy borrows its history from a temporary repository.
-  if ((await tryGit(folder, ['--git-dir=.git', 'repack', '-a', '-d', '--quiet'])) !== undefined)
-    for (const name of ['objects/info/alternates', 'ampmesh-worker'])
+  if ((await tryGit(folder, ['--git-dir=.git', 'repack', '-a', '-d', '--quiet'])) !== undefined) {
+    for (const name of ['objects/info/alternates', 'ampmesh-worker']) {
       await rm(join(folder, '.git', name), { force: true });
+    }
+  }
   const parent = resolve(homeFolder('kept-work'));
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const path = await mkdtemp(join(parent, `${taskId.replaceAll(/\W/g, '-')}-`));

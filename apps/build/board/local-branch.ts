@@ -7,8 +7,9 @@ export type LocalBranch = Awaited<ReturnType<typeof openLocalBranch>>;
 /** @throws AmpError AMP-1502 for a name that git does not accept */
 export async function openLocalBranch(repository: string, name: string, boardRef = 'ampmesh/board') {
   const ref = `refs/heads/${name}`;
-  if ((await tryGit(repository, ['check-ref-format', '--branch', name])) !== name)
+  if ((await tryGit(repository, ['check-ref-format', '--branch', name])) !== name) {
     throw new AmpError('AMP-1502', `"${name}" is not a valid branch name.`);
+  }
   const read = () => tryGit(repository, ['rev-parse', '--verify', '--quiet', ref]);
 
   return {
@@ -24,8 +25,9 @@ export async function openLocalBranch(repository: string, name: string, boardRef
     async follow(commit: string): Promise<string | undefined> {
       const local = await read();
       if (local !== undefined && (await isAncestor(repository, commit, local))) return undefined;
-      if (local !== undefined && !(await isAncestor(repository, local, commit)))
+      if (local !== undefined && !(await isAncestor(repository, local, commit))) {
         return `The branch ${name} has commits that the board lacks, so it stays where it is. Run "git merge ${boardRef}" on it.`;
+      }
       // `git branch` refuses to move a branch that any working tree has checked out, or is rebasing or bisecting.
       return git(repository, ['branch', '--force', '--no-track', name, commit]).then(
         () => undefined,

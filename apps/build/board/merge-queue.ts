@@ -55,8 +55,9 @@ const addsNothing =
 
 /** True for errors that a later try can overcome: a lost node, leader, lease or file transfer. */
 export function isTemporary(error: unknown): boolean {
-  if (error instanceof AmpError)
+  if (error instanceof AmpError) {
     return error.code === 'AMP-2008' || error.code === 'AMP-1334' || isPassing(error);
+  }
   // `fetch` throws a TypeError with the network error as its cause.
   return error instanceof TypeError && error.cause !== undefined;
 }
@@ -102,12 +103,14 @@ class MergeQueue {
     const { mergeQueue } = await ensureBranch(this.#board, this.#init.repository);
     const queue = branchQueueOf(this.#board);
     // Each killed merge queue uses up one of the task's tries.
-    if ((await queue.find(branchTaskId))?.endedAt !== undefined)
+    if ((await queue.find(branchTaskId))?.endedAt !== undefined) {
       await queue.call('retry', { id: branchTaskId });
-    if (mergeQueue !== undefined)
+    }
+    if (mergeQueue !== undefined) {
       this.#notice(
         `The merge queue ${mergeQueue} holds this board. This process takes over when that merge queue stops or its lease ends.`,
       );
+    }
     return TaskLease.poll(queue, { stage: stages.land }, this.#init.signal);
   }
 
@@ -121,11 +124,12 @@ class MergeQueue {
       unclosed: branch.unclosed.filter((_, at) => (tasks[at]?.state ?? 'done') !== 'done'),
     };
     await fetchBranch(this.#board, branch, repository);
-    if (!this.#board.isFor(await findRootCommit(repository, branch.commit)))
+    if (!this.#board.isFor(await findRootCommit(repository, branch.commit))) {
       throw new AmpError(
         'AMP-1524',
         `The queue ${branchQueueOf(this.#board).name} holds the history of another repository.`,
       );
+    }
     await this.#moveLocalBranch(branch);
     if (branch.needsSandbox === true) await this.#requireSandbox();
     if (!this.#hasTestedBase && typeof this.#init.test === 'string') await this.#testBase(branch, signal);
@@ -140,11 +144,15 @@ class MergeQueue {
         { stage: stages.land, ...(isOnce && { waitMs: 0 }) },
         signal,
       );
-      if (lease !== undefined)
+      if (lease !== undefined) {
         branch = await this.#land(lock, lease, branch, signal).finally(() => lease.releaseQuietly());
-      else if (isOnce && !(await this.#isAnyHeldForLanding())) return;
-      else if (isOnce) await sleep(retryMs);
-      else await this.#moveLocalBranch(branch);
+      } else if (isOnce && !(await this.#isAnyHeldForLanding())) {
+        return;
+      } else if (isOnce) {
+        await sleep(retryMs);
+      } else {
+        await this.#moveLocalBranch(branch);
+      }
     }
   }
 
@@ -160,10 +168,11 @@ class MergeQueue {
     if (work?.needsSandbox === true) await this.#requireSandbox();
     let branch = before;
     let result: Integration | undefined = before.unclosed.find(
-      (one) => one.id === id && one.handedIn === work?.commit,
+      (handIn) => handIn.id === id && handIn.handedIn === work?.commit,
     );
-    if (work === undefined) result = { reason: 'it was handed in without commits', log: '' };
-    else
+    if (work === undefined) {
+      result = { reason: 'it was handed in without commits', log: '' };
+    } else {
       result ??= await withWorkingCopy(
         this.#init.repository,
         before.commit,
@@ -200,12 +209,13 @@ class MergeQueue {
           return made;
         },
       );
+    }
     if ('commit' in result) {
       await lease.end('finish', { value: { commit: result.commit } });
       await this.#follow(branch);
       const files = await listChangedPaths(this.#init.repository, before.commit, result.commit);
       this.#init.onEvent({ type: 'landed', id, commit: result.commit, files });
-      return { ...branch, unclosed: branch.unclosed.filter((one) => one.id !== id) };
+      return { ...branch, unclosed: branch.unclosed.filter((handIn) => handIn.id !== id) };
     }
     const { reason, log } = result;
     const short = reason.slice(0, 1_000).toWellFormed();
@@ -215,8 +225,9 @@ class MergeQueue {
     }
     await lease.end('fail', { error: short, stage: stages.work });
     this.#init.onEvent({ type: 'reopened', id, reason: short });
-    if ((await this.#board.find(id))?.state === 'dead')
+    if ((await this.#board.find(id))?.state === 'dead') {
       this.#notice(`${id} has failed too often and is blocked. To try again, run: ampmesh task retry ${id}`);
+    }
     return branch;
   }
 
@@ -248,11 +259,12 @@ class MergeQueue {
     if (failure !== undefined) {
       const log = failure.log.split('\n').slice(-5).join(' ').slice(-500).trim();
       const what = `${failure.reason} on the board's commit, before any task was applied.${log && ` Its output ends: ${log}`}`;
-      if (failure.isUnstartable || this.#init.allowsFailingBase !== true)
+      if (failure.isUnstartable || this.#init.allowsFailingBase !== true) {
         throw new AmpError(
           'AMP-1502',
           `${what} No task was changed. Correct --test or --setup. If a task is meant to fix the failure, add --allow-failing-base.`,
         );
+      }
       this.#notice(`${what} Only a task that fixes this can land.`);
     }
     this.#hasTestedBase = true;
@@ -267,8 +279,9 @@ class MergeQueue {
   async #requireSandbox(): Promise<void> {
     if (this.#sandbox !== undefined) return;
     this.#sandbox = await this.#init.openSandbox?.();
-    if (this.#sandbox !== undefined)
+    if (this.#sandbox !== undefined) {
       this.#notice('This board has code from a sandboxed worker, so all commands run in a sandbox.');
+    }
   }
 
   async #store(lock: TaskLease, branch: Branch): Promise<Branch> {

@@ -39,7 +39,9 @@ export async function runSetup(
   caches.set(init.sandbox, cache);
   const paths = withFolders(files ?? (await copy.run(['ls-files', '-z'])).split('\0').filter(Boolean));
   const find = () =>
-    cache.entries.find((one) => one.command === command && one.digest === digestOf(cwd, paths, one.inputs));
+    cache.entries.find(
+      (entry) => entry.command === command && entry.digest === digestOf(cwd, paths, entry.inputs),
+    );
   if (files !== undefined) {
     const known = find();
     const isCurrent =
@@ -116,7 +118,7 @@ function withFolders(files: readonly string[]): string[] {
 /** Covers the content of the input files, and the names in the input folders. */
 function digestOf(cwd: string, paths: readonly string[], inputs: ReadonlySet<string>): string {
   const digest = createHash('sha256');
-  for (const path of paths.filter((one) => inputs.has(dirname(one)))) {
+  for (const path of paths.filter((path) => inputs.has(dirname(path)))) {
     const file = join(cwd, path);
     const stats = inputs.has(path) ? lstatSync(file, { throwIfNoEntry: false }) : undefined;
     digest.update(`\0${path}\0${stats?.mode}\0`);

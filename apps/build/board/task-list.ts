@@ -19,8 +19,9 @@ const frontMatter = /^---\n(?:[\w-]+:.*\n)(?:.*\n)*?---(?:\n|$)/;
 export function parseTaskList(content: string, fileName: string): TaskList {
   const text = content.replaceAll(/\r\n?/g, '\n');
   const body = text.replace(frontMatter, '');
-  if (!/\.(md|mdx|markdown)$/i.test(fileName) && !beginsAsMarkdown(body))
+  if (!/\.(md|mdx|markdown)$/i.test(fileName) && !beginsAsMarkdown(body)) {
     return { tasks: splitLines(text).map(parseLine), skipped: [] };
+  }
   const blocks = lexer(body) as MarkedToken[];
   const hasList = blocks.some(({ type }) => type === 'list');
   const hasCheckboxes = blocks.some(containsCheckbox);
@@ -34,19 +35,22 @@ export function parseTaskList(content: string, fileName: string): TaskList {
     );
     if (item.task === hasCheckboxes && !item.checked && !isStruckOut) return void tasks.push({ text: own });
     skipped.push(item.raw);
-    if (hasCheckboxes)
+    if (hasCheckboxes) {
       for (const inner of listItems(item.tokens)) if (containsCheckbox(inner)) readItem(inner);
+    }
   }
 
   for (const block of blocks) {
-    if (block.type === 'list') block.items.forEach(readItem);
-    else if (block.type === 'paragraph' && (!hasList || block.raw.startsWith('{"')))
+    if (block.type === 'list') {
+      block.items.forEach(readItem);
+    } else if (block.type === 'paragraph' && (!hasList || block.raw.startsWith('{"'))) {
       for (const line of splitLines(removeComments(block.raw, block.tokens))) tasks.push(parseLine(line));
-    else if (
+    } else if (
       !['heading', 'space', 'hr', 'def'].includes(block.type) &&
       removeComments(block.raw, [block]).trim()
-    )
+    ) {
       skipped.push(block.raw);
+    }
   }
   return { tasks, skipped };
 }
@@ -69,8 +73,9 @@ function containsCheckbox(token: Token): boolean {
 function removeComments(text: string, tokens: Token[]): string {
   let rest = text;
   void walkTokens(tokens, ({ type, raw }) => {
-    if (type === 'html')
+    if (type === 'html') {
       for (const [comment] of raw.matchAll(/<!--.*?(?:-->|$)/gs)) rest = rest.replace(comment, '');
+    }
   });
   return rest;
 }

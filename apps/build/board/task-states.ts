@@ -35,8 +35,9 @@ export async function listBoardTasks(board: Board): Promise<BoardTask[]> {
   // Each state is a separate request. Reading the open states twice finds a task that moved between them meanwhile.
   const before = await Array.fromAsync(board.list('working'));
   for (const task of before) byId.set(task.id, task);
-  for (const state of ['waiting', 'working', 'dead', 'done'] as const)
+  for (const state of ['waiting', 'working', 'dead', 'done'] as const) {
     for await (const task of board.list(state)) byId.set(task.id, task);
+  }
   const tasks = [...byId.values()].sort((a, b) => (a.firstSeq ?? a.seq) - (b.firstSeq ?? b.seq));
   const hasFailed = (id: string) => (byId.get(id)?.state ?? 'dead') === 'dead';
   return tasks.map(createDescriber(tasks, hasFailed));
@@ -86,27 +87,32 @@ export async function describeInDetail(
 
 function createDescriber(tasks: readonly TaskRecord[], hasFailed = (_id: string) => false): Describer {
   const reserved = new KeyIndex<string>();
-  for (const { id, keys = [], lease, isReserved, endedAt } of tasks)
+  for (const { id, keys = [], lease, isReserved, endedAt } of tasks) {
     if (endedAt === undefined && (lease !== undefined || isReserved === true)) reserved.add(keys, id);
+  }
 
   function judge(task: TaskRecord): readonly [BoardTask['state'], (string | undefined)?] {
     const { id, state, stage, lease, blockedBy, question, keys = [] } = task;
     if (state === 'done') return ['landed'];
     if (state === 'cancelled') return ['cancelled'];
-    if (state === 'dead')
+    if (state === 'dead') {
       return ['blocked', `failed (${task.reason}); "ampmesh task retry ${id}" reopens it`];
-    if (stage === stages.land)
+    }
+    if (stage === stages.land) {
       return ['held', lease ? 'being tested by the merge queue' : 'handed in, waits for the merge queue'];
+    }
     if (lease !== undefined) return ['held', `by ${lease.name}`];
     if (question !== undefined) return ['blocked', `has a question (answer with a note): ${question}`];
-    if (blockedBy !== undefined)
+    if (blockedBy !== undefined) {
       return [
         'blocked',
-        `after ${blockedBy.map((one) => (hasFailed(one) ? `${one} (failed or cancelled)` : one)).join(', ')}`,
+        `after ${blockedBy.map((blocker) => (hasFailed(blocker) ? `${blocker} (failed or cancelled)` : blocker)).join(', ')}`,
       ];
+    }
     const taken = keys.find((key) => reserved.findOverlap(key) !== undefined);
-    if (taken !== undefined)
+    if (taken !== undefined) {
       return ['blocked', `${pathOfKey(taken)} is reserved by ${reserved.findOverlap(taken)}`];
+    }
     const { error } = task.attempts.at(-1) ?? {};
     return ['ready', error && `reopened: ${error}`];
   }

@@ -71,8 +71,9 @@ export async function readBundle(
   await git(repository, ['index-pack', '--stdin', '--fix-thin', ...(isStrict ? ['--strict'] : [])], {
     input: createReadStream(file, { start: packAt, end: packEnd - 1 }),
   });
-  if (!(await hasCommit(repository, tip)))
+  if (!(await hasCommit(repository, tip))) {
     throw new GitError(`The git bundle does not contain the commit ${tip}.`);
+  }
 }
 
 /** Stores the LFS content at the end of a bundle, and returns where the pack ends. */

@@ -17,13 +17,17 @@ export interface CommitRange {
 export async function findMissingContent(range: CommitRange): Promise<string | undefined> {
   const { repository, base, commit, lfsStores, workTree } = range;
   for (const link of await listNewGitlinks(repository, base, commit)) {
-    if (!link.isSubmodule)
+    if (!link.isSubmodule) {
       return `${link.path} is a git repository of its own, so the commits lack its files. Move its .git folder away, and commit the files in place of the link ("git rm --cached", "git add", "git commit --amend")`;
-    if (workTree !== undefined && (await isUnpushed(join(workTree, link.path), link.commit)))
+    }
+    if (workTree !== undefined && (await isUnpushed(join(workTree, link.path), link.commit))) {
       return `the commit ${link.commit.slice(0, 12)} of the submodule ${link.path} is on no branch of its remote. Push it first`;
+    }
   }
-  for (const { oid, path } of await listLfsObjects(repository, base, commit))
-    if (findLfsObject(lfsStores, oid) === undefined)
+  for (const { oid, path } of await listLfsObjects(repository, base, commit)) {
+    if (findLfsObject(lfsStores, oid) === undefined) {
       return `the Git LFS content of ${path} is missing. Run "ampmesh task hand-in" in a clone that has it ("git lfs fetch")`;
+    }
+  }
   return undefined;
 }

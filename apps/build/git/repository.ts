@@ -34,8 +34,9 @@ export async function isPartialClone(repository: string): Promise<boolean> {
 /** @throws GitError if `repository` is a partial clone that lacks objects of `revisions`, which are arguments of `git rev-list` */
 export async function checkObjects(repository: string, revisions: readonly string[]): Promise<void> {
   if (!(await isPartialClone(repository))) return;
-  if ((await git(repository, ['rev-list', '--objects', '--quiet', '--missing=print', ...revisions])) === '')
+  if ((await git(repository, ['rev-list', '--objects', '--quiet', '--missing=print', ...revisions])) === '') {
     return;
+  }
   throw new GitError(
     `${repository} is a partial clone, and lacks files of its history. Run "git fetch --refetch --no-filter" there, or clone it without --filter.`,
   );

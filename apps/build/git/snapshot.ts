@@ -47,8 +47,9 @@ export async function takeSnapshot(init: SnapshotInit): Promise<Snapshot> {
     return submodules.has(name);
   }
 
-  for (const name of [...committed.keys(), ...stagedLinks.keys()])
+  for (const name of [...committed.keys(), ...stagedLinks.keys()]) {
     if (!(await isSubmodule(name))) await read(['update-index', '--force-remove', '--', name]);
+  }
   for (let hasMoved = true; hasMoved;) {
     hasMoved = false;
     // Git lists a nested repository as a folder, and does not look inside.
@@ -61,9 +62,11 @@ export async function takeSnapshot(init: SnapshotInit): Promise<Snapshot> {
   }
   await read(['add', '--all']);
   const links = parseGitlinks(await read(['ls-files', '--stage', '-z']));
-  for (const [name, commit] of stagedLinks)
-    if (links.has(name) && links.get(name) === committed.get(name))
+  for (const [name, commit] of stagedLinks) {
+    if (links.has(name) && links.get(name) === committed.get(name)) {
       await read(['update-index', '--cacheinfo', '160000', commit, name]);
+    }
+  }
   const editedSubmodules = new Map<string, string>();
   for (const name of links.keys()) await findEdits(init, name, editedSubmodules);
   return { head, tree: await read(['write-tree']), editedSubmodules };

@@ -112,15 +112,16 @@ export async function createWorkingCopy(init: WorkingCopyInit) {
   const gitFolders = await Promise.all(lenders.map(findGitFolder));
   const lfsStore = await findLfsStore(path);
   const lfsStores = [lfsStore, await findLfsStore(reader), ...(await Promise.all(lenders.map(findLfsStore)))];
-  const objects = gitFolders.map((one) => `${join(one, 'objects')}\n`).join('');
+  const objects = gitFolders.map((gitFolder) => `${join(gitFolder, 'objects')}\n`).join('');
   writeToBoth('objects/info/alternates', objects, `${objects}${join(path, '.git/objects')}\n`);
   const shallow = join(gitFolders[0]!, 'shallow');
   if (existsSync(shallow)) writeToBoth('shallow', readFileSync(shallow, 'utf8'));
   const tags = await git(clone, ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/tags']);
   if (tags !== '') writeFileSync(join(path, '.git/packed-refs'), `${tags}\n`);
   // `git lfs install --local` configures only the clone.
-  if (await tryGit(clone, ['config', '--local', '--get', 'filter.lfs.process']))
+  if (await tryGit(clone, ['config', '--local', '--get', 'filter.lfs.process'])) {
     writeToBoth('config', lfsFilter);
+  }
   await run(['checkout', '--quiet', '-b', 'task', commit]);
   if (init.workerName !== undefined) {
     markWorkerFolder(path, init.workerName);
@@ -140,8 +141,9 @@ export async function createWorkingCopy(init: WorkingCopyInit) {
     checkOutLfs,
     /** Leaves exactly the files of a commit: no ignored file, and no content of a submodule. */
     async resetTo(target: string): Promise<void> {
-      for (const name of await readdir(path))
+      for (const name of await readdir(path)) {
         await rm(join(path, name === '.git' ? '.git/index' : name), { recursive: true, force: true });
+      }
       await run(['checkout', '--quiet', '--force', '--no-recurse-submodules', '--detach', target]);
       await checkOutLfs();
     },

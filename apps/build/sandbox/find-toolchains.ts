@@ -21,7 +21,7 @@ const parts = `bin lib lib64 libexec include pkg/tool pkg/include go.env VERSION
 export function findToolchains(systemPaths: readonly string[]): Toolchains {
   const home = homedir();
   const folders = (process.env.PATH ?? '').split(delimiter).filter(isAbsolute);
-  const isOwn = (path: string) => !systemPaths.some((one) => path.startsWith(`${one}/`));
+  const isOwn = (path: string) => !systemPaths.some((systemPath) => path.startsWith(`${systemPath}/`));
   const programs = names
     .flatMap(
       (name) =>
@@ -40,7 +40,9 @@ export function findToolchains(systemPaths: readonly string[]): Toolchains {
       ['bin', 'shims'].includes(basename(dirname(path))) && ![home, join(home, '.local'), '/'].includes(root);
     // Go compiles its standard library from source.
     const wanted = existsSync(join(root, 'pkg/tool')) ? [...parts, 'src'] : parts;
-    for (const one of isInstallation ? wanted.map((part) => join(root, part)) : [path]) paths.add(one);
+    for (const installed of isInstallation ? wanted.map((part) => join(root, part)) : [path]) {
+      paths.add(installed);
+}
   }
   const env: Record<string, string> = {};
   const rustup = process.env.RUSTUP_HOME ?? join(home, '.rustup');
@@ -48,7 +50,8 @@ export function findToolchains(systemPaths: readonly string[]): Toolchains {
     env.RUSTUP_HOME = rustup;
     paths.add(rustup);
   }
-  for (const name of ['PYENV_VERSION', 'RBENV_VERSION', 'RUSTUP_TOOLCHAIN'])
+  for (const name of ['PYENV_VERSION', 'RBENV_VERSION', 'RUSTUP_TOOLCHAIN']) {
     if (process.env[name] !== undefined) env[name] = process.env[name];
+  }
   return { programs, paths: [...paths].filter((path) => existsSync(path)), env };
 }

@@ -18,7 +18,7 @@ const sharedDevices = { nvidia: ['nvidiactl', 'nvidia-uvm', 'nvidia-uvm-tools'],
 function findGpu(name: string): Gpu {
   const device = /^\d+$/.test(name) ? `/dev/nvidia${name}` : resolve(name);
   const [file, index] = /^(?:nvidia(\d+)|renderD\d+)$/.exec(basename(device)) ?? [];
-  if (file === undefined || !existsSync(device))
+  if (file === undefined || !existsSync(device)) {
     throw new AmpError(
       'AMP-1502',
       `There is no GPU ${device}.`,
@@ -26,8 +26,9 @@ function findGpu(name: string): Gpu {
       undefined,
       'Give the number of a /dev/nvidia file, or a path such as /dev/dri/renderD128.',
     );
-  const shared = sharedDevices[index === undefined ? 'other' : 'nvidia'].map((one) =>
-    join(dirname(device), one),
+  }
+  const shared = sharedDevices[index === undefined ? 'other' : 'nvidia'].map((vendor) =>
+    join(dirname(device), vendor),
   );
   return {
     devices: [device, ...shared],

@@ -65,11 +65,13 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
   const { network = 'none', memoryMiB = 4_096, mounts = {} } = settings;
   const readable = (settings.read ?? []).map((path) => resolve(path));
   const missing = readable.find((path) => !existsSync(path));
-  if (missing !== undefined)
+  if (missing !== undefined) {
     throw new AmpError('AMP-1502', `The sandbox cannot read ${missing}, which does not exist.`);
+  }
   const unset = settings.env?.find((name) => process.env[name] === undefined);
-  if (unset !== undefined)
+  if (unset !== undefined) {
     throw new AmpError('AMP-1502', `The variable ${unset} is not set, so the sandbox cannot pass it on.`);
+  }
   const passed = Object.fromEntries(
     ['PATH', ...(settings.env ?? [])].map((name) => [name, process.env[name]]),
   );
@@ -92,8 +94,9 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
       // This process runs git on the folder later, and git's settings can name commands. So `.git` is read-only, and a
       // folder without one gets an empty one.
       const gitFolder = join(cwd, '.git');
-      for (const folder of [gitFolder, join(temporary, 'home'), join(temporary, 'shm')])
+      for (const folder of [gitFolder, join(temporary, 'home'), join(temporary, 'shm')]) {
         mkdirSync(folder, { recursive: true });
+      }
       return [
         ...['bwrap', '--unshare-all', '--die-with-parent', '--new-session', '--cap-drop', 'ALL'],
         ...(network === 'all' || (network === 'setup' && isSetup) ? ['--share-net'] : []),
@@ -160,9 +163,11 @@ function makeMountPoint(cwd: string, name: string): string {
   for (const part of name.split('/')) {
     path = join(path, part);
     const stats = lstatSync(path, { throwIfNoEntry: false });
-    if (stats === undefined) mkdirSync(path);
-    else if (!stats.isDirectory())
+    if (stats === undefined) {
+      mkdirSync(path);
+    } else if (!stats.isDirectory()) {
       throw new Error(`The data folder ${name} cannot be mounted, because ${part} is no folder.`);
+    }
   }
   return `${workspacePath}/${name}`;
 }
@@ -171,8 +176,9 @@ function makeMountPoint(cwd: string, name: string): string {
 function listAlternates(objects: string, found = new Set<string>()): string[] {
   const file = join(objects, 'info/alternates');
   const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
-  for (const path of lines.filter((line) => /^[^#]/.test(line)).map((line) => resolve(objects, line)))
+  for (const path of lines.filter((line) => /^[^#]/.test(line)).map((line) => resolve(objects, line))) {
     if (!found.has(path)) listAlternates(path, found.add(path));
+  }
   return [...found];
 }
 

@@ -75,13 +75,15 @@ async function run(command: string, init: ShellInit, gpu?: Gpu): Promise<ShellRe
   let printedCount = 0;
   running.stdin.end(init.input);
   if (init.onStdout !== undefined) running.stdout.on('data', init.onStdout);
-  for (const stream of [running.stdout, running.stderr])
+  for (const stream of [running.stdout, running.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
       printedCount += text.length;
       log = (log + text).slice(-logCharsMax);
-      if (sandbox !== undefined && printedCount > outputCharsMax)
+      if (sandbox !== undefined && printedCount > outputCharsMax) {
         limit.abort(`printed more than ${outputCharsMax / 2 ** 20} MiB`);
+      }
     });
+  }
   const hasFailed = (await running.failure) !== undefined;
   clearTimeout(timeout);
   clearInterval(watch);
@@ -113,8 +115,9 @@ function measureDescendants(root: number | undefined): { count: number; kiB: num
   let kiB = 0;
   for (const pid of tree) {
     for (const child of children.get(pid) ?? []) tree.add(child);
-    for (const [, size] of readProcessFile(pid, 'status').matchAll(/^Rss(?:Anon|Shmem):\s+(\d+)/gm))
+    for (const [, size] of readProcessFile(pid, 'status').matchAll(/^Rss(?:Anon|Shmem):\s+(\d+)/gm)) {
       kiB += Number(size);
+    }
   }
   return { count: tree.size, kiB };
 }

@@ -115,7 +115,8 @@ function locate(cwd: string, path: string): { readonly file: string; readonly na
   while (lstatSync(existing, { throwIfNoEntry: false }) === undefined) existing = dirname(existing);
   const file = existsSync(existing) ? join(realpathSync(existing), relative(existing, wanted)) : '';
   const parts = relative(top, file).split(sep);
-  if (!file.startsWith(top + sep) || parts.some((part) => part.toLowerCase() === '.git'))
+  if (!file.startsWith(top + sep) || parts.some((part) => part.toLowerCase() === '.git')) {
     throw new Error(`${path} is not a file of your folder. Give a relative path outside .git.`);
+  }
   return { file, name: parts.join('/') };
 }

@@ -105,8 +105,9 @@ export class Build {
     const records = openRecords(agent);
     const { input } = await records.call('show', { id: name });
     const read = inputSchema.safeParse(await (await records.link()).unpack(input)).data;
-    if (read === undefined)
+    if (read === undefined) {
       throw new AmpError('AMP-1007', `The build ${name} has a format that this release cannot read.`);
+    }
     const board = new Board(name, { agent: async () => agent, owner: await readAgentKey(read.key) });
     const build = new Build(agent, board, read);
     await build.refresh();
@@ -184,9 +185,11 @@ export class Build {
 
   /** Cancels the tasks that have not landed, except those with the ids in `kept`. */
   async cancelTasks(kept: readonly string[] = []): Promise<void> {
-    for (const state of ['waiting', 'working'] as const)
-      for (const { id } of await Array.fromAsync(this.board.list(state)))
+    for (const state of ['waiting', 'working'] as const) {
+      for (const { id } of await Array.fromAsync(this.board.list(state))) {
         if (!kept.includes(id)) await cancelUnlessDone(this.board, id);
+      }
+    }
   }
 
   /** Ends all of the build's tasks, so that the mesh removes them and the history after their retention time. */

@@ -52,7 +52,7 @@ export function createBuilder(
     stop,
     async canCallTools(): Promise<boolean> {
       const able = init.models.map(({ tools, call }) => tools ?? call.canCallTools?.());
-      return (await Promise.all(able)).some((one) => one !== false);
+      return (await Promise.all(able)).some((isAble) => isAble !== false);
     },
     /** One conversation of the agent loop. A retry resumes it. */
     async converse(
@@ -93,7 +93,7 @@ export function createBuilder(
       let left = Math.min(filesTokensMax, (await readWindow(init)) * filesShare);
       const first = new Set([
         ...wanted.filter((path) => names.includes(path)),
-        ...wanted.flatMap((path) => names.filter((one) => one.startsWith(`${path}/`))),
+        ...wanted.flatMap((path) => names.filter((name) => name.startsWith(`${path}/`))),
       ]);
       const listing = listWithin([...new Set([...first, ...names.toSorted(byDepth)])], left / 4);
       left -= countTokens(listing);

@@ -12,9 +12,11 @@ export async function findClaims({ agent, board, design }: Build) {
 
 export async function publishDesign(build: Build): Promise<void> {
   const commons = openMemory(build.agent, 'commons');
-  for (const { name, text, claim } of await findClaims(build))
-    if (claim === undefined)
+  for (const { name, text, claim } of await findClaims(build)) {
+    if (claim === undefined) {
       await commons.claim({ type: 'hypothesis', subject: build.board.name, value: name, text });
+    }
+  }
 }
 
 /** Takes a stance on one part of the design, or on all parts. */
@@ -27,9 +29,10 @@ export async function attestDesign(
   const commons = openMemory(build.agent, 'commons');
   for (const { name, claim } of await findClaims(build)) {
     const hasDisputed = claim?.attestations.some(
-      (one) => one.author === build.agent.did && one.stance === 'dispute',
+      (attestation) => attestation.author === build.agent.did && attestation.stance === 'dispute',
     );
-    if (claim !== undefined && !hasDisputed && name === (part ?? name))
+    if (claim !== undefined && !hasDisputed && name === (part ?? name)) {
       await commons.attest(claim.id, { stance, evidence: [evidence] });
+    }
   }
 }

@@ -24,7 +24,10 @@ const packageScripts = z.object({ scripts: z.record(z.string(), z.string()) });
 
 export function isProtected(path: string, protect: readonly string[]): boolean {
   if (protect.includes(allTestSettings) && testSettingsPath.test(path)) return true;
-  return protect.some((one) => one === '.' || path === one || path.startsWith(`${one}/`));
+  return protect.some(
+    (protectedPath) =>
+      protectedPath === '.' || path === protectedPath || path.startsWith(`${protectedPath}/`),
+  );
 }
 
 /** Names a folder instead of its many paths, so that the list fits on one line. */
@@ -68,14 +71,17 @@ export async function findChangedCheck(
   const paths = await listChangedPaths(repository, base, commit);
   const changed = paths.filter((path) => isProtected(path, protect));
   if (changed.length > 0) return `it changes the user's checks (${changed.join(', ')})`;
-  for (const path of protect.includes(allTestSettings) ? paths : [])
-    if (await selectsTests(repository, [base, commit], path))
+  for (const path of protect.includes(allTestSettings) ? paths : []) {
+    if (await selectsTests(repository, [base, commit], path)) {
       return `it changes which tests run (${path}), on which the user's checks depend`;
+    }
+  }
   if (
     !paths.includes('package.json') ||
     !tests.some(({ command }) => /\b(npm|pnpm|yarn|bun)\b/.test(command))
-  )
+  ) {
     return undefined;
+  }
   const script = await findChangedScript(repository, base, commit);
   return script && `it changes the script "${script}" of package.json, on which the user's checks depend`;
 }
@@ -122,13 +128,14 @@ export async function listWeakenedTests(repository: string, base: string, tip: s
       commit,
     ]);
     for (const [, status, path = ''] of changes.matchAll(/(\w)\0([^\0]+)\0/g)) {
-      if (testSettingsPath.test(path) || (await selectsTests(repository, [commit], path)))
+      if (testSettingsPath.test(path) || (await selectsTests(repository, [commit], path))) {
         add(`changes the test settings ${path}`);
-      else if (path === 'package.json') {
+      } else if (path === 'package.json') {
         const script = await findChangedScript(repository, `${commit}^`, commit);
         if (script !== undefined) add(`changes the script "${script}" of package.json`);
-      } else if (testPath.test(path) && status === 'D') add(`deletes ${path}`);
-      else if (testPath.test(path)) {
+      } else if (testPath.test(path) && status === 'D') {
+        add(`deletes ${path}`);
+      } else if (testPath.test(path)) {
         const lines = await readChangedLines(repository, [commit], path);
         const removedCount = lines.match(/^-.*\S/gm)?.length ?? 0;
         if (removedCount > 0) add(`removes or rewrites ${removedCount} of the lines of ${path}`);

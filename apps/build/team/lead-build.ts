@@ -76,8 +76,9 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
         return undefined;
       } catch (error) {
         signal.throwIfAborted();
-        if (!(error instanceof AmpError && ['AMP-2101', 'AMP-2102', 'AMP-2108'].includes(error.code)))
+        if (!(error instanceof AmpError && ['AMP-2101', 'AMP-2102', 'AMP-2108'].includes(error.code))) {
           throw error;
+        }
         return { ...found, missing: [...found.missing, `There is no new plan. ${reasonOf(error)}`] };
       }
     });
@@ -149,7 +150,7 @@ async function landTasks({ build, builder, repository, signal, note }: LeadInit)
       event.type === 'notice' && !/^Landing|task retry/.test(event.text) && note(event.text),
   });
   const results = await Promise.allSettled(
-    [landing, waitUntilIdle()].map((one) => one.finally(() => ended.abort())),
+    [landing, waitUntilIdle()].map((waiting) => waiting.finally(() => ended.abort())),
   );
   signal.throwIfAborted();
   for (const result of results) if (result.status === 'rejected') throw result.reason;

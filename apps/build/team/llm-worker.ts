@@ -83,10 +83,11 @@ export async function workWithLlm(
   const workspace: Workspace = {
     cwd,
     onWrite(path) {
-      if (isProtected(path, protect))
+      if (isProtected(path, protect)) {
         throw new Error(
           `${path} is one of the user's checks, and cannot be changed. Put new tests in a new file.`,
         );
+      }
       edited.add(path);
       coding.onEdit([path]);
     },
@@ -151,12 +152,15 @@ export async function workWithLlm(
   async function checkReply(text: string): Promise<string | undefined> {
     const blocks = lexer(text).filter(({ type }) => type === 'code') as Tokens.Code[];
     const isFiles = blocks.length > 0 && blocks.length === task.paths.length;
-    if (!usesTools && !isFiles)
+    if (!usesTools && !isFiles) {
       return `Write one code block for each of these files, and no other: ${task.paths.join(', ')}`;
+    }
     try {
-      if (!usesTools)
-        for (const [at, block] of blocks.entries())
+      if (!usesTools) {
+        for (const [at, block] of blocks.entries()) {
           writeWorkspaceFile(workspace, task.paths[at]!, `${block.text}\n`);
+        }
+      }
     } catch (error) {
       return reasonOf(error);
     }

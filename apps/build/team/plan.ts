@@ -50,19 +50,22 @@ export function checkPlan(
   if (!read.success) throw refuse(z.prettifyError(read.error).replaceAll(/\s+/g, ' ').slice(0, 600));
   const { tasks, missing } = read.data;
   const design = [
-    ...new Map([...(known.design ?? []), ...read.data.design].map((one) => [one.name, one])).values(),
+    ...new Map([...(known.design ?? []), ...read.data.design].map((entry) => [entry.name, entry])).values(),
   ];
-  if (JSON.stringify(design).length > designCharsMax)
+  if (JSON.stringify(design).length > designCharsMax) {
     throw refuse(`its design has more than ${designCharsMax} characters`);
+  }
   if (tasks.length > tasksMax) throw refuse(`it has more than ${tasksMax} tasks`);
-  if (tasks.length + missing.length === 0 && known.design === undefined)
+  if (tasks.length + missing.length === 0 && known.design === undefined) {
     throw refuse('it has no task, and `missing` does not say why');
+  }
   const left = new Map(tasks.map((task) => [task.id, task]));
   if (left.size < tasks.length) throw refuse('two tasks have the same id');
   for (const task of tasks) {
     task.files = task.files.map(readPath);
-    if (task.files.length > queueLimits.keysMax)
+    if (task.files.length > queueLimits.keysMax) {
       throw refuse(`${task.id} has too many files. Name their folders`);
+    }
     const unknown = task.after.find((id) => !left.has(id) && !landed.includes(id));
     if (unknown !== undefined) throw refuse(`${task.id} comes after ${unknown}, which is not a task`);
     // Leads often list the given tests among a task's files.
@@ -86,7 +89,7 @@ export function listPlannedTasks(plans: readonly Plan[]) {
     return tasks.map((task) => ({
       ...task,
       boardId: onBoard(task.id),
-      waitsFor: task.after.filter((id) => tasks.some((one) => one.id === id)).map(onBoard),
+      waitsFor: task.after.filter((id) => tasks.some((task) => task.id === id)).map(onBoard),
       isCurrent: at === plans.length - 1,
     }));
   });

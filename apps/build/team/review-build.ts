@@ -105,7 +105,9 @@ export async function reviewBuild(
   }: { readonly copy: WorkingCopy; readonly commit: string; readonly signal: AbortSignal },
 ): Promise<BuildReport> {
   const { terms, board, tasks: planned } = build;
-  const landed = new Map((await build.listLanded(copy.path, commit)).map((one) => [one.boardId, one.commit]));
+  const landed = new Map(
+    (await build.listLanded(copy.path, commit)).map((landing) => [landing.boardId, landing.commit]),
+  );
   const counted = planned.filter(
     (task, at) => landed.has(task.boardId) || planned.findLastIndex(({ id }) => id === task.id) === at,
   );
@@ -117,12 +119,15 @@ export async function reviewBuild(
     signal,
     isFinal: true,
   });
-  const results = ran.map((one) => {
+  const results = ran.map((result) => {
     const shortfall = findShortfall(
-      terms.tests.find(({ command }) => command === one.command)?.counts,
-      one.counts,
+      terms.tests.find(({ command }) => command === result.command)?.counts,
+      result.counts,
     );
-    return { ...one, failure: one.failure ?? (shortfall && `${JSON.stringify(one.command)} ${shortfall}`) };
+    return {
+      ...result,
+      failure: result.failure ?? (shortfall && `${JSON.stringify(result.command)} ${shortfall}`),
+    };
   });
   const passes = (check: string) => results.find(({ command }) => command === check)?.failure === undefined;
   const tasks: BuildReport['tasks'][number][] = [];
@@ -146,13 +151,14 @@ export async function reviewBuild(
     ...new Set(build.state.plans.flatMap((plan) => plan.missing)),
   ];
   const design = (await findClaims(build)).map(({ name, claim }) => {
-    const count = (stance: string) => claim?.attestations.filter((one) => one.stance === stance).length ?? 0;
+    const count = (stance: string) =>
+      claim?.attestations.filter((attestation) => attestation.stance === stance).length ?? 0;
     return { name, supports: count('support'), disputes: count('dispute') };
   });
   return {
     ...{ board: board.name, branch: terms.branch, commit, tasks, missing, design },
     isComplete: missing.length === 0 && commands.every(passes),
-    checks: results.map((one) => ({ ...one, isUsers: own.includes(one.command) })),
+    checks: results.map((result) => ({ ...result, isUsers: own.includes(result.command) })),
     changedTests: await listWeakenedTests(copy.path, terms.base, commit),
     unguarded: listUnguarded(terms.tests),
     planCount: build.state.plans.length,

@@ -62,8 +62,9 @@ export async function serveBuild(init: MemberInit): Promise<void> {
   async function lead(lease: TaskLease): Promise<void> {
     if (lease.fencing > 1) note(`${build.agent.name} takes over as the lead.`);
     await leadBuild(lease, { ...init, signal }).catch((error: unknown) => {
-      if (!signal.aborted && !lease.signal.aborted && !isTemporary(error))
+      if (!signal.aborted && !lease.signal.aborted && !isTemporary(error)) {
         failures.push(error) && ended.abort();
+      }
     });
     await lease.releaseQuietly();
     leading = undefined;
@@ -82,8 +83,8 @@ export async function serveBuild(init: MemberInit): Promise<void> {
       work: (coding) => doBuildTask(init, coding),
     });
   await Promise.all(
-    [watch(), ...(workerCount > 0 ? [working()] : [])].map((one) =>
-      one.catch((error: unknown) => failures.push(error)).finally(() => ended.abort()),
+    [watch(), ...(workerCount > 0 ? [working()] : [])].map((running) =>
+      running.catch((error: unknown) => failures.push(error)).finally(() => ended.abort()),
     ),
   );
   await leading;

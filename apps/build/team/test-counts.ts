@@ -26,8 +26,9 @@ export function readTestCounts(printed: string): TestCounts {
 /** Says how a passing run falls short of an earlier one. A run in which no test was counted is no measure. */
 export function findShortfall(before: TestCounts | undefined, after: TestCounts): string | undefined {
   if (before === undefined || before.ran <= 0) return undefined;
-  if (after.skipped > before.skipped)
+  if (after.skipped > before.skipped) {
     return `skips ${after.skipped} of its tests (before the build: ${before.skipped})`;
+  }
   return after.ran < before.ran ? `runs ${after.ran} tests (before the build: ${before.ran})` : undefined;
 }
 

@@ -109,8 +109,9 @@ export async function writePlan(builder: Builder, request: PlanRequest): Promise
     { request: goal, signal, account },
   );
   const problem = plan === undefined ? readText(said) : undefined;
-  if (plan === undefined)
+  if (plan === undefined) {
     throw new AmpError('AMP-2108', `The lead wrote no plan. ${problem} It said: ${oneLine(said, 500)}`);
+  }
   return plan;
 
   /** Small LLMs often write the plan as JSON text. Returns what is wrong with it. */

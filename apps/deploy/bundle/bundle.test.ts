@@ -194,8 +194,9 @@ describe('what is deployed is what the developer ran', () => {
     git('init', 'lib');
     git('add', '--force', 'login.md', 'notes.md', '.env');
     mkdirSync(join(folder, 'absent'));
-    for (const name of ['lib', 'absent'])
+    for (const name of ['lib', 'absent']) {
       git('update-index', '--add', '--cacheinfo', `160000,${'1'.repeat(40)},${name}`);
+    }
 
     const { files, omitted, warnings } = await readProject(folder);
     expect(files.map(({ path }) => path)).toEqual(kept);
@@ -218,7 +219,14 @@ describe('what is deployed is what the developer ran', () => {
     );
 
     expect(values).toMatchObject({ A: '2', B: '50', C: 'x\ny', D: 'tea#$x', E: 'a\nF=b#c' });
-    expect(warnings.map((one) => one.split(' ')[0])).toEqual(['PASS', 'URL', 'CHANNEL', 'JSON', 'A', 'Line']);
+    expect(warnings.map((warning) => warning.split(' ')[0])).toEqual([
+      'PASS',
+      'URL',
+      'CHANNEL',
+      'JSON',
+      'A',
+      'Line',
+    ]);
     expect(warnings.join()).not.toContain('Kettle9');
   });
 
@@ -307,8 +315,9 @@ describe('what is deployed is what the developer ran', () => {
 
     expect((await readWith('"A_b (<2.0, >= 1.0-beta)"')).warnings).toEqual([]);
     expect((await readWith('')).warnings).toEqual([expect.stringContaining('a-b')]);
-    for (const list of ['"a-b>=1.0b0,<20"', '"a-b[x]>=1.0b0,<2"', '"c"'])
+    for (const list of ['"a-b>=1.0b0,<20"', '"a-b[x]>=1.0b0,<2"', '"c"']) {
       await expect(readWith(list)).rejects.toThrow(refusal('AMP-1502', 'uv.lock is stale'));
+    }
 
     const pinned = writeProject({ 'requirements.txt': 'a==2\nb\nc>1', 'requirements.lock': 'a==1\nc==2' });
     expect((await readProject(pinned)).warnings).toEqual([expect.stringContaining('lacks a, b, or')]);

@@ -43,13 +43,14 @@ export function readEnvFile(file: string | undefined): EnvFile {
 export function setEnvVariable(text: string, name: string, value: string | undefined): string {
   const own = [...text.matchAll(statement)].filter(({ groups }) => groups!.name === name);
   let rest = text;
-  for (const { 0: line, index } of own.toReversed())
+  for (const { 0: line, index } of own.toReversed()) {
     rest = rest.slice(0, index) + rest.slice(index + line.length + 1);
+  }
   if (value === undefined) return rest;
 
   const line = ["'", '`', '"']
     .map((quote) => `${name}=${quote}${value}${quote}\n`)
-    .find((one) => parseEnv(one)[name] === value);
+    .find((candidate) => parseEnv(candidate)[name] === value);
   if (line === undefined) throw new AmpError('AMP-1502', `The value of ${name} cannot be saved.`);
 
   if (own.length > 0) return rest.slice(0, own[0]!.index) + line + rest.slice(own[0]!.index);
@@ -65,9 +66,11 @@ function findDoubt(quoted: string, rest: string): string | undefined {
   if (bare.includes('#') || (quoted === '' && /^\s+#\S/.test(rest))) return `is cut at "#". ${advice}`;
   if (quoted.startsWith("'")) return undefined;
 
-  if (/\$[{(A-Za-z_]/.test(quoted + bare))
+  if (/\$[{(A-Za-z_]/.test(quoted + bare)) {
     return 'has a "$", which is not expanded. Write the final value, in single quotes.';
-  if (/\\[\\rt]/.test(quoted))
+  }
+  if (/\\[\\rt]/.test(quoted)) {
     return 'has an escape, but only \\n is replaced. Write the final value, in single quotes.';
+  }
   return undefined;
 }

@@ -24,15 +24,16 @@ export function followLinks(root: string, { paths, omitted }: Listing): readonly
 
     const info = statSync(file);
     if (info.isDirectory()) {
-      const inside = paths.filter((one) => one.startsWith(`${target}/`));
+      const inside = paths.filter((path) => path.startsWith(`${target}/`));
       if (inside.length === 0) throw refuse(path);
-      for (const one of inside) add(path + one.slice(target.length), [...followed, target]);
+      for (const innerPath of inside) add(path + innerPath.slice(target.length), [...followed, target]);
       return;
     }
 
     if (!info.isFile() || !(listed.has(target) || isOnlyIgnored(target))) throw refuse(path);
-    if (!isSafePath(path))
+    if (!isSafePath(path)) {
       throw refuseProject(`Not every system allows the name ${JSON.stringify(path)}.`, leaveOut);
+    }
 
     files.push(path);
     bytes += info.size;

@@ -59,7 +59,7 @@ export function isKeptByGit({ keptByGit }: IgnoreRules, path: string): boolean {
 
 /** Whether a `.deployignore` has `!PATH` for this very path. A wildcard names nothing. */
 export function isNamed({ deployFiles }: IgnoreRules, path: string): boolean {
-  return deployFiles.some((one) => one.isNamed(nameInside(one.folder, path)!));
+  return deployFiles.some((file) => file.isNamed(nameInside(file.folder, path)!));
 }
 
 function isReopened(around: IgnoreRules, path: string, isFolder: boolean): boolean {

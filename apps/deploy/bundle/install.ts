@@ -60,7 +60,9 @@ function listSteps(bundle: string, { name, folder }: Lock, layout: Layout): read
       if (member !== undefined) install.push(isNpm ? `--workspace=${member}` : `--filter={./${member}}...`);
 
       // A script such as `"prepare": "husky"` needs the development dependencies.
-      const hasScript = [folder, member ?? folder].some((one) => hasInstallScript(join(bundle, one)));
+      const hasScript = [folder, member ?? folder].some((directory) =>
+        hasInstallScript(join(bundle, directory)),
+      );
       const command = install.toSpliced(2, 0, isNpm ? '--omit=dev' : '--prod');
       const allFlags = isNpm
         ? ['--include=dev', '--include-workspace-root']
@@ -70,7 +72,7 @@ function listSteps(bundle: string, { name, folder }: Lock, layout: Layout): read
     case 'uv.lock': {
       // Older releases of uv take only one --package.
       const packages =
-        uvPackages.length > 1 ? ['--all-packages'] : uvPackages.map((one) => `--package=${one}`);
+        uvPackages.length > 1 ? ['--all-packages'] : uvPackages.map((uvPackage) => `--package=${uvPackage}`);
       return [{ command: ['uv', 'sync', '--frozen', '--no-dev', ...packages] }];
     }
     case 'poetry.lock': {
@@ -121,19 +123,21 @@ export async function installDependencies(
     running.stdin.end();
 
     let lastOutput = '';
-    for (const output of [running.stdout, running.stderr])
+    for (const output of [running.stdout, running.stderr]) {
       output.on('data', (text) => {
         lastOutput = (lastOutput + text).slice(-outputCharsMax);
         String(text).split('\n').filter(Boolean).forEach(log);
       });
+    }
 
     const failure = await running.failure;
     if (failure === undefined && !late.aborted) return;
-    if (running.startCode() === 'ENOENT')
+    if (running.startCode() === 'ENOENT') {
       throw new AmpError(
         'AMP-2802',
         `This host lacks ${command[0]}, which ${lock.name} needs. Install it on the PATH of the service.`,
       );
+    }
     if (fallback !== undefined && !signal.aborted) return run(lock, { command: fallback });
 
     // pnpm reports its errors on stdout.
@@ -142,8 +146,11 @@ export async function installDependencies(
     throw new AmpError('AMP-2802', `"${command.slice(0, 4).join(' ')}" failed: ${why}`);
   }
 
-  for (const lock of ecosystems.flatMap((one) => findLock(readFrom(folder), one, layout.member) ?? []))
+  for (const lock of ecosystems.flatMap(
+    (ecosystem) => findLock(readFrom(folder), ecosystem, layout.member) ?? [],
+  )) {
     for (const step of listSteps(folder, lock, layout)) await run(lock, step);
+  }
 
   const python = layout.needsClient ? findLock(readFrom(folder), 'python', layout.member) : undefined;
   const clientStep = python && findClientStep(folder, python);

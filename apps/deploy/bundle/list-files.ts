@@ -28,16 +28,19 @@ export function listFiles(root: string, workspace?: Workspace): Listing {
   function judge(path: string, rules: IgnoreRules): Omission | undefined {
     const isFolder = path.endsWith('/');
     const file = resolve(root, path);
-    if (workspace?.needs(path) === false)
+    if (workspace?.needs(path) === false) {
       return { rule: 'workspace', reason: 'is another part of the workspace' };
-    if (generatedName.test(basename(file)) || existsSync(join(file, 'pyvenv.cfg')))
+    }
+    if (generatedName.test(basename(file)) || existsSync(join(file, 'pyvenv.cfg'))) {
       return { rule: 'generated', reason: 'is made by a tool' };
+    }
 
     const withheld = exit.check(file, isFolder);
     if (withheld !== undefined) return withheld;
 
-    if (hiddenName.test(basename(file)) && !isNamed(rules, file))
+    if (hiddenName.test(basename(file)) && !isNamed(rules, file)) {
       return { rule: 'hidden', reason: 'is hidden' };
+    }
 
     const ignorer = isAlwaysBundled(path, workspace?.member) ? undefined : findIgnorer(rules, file, isFolder);
     return ignorer === undefined ? undefined : { rule: 'ignored', reason: `is ignored by ${ignorer}` };
@@ -47,8 +50,9 @@ export function listFiles(root: string, workspace?: Workspace): Listing {
     const folder = resolve(root, base);
     const rules = readIgnoreRules(folder, outer, warn);
     const entries = readdirSync(folder, { withFileTypes: true });
-    if (entries.length === 0 && isKeptByGit(rules, folder))
+    if (entries.length === 0 && isKeptByGit(rules, folder)) {
       warn(`${base} is empty. If it is a submodule, run "git submodule update --init".`);
+    }
 
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
       const path = `${base}${entry.name}${entry.isDirectory() ? '/' : ''}`;
@@ -78,9 +82,10 @@ export function isAlwaysBundled(path: string, member = '.'): boolean {
 
 /** @throws AmpError AMP-1502 */
 export function checkLimits(lastPath: string, fileCount: number, bytes: number): void {
-  if (bytes > bundleLimits.bytesMax || fileCount > bundleLimits.filesMax)
+  if (bytes > bundleLimits.bytesMax || fileCount > bundleLimits.filesMax) {
     throw refuseProject(
       `With ${lastPath}, the project exceeds ${bundleLimits.bytesMax / 2 ** 20} MiB or ${bundleLimits.filesMax} files.`,
       'Name data and build output in .deployignore.',
     );
+  }
 }

@@ -31,7 +31,7 @@ export function findOmission(omitted: readonly Omitted[], file: string): Omitted
 
 /** One line for each reason, with all its paths. */
 export function describeOmitted(omitted: readonly Omitted[]): readonly string[] {
-  const groups = Map.groupBy(omitted, (one) => (mayHoldSecrets(one) ? undefined : one.reason));
+  const groups = Map.groupBy(omitted, (omission) => (mayHoldSecrets(omission) ? undefined : omission.reason));
 
   return [...groups].map(([reason, group]) => {
     const paths = group.map(({ path }) => path).join(', ');

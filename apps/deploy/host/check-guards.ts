@@ -14,15 +14,18 @@ export function listNames({ names, skills = [] }: Declared, environment: string)
 export function findRefusal(guards: Guards, declared: Declared, environment: string): string | undefined {
   const names = listNames(declared, environment);
   const taken = guards.takenNames.find(({ name }) => names.includes(name));
-  if (taken?.isAgent)
+  if (taken?.isAgent) {
     return `The running agent ${taken.by} also has the ${taken.name}, so each would get a part of the calls. Stop it first, for an added one with "ampmesh remove". To allow it, add --share-names.`;
-  if (taken !== undefined)
+  }
+  if (taken !== undefined) {
     return `The deployment ${taken.by} also has the ${taken.name}, so each would get a part of the other's work. Rename one, or use --environment. To allow it, add --share-names.`;
+  }
 
   for (const { state } of declared.skills ?? []) {
     const stored = guards.storedStates.find(({ name }) => name === state?.name);
-    if (state !== undefined && stored !== undefined && state.version < stored.version)
+    if (state !== undefined && stored !== undefined && state.version < stored.version) {
       return `The state ${state.name} has keys of version ${stored.version}, whose calls would fail with this code's version ${state.version}. Deploy code that can read them. To deploy it anyway, add --force.`;
+    }
   }
   return undefined;
 }

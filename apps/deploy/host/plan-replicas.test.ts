@@ -41,7 +41,7 @@ class World {
   /** The versions that run on each host. */
   get layout(): string[] {
     return [...this.hosts.values()].map((own) =>
-      own.flatMap((one) => (one.state === 'running' ? one.version : [])).join(''),
+      own.flatMap((replica) => (replica.state === 'running' ? replica.version : [])).join(''),
     );
   }
 
@@ -57,9 +57,9 @@ class World {
     );
     for (const [host, own] of this.hosts) {
       own.splice(0, own.length, ...own.filter(({ state }) => state !== 'stopping'));
-      for (const one of own) this.#advance(one, this.behaviourOf(one.version, host));
+      for (const replica of own) this.#advance(replica, this.behaviourOf(replica.version, host));
     }
-    for (const [own, actions] of plans)
+    for (const [own, actions] of plans) {
       for (const action of actions) {
         const replica = own.find(({ id }) => 'id' in action && id === action.id)!;
         if (action.do === 'stop') replica.state = 'stopping';
@@ -81,6 +81,7 @@ class World {
         };
         this.verdicts = mergeVerdicts(this.deployment, [this.verdicts, heard]);
       }
+    }
   }
 
   settle(stepCount = 120): this {
@@ -96,13 +97,14 @@ class World {
     return this;
   }
 
-  #advance(one: ReplicaReport, behaviour: Behaviour): void {
-    if (one.state === 'running') {
-      one.runningMs += 1_000;
-      if (behaviour !== 'is not called')
-        one[behaviour === 'works' ? 'done' : behaviour === 'hangs' ? 'open' : 'failed'] += 5;
+  #advance(report: ReplicaReport, behaviour: Behaviour): void {
+    if (report.state === 'running') {
+      report.runningMs += 1_000;
+      if (behaviour !== 'is not called') {
+        report[behaviour === 'works' ? 'done' : behaviour === 'hangs' ? 'open' : 'failed'] += 5;
+      }
     }
-    one.state = behaviour === 'crashes' ? 'failing' : 'running';
+    report.state = behaviour === 'crashes' ? 'failing' : 'running';
   }
 }
 
@@ -147,7 +149,7 @@ describe('needs', () => {
       const { facts } = world;
       if (old.includes(self)) return facts;
 
-      const hosts = facts.hosts.map((one) => ({ ...one, lacks: lacksOf(one.host) }));
+      const hosts = facts.hosts.map((host) => ({ ...host, lacks: lacksOf(host.host) }));
       return { ...facts, hosts, deployment: { ...facts.deployment, releases: [{ ...release(1), needs }] } };
     };
     return world.settle().settle();
@@ -186,7 +188,9 @@ describe('a rollout', () => {
     (replicas) => {
       const world = new World(4, replicas).settle();
       const before = world.layout;
-      expect(world.upgrade().settle().layout).toEqual(before.map((one) => one.replaceAll('1', '2')));
+      expect(world.upgrade().settle().layout).toEqual(
+        before.map((placement) => placement.replaceAll('1', '2')),
+      );
       expect(world.seen).toMatchObject({ runningMin: before.join('').length, changingMax: 1 });
     },
   );
@@ -299,13 +303,14 @@ test('after any upgrades, losses, joins and changes of scale, the newest working
       for (const [at, [kind, number, stepCount]] of events.entries()) {
         if (kind === 'good' || kind === 'bad') world.upgrade();
         if (kind === 'bad') bad.add(world.deployment.lastVersion);
-        if (kind === 'lose' && world.hosts.size > 1)
+        if (kind === 'lose' && world.hosts.size > 1) {
           world.hosts.delete([...world.hosts.keys()][number % world.hosts.size]!);
+        }
         if (kind === 'join') world.hosts.set(`j${at}`, []);
         if (kind === 'scale') world.deployment.replicas = number;
         world.settle(stepCount);
       }
-      const { version } = world.deployment.releases.find((one) => !bad.has(one.version))!;
+      const { version } = world.deployment.releases.find((release) => !bad.has(release.version))!;
       const { layout, hosts } = world.settle();
       expect(layout.join('')).toBe(String(version).repeat(Number(world.deployment.replicas)));
       const counts = [...hosts.values()].map(({ length }) => length);

@@ -41,7 +41,7 @@ const startingMax = 2;
 
 export function viewHost({ host, machine, room, deployments }: HostReport, name: string): HostView {
   const running = deployments.reduce((sum, { replicas }) => sum + replicas.length, 0);
-  const { replicas = [], lacks } = deployments.find((one) => one.name === name) ?? {};
+  const { replicas = [], lacks } = deployments.find((deployment) => deployment.name === name) ?? {};
   return { host, machine, room, running, replicas, lacks };
 }
 
@@ -54,19 +54,23 @@ export function mergeVerdicts(
   all: readonly HostVerdicts[],
 ): Pick<DeploymentReport, 'passed' | 'rejected' | 'probation'> {
   const isFinal = ({ version, isProven }: Release) =>
-    isProven || all.some((one) => one.passed.includes(version) && one.probation?.version !== version);
+    isProven ||
+    all.some(
+      (hostVerdicts) => hostVerdicts.passed.includes(version) && hostVerdicts.probation?.version !== version,
+    );
   const isRejected = (version: number) =>
-    all.some(({ rejected }) => rejected.some((one) => one.version === version));
+    all.some(({ rejected }) => rejected.some((rejection) => rejection.version === version));
 
   // Only the wanted release can be on probation.
   const [wanted] = releases;
   const probation =
     wanted === undefined || isFinal(wanted) || isRejected(wanted.version)
       ? undefined
-      : all.find((one) => one.probation?.version === wanted.version)?.probation;
+      : all.find((hostVerdicts) => hostVerdicts.probation?.version === wanted.version)?.probation;
   const hasPassed = (release: Release) =>
     isFinal(release) ||
-    (all.some((one) => one.passed.includes(release.version)) && !isRejected(release.version));
+    (all.some((hostVerdicts) => hostVerdicts.passed.includes(release.version)) &&
+      !isRejected(release.version));
 
   const passed = releases.filter(hasPassed).map(({ version }) => version);
   const rejections = all
@@ -76,7 +80,9 @@ export function mergeVerdicts(
     .sort((a, b) => b.reason.length - a.reason.length);
   return {
     passed,
-    rejected: releases.flatMap(({ version }) => rejections.find((one) => one.version === version) ?? []),
+    rejected: releases.flatMap(
+      ({ version }) => rejections.find((rejection) => rejection.version === version) ?? [],
+    ),
     ...(probation && { probation }),
   };
 }
@@ -84,14 +90,14 @@ export function mergeVerdicts(
 /** The release that should run: the newest that was not rejected. */
 export function findTarget({ deployment: { releases }, verdicts }: Omit<RolloutFacts, 'hosts'>): Release {
   return (
-    releases.find(({ version }) => !verdicts.rejected.some((one) => one.version === version)) ??
+    releases.find(({ version }) => !verdicts.rejected.some((rejection) => rejection.version === version)) ??
     releases.at(-1)!
   );
 }
 
 export function countWanted({ deployment, hosts }: Omit<RolloutFacts, 'verdicts'>): number {
   return deployment.replicas === 'all'
-    ? hosts.filter((one) => !isLacking(one) || one.replicas.length > 0).length
+    ? hosts.filter((host) => !isLacking(host) || host.replicas.length > 0).length
     : deployment.replicas;
 }
 
@@ -105,12 +111,14 @@ const isRunning = ({ state }: ReplicaReport) => state === 'running';
  */
 export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> {
   const { deployment, hosts, verdicts } = facts;
-  if (deployment.replicas === 'all')
-    return new Map(hosts.map((one) => [one.host, isLacking(one) && one.replicas.length === 0 ? 0 : 1]));
+  if (deployment.replicas === 'all') {
+    return new Map(hosts.map((host) => [host.host, isLacking(host) && host.replicas.length === 0 ? 0 : 1]));
+  }
   const { needs } = findTarget(facts);
   const isSuitable = ({ lacks }: HostView) => needs === undefined || lacks?.length === 0;
   // If a proven version fails, the cause is the host. It keeps trying, and another host gets a replica too.
-  const failsHere = (one: ReplicaReport) => one.state === 'failing' && verdicts.passed.includes(one.version);
+  const failsHere = (report: ReplicaReport) =>
+    report.state === 'failing' && verdicts.passed.includes(report.version);
   const places = hosts.map((view) => {
     const regular = view.replicas.filter(isRegular);
     const failingCount = regular.filter(failsHere).length;
@@ -119,15 +127,22 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
   });
   const ranked = () =>
     places.toSorted((a, b) => a.count - b.count || compareRoom(a, b) || compareText(a.host, b.host));
-  const emptiest = () => ranked().find((one) => one.room > 0 && one.failingCount === 0 && isSuitable(one));
-  const sum = (what: 'count' | 'ready') => places.reduce((all, one) => all + one[what], 0);
+  const emptiest = () =>
+    ranked().find((replica) => replica.room > 0 && replica.failingCount === 0 && isSuitable(replica));
+  const sum = (what: 'count' | 'ready') => places.reduce((all, place) => all + place[what], 0);
   const wanted = deployment.replicas;
   const isSettled = sum('ready') === sum('count');
   // Hosts can briefly disagree about room, and two of them must not stop a replica for one surplus.
   const fullest = () => places.toSorted((a, b) => b.count - a.count || compareText(a.host, b.host))[0];
-  if (isSettled && sum('count') === wanted && (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity) >= 2)
+  if (
+    isSettled &&
+    sum('count') === wanted &&
+    (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity) >= 2
+  ) {
     emptiest()!.count += 1;
-  else if (isSettled || wanted === 0) while (sum('count') > wanted) fullest()!.count -= 1;
+  } else if (isSettled || wanted === 0) {
+    while (sum('count') > wanted) fullest()!.count -= 1;
+  }
   for (let next = emptiest(); next !== undefined && sum('count') < wanted; next = emptiest()) next.count += 1;
   return new Map(
     places.map(({ host, count, failingCount }) => [host, wanted === 0 ? 0 : count + failingCount]),
@@ -137,9 +152,9 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
 /** Whether this host should install the target before it has a replica of it. */
 export function shouldPrepare(self: string, facts: RolloutFacts): boolean {
   if (!facts.verdicts.passed.includes(findTarget(facts).version) || countWanted(facts) === 0) return false;
-  if (facts.hosts.some((one) => one.host === self && isLacking(one))) return false;
+  if (facts.hosts.some((host) => host.host === self && isLacking(host))) return false;
   const standbys = facts.hosts
-    .filter((one) => !isLacking(one))
+    .filter((host) => !isLacking(host))
     .filter(({ replicas, room }) => replicas.length === 0 && room > 0)
     .sort((a, b) => compareRoom(a, b) || compareText(a.host, b.host));
   return standbys.findIndex(({ host }) => host === self) < standbyCount;
@@ -154,35 +169,41 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
   const verdict = isProven ? reviewProbation(own, facts) : judgeTarget(own, facts);
   if (verdict !== undefined) return [verdict];
 
-  const serving = hosts.flatMap(({ replicas }) => replicas.filter((one) => isRegular(one) && isRunning(one)));
+  const serving = hosts.flatMap(({ replicas }) =>
+    replicas.filter((replica) => isRegular(replica) && isRunning(replica)),
+  );
   // While the target is on trial, a lost replica returns with the version that serves.
   const stable = isProven
     ? undefined
-    : verdicts.passed.find((one) => serving.some((other) => other.version === one));
-  const isUseless = (one: ReplicaReport) =>
-    one.version !== version && (one.isSurge || (!isRunning(one) && one.version !== stable));
+    : verdicts.passed.find((passedVersion) => serving.some((other) => other.version === passedVersion));
+  const isUseless = (report: ReplicaReport) =>
+    report.version !== version && (report.isSurge || (!isRunning(report) && report.version !== stable));
   const useless = own.filter(isUseless);
-  if (useless.length > 0)
+  if (useless.length > 0) {
     return useless.map(({ id }) => ({ do: 'stop', id, why: 'its version is not wanted' }));
+  }
 
   const regular = own.filter(isRegular);
   const surplus = regular.length - placeReplicas(facts).get(self)!;
   const startingCount = regular.filter(({ state }) => state === 'installing' || state === 'starting').length;
-  if (surplus < 0)
+  if (surplus < 0) {
     return startingCount < startingMax
       ? [{ do: 'start', version: stable ?? version, isSurge: false, isOnTrial: false }]
       : [];
-  const worth = (one: ReplicaReport) => 2 * Number(isRunning(one)) + Number(one.version === version);
+  }
+  const worth = (report: ReplicaReport) => 2 * Number(isRunning(report)) + Number(report.version === version);
   const worstFirst = regular.toSorted((a, b) => worth(a) - worth(b));
-  if (surplus > 0)
+  if (surplus > 0) {
     return worstFirst.slice(0, surplus).map(({ id }) => ({ do: 'stop', id, why: 'it is surplus' }));
+  }
 
-  const old = worstFirst.find((one) => one.version !== version);
+  const old = worstFirst.find((replica) => replica.version !== version);
   const surge = own.find(({ isSurge }) => isSurge);
-  if (surge === undefined)
+  if (surge === undefined) {
     return findNextToUpgrade(facts, version, isProven) === self
       ? [{ do: 'start', version, isSurge: true, isOnTrial: !isProven }]
       : [];
+  }
   if (old === undefined) return [{ do: 'keep', id: surge.id }];
   if (!isProven || !isRunning(surge)) return [];
   return [
@@ -193,14 +214,14 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
 
 /** One host at a time, and only when the replica before has ended its calls. A host on which the version fails is passed over. */
 function findNextToUpgrade({ hosts }: RolloutFacts, version: number, isProven: boolean): string | undefined {
-  const isBusy = (one: ReplicaReport) =>
-    one.version === version
-      ? !isProven || (one.isSurge && one.state !== 'failing')
-      : one.state === 'stopping' && !one.isSurge;
+  const isBusy = (report: ReplicaReport) =>
+    report.version === version
+      ? !isProven || (report.isSurge && report.state !== 'failing')
+      : report.state === 'stopping' && !report.isSurge;
   if (hosts.some(({ replicas }) => replicas.some(isBusy))) return undefined;
   return hosts
-    .filter(({ replicas }) => !replicas.some((one) => one.isSurge && one.state !== 'stopping'))
-    .filter(({ replicas }) => replicas.some((one) => isRegular(one) && one.version !== version))
+    .filter(({ replicas }) => !replicas.some((replica) => replica.isSurge && replica.state !== 'stopping'))
+    .filter(({ replicas }) => replicas.some((replica) => isRegular(replica) && replica.version !== version))
     .map(({ host }) => host)
     .sort(compareText)[0];
 }
@@ -208,15 +229,16 @@ function findNextToUpgrade({ hosts }: RolloutFacts, version: number, isProven: b
 function judgeTarget(own: readonly ReplicaReport[], facts: RolloutFacts): TrialVerdict | undefined {
   const target = findTarget(facts);
   const { version } = target;
-  const mine = own.filter((one) => one.version === version);
+  const mine = own.filter((replica) => replica.version === version);
   // Without a fallback there is nothing to go back to.
-  if (target === facts.deployment.releases.at(-1))
+  if (target === facts.deployment.releases.at(-1)) {
     return mine.some(isRunning) ? { do: 'pass', version } : undefined;
+  }
 
   const others = facts.hosts.flatMap(({ replicas }) =>
-    replicas.filter((one) => one.version !== version && isRegular(one)),
+    replicas.filter((replica) => replica.version !== version && isRegular(replica)),
   );
-  return mine.map((replica) => judgeTrial(replica, others, target)).find((one) => one !== undefined);
+  return mine.map((replica) => judgeTrial(replica, others, target)).find((verdict) => verdict !== undefined);
 }
 
 function reviewProbation(own: readonly ReplicaReport[], facts: RolloutFacts): TrialVerdict | undefined {

@@ -37,8 +37,9 @@ export function serveLogs(agent: Agent, listReaders: (name: string) => readonly 
   agent.calls.serve(skill, ({ from, value }) => {
     const { name, after, count, proofs } = requestSchema.parse(value);
     const readers = listReaders(name);
-    if (!proofs.some((proof) => readers.includes(proof.did) && isProofFor(proof, agent.mesh, from)))
+    if (!proofs.some((proof) => readers.includes(proof.did) && isProofFor(proof, agent.mesh, from))) {
       throw new Error('only the deployer and the hosts of a deployment may read its log');
+    }
     const lines = (logs.get(name) ?? []).filter((line) => line.number > after);
     return lines.slice(Math.max(0, lines.length - count));
   });

@@ -55,10 +55,12 @@ export class ReplicaSet {
     const own = isDetailed ? this.#rejection : undefined;
     return {
       name,
-      replicas: [...this.#replicas].map((one) => one.report(isDetailed)),
+      replicas: [...this.#replicas].map((replica) => replica.report(isDetailed)),
       lacks: this.#lacks,
       passed: this.verdicts.passed,
-      rejected: this.verdicts.rejected.map((one) => (one.version === own?.version ? own : one)),
+      rejected: this.verdicts.rejected.map((rejection) =>
+        rejection.version === own?.version ? own : rejection,
+      ),
       probation: this.verdicts.probation,
     };
   }
@@ -66,11 +68,13 @@ export class ReplicaSet {
   learn(deployment: Deployment, heard: readonly HostVerdicts[]): void {
     this.verdicts = mergeVerdicts(deployment, [this.verdicts, ...heard]);
     this.#lacks = this.#init.listLacking(findTarget({ deployment, verdicts: this.verdicts }).needs);
-    for (const one of this.#replicas) if (this.verdicts.passed.includes(one.release.version)) one.endTrial();
+    for (const replica of this.#replicas) {
+      if (this.verdicts.passed.includes(replica.release.version)) replica.endTrial();
+}
 
     if (deployment.grant === undefined || deployment.grant.serial === this.#grant?.serial) return;
     this.#grant = deployment.grant;
-    for (const one of this.#replicas) one.renewProofs();
+    for (const replica of this.#replicas) replica.renewProofs();
   }
 
   act(self: string, known: Omit<RolloutFacts, 'verdicts'>): void {
@@ -84,17 +88,17 @@ export class ReplicaSet {
   }
 
   retireAll(why: string): void {
-    for (const one of this.#replicas) this.#retire(one, why);
+    for (const replica of this.#replicas) this.#retire(replica, why);
     this.#preparedVersion = 0;
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.#replicas].map((one) => one.stop()));
+    await Promise.all([...this.#replicas].map((replica) => replica.stop()));
   }
 
   #perform(action: ReplicaAction, deployment: Deployment): void {
     const { log } = this.#init;
-    const find = (id: number) => [...this.#replicas].find((one) => one.id === id)!;
+    const find = (id: number) => [...this.#replicas].find((replica) => replica.id === id)!;
     switch (action.do) {
       case 'start':
         return this.#start(deployment.releases.find(({ version }) => version === action.version)!, {
@@ -121,7 +125,7 @@ export class ReplicaSet {
     const { log, machine } = this.#init;
     const describe = (text: string) => `On ${machine}: ${text}`.slice(0, reasonLengthMax).toWellFormed();
     const replica = [...this.#replicas].find(
-      (one) => one.release.version === version && one.report().problem,
+      (replica) => replica.release.version === version && replica.report().problem,
     );
     const detail = replica?.report(true).problem ?? '';
     const detailed = reason.includes(detail) ? reason : `${reason} ${detail}`;
@@ -144,7 +148,7 @@ export class ReplicaSet {
     const { version, bundle, secrets } = release;
     const log = (line: string) => this.#init.log(line, version);
     let id = 0;
-    while (this.#replicas.values().some((one) => one.id === id)) id += 1;
+    while (this.#replicas.values().some((replica) => replica.id === id)) id += 1;
     log(`Starting a replica${isOnTrial ? ', on trial' : ''}.`);
     this.#deleteOldHomes(version);
     this.#replicas.add(
@@ -177,9 +181,11 @@ export class ReplicaSet {
   #deleteOldHomes(version: number): void {
     const { folder } = this.#init;
     const inUse = [version, ...[...this.#replicas].map(({ release }) => release.version)];
-    for (const name of existsSync(folder) ? readdirSync(folder) : [])
-      if (!inUse.some((one) => name.startsWith(`v${one}-`)))
+    for (const name of existsSync(folder) ? readdirSync(folder) : []) {
+      if (!inUse.some((version) => name.startsWith(`v${version}-`))) {
         rmSync(join(folder, name), { recursive: true, force: true });
+      }
+    }
   }
 
   #retire(replica: Replica, why: string): void {

@@ -131,7 +131,7 @@ export class Replica {
       try {
         const folder = await install(log);
         const { entries, audience } = this.release;
-        if (!signal.aborted)
+        if (!signal.aborted) {
           this.#process = launch({
             folder,
             entries,
@@ -147,6 +147,7 @@ export class Replica {
             isOnTrial: this.#isOnTrial,
             version: this.release.version,
           });
+        }
         return;
       } catch (error) {
         if (signal.aborted) return;

@@ -39,6 +39,8 @@ export async function addDetails(
   // Without an answer, the codes remain.
   const reply = await agent.calls.call({ skill, value: proofs, timeoutMs }, route).catch(() => []);
   const detailed = z.array(deploymentReportSchema).safeParse(reply).data ?? [];
-  const deployments = report.deployments.map((one) => detailed.find(({ name }) => name === one.name) ?? one);
+  const deployments = report.deployments.map(
+    (deployment) => detailed.find(({ name }) => name === deployment.name) ?? deployment,
+  );
   return { ...report, deployments };
 }

@@ -88,7 +88,9 @@ export async function runHost({
   );
   const listReaders = (name: string) => [
     deployer,
-    ...plan.deployments.filter((one) => one.name === name).flatMap((one) => listAdmitted(plan, one)),
+    ...plan.deployments
+      .filter((deployment) => deployment.name === name)
+      .flatMap((deployment) => listAdmitted(plan, deployment)),
   ];
   const record = serveLogs(agent, listReaders);
   serveDetails(agent, () => report(true).deployments, listReaders);
@@ -107,8 +109,9 @@ export async function runHost({
   agent.on('lost', lost.reject);
   const { agentUrl } = relocateNode(node);
   agent.on('up', () => {
-    if (relocateNode(node).agentUrl !== agentUrl)
+    if (relocateNode(node).agentUrl !== agentUrl) {
       lost.reject(new Error('The node has another port now, so the replicas restart.'));
+    }
     isLogWanted = true;
     listen(listenMs.afterAbsence);
   });
@@ -127,7 +130,12 @@ export async function runHost({
     const isFollowing = ({ serial }: HostReport) => serial >= plan.serial || now() - times.plan < goneMs;
     return watch
       .list()
-      .filter((one) => one.deployer === deployer && passes.includes(one.proof.did) && isFollowing(one));
+      .filter(
+        (hostReport) =>
+          hostReport.deployer === deployer &&
+          passes.includes(hostReport.proof.did) &&
+          isFollowing(hostReport),
+      );
   }
 
   function report(isDetailed = false): HostReport {
@@ -156,7 +164,7 @@ export async function runHost({
     }
     const init = { machine: node.name, pass, bundles, launch, onProblem, log: logLine };
     const verdicts = Object.hasOwn(saved.verdicts ?? {}, name) ? saved.verdicts![name] : undefined;
-    if (!sets.has(name))
+    if (!sets.has(name)) {
       sets.set(
         name,
         new ReplicaSet(
@@ -168,6 +176,7 @@ export async function runHost({
           verdicts,
         ),
       );
+    }
     return sets.get(name)!;
   }
 
@@ -194,8 +203,9 @@ export async function runHost({
     if (summary === last.labels) return;
 
     last.labels = summary;
-    if (own === undefined) agent.withdraw(labelsCapability);
-    else
+    if (own === undefined) {
+      agent.withdraw(labelsCapability);
+    } else {
       agent.announce({
         capability: labelsCapability,
         text: 'Labels',
@@ -203,6 +213,7 @@ export async function runHost({
         guarantees: [own.name],
         audience: [agent.did],
       });
+    }
   }
 
   function reconcile(): void {
@@ -210,9 +221,11 @@ export async function runHost({
     if (now() - times.look > everyMs.report || !agent.isUp) listen(listenMs.afterAbsence);
     times.look = now();
     announceLabels();
-    const own = listDeployments(plan).filter((one) => listAdmitted(plan, one).includes(pass.did));
+    const own = listDeployments(plan).filter((deployment) =>
+      listAdmitted(plan, deployment).includes(pass.did),
+    );
     for (const [name, set] of sets) {
-      if (own.some((one) => one.name === name)) continue;
+      if (own.some((deployment) => deployment.name === name)) continue;
       set.retireAll('the plan has none for this host');
       if (set.bundlesInUse.length === 0) sets.delete(name);
     }
@@ -233,11 +246,12 @@ export async function runHost({
     const summary = JSON.stringify([plan.serial, state.verdicts]);
     if (summary !== last.saved) writePrivateFile(stateFile, JSON.stringify(state));
     last.saved = summary;
-    for (const { deployment, set, peers } of now() < times.actFrom ? [] : known)
+    for (const { deployment, set, peers } of now() < times.actFrom ? [] : known) {
       set.act(agent.did, {
         deployment,
-        hosts: [report(), ...peers].map((one) => viewHost(one, deployment.name)),
+        hosts: [report(), ...peers].map((hostReport) => viewHost(hostReport, deployment.name)),
       });
+    }
     const wanted = [
       ...own.flatMap(({ releases }) => releases.map(({ bundle }) => bundle.sha256)),
       ...[...sets.values()].flatMap((set) => set.bundlesInUse),
@@ -256,21 +270,24 @@ export async function runHost({
     last.shown = `${text}${shown}`;
     // Without a deployment, nobody needs a heartbeat.
     const pauseMs = isReportWanted ? everyMs.rollCall : sets.size > 0 ? everyMs.report : Infinity;
-    if (!agent.isUp || (text === last.published && !isRollCallWanted && now() - times.report < pauseMs))
+    if (!agent.isUp || (text === last.published && !isRollCallWanted && now() - times.report < pauseMs)) {
       return;
+    }
     watch.publish({ report: own, isRollCall: isRollCallWanted }).catch(onProblem);
     [last.published, times.report, isReportWanted, isRollCallWanted] = [text, now(), false, false];
   }
 
   let isRunning = true;
   async function repeat(ms: number, action: () => unknown): Promise<void> {
-    for (; isRunning && !signal.aborted; await sleep(ms, undefined, { ref: ms === everyMs.look }))
+    for (; isRunning && !signal.aborted; await sleep(ms, undefined, { ref: ms === everyMs.look })) {
       await Promise.resolve().then(action).catch(onProblem);
+    }
   }
 
   try {
-    if (link.mesh !== agent.mesh)
+    if (link.mesh !== agent.mesh) {
       throw new AmpError('AMP-1502', 'This deployer was allowed for another mesh.');
+    }
     listen(listenMs.afterAbsence);
     await Promise.race([
       lost.promise,

@@ -27,9 +27,9 @@ const ownNonce = 'own';
 /** @throws AmpError AMP-1502 */
 export function findDeployment(plan: Plan, name: string): Deployment {
   const all = listDeployments(plan);
-  const found = all.find((one) => one.name === name);
+  const found = all.find((deployment) => deployment.name === name);
   if (found !== undefined) return found;
-  const names = all.map((one) => one.name);
+  const names = all.map((deployment) => deployment.name);
   const todo =
     '"ampmesh deploy status" lists the deployments. Only the key that has deployed one can change it.';
   throw new AmpError(
@@ -43,10 +43,11 @@ export function findDeployment(plan: Plan, name: string): Deployment {
 
 /** Returns the deployment, which is created if it is new. @throws AmpError AMP-1502 */
 export function openDeployment(plan: Plan, name: string): Deployment {
-  const known = plan.deployments.find((one) => one.name === name);
+  const known = plan.deployments.find((deployment) => deployment.name === name);
   if (known?.releases.length) return known;
-  if (listDeployments(plan).length >= planLimits.deploymentsMax)
+  if (listDeployments(plan).length >= planLimits.deploymentsMax) {
     throw new AmpError('AMP-1502', `A deployer has at most ${planLimits.deploymentsMax} deployments.`);
+  }
   const created = {
     name,
     replicas: 1,
@@ -56,15 +57,15 @@ export function openDeployment(plan: Plan, name: string): Deployment {
     ...(known?.grant && { grant: known.grant }),
     ...(known?.leftStates && { leftStates: known.leftStates }),
   };
-  plan.deployments = [...plan.deployments.filter((one) => one !== known), created];
+  plan.deployments = [...plan.deployments.filter((deployment) => deployment !== known), created];
   return created;
 }
 
 /** The releases that the hosts have not rejected, the newest first. */
 export function listUsable({ releases }: Deployment, { passed, rejected }: VersionVerdicts): Release[] {
   return releases
-    .filter(({ version }) => !rejected.some((one) => one.version === version))
-    .map((one) => ({ ...one, isProven: one.isProven || passed.includes(one.version) }));
+    .filter(({ version }) => !rejected.some((rejection) => rejection.version === version))
+    .map((release) => ({ ...release, isProven: release.isProven || passed.includes(release.version) }));
 }
 
 /** Makes `release` the wanted one. Proven releases stay as its fallbacks. */
@@ -102,12 +103,13 @@ export async function admitPass(
   name: string,
   labels?: readonly string[],
 ): Promise<Pass> {
-  const known = plan.passes.find((one) => one.name === name);
-  if (known === undefined && plan.passes.length >= planLimits.passesMax)
+  const known = plan.passes.find((pass) => pass.name === name);
+  if (known === undefined && plan.passes.length >= planLimits.passesMax) {
     throw new AmpError(
       'AMP-1502',
       `A deployer has at most ${planLimits.passesMax} passes. Hosts can share one.`,
     );
+  }
   const nonce = known?.nonce ?? randomUUID();
   const pass = await derivePass(key, nonce);
   if (known === undefined) plan.passes.push({ name, labels: [...(labels ?? [])], did: pass.did, nonce });
@@ -117,8 +119,9 @@ export async function admitPass(
 
 /** The `secrets` of a new release. {@link sealSecrets} adds those for the hosts. @throws AmpError AMP-1502 */
 export async function sealOwnSecrets(key: AgentKey, secrets: Secrets): Promise<Release['secrets']> {
-  if (Buffer.byteLength(JSON.stringify(secrets)) > planLimits.secretBytesMax)
+  if (Buffer.byteLength(JSON.stringify(secrets)) > planLimits.secretBytesMax) {
     throw new AmpError('AMP-1502', `The secrets are larger than ${planLimits.secretBytesMax / 1024} KiB.`);
+  }
   return Object.keys(secrets).length === 0
     ? {}
     : { [key.did]: (await derivePass(key, ownNonce)).seal(secrets) };
@@ -136,8 +139,9 @@ export async function sealSecrets(plan: Plan, key: AgentKey): Promise<void> {
     for (const release of deployment.releases.filter(({ secrets }) => key.did in secrets)) {
       const secrets = await readOwnSecrets(key, release);
       const sealed = { [key.did]: release.secrets[key.did]! };
-      for (const { did, nonce } of plan.passes.filter((one) => admitted.includes(one.did)))
+      for (const { did, nonce } of plan.passes.filter((pass) => admitted.includes(pass.did))) {
         sealed[did] = release.secrets[did] ?? (await derivePass(key, nonce)).seal(secrets);
+      }
       release.secrets = sealed;
     }
   }

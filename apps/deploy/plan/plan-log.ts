@@ -42,7 +42,7 @@ export class PlanReader {
     const tasks = await Array.fromAsync(this.#link.page<TaskRecord>('list', { state: 'waiting' }));
     const ids = tasks.filter(({ owner }) => owner === this.#terms.deployer).map(({ id }) => id);
     let newest: StoredPlan | undefined;
-    for (const id of ids.filter((one) => !this.ids.includes(one))) {
+    for (const id of ids.filter((id) => !this.ids.includes(id))) {
       const { input } = (await this.#link.call<TaskShown>('show', { id })).items[0]!;
       const signed =
         (input.long?.bytes ?? 0) > planLimits.bytesMax ? undefined : await this.#link.unpack(input);
@@ -79,11 +79,12 @@ export async function changePlan(
     const reader = new PlanReader(agent, { deployer: key.did, timeoutMs });
     const stored = await reader.read();
     // An empty plan in its place would stop every deployment.
-    if (stored === undefined && reader.ids.length > 0)
+    if (stored === undefined && reader.ids.length > 0) {
       throw new AmpError(
         'AMP-1502',
         'Your stored plan cannot be read, so nothing was changed. Has a newer release of ampmesh written it?',
       );
+    }
     const before = stored?.plan ?? createEmptyPlan(agent.mesh, key.did);
     const plan = structuredClone(before);
     await change(plan);
@@ -113,8 +114,9 @@ export async function changePlan(
 /** Replicas spread a new grant too, but none may be left. */
 function announceDismissals(agent: Agent, before: Plan, after: Plan): void {
   for (const { name, grant } of after.deployments) {
-    const { issuers = [] } = before.deployments.find((one) => one.name === name)?.grant ?? {};
-    if (grant !== undefined && issuers.some((one) => !grant.issuers.includes(one)))
+    const { issuers = [] } = before.deployments.find((deployment) => deployment.name === name)?.grant ?? {};
+    if (grant !== undefined && issuers.some((issuer) => !grant.issuers.includes(issuer))) {
       agent.announce(describeProof({ grant }));
+    }
   }
 }

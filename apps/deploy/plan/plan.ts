@@ -133,8 +133,9 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   if (
     plan.deployer !== deployer ||
     !isSignedBy(deployer, signingBytes(domain, Object(signed)), Object(signed).sig)
-  )
+  ) {
     return 'the deployer has not signed it';
+  }
   if (plan.mesh !== mesh) return 'it is for another mesh';
   if (plan.serial < serialMin) return 'it is a replay of an earlier plan';
   return { ...plan, deployments: plan.deployments.map(restoreLabel) };

@@ -35,7 +35,7 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
   const file = findFile(files, read.file);
   const log = await files.readInPlace?.({ ...read, file }, limit);
   if (log !== undefined) {
-    const passages = log.passages.map((one) => ({ ...one, score: 0 }));
+    const passages = log.passages.map((passage) => ({ ...passage, score: 0 }));
     return { ...none, passages, matchCount: log.count, ...(files.download && { hasOriginal: true }) };
   }
   const [all, version] = [files.read(file), files.version?.(file)];
@@ -43,12 +43,12 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
   if (selected.length === 0) throw new Error(`nothing matches. ${describeOutline(all)}`);
   const { offset = 0 } = read;
   const numbered = read.isNumbered ? await files.numberLines?.(file, all) : undefined;
-  const passages = selected.slice(offset, offset + limit).map((one) => ({
-    ...one,
+  const passages = selected.slice(offset, offset + limit).map((excerpt) => ({
+    ...excerpt,
     score: 0,
     passageCount: all.length,
     version,
-    ...(numbered && { numberedText: numbered[all.indexOf(one)] }),
+    ...(numbered && { numberedText: numbered[all.indexOf(excerpt)] }),
   }));
   return { ...none, passages, matchCount: selected.length, ...(files.download && { hasOriginal: true }) };
 }

@@ -28,11 +28,12 @@ export async function answerOperation(
     throw error;
   });
   const isIdlePoll = 'cursor' in operation && 'records' in reply && reply.records.length === 0;
-  if (!isIdlePoll)
+  if (!isIdlePoll) {
     record(
       operation.kind,
       reply.coverage.read.map(({ name }) => ({ file: name })),
     );
+  }
 
   const text = JSON.stringify(reply);
   const first = emit === undefined ? [text] : [...text.match(pieces)!];

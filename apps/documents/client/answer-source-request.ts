@@ -38,13 +38,13 @@ export async function answerSourceRequest(source: DocumentSource, request: Sourc
     .filter(({ link }) => link.length <= nameCharsMax)
     .sort((a, b) => a.own.length - b.own.length)
     .flatMap(({ link, own }) => {
-      const shown = own.slice(0, passagesEachMax).map((one) => ({
-        ...one,
+      const shown = own.slice(0, passagesEachMax).map((excerpt) => ({
+        ...excerpt,
         score: 0,
-        passageCount: source.files?.count(one.file),
-        version: source.files?.version?.(one.file),
+        passageCount: source.files?.count(excerpt.file),
+        version: source.files?.version?.(excerpt.file),
       }));
-      return (source.notes?.annotate(shown) ?? shown).map((one) => ({ ...one, link }));
+      return (source.notes?.annotate(shown) ?? shown).map((passage) => ({ ...passage, link }));
     });
   return {
     passages: passages.slice(0, limit),
@@ -56,8 +56,9 @@ export async function answerSourceRequest(source: DocumentSource, request: Sourc
 
 /** The records that an ordinary search finds, as passages. */
 export async function searchRecords(source: DocumentSource, text: string, init: SourceSearchInit) {
-  if (source.records === undefined || (init.names ?? init.about) !== undefined || text.trim() === '')
+  if (source.records === undefined || (init.names ?? init.about) !== undefined || text.trim() === '') {
     return { passages: [], notices: [] };
+  }
 
   const identifiers = findIdentifiers(text).slice(0, identifiersMax);
   const scope = { deadlineAtMs: Date.now() + searchMs, path: init.path, skipsIndexed: true };
@@ -71,7 +72,7 @@ export async function searchRecords(source: DocumentSource, text: string, init: 
     passages: records
       .filter(({ isNamed, score }) => !isNamed || score !== 0)
       .map(toExcerpt)
-      .filter((one) => matchesFilter(one, init)),
+      .filter((excerpt) => matchesFilter(excerpt, init)),
     notices: [...new Set([...(exact?.notices ?? []), ...notices])].slice(0, 16),
   };
 }

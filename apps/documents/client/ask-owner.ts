@@ -17,7 +17,8 @@ export async function askOwner(
 
   const { name, rule, epoch = 0, passages, records, files, table } = reply;
   if (rule !== undefined) noteRule(agent, { agent: owner, name, rule, epoch }, init.delegation);
-  if (passages.length || records?.records.length || files?.length || table)
+  if (passages.length || records?.records.length || files?.length || table) {
     init.onPrivate?.({ agent: owner, epoch });
+  }
   return reply;
 }

@@ -40,9 +40,9 @@ export const isLabelled = ({ label, delegation }: Labelled) =>
 /** The sources of a label that are still private. A question's audience is applied when its job chooses the folders. */
 export async function readLabel(agent: Agent, { label = [], delegation }: Labelled): Promise<KnownSource[]> {
   const owners = mergeOwners([...label, ...(delegation?.owners ?? [])]).filter(
-    (one) => !isAudienceLabel(one),
+    (owner) => !isAudienceLabel(owner),
   );
-  const sources = await Promise.all(owners.map((one) => readSource(agent, one.agent, delegation)));
+  const sources = await Promise.all(owners.map((owner) => readSource(agent, owner.agent, delegation)));
   return sources.filter(({ rule }) => rule === undefined || rule.audience !== undefined);
 }
 
@@ -52,7 +52,7 @@ export async function checkLabel(
   receiver: string,
   init: Labelled,
 ): Promise<string | undefined> {
-  const isOwn = (one: PrivateOwner) => one.agent === receiver;
+  const isOwn = (owner: PrivateOwner) => owner.agent === receiver;
   if ([init.label, init.delegation?.owners].every((owners = []) => owners.every(isOwn))) return undefined;
 
   const [check, host] = await Promise.all([openCheck(agent, init), identifyHost(agent, receiver)]);
@@ -81,7 +81,7 @@ export async function selectAdmitted<Receiver extends string>(
   receivers: readonly Receiver[],
   init: Labelled,
 ): Promise<Receiver[]> {
-  const faults = await Promise.all(receivers.map((one) => checkLabel(agent, one, init)));
+  const faults = await Promise.all(receivers.map((receiver) => checkLabel(agent, receiver, init)));
   return receivers.filter((_, at) => faults[at] === undefined);
 }
 
@@ -92,8 +92,10 @@ export async function selectStores(agent: Agent, owners: readonly string[], labe
 
   const sources = await readLabel(agent, { label });
   const admitted = await selectAdmitted(agent, owners, { label });
-  const hosts = await Promise.all(admitted.map((one) => identifyHost(agent, one)));
-  const storing = hosts.filter((host) => !host.isServeOnly || label.every((one) => one.agent === host.agent));
+  const hosts = await Promise.all(admitted.map((owner) => identifyHost(agent, owner)));
+  const storing = hosts.filter(
+    (host) => !host.isServeOnly || label.every((owner) => owner.agent === host.agent),
+  );
   const stores = await Promise.all(storing.map((host) => readSource(agent, host.agent)));
   return stores
     .filter((store) =>
@@ -121,7 +123,8 @@ export async function admitReaders(
   return {
     name,
     faults: identities.map(
-      (one, at) => findReaderFault(rule, parties, { ...one, isHosted: readers[at]!.isHosted }) ?? null,
+      (identity, at) =>
+        findReaderFault(rule, parties, { ...identity, isHosted: readers[at]!.isHosted }) ?? null,
     ),
   };
 }

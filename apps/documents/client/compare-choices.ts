@@ -20,8 +20,9 @@ export const documentFit = {
 export function compareChoices(passages: readonly Passage[]): readonly Passage[] {
   const choices = passages.flatMap(({ choice }) => choice ?? []);
   const strongest = new Map<string, number>();
-  for (const [word, strength] of choices.flatMap(({ words }) => words))
+  for (const [word, strength] of choices.flatMap(({ words }) => words)) {
     strongest.set(word, Math.max(strength, strongest.get(word) ?? 0));
+  }
   if (strongest.size === 0) return passages;
 
   function sumOf({ words }: (typeof choices)[number], text = ''): number {

@@ -59,13 +59,13 @@ export const accessColumns = ['When', 'Who', 'Files sent', 'LLM agents admitted'
 export function describeAccess(entries: readonly DocumentAccess[], showTime: (atMs: number) => string) {
   return groupAccess(entries).map((group) => {
     const { at, requester, requesterName = 'an agent', machine } = group[0]!;
-    const person = group.find((one) => one.person !== undefined)?.person;
+    const person = group.find((access) => access.person !== undefined)?.person;
     const byFile = Map.groupBy(
       group.flatMap(({ files }) => files),
       ({ file }) => file,
     );
     const sent = [...byFile].map(([file, all]) => {
-      const pages = [...new Set(all.flatMap((one) => one.pages))].sort((a, b) => a - b);
+      const pages = [...new Set(all.flatMap((document) => document.pages))].sort((a, b) => a - b);
       return pages.length === 0 ? file : `${file} (p. ${pages.join(', ')})`;
     });
     const refusals = group.flatMap(({ refusal }) => (refusal === undefined ? [] : `refused: ${refusal}`));

@@ -47,8 +47,9 @@ export const describeUnsearched = (result: SearchResult) => listUnsearched(resul
 /** The limitations, without the verdict on the matches. */
 export function listUnsearched(result: SearchResult): readonly Note[] {
   const { owners, unanswered, answersOnly, unmatchedFilter } = result;
-  if (owners === 0 && unanswered.length === 0)
+  if (owners === 0 && unanswered.length === 0) {
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
+  }
   const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
   const filters = Object.entries(unmatchedFilter ?? {}).map(
     ([key, value]) => `${key} "${oneLine(value, 100)}"`,
@@ -90,11 +91,12 @@ export const describeLimits = (reach: Reach): readonly string[] => listLimits(re
 
 /** Many owners share one sentence, which names the first. */
 function listUnread(owners: SearchResult['unreadBy']): Note[] {
-  if (owners.length <= unreadOwnersMax)
+  if (owners.length <= unreadOwnersMax) {
     return owners.map(({ name, count }) => {
       const owner = oneLine(name, 64);
       return { kind: 'unread', owner, text: `${owner} could not read ${count} of its files.` };
     });
+  }
   const total = owners.reduce((sum, { count }) => sum + count, 0);
   return [
     `${oneLine(owners[0]!.name, 64)} and ${owners.length - 1} other sources could not read ${total} of their files.`,

@@ -103,13 +103,17 @@ export const documentTools = {
       const result = await searchDocuments(context.agent, query, { ...withFilter(context, filter), limit });
       const best = hasRelevantPassage(result) ? result.passages.slice(0, 1) : [];
       // A filter asks for certain files only.
-      const isFiltered = Object.values(filter).some((one) => one !== undefined);
+      const isFiltered = Object.values(filter).some((value) => value !== undefined);
       const namings: Naming[] = [];
-      const references = await findReferences(context.agent, query, isFiltered ? [] : best, context, (one) =>
-        namings.push(one),
+      const references = await findReferences(
+        context.agent,
+        query,
+        isFiltered ? [] : best,
+        context,
+        (naming) => namings.push(naming),
       );
       const changes = references.filter(({ reference }) => reference?.isLikelyChange);
-      const further = changes.filter(({ text }) => !result.passages.some((one) => one.text === text));
+      const further = changes.filter(({ text }) => !result.passages.some((passage) => passage.text === text));
       const sources = withNamings([...result.passages, ...further].map(toEvidence), namings);
       return {
         sources,
@@ -160,14 +164,15 @@ export const documentTools = {
       offset: number,
     },
     async run(request, context) {
-      if (findAttached(request, context) !== undefined)
+      if (findAttached(request, context) !== undefined) {
         throw new Error(
           `${request.file} is attached. Use the text that came with the request, or query_table for a table. For a shared file, name its owner`,
         );
+      }
       // Short sections make short passages, so more of them may fit.
       const limit = Math.min(readPassagesMax, 4 * context.passagesMax);
-      const { passages: all, matchCount } = await withLabel(request, (one) =>
-        readDocument(context.agent, { ...one, limit, isNumbered: true }, context),
+      const { passages: all, matchCount } = await withLabel(request, (labelled) =>
+        readDocument(context.agent, { ...labelled, limit, isNumbered: true }, context),
       );
       let left = context.passagesMax * passageBytes;
       const passages = all.filter((passage, at) => {
@@ -176,7 +181,7 @@ export const documentTools = {
       });
       const end = (request.offset ?? 0) + passages.length;
       const { page, lastPage, section, line, lastLine } = request;
-      const isSelection = [page, lastPage, section, line, lastLine].some((one) => one !== undefined);
+      const isSelection = [page, lastPage, section, line, lastLine].some((value) => value !== undefined);
       const { passageCount = Number.POSITIVE_INFINITY } = all[0] ?? {};
       const note =
         end < matchCount
@@ -184,7 +189,7 @@ export const documentTools = {
           : isSelection && matchCount < passageCount
             ? 'This is all of the part that you chose. The file has other parts.'
             : 'This is the end.';
-      const shownTexts = new Map(passages.map((one) => [toEvidence(one), one.numberedText]));
+      const shownTexts = new Map(passages.map((passage) => [toEvidence(passage), passage.numberedText]));
       return { sources: [...shownTexts.keys()], shownTexts, notes: [note] };
     },
   }),
@@ -205,7 +210,7 @@ export const documentTools = {
         isCut,
         notices: ofTable = [],
       } = attached === undefined
-        ? await withLabel(request, (one) => queryTable(context.agent, one, context))
+        ? await withLabel(request, (labelled) => queryTable(context.agent, labelled, context))
         : {
             ...(await attached.query({ ...request, file: attached.name })),
             agent: undefined,
@@ -238,7 +243,7 @@ export const documentTools = {
               ...(agent && { owner: agent }),
               file,
               place,
-              text: `${lines.join('\n')}\n(${count}; ${schema})${notices.map((one) => `\nNote: ${one}`).join('')}`,
+              text: `${lines.join('\n')}\n(${count}; ${schema})${notices.map((notice) => `\nNote: ${notice}`).join('')}`,
             },
             ...(version && {
               version,
@@ -266,7 +271,7 @@ function findAttached(
     exact.length > 0
       ? exact
       : attached.filter(({ name }) =>
-          [name, name.replace(/^.*\//, '')].some((one) => one.toLowerCase() === bare),
+          [name, name.replace(/^.*\//, '')].some((spelling) => spelling.toLowerCase() === bare),
         );
   if (found.length > 1) throw new Error(`Several attached files are named ${file}`);
   return found[0];
@@ -301,7 +306,7 @@ export function toEvidence(passage: Passage): Evidence {
   const notices = describeNotices([passage]);
   // An LLM may add up a table's passage, so it must know of missing rows.
   const lacks = tableName.test(file)
-    ? (passage.notices ?? []).map((one) => `; this file ${one}`).join('')
+    ? (passage.notices ?? []).map((notice) => `; this file ${notice}`).join('')
     : '';
   return {
     ...{ by: name, place: citePassage({ ...passage, name: undefined }), text, owner, file },
@@ -336,7 +341,7 @@ export function labelOf({ by, place, context, sourceQuery }: Evidence): string {
 
 /** A source's text, after the first lines of its file if `all` has them nowhere else before it. */
 export function describeOpening(source: Evidence, at: number, all: readonly Evidence[]): string {
-  const ofFile = all.filter((one) => isSameFile(one, source));
+  const ofFile = all.filter((passage) => isSameFile(passage, source));
   const isShown =
     source.opening !== undefined && ofFile[0] === all[at] && ofFile.every(({ opening }) => opening);
   return isShown ? `${source.text}\n\n(The file begins: ${source.opening})` : source.text;
@@ -358,6 +363,6 @@ export function describeToolResult(
 
 function describeFile({ name, file, title, date, bytes }: OwnedDocument): string {
   return [`${name}: ${file}`, title, date, `${Math.ceil(bytes / 1_000)} kB`]
-    .flatMap((one) => (one ? oneLine(one, 200) : []))
+    .flatMap((detail) => (detail ? oneLine(detail, 200) : []))
     .join(' | ');
 }

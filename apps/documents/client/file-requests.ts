@@ -59,7 +59,7 @@ export async function listDocuments(
 ): Promise<ListResult> {
   const request = { ...checkFilter(init), kind: 'list' as const, list: { limit: listedFilesMax } };
   const { owners, offline } = await listOwners(agent, 'documents', init);
-  const asked = owners.filter((one) => init.among?.includes(one.agent) ?? true);
+  const asked = owners.filter((owner) => init.among?.includes(owner.agent) ?? true);
   const replies = new Map(
     await Promise.all(
       asked.map(async ({ agent: owner, placement }) => {
@@ -72,8 +72,9 @@ export async function listDocuments(
       }),
     ),
   );
-  for (const [owner, reply] of replies)
+  for (const [owner, reply] of replies) {
     if (typeof reply !== 'string' && reply.isRefused) replies.delete(owner);
+  }
   const lists = [...replies].flatMap(([owner, reply]) =>
     typeof reply === 'string' ? [] : [{ owner, ...reply }],
   );
@@ -114,7 +115,12 @@ export async function readDocument(
   return {
     matchCount,
     ...(hasOriginal && { hasOriginal }),
-    passages: passages.map((one) => ({ ...one, agent: did, name, ...(isRestricted && { isRestricted }) })),
+    passages: passages.map((passage) => ({
+      ...passage,
+      agent: did,
+      name,
+      ...(isRestricted && { isRestricted }),
+    })),
   };
 }
 
@@ -163,8 +169,9 @@ export async function downloadDocument(
       next += chunkBytes;
       const { version, base64 } = offset === 0 ? first : await fetchChunk(offset);
       const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
-      if (version !== first.version || bytes.length !== Math.min(chunkBytes, first.bytes - offset))
+      if (version !== first.version || bytes.length !== Math.min(chunkBytes, first.bytes - offset)) {
         throw refusal(file, 'it changed while it was sent', 'AMP-1521');
+      }
       whole.set(bytes, offset);
     }
   }
@@ -191,14 +198,15 @@ async function findOwner(
   if (owner?.startsWith('did:') && isAllowed(owner)) return owner as Did;
   const named = { ...access, ...(owner !== undefined && { owners: [owner], among: access.owners }) };
   const { files, unanswered } = await listDocuments(agent, { ...named, path: file.slice(0, 1_000) });
-  const allowed = files.filter((one) => owner === undefined || isAllowed(one.agent));
-  const exact = allowed.filter((one) => one.file === file);
-  const found = [...Map.groupBy(exact.length > 0 ? exact : allowed, (one) => one.agent).values()].map(
-    ([one]) => one!,
-  );
+  const allowed = files.filter((ownedDocument) => owner === undefined || isAllowed(ownedDocument.agent));
+  const exact = allowed.filter((ownedDocument) => ownedDocument.file === file);
+  const found = [
+    ...Map.groupBy(exact.length > 0 ? exact : allowed, (ownedDocument) => ownedDocument.agent).values(),
+  ].map(([one]) => one!);
   if (found.length === 1) return found[0]!.agent;
-  if (found.length > 1)
+  if (found.length > 1) {
     throw refusal(file, `several owners have it. Name one of ${found.map(({ name }) => name).join(', ')}`);
+  }
   const silent = unanswered.map(({ name, reason }) => `${name}: ${reason}`).join('; ');
   if (silent === '') throw refusal(file, 'no owner has such a readable file');
   throw refusal(file, `it was not found, but not every owner could be asked (${silent})`, 'AMP-1521');

@@ -24,10 +24,12 @@ export async function findLinks(
   init: Pick<SearchInit, 'owners' | 'limit' | 'timeoutMs' | 'signal'> = {},
 ): Promise<LinksResult> {
   const { limit = 20, timeoutMs = 5_000, signal } = init;
-  if (text.length > nameCharsMax)
+  if (text.length > nameCharsMax) {
     throw new AmpError('AMP-1502', `A name has at most ${nameCharsMax} characters.`);
-  if (!Number.isInteger(limit) || limit < 1 || limit > passagesMax)
+  }
+  if (!Number.isInteger(limit) || limit < 1 || limit > passagesMax) {
     throw new AmpError('AMP-1502', `An owner returns 1 to ${passagesMax} names.`);
+  }
   const { owners, offline } = await listOwners(agent, text.trim() || 'documents', init);
   const replies = await Promise.all(
     owners.map(async ({ agent: owner }) => {

@@ -51,19 +51,19 @@ export async function findOwners(
 ): Promise<readonly Owner[]> {
   const { sources } = await readDirectory(agent, init);
   const online = sources
-    .filter((one) => !one.isCode && one.isOnline && one.agent !== agent.did)
-    .filter((one) => delegation?.folders?.includes(one.agent) ?? true);
+    .filter((source) => !source.isCode && source.isOnline && source.agent !== agent.did)
+    .filter((source) => delegation?.folders?.includes(source.agent) ?? true);
 
   // Discovery may send its text to other nodes and to an embedding service.
   const text = delegation?.owners.length ? delegation.request : wanted;
   const needsRanking = wanted !== anyText && online.some(({ tags }) => !tags.includes(noDocumentsTag));
   const similarities = needsRanking ? await rankSummaries(agent, text) : undefined;
   const ranked = online
-    .map((one) => ({ ...one, similarity: similarities?.get(one.agent) ?? 0 }))
+    .map((source) => ({ ...source, similarity: similarities?.get(source.agent) ?? 0 }))
     .sort((a, b) => b.similarity - a.similarity);
 
   // The instances of one agent have the same documents.
-  return [...Map.groupBy(ranked, (one) => one.identity ?? one.agent).values()].map(([first]) =>
+  return [...Map.groupBy(ranked, (owner) => owner.identity ?? owner.agent).values()].map(([first]) =>
     toOwner(first!),
   );
 }
@@ -72,9 +72,11 @@ async function rankSummaries(agent: Agent, text: string): Promise<Map<Did, numbe
   const init = { limit: recordsMax, similarityMin: 0, without: [agent.did], needs: { tags: [documentsTag] } };
   const [near] = await agent.discover(text.slice(0, queryCharsMax), init);
   const similarities = new Map<Did, number>();
-  for (const { agent: did, capability, factors } of near?.hits ?? [])
-    if (capability !== documentsCapability.capability)
+  for (const { agent: did, capability, factors } of near?.hits ?? []) {
+    if (capability !== documentsCapability.capability) {
       similarities.set(did, Math.max(factors.similarity, similarities.get(did) ?? 0));
+    }
+  }
   return similarities;
 }
 

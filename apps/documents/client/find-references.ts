@@ -64,14 +64,17 @@ export async function findReferences(
       limit: 24,
       followLinks: false,
     });
-    const others = result.passages.filter((one) => one.agent !== anchor.agent || one.file !== file);
+    const others = result.passages.filter(
+      (passage) => passage.agent !== anchor.agent || passage.file !== file,
+    );
     for (const [by] of groupByFile(others.filter(isNaming))) onNaming?.({ named: anchor, by: by! });
 
     const good = groupByFile(others.filter(({ score }) => score >= scoreMin));
     // A file that is merely alike may be a replacement in other words, unless the question's own words have found it.
     const alike = good.filter(
       ([best]) =>
-        !isNaming(best!) && !matches.some((one) => one.file === best!.file && one.agent === best!.agent),
+        !isNaming(best!) &&
+        !matches.some((match) => match.file === best!.file && match.agent === best!.agent),
     );
     const naming = good.filter(
       ([best]) => isByNumber(best!) || (isNaming(best!) && best!.score >= shareOfBestMin * others[0]!.score),
@@ -80,7 +83,7 @@ export async function findReferences(
       ...naming.slice(0, fileCounts[at]),
       ...alike.slice(0, naming.length > 0 || at > 0 ? 1 : alikeMax),
     ];
-    const isOriginal = (one: Passage) => isEarlierByText(toHead(one), toHead(anchor));
+    const isOriginal = (passage: Passage) => isEarlierByText(toHead(passage), toHead(anchor));
     const likely = files
       .filter(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!))
       .filter(([best], rank) => rank === 0 || isByNumber(best!));
@@ -96,13 +99,15 @@ export async function findReferences(
 
   const found = (await Promise.all(anchors.map(follow))).flat();
   // An amendment may itself be amended or withdrawn, by a file that names only that amendment.
-  const isIn = (list: readonly Passage[], one: Passage) =>
-    list.some(({ agent: owner, file }) => owner === one.agent && file === one.file);
+  const isIn = (list: readonly Passage[], passage: Passage) =>
+    list.some(({ agent: owner, file }) => owner === passage.agent && file === passage.file);
   const findChange = (list: readonly Passage[]) =>
-    list.find((one) => (one.reference?.isLikelyChange || isSurelyNaming(one)) && !isIn(anchors, one));
+    list.find(
+      (passage) => (passage.reference?.isLikelyChange || isSurelyNaming(passage)) && !isIn(anchors, passage),
+    );
   for (let hop = 0, change = findChange(found); change !== undefined && hop < furtherHopsMax; hop += 1) {
     const further = (await follow(change, 0)).filter(
-      (one) => isSurelyNaming(one) && !isIn([...anchors, ...found], one),
+      (passage) => isSurelyNaming(passage) && !isIn([...anchors, ...found], passage),
     );
     found.push(...further);
     change = findChange(further);
@@ -131,7 +136,7 @@ function describeSubject(question: string, { heading = '', title, text }: Passag
   const sentences = text
     .replaceAll(/^#.*\n/gm, '')
     .split(/(?<=[.!?。])\s+|\n(?=[-*#|\d]|\n)|\n(?=.*\|)/)
-    .filter((one) => !one.startsWith('#'));
+    .filter((sentence) => !sentence.startsWith('#'));
   const rate = (sentence: string) =>
     new Set(
       splitWords(sentence)

@@ -15,20 +15,22 @@ export interface LaterVersion {
 export function findLaterVersions(sources: readonly Evidence[]): readonly LaterVersion[] {
   const files = sources
     .map((source, at) => ({ ...source, ...readTitle(source), at }))
-    .filter((one, at) => at === sources.findIndex((other) => isSameFile(one, other)));
+    .filter((version, at) => at === sources.findIndex((other) => isSameFile(version, other)));
   const changes = (later: Evidence, earlier: Evidence) =>
-    sources.some((one) => isSameFile(one, later) && one.isLikelyChange && one.refersTo === earlier.file);
+    sources.some(
+      (source) => isSameFile(source, later) && source.isLikelyChange && source.refersTo === earlier.file,
+    );
   return files.flatMap((first) =>
-    files.flatMap((one): LaterVersion[] => {
-      if (one === first) return [];
-      const pair = { earlier: first.at, later: one.at };
+    files.flatMap((file): LaterVersion[] => {
+      if (file === first) return [];
+      const pair = { earlier: first.at, later: file.at };
       const isAlike =
-        one.owner === first.owner && (isSameSubject(first.words, one.words) || isEdition(first, one));
-      if ((!isAlike && !changes(one, first)) || isEarlierByText(one.head, first.head)) return [];
-      const isLaterByLabel = first.date !== '' && one.date > first.date && !changes(first, one);
-      if (isAlike && (isLaterByLabel || isEarlierByText(first.head, one.head))) return [pair];
+        file.owner === first.owner && (isSameSubject(first.words, file.words) || isEdition(first, file));
+      if ((!isAlike && !changes(file, first)) || isEarlierByText(file.head, first.head)) return [];
+      const isLaterByLabel = first.date !== '' && file.date > first.date && !changes(first, file);
+      if (isAlike && (isLaterByLabel || isEarlierByText(first.head, file.head))) return [pair];
       // A file's date may be the day on which it was copied, so a reference counts whatever the dates are.
-      return changes(one, first) ? [{ ...pair, isReference: true }] : [];
+      return changes(file, first) ? [{ ...pair, isReference: true }] : [];
     }),
   );
 }
@@ -45,11 +47,11 @@ const datedChars = 240;
 /** Whether the names and first lines of two documents show that `a` came first: by their dates, or because only `b` names the other. */
 export function isEarlierByText(a: Head, b: Head): boolean {
   const [own, other] = [listDates(a), listDates(b)];
-  const isBefore = (one = '', two = '') =>
-    one !== '' && two !== '' && one.slice(0, two.length) < two.slice(0, one.length);
+  const isBefore = (first = '', two = '') =>
+    first !== '' && two !== '' && first.slice(0, two.length) < two.slice(0, first.length);
   if (isBefore(own.at(-1), other.at(-1)) && (own.length === 1 || isBefore(own[0], other[0]))) return true;
-  const names = (one: Head, { title }: Head) =>
-    title.includes(' ') && toWords(one.opening).includes(toWords(title));
+  const names = (head: Head, { title }: Head) =>
+    title.includes(' ') && toWords(head.opening).includes(toWords(title));
   return names(b, a) && !names(a, b) && !isBefore(other.at(-1), own[0]);
 }
 
@@ -90,7 +92,8 @@ function readTitle({ context = '', file = '', text, opening = text }: Evidence) 
 /** One title contains the other, or documents of different kinds share a name. Two invoices or two contracts do neither. */
 function isSameSubject(a: readonly string[], b: readonly string[]): boolean {
   const contains = (whole: readonly string[], part: readonly string[]) =>
-    part.length > 0 && part.every((word) => whole.some((one) => one.toLowerCase() === word.toLowerCase()));
+    part.length > 0 &&
+    part.every((word) => whole.some((wholeWord) => wholeWord.toLowerCase() === word.toLowerCase()));
   const sharesName = a
     .slice(1)
     .some((word) => /^\p{Lu}.{2}/u.test(word) && b.indexOf(word) > 0 && !isMonth(word));

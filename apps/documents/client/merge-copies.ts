@@ -27,19 +27,21 @@ export function mergeCopies<Found extends ScoredExcerpt & Partial<Passage>>(
     if (last !== undefined && passage.score < 0.9 * last.passage.score) break;
     const wording = wordingOf(passage);
     const original = kept.find(
-      (one) => one.wording.words === wording.words && haveSameAudience(one.passage, passage),
+      (earlier) => earlier.wording.words === wording.words && haveSameAudience(earlier.passage, passage),
     );
     if (original === undefined) {
-      const isNearCopy = kept.some((one) => isNearlySame(one.wording, wording));
+      const isNearCopy = kept.some((earlier) => isNearlySame(earlier.wording, wording));
       kept.push({ passage, wording, isNearCopy });
       continue;
     }
     const owner = passage.name === undefined ? {} : { name: passage.name };
     const added = [passage, ...(passage.copies ?? [])].map((copy) => ({ ...owner, ...placeOf(copy) }));
     // A second search finds the same copies again.
-    const keyOf = (one: Parameters<typeof citePassage>[0]) =>
-      citePassage({ name: original.passage.name, ...one });
-    const byPlace = new Map([...(original.passage.copies ?? []), ...added].map((one) => [keyOf(one), one]));
+    const keyOf = (excerpt: Parameters<typeof citePassage>[0]) =>
+      citePassage({ name: original.passage.name, ...excerpt });
+    const byPlace = new Map(
+      [...(original.passage.copies ?? []), ...added].map((copy) => [keyOf(copy), copy]),
+    );
     byPlace.delete(keyOf(original.passage));
     const copies = [...byPlace.values()].slice(0, copiesMax);
     if (copies.length > 0) original.passage = { ...original.passage, copies };
@@ -66,7 +68,7 @@ interface Wording {
 
 /** Headings count: "It lasts 2 years" under two products is two facts. Signs and symbols count too. */
 function wordingOf({ parentHeadings = [], heading = '', title, text }: ScoredExcerpt): Wording {
-  const headings = new Set([...parentHeadings.filter((one) => one !== title), heading]);
+  const headings = new Set([...parentHeadings.filter((heading) => heading !== title), heading]);
   const body = text.replace(/^#* ?(.*)\n/, (line, first: string) => (first === heading ? '' : line));
   const words =
     [...headings, body]

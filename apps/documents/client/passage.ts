@@ -312,8 +312,8 @@ export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: s
 /** The context that a citation lacks, for example `Heater manual > Drift > Warranty, 2026-03-01`. */
 export function describeContext(passage: Omit<Excerpt, 'text'>): string {
   const { title, parentHeadings = [], heading, date } = passage;
-  const path = [...new Set([title, ...parentHeadings, heading])].flatMap((one) =>
-    one ? oneLine(one, 120) : [],
+  const path = [...new Set([title, ...parentHeadings, heading])].flatMap((part) =>
+    part ? oneLine(part, 120) : [],
   );
   return [path.join(' > '), date && oneLine(date, 10)].filter(Boolean).join(', ');
 }

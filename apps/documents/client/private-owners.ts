@@ -20,7 +20,7 @@ export async function hasOwnPermissions(agent: Agent): Promise<boolean> {
 /** The private folders behind `used`, which are passages of `result`, and those that have a relevant answer. */
 export function listPrivateOwners(result: SearchResult, used: readonly Passage[]): readonly PrivateOwner[] {
   const answering = (result.privateOwners ?? []).filter(({ agent }) =>
-    result.answersOnly.some((one) => one.agent === agent && one.score >= relevantScoreMin),
+    result.answersOnly.some((owner) => owner.agent === agent && owner.score >= relevantScoreMin),
   );
   return mergeOwners([
     ...used.flatMap(({ label = [] }) => label),

@@ -108,10 +108,12 @@ export async function searchDocuments(
   init: SearchInit = {},
 ): Promise<SearchResult> {
   const { limit = 10, ownerLimit = limit, scoreWanted = goodScore, signal, delegation } = init;
-  if (text.trim() === '' || text.length > queryCharsMax)
+  if (text.trim() === '' || text.length > queryCharsMax) {
     throw new AmpError('AMP-1502', `A search needs a text of 1 to ${queryCharsMax} characters.`);
-  if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
+  }
+  if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax)) {
     throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
+  }
   const filter = checkFilter(init);
   // Discovery may send its text to other nodes, and named agents need no ranking.
   const listed = await listOwners(
@@ -135,7 +137,7 @@ export async function searchDocuments(
     const { about, skipsRecords } = init;
     const asked = { ...request, ...filter, ...(about && { about }), ...(skipsRecords && { skipsRecords }) };
     return owner === agent.did
-      ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
+      ? await answerRequest(init.own!, asked).then((answer) => ({ name: agent.name, ...answer }), reasonOf)
       : await askOwner(agent, owner, asked, {
           timeoutMs,
           signal,
@@ -168,15 +170,16 @@ export async function searchDocuments(
   const refused: Did[] = [];
   for (const owner of owners) {
     const reply = replies.get(owner.agent);
-    if (typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused)
+    if (typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused) {
       refused.push(owner.agent);
+    }
   }
   for (const owner of refused) replies.delete(owner);
   const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
   const held = new Set<Did>();
   async function admit(receivers: readonly Did[], label: Label | undefined) {
     const admitted = new Set(await selectAdmitted(agent, receivers, { label, delegation, isClue: true }));
-    for (const one of receivers) if (!admitted.has(one)) held.add(one);
+    for (const receiver of receivers) if (!admitted.has(receiver)) held.add(receiver);
     return [...admitted];
   }
   const found =
@@ -204,7 +207,7 @@ export async function searchDocuments(
       : [],
   );
   const passages = selectBest(found, limit, init.keptPerOwner).map(({ lead, link, ...passage }): Passage => {
-    const own = privateOwners.find((one) => one.agent === passage.agent);
+    const own = privateOwners.find((owner) => owner.agent === passage.agent);
     return own
       ? { label: [{ agent: own.agent, epoch: own.epoch }], ...passage, isRestricted: true }
       : passage;
@@ -240,21 +243,23 @@ export async function listOwners(
   const offline = listOffline(sources).filter(
     (owner) => init.delegation?.folders?.includes(owner.agent) ?? true,
   );
-  const hasOwn = init.own && (init.on === undefined || sources.some((one) => one.agent === agent.did));
+  const hasOwn = init.own && (init.on === undefined || sources.some((source) => source.agent === agent.did));
   const owners: readonly Owner[] = [
     ...others,
     ...(hasOwn ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : []),
   ];
   if (init.owners === undefined) return { owners, offline, gap };
 
-  const placements = new Map(sources.flatMap((one) => (one.isCode ? [] : [[one.agent, one.placement]])));
+  const placements = new Map(
+    sources.flatMap((source) => (source.isCode ? [] : [[source.agent, source.placement]])),
+  );
   const known = [...owners, ...offline].map(({ agent: did }) => {
     const { name = agent.name, source = name } = placements.get(did) ?? {};
     return { agent: did, name, source };
   });
   const chosen = init.owners.flatMap((wanted) => {
     const named = known.filter(
-      (one) => isOwnerNamed(one, wanted) || isOwnerNamed({ ...one, name: one.source }, wanted),
+      (owner) => isOwnerNamed(owner, wanted) || isOwnerNamed({ ...owner, name: owner.source }, wanted),
     );
     if (named.length > 0) return named.map((owner) => owner.agent);
     const names = [...new Set(known.map(({ source }) => oneLine(source, 64)))].slice(0, askedMax);
@@ -272,7 +277,9 @@ function selectBest(found: readonly Passage[], limit: number, keptPerOwner = 0):
   if (keptPerOwner === 0) return mergeCopies(found, limit);
   const ranked = mergeCopies(found);
   const byOwner = Map.groupBy(ranked, ({ agent }) => agent);
-  return ranked.filter((one, at) => at < limit || byOwner.get(one.agent)!.indexOf(one) < keptPerOwner);
+  return ranked.filter(
+    (passage, at) => at < limit || byOwner.get(passage.agent)!.indexOf(passage) < keptPerOwner,
+  );
 }
 
 export const describeListGap = (reason: string) => `Further sources may exist: ${reason}.`;
@@ -338,7 +345,7 @@ export async function listGaps(
     }))
     .filter(({ count }) => count > 0);
   const notices = answered.flatMap(
-    ({ name, records }) => records?.notices?.map((one) => `${name}: ${one}`) ?? [],
+    ({ name, records }) => records?.notices?.map((notice) => `${name}: ${notice}`) ?? [],
   );
   return {
     ...(notices.length > 0 && { notices }),
@@ -348,7 +355,7 @@ export async function listGaps(
       reason,
     })),
     answersOnly: answered
-      .filter((one) => one.isWithheld)
+      .filter((answer) => answer.isWithheld)
       .map(({ owner, name, score }) => ({ agent: owner, name, score })),
     unreadFiles: unreadBy.reduce((sum, { count }) => sum + count, 0),
     unreadBy,

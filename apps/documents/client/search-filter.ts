@@ -31,10 +31,12 @@ export const filterSchema = z.object({
 export function checkFilter(given: DocumentFilter): DocumentFilter {
   const { data, error } = filterSchema.safeParse(given);
   const { since = '', until } = data ?? {};
-  if (until !== undefined && since.slice(0, until.length) > until)
+  if (until !== undefined && since.slice(0, until.length) > until) {
     throw new AmpError('AMP-1502', `The filter "since" (${since}) is after "until" (${until}).`);
-  if (error === undefined)
+  }
+  if (error === undefined) {
     return Object.fromEntries(Object.entries(data).filter(([, one]) => one !== undefined));
+  }
   const { path, message } = error.issues[0]!;
   throw new AmpError('AMP-1502', `The filter "${String(path[0])}" ${oneLine(message, 100)}.`);
 }

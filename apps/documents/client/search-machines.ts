@@ -24,7 +24,7 @@ export async function searchMachines(agent: Agent, roster: MachineList): Promise
       eachInstance: true,
     }),
   ]);
-  const agents = new Map((items as readonly AttachedAgent[]).map((one) => [one.did, one]));
+  const agents = new Map((items as readonly AttachedAgent[]).map((item) => [item.did, item]));
   const online = found
     .flat()
     .flatMap(({ hits }) => hits)
@@ -41,7 +41,7 @@ export async function searchMachines(agent: Agent, roster: MachineList): Promise
 
   const known = new Map(roster.machines.map((machine) => [machine.node, machine]));
   const further = [...online, ...listOffline(agent, [...agents.values()])].filter(
-    (one) => !known.get(one.node)?.sources.some((listed) => listed.agent === one.agent),
+    (owner) => !known.get(owner.node)?.sources.some((listed) => listed.agent === owner.agent),
   );
   const byNode = Map.groupBy(further, ({ node }) => node as string);
   const names = nameMachines(new Map([...byNode.keys()].map((node) => [node, undefined])));

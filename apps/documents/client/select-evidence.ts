@@ -32,7 +32,8 @@ export function selectEvidence<Found extends ScoredExcerpt>(
   });
   // A question with two parts matches two files, often one much better than the other.
   const otherFiles = passages.filter(
-    ({ score, file }, at) => score >= goodScore && passages.findIndex((one) => one.file === file) === at,
+    ({ score, file }, at) =>
+      score >= goodScore && passages.findIndex((passage) => passage.file === file) === at,
   );
   const chosen = [...anchors, ...referenced.slice(0, referencedMax), ...best, ...otherFiles];
   return [...new Set(chosen)].slice(0, evidenceMax);

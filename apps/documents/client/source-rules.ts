@@ -81,13 +81,14 @@ export function refreshSource(agent: Agent, did: string, delegation?: Delegation
     if (code !== undefined) return code;
 
     const reply = await askToAdmit(agent, did as Did, [], delegation);
-    if (typeof reply === 'string')
+    if (typeof reply === 'string') {
       return {
         agent: did,
         name: last?.name ?? 'a source that does not answer',
         rule: last?.rule,
         ...(last?.isCode && { isCode: true }),
       };
+    }
     const { name, rule, epoch = 0, isRefused, isRestricted } = reply;
     if (isRefused) return { agent: did, name, rule: undefined };
     return { agent: did, name, epoch, rule: isRestricted === false ? { owner: {} } : rule };
@@ -99,7 +100,11 @@ export function refreshSource(agent: Agent, did: string, delegation?: Delegation
 async function readCodeSource(agent: Agent, did: string): Promise<KnownSource | undefined> {
   const { code } = cacheOf(agent);
   const list = async () =>
-    new Map((await readDirectory(agent)).sources.flatMap((one) => (one.isCode ? [[one.agent, one]] : [])));
+    new Map(
+      (await readDirectory(agent)).sources.flatMap((source) =>
+        source.isCode ? [[source.agent, source]] : [],
+      ),
+    );
   const listed = (await (readFresh(code, 'all') ?? remember(code, 'all', list()))).get(did);
   const { audience } = readAudienceTags(listed?.tags);
   if (listed === undefined || audience === undefined) return undefined;

@@ -21,9 +21,9 @@ export function withNamings(sources: readonly Evidence[], namings: readonly Nami
 /** One sentence for each file of `cited` that is named by files outside `seen`. Owners return only their best files. */
 export function describeUnreadReferences(cited: readonly Evidence[], seen: readonly Evidence[]): string[] {
   const sentences = cited.flatMap((source) => {
-    const namedBy = seen.find((one) => one.namedBy && isSameFile(one, source))?.namedBy ?? [];
+    const namedBy = seen.find((passage) => passage.namedBy && isSameFile(passage, source))?.namedBy ?? [];
     const unread = namedBy.filter(
-      ({ owner, file }) => !seen.some((one) => one.owner === owner && one.file === file),
+      ({ owner, file }) => !seen.some((passage) => passage.owner === owner && passage.file === file),
     );
     if (unread.length === 0) return [];
 

@@ -71,10 +71,11 @@ export function checkAttachments(
   const problems = looked.flatMap(({ path, info, problem = 'is empty' }) =>
     info !== undefined && info.size > 0 ? [] : [`${path} ${problem}`],
   );
-  if (unique.length > filesMax)
+  if (unique.length > filesMax) {
     problems.push(
       `there are more than ${filesMax} files: pack them into a zip archive, or use \`ampmesh share\``,
     );
+  }
   if (problems.length > 0) throw notSent(problems);
   const names = new Map<string, number>();
   const byName = Map.groupBy(unique, (path) => basename(path));
@@ -96,8 +97,9 @@ export function checkTaskFiles(paths: readonly string[]): readonly AttachedFile[
   const problems = looked
     .filter(({ info }) => info === undefined)
     .map(({ path, problem }) => `${path} ${problem}`);
-  if (problems.length === 0)
+  if (problems.length === 0) {
     return looked.map(({ path, info }) => ({ path, bytes: info!.size, name: basename(path) }));
+  }
   const more = problems.length > namedMax ? `; and ${problems.length - namedMax} more` : '';
   throw new AmpError('AMP-1502', `Nothing was added: ${problems.slice(0, namedMax).join('; ')}${more}.`, {
     files: problems,
@@ -173,8 +175,9 @@ export async function upload(agent: Agent, { path, bytes, name }: AttachedFile):
     headers: { authorization },
     duplex: 'half',
   } as RequestInit);
-  if (!response.ok)
+  if (!response.ok) {
     throw new AmpError('AMP-1331', `The node did not accept ${path}: ${await response.text()}`, { path });
+  }
   return {
     sha256,
     bytes,

@@ -16,8 +16,9 @@ export function releaseDocuments(paths: readonly string[], init: ReleaseInit): P
 async function checkPacked(path: string): Promise<Withholding | undefined> {
   if (!packedName.test(path)) return undefined;
   const { extractDocument } = await import('../host/extract/extract-document.ts');
-  if (statSync(path).size > fileBytesMax)
+  if (statSync(path).size > fileBytesMax) {
     return { rule: 'unchecked', reason: 'is too large to be checked for credentials' };
+  }
 
   const { unread } = await extractDocument(basename(path), await readFile(path), { masksCredentials: true });
   return unread.some((notice) => 'hasCredentials' in notice)

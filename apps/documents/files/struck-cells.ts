@@ -23,14 +23,16 @@ const attributeOf = (element: string, name: string) =>
 function findInWorkbook(read: (name: string) => string): readonly StruckCells[] {
   const styles = read('xl/styles.xml');
   const fonts = splitAt(inside(styles, 'fonts'), 'font').map((font) =>
-    splitAt(font, 'strike').some((one) => !/^(0|false)$/.test(attributeOf(one, 'val') ?? '')),
+    splitAt(font, 'strike').some((strike) => !/^(0|false)$/.test(attributeOf(strike, 'val') ?? '')),
   );
   const formats = splitAt(inside(styles, 'cellXfs'), 'xf').map(
-    (one) => fonts[Number(attributeOf(one, 'fontId'))],
+    (cellFormat) => fonts[Number(attributeOf(cellFormat, 'fontId'))],
   );
   if (!formats.includes(true)) return [];
   const relations = splitAt(read('xl/_rels/workbook.xml.rels'), 'Relationship');
-  const paths = new Map(relations.map((one) => [attributeOf(one, 'Id'), attributeOf(one, 'Target')]));
+  const paths = new Map(
+    relations.map((relation) => [attributeOf(relation, 'Id'), attributeOf(relation, 'Target')]),
+  );
   return splitAt(read('xl/workbook.xml'), 'sheet').map((sheet) => {
     const xml = read(posix.resolve('/xl', paths.get(attributeOf(sheet, 'id')) ?? '').slice(1));
     const struck = new Map<number, number[]>();
@@ -53,14 +55,14 @@ function findInOpenDocument(content: string): readonly StruckCells[] {
   const countOf = (element: string, what: string) =>
     Number(attributeOf(element, `number-${what}-repeated`) ?? 1);
   const expand = (elements: readonly string[]) =>
-    elements.flatMap((one) =>
-      Array.from({ length: Math.min(repeatsMax, countOf(one, 'columns')) }, () => one),
+    elements.flatMap((element) =>
+      Array.from({ length: Math.min(repeatsMax, countOf(element, 'columns')) }, () => element),
     );
   // The library leaves out a sheet whose element closes itself.
   const tables = splitAt(content, 'table').filter((table) => !/^[^>]*\/>/.test(table));
   return tables.map((table) => {
-    const defaults = expand(splitAt(table, 'table-column').slice(0, repeatsMax)).map((one) =>
-      attributeOf(one, 'default-cell-style-name'),
+    const defaults = expand(splitAt(table, 'table-column').slice(0, repeatsMax)).map((column) =>
+      attributeOf(column, 'default-cell-style-name'),
     );
     const struck = new Map<number, number[]>();
     let next = 0;
@@ -71,8 +73,9 @@ function findInOpenDocument(content: string): readonly StruckCells[] {
         styles.includes(attributeOf(cell, 'style-name') ?? defaults[at] ?? '') ? at : [],
       );
       const count = countOf(row, 'rows');
-      for (let at = 0; columns.length > 0 && at < Math.min(repeatsMax, count); at += 1)
+      for (let at = 0; columns.length > 0 && at < Math.min(repeatsMax, count); at += 1) {
         struck.set(next + at, columns);
+      }
       next += count;
     }
     return struck;

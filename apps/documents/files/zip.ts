@@ -50,7 +50,7 @@ export function openParts(file: Uint8Array): (name: string) => string {
   const buffer = Buffer.from(file.buffer, file.byteOffset, file.length);
   const entries = buffer.toString('latin1', 0, 2) === 'PK' ? listZipEntries(buffer) : [];
   return (name) => {
-    const entry = entries.find((one) => one.name === name);
+    const entry = entries.find((zipEntry) => zipEntry.name === name);
     return entry === undefined ? '' : inflateZipEntry(buffer, entry, 2 ** 28).toString();
   };
 }

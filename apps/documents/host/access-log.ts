@@ -24,8 +24,9 @@ const listFiles = (agentFolder: string) => globSync('access-*.jsonl', { cwd: age
 export function openAccessLog(agentFolder: string, keepDays = keepLogDaysDefault) {
   function prune(): void {
     const oldest = fileOf(Date.now() - keepDays * dayMs);
-    for (const name of listFiles(agentFolder))
+    for (const name of listFiles(agentFolder)) {
       if (name < oldest) rmSync(join(agentFolder, name), { force: true });
+    }
   }
   prune();
   const timer = setInterval(prune, dayMs / 24).unref();
@@ -93,7 +94,7 @@ export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessF
       }
     });
     entries = [
-      ...ofDay.filter((one) => one.at >= sinceMs && (person ?? one.person) === one.person),
+      ...ofDay.filter((access) => access.at >= sinceMs && (person ?? access.person) === access.person),
       ...entries,
     ];
   }
@@ -103,7 +104,7 @@ export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessF
   return {
     name,
     rule,
-    entries: entries.filter((one) => shown.has(one)),
+    entries: entries.filter((entry) => shown.has(entry)),
     hasMore: groups.length > limit,
     damagedCount,
   };

@@ -37,6 +37,7 @@ test.each<[string, AudienceRule, AudienceRule, AudienceRule, AudienceRule]>([
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-audience-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeAudienceFile(folder, first, changed);
-  for (let start = 0; start < 2; start++)
+  for (let start = 0; start < 2; start++) {
     expect(openAudienceFile(folder, options, () => undefined)()).toEqual(expected);
+  }
 });

@@ -20,7 +20,7 @@ export const hasAudienceFile = (agentFolder: string) => existsSync(audienceFileO
 /** @throws AmpError AMP-1502 */
 export function readAudienceFlag(flag: string, text: string | undefined): string[] | undefined {
   if (text === undefined) return undefined;
-  const read = audienceListSchema.safeParse(text.split(',').flatMap((one) => one.trim() || []));
+  const read = audienceListSchema.safeParse(text.split(',').flatMap((member) => member.trim() || []));
   if (read.success) return read.data;
   throw new AmpError('AMP-1502', `${flag} ${read.error.issues[0]!.message}.`);
 }
@@ -63,11 +63,12 @@ export function openAudienceFile(
   warn: (line: string) => void,
   enclosing?: AudienceRule,
 ) {
-  if (given.audience === undefined && (given.readers !== undefined || given.allowsHosted === false))
+  if (given.audience === undefined && (given.readers !== undefined || given.allowsHosted === false)) {
     throw new AmpError(
       'AMP-1502',
       'Only a private folder can limit its LLMs. Name its audience with `with`.',
     );
+  }
   const read = () => {
     try {
       return readAudienceFile(agentFolder);
@@ -76,16 +77,17 @@ export function openAudienceFile(
     }
   };
   const before = read();
-  if (before === 'damaged')
+  if (before === 'damaged') {
     warn(`refuses everybody, because ${audienceFileOf(agentFolder)} is damaged. Delete it, and start again.`);
-  else {
+  } else {
     const first = (given.audience === undefined && enclosing) || withTeam({}, given);
     const kept = mergeRule(before ?? { given, rule: first }, given);
     writeAudienceFile(agentFolder, kept.given, kept.rule);
-    if (!isSame({ ...kept.rule, admitsTeam: undefined }, ruleSchema.parse(given)))
+    if (!isSame({ ...kept.rule, admitsTeam: undefined }, ruleSchema.parse(given))) {
       warn(
         `keeps the folder's earlier rule, and not that of its options: it ${describeRule(kept.rule)}. Change it with \`ampmesh access set\`.`,
       );
+    }
   }
   return (): AudienceRule => {
     const now = read();

@@ -98,8 +98,9 @@ function clearUnallocated(db: Database): void {
         count > 0 &&
         from + count <= page + pageBytes &&
         !pages.subarray(from, from + count).equals(zeros.subarray(0, count))
-      )
+      ) {
         writeSync(db.descriptor, zeros, 0, count, position + from);
+      }
     }
   }
   fsyncSync(db.descriptor);

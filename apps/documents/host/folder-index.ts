@@ -151,8 +151,9 @@ export class FolderIndex {
       this.#absence === undefined &&
       (!this.#isChecked || this.pendingCount > 0) &&
       performance.now() < this.#startMs + queryMs
-    )
+    ) {
       await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
+    }
     this.#assertChecked();
   }
 
@@ -207,10 +208,11 @@ export class FolderIndex {
       ...(this.#init.agentFolder === undefined ? [] : [folderOfAgents()]).filter(existsSync),
     ]);
     this.leftOut = withheld.map(({ path }) => path);
-    if (listing.excluded.length > 0)
+    if (listing.excluded.length > 0) {
       this.#report(
         `leaves out recycle bins, conflict copies and libraries: ${listing.excluded.slice(0, 5).join(', ')}${listing.excluded.length > 5 ? ' and more' : ''}. --exclude '!NAME' shares one.`,
       );
+    }
     this.#hasDocuments = files.length > 0;
     if (this.#embedder === undefined) this.#wakeEmbedder.resolve();
     if (!this.#isChecked) await this.#checkStored(files);
@@ -294,7 +296,7 @@ export class FolderIndex {
   /** The stored index may hold files that were deleted, changed or ignored since the last run. */
   async #checkStored(files: readonly ListedFile[]): Promise<void> {
     const { index, earlierIndex } = this.#init;
-    const listed = new Map(files.map((one) => [one.file, one]));
+    const listed = new Map(files.map((file) => [file.file, file]));
     const isMasked = isMaskingCurrent(index, this.#init);
     for (const [file, stamp] of index.stamps()) {
       if (!isStillValid(stamp, listed.get(file))) index.remove(file);

@@ -131,11 +131,14 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         entry.name.startsWith('.') ||
         (!entry.isDirectory() && isEditorFile(entry.name, names) && !isOldLog(entry.name)) ||
         isIgnored(path, entry.isDirectory(), [...ignores, own!])
-      )
+      ) {
         continue;
-      if (isIgnored(path, entry.isDirectory(), [{ ...defaults!, folder }, ...ignores, own!]))
+      }
+      if (isIgnored(path, entry.isDirectory(), [{ ...defaults!, folder }, ...ignores, own!])) {
         listing.excluded.push(relativeName(root, path));
-      else attempt(path, () => add(path, ignores));
+      } else {
+        attempt(path, () => add(path, ignores));
+      }
     }
   }
 
@@ -156,9 +159,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     if (info.isDirectory() && isSkipped?.(path)) return;
 
     const verdict = exit?.check(path, info.isDirectory());
-    if (verdict !== undefined) listing.withheld.push({ path, ...verdict });
-    else if (info.isDirectory()) visit(path, ignores);
-    else if (info.isFile())
+    if (verdict !== undefined) {
+      listing.withheld.push({ path, ...verdict });
+    } else if (info.isDirectory()) {
+      visit(path, ignores);
+    } else if (info.isFile()) {
       listing.files.push({
         file,
         path,
@@ -166,8 +171,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         modifiedAtMs: info.mtimeMs,
         stamp: `${info.size} ${info.ctimeMs}`,
       });
-    else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: unlistedReasons.special });
-    else if (!leadsToManual(path)) addLink(file, realpathSync(path));
+    } else if (!info.isSymbolicLink()) {
+      listing.unread.push({ file, reason: unlistedReasons.special });
+    } else if (!leadsToManual(path)) {
+      addLink(file, realpathSync(path));
+    }
   }
 
   function addLink(file: string, target: string): void {
@@ -178,9 +186,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     // Whoever can write to the folder can make links, so they lead only to logs.
     const isLog =
       include.includes('links') && hasLogName(file) && hasLogName(target) && lstatSync(target).isFile();
-    if (isLog && !listEnclosing(dirname(target)).some((folder) => exit?.check(folder, true)))
+    if (isLog && !listEnclosing(dirname(target)).some((folder) => exit?.check(folder, true))) {
       add(target, [], file);
-    else listing.unread.push({ file, reason: unlistedReasons.outerLink });
+    } else {
+      listing.unread.push({ file, reason: unlistedReasons.outerLink });
+    }
   }
 
   function attempt(path: string, list: () => void): void {
@@ -234,5 +244,5 @@ export function readOuterIgnores(root: string): readonly IgnoreFile[] {
     parents.unshift(dirname(folder));
   }
   const found = parents.filter((folder) => existsSync(join(folder, '.gitignore')));
-  return found.map(readIgnoreFile).filter((one) => !isIgnored(root, true, [one]));
+  return found.map(readIgnoreFile).filter((file) => !isIgnored(root, true, [file]));
 }

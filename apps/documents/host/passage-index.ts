@@ -217,7 +217,8 @@ export class PassageIndex {
       const notices = Map.groupBy(unread.flatMap(toReaderNotice), ({ file }) => file);
       for (let from = 0, to = 0; from < excerpts.length; from = to) {
         const { file, title, date } = excerpts[from]!;
-        const isSame = (one?: Excerpt) => one?.file === file && one.title === title && one.date === date;
+        const isSame = (excerpt?: Excerpt) =>
+          excerpt?.file === file && excerpt.title === title && excerpt.date === date;
         while (isSame(excerpts[to])) to++;
         const reasons = (notices.get(file) ?? []).map(({ reason }) => reason.slice(0, 1_000));
         this.#addDocument(source, excerpts.slice(from, to), reasons.slice(0, noticesMax), {
@@ -309,7 +310,7 @@ export class PassageIndex {
     );
     this.names.add(
       document,
-      excerpts.filter((one) => !furniture.has(one)),
+      excerpts.filter((excerpt) => !furniture.has(excerpt)),
     );
   }
 
@@ -323,7 +324,7 @@ export class PassageIndex {
     const byText = new Map(before.map(({ text, bytes }) => [text, bytes]));
     const placeOf = ({ file, page, heading, line }: Row | Excerpt) => `${page ?? heading ?? line} ${file}`;
     const byPlace = new Map(before.map((row) => [placeOf(row), row.bytes]));
-    return excerpts.map((one) => byText.get(one.text) ?? byPlace.get(placeOf(one)) ?? null);
+    return excerpts.map((excerpt) => byText.get(excerpt.text) ?? byPlace.get(placeOf(excerpt)) ?? null);
   }
 
   #delete(source: string): void {

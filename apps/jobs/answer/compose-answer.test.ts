@@ -13,14 +13,17 @@ function recorded(
 ) {
   const file = new URL(`../../../test/data/job-results/${name}.json`, import.meta.url);
   const stored = JSON.parse(readFileSync(file, 'utf8')) as JobResult & { readonly names: [Did, string][] };
-  const contributions = stored.view.contributions.map((one) => ({ ...one, ...change(one) }));
+  const contributions = stored.view.contributions.map((contribution) => ({
+    ...contribution,
+    ...change(contribution),
+  }));
   const result = { ...stored, names: new Map(stored.names), contributions, deliverable: undefined };
   return { ...result, deliverable: findDeliverable(result) };
 }
 
 /** The trip's parts without any references between them. */
 function scattered(change: (part: Contribution) => Partial<Contribution> = () => ({})): JobResult {
-  return recorded('travel', (one) => ({ references: [], ...change(one) }));
+  return recorded('travel', (contribution) => ({ references: [], ...change(contribution) }));
 }
 
 describe('the answer of a job', () => {
@@ -60,7 +63,10 @@ describe('the answer of a job', () => {
     const { parts } = composeAnswer({
       ...rest,
       view: { ...view, goal },
-      contributions: contributions.map((one, at) => ({ ...one, content: said[at]!.content })),
+      contributions: contributions.map((contribution, at) => ({
+        ...contribution,
+        content: said[at]!.content,
+      })),
       offers: contributions.map(({ author }, at) => ({ ...said[at]!, agent: author, confidence: 0.8 })),
     });
     expect(parts.find(({ text }) => text === '19 days.')?.isInAnswer).toBe(isAskedFor);
@@ -68,8 +74,8 @@ describe('the answer of a job', () => {
 
   test('a requested LLM contribution is always in the answer', () => {
     const result = recorded('travel');
-    const offers = result.offers.map((one, at) => ({
-      ...one,
+    const offers = result.offers.map((offer, at) => ({
+      ...offer,
       isAskedFor: true,
       confidence: at === 0 ? 1 : 0.2,
     }));
@@ -84,14 +90,18 @@ describe('the answer of a job', () => {
 
   test('a refusal is listed after real contributions', () => {
     const { parts } = composeAnswer(
-      scattered((one) => (one.authorName === 'guide' ? { fault: 'It says that it cannot help.' } : {})),
+      scattered((contribution) =>
+        contribution.authorName === 'guide' ? { fault: 'It says that it cannot help.' } : {},
+      ),
     );
     expect(parts.at(-1)).toMatchObject({ by: 'guide', isInAnswer: false });
   });
 
   test('a text of any length is not truncated', () => {
     const long = 'Word by word. '.repeat(30_000);
-    const { text } = composeAnswer(scattered((one) => (one.authorName === 'guide' ? { content: long } : {})));
+    const { text } = composeAnswer(
+      scattered((contribution) => (contribution.authorName === 'guide' ? { content: long } : {})),
+    );
     expect(text).toContain(long.trim());
   });
 

@@ -26,15 +26,16 @@ interface Found {
 /** Markdown paragraphs. Each fact follows the one that led to it, and the other passages come last. */
 export function describeEvidence(found: Found, question = ''): readonly string[] {
   const { passages = [], facts = [], checked } = found;
-  const cut = (one: PooledFact) =>
-    checked?.hasRecords && checked.window === undefined ? cutToMatch(one, question) : one.text;
+  const cut = (fact: PooledFact) =>
+    checked?.hasRecords && checked.window === undefined ? cutToMatch(fact, question) : fact.text;
   const others = passages.filter(({ text }) => !facts.some((fact) => fact.text === text));
-  const shown = others.filter((one, at) => at < countOthers(found) || one.isLikelyChange);
+  const shown = others.filter((evidence, at) => at < countOthers(found) || evidence.isLikelyChange);
   const quoted = shown.map((passage) => quotePassage(cut(passage), cite(passage)));
-  if (others.length > shown.length)
+  if (others.length > shown.length) {
     quoted.push(
       `Not shown: ${countOf(others.length - shown.length, 'weaker passage')}. See \`ampmesh search\`.`,
     );
+  }
   const admission = question === '' ? [] : describeShortfall(checked);
   if (facts.length === 0) return [...admission, ...quoted];
 

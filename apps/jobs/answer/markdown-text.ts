@@ -4,7 +4,7 @@ import { printable } from '../../../protocol/formatting/printable.ts';
 
 /** Returns the first paragraph, heading or list as one line of plain text. */
 export function firstParagraph(markdown: string): string {
-  const first = lexer(printable(markdown)).find((one) => 'tokens' in one || 'items' in one);
+  const first = lexer(printable(markdown)).find((token) => 'tokens' in token || 'items' in token);
   return (first === undefined ? markdown : blockText(first)).replaceAll(/\s+/g, ' ').trim();
 }
 

@@ -83,26 +83,27 @@ function describeList(list: readonly unknown[], depth: number): readonly string[
   const shown = list.slice(0, listedMax);
   const rest = list.length > shown.length ? [`… and ${list.length - shown.length} more`] : [];
   const records = shown.filter(
-    (one): one is Fields => typeof one === 'object' && one !== null && !Array.isArray(one),
+    (item): item is Fields => typeof item === 'object' && item !== null && !Array.isArray(item),
   );
-  const isFlat = records.every((one) =>
-    Object.values(one).every((value) => typeof value !== 'object' || value === null),
+  const isFlat = records.every((record) =>
+    Object.values(record).every((value) => typeof value !== 'object' || value === null),
   );
   if (records.length === shown.length && isFlat) return [tableOf(records), ...rest];
-  if (records.length > 0 && depth < depthMax)
-    return [...records.flatMap((one) => describe(one, depth + 1)), ...rest];
-  return [shown.map((one) => `- ${cellOf(one)}`).join('\n'), ...rest];
+  if (records.length > 0 && depth < depthMax) {
+    return [...records.flatMap((record) => describe(record, depth + 1)), ...rest];
+  }
+  return [shown.map((item) => `- ${cellOf(item)}`).join('\n'), ...rest];
 }
 
 function tableOf(records: readonly Fields[]): string {
-  const columns = [...new Set(records.flatMap((one) => Object.keys(one)))].slice(0, columnsMax);
+  const columns = [...new Set(records.flatMap((record) => Object.keys(record)))].slice(0, columnsMax);
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`;
   const isNumeric = (column: string) =>
-    records.every((one) => one[column] == null || typeof one[column] === 'number');
+    records.every((record) => record[column] == null || typeof record[column] === 'number');
   return [
     line(columns.map(labelOf)),
     line(columns.map((column) => (isNumeric(column) ? '---:' : '---'))),
-    ...records.map((one) => line(columns.map((column) => cellOf(one[column])))),
+    ...records.map((record) => line(columns.map((column) => cellOf(record[column])))),
   ].join('\n');
 }
 

@@ -88,7 +88,7 @@ function weighWords(
 
 /** Words of any script; languages without spaces are cut where their words end. */
 function wordsOf(text: string): readonly string[] {
-  return [...new Intl.Segmenter(undefined, { granularity: 'word' }).segment(text)].flatMap((one) =>
-    one.isWordLike === true ? [one.segment] : [],
+  return [...new Intl.Segmenter(undefined, { granularity: 'word' }).segment(text)].flatMap((segment) =>
+    segment.isWordLike === true ? [segment.segment] : [],
   );
 }

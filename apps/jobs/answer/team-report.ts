@@ -228,8 +228,8 @@ export function describeUnusedPassages(
   const head = body.split('\n\n', 2);
   const isQuoted = Object.values(evidenceHeadings).some((heading) => head.includes(heading));
   // Beside a skill's result, a folder may have contributed the same passages.
-  const others = isQuoted ? [] : describeEvidence(team).filter((one) => !body.includes(one));
-  const quoted = others.every((one) => Object.values(evidenceHeadings).includes(one)) ? [] : others;
+  const others = isQuoted ? [] : describeEvidence(team).filter((section) => !body.includes(section));
+  const quoted = others.every((section) => Object.values(evidenceHeadings).includes(section)) ? [] : others;
   const isPassages = quoted.length > 0 && !team.facts?.length;
   const opening = isPassages ? ['No LLM wrote an answer. These passages match the question:'] : [];
   return [...opening, ...quoted, ...listChecked(team, [])];

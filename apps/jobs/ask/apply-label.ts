@@ -28,10 +28,11 @@ export async function applyLabel<Init extends AskInit>(agent: Agent, init: Init)
 
   const closed = wanted
     .filter((did) => !only.includes(did))
-    .map((did) => agents.find((one) => one.did === did)?.name ?? did);
+    .map((did) => agents.find((attachedAgent) => attachedAgent.did === did)?.name ?? did);
   const notice = `The question may hold private data, so it was not sent to ${closed.join(', ')}.`;
-  if (closed.length > 0 && init.only !== undefined && init.audience === undefined)
+  if (closed.length > 0 && init.only !== undefined && init.audience === undefined) {
     throw new AmpError('AMP-1212', notice, {}, undefined, 'Start a new conversation.');
+  }
   if (closed.length > 0) init.onProblem?.(notice);
 
   return {

@@ -34,8 +34,9 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
     route.isPlain === true ||
     isGuest ||
     (init.folders ?? init.on ?? init.audience ?? init.label) !== undefined;
-  if (isPlain && init.isShared === true)
+  if (isPlain && init.isShared === true) {
     init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
+  }
   const cache = isPlain ? undefined : await readCache(agent, init);
   if (cache?.earlier !== undefined) return cache.earlier;
 

@@ -15,8 +15,9 @@ import type { AskInit, JobResult } from '../job/index.ts';
 
 /** @throws AmpError AMP-2402 if a private request is to be shared */
 export async function readCache(agent: Agent, init: RecallInit) {
-  if (init.isShared === true && init.isPrivate === true)
+  if (init.isShared === true && init.isPrivate === true) {
     throw new AmpError('AMP-2402', 'A private request cannot be shared.');
+  }
   const report = (problem: unknown) => void init.onProblem?.(problem);
   const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
   const isStored = earlier === undefined && (init.answers ?? init.isShared);
@@ -38,8 +39,9 @@ export async function readCache(agent: Agent, init: RecallInit) {
           ...request,
           onLog(space) {
             // A requester that joined as a reader records nothing. A private job has no knowledge graph.
-            if (space.view().asker === agent.did && !isPrivateJob(space.view()))
+            if (space.view().asker === agent.did && !isPrivateJob(space.view())) {
               finish = recordJob(agent, space, given.context ? restsOn : []);
+            }
             request.onLog?.(space);
           },
         });

@@ -89,7 +89,7 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
     init.on ??
     init.since ??
     init.until;
-  if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined)
+  if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined) {
     // Without `givesWay`, a job never yields.
     return run(
       {
@@ -100,6 +100,7 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
       },
       {},
     ).then((result) => result!);
+  }
   if (init.signal !== undefined) return joinOrRun(agent, init, run);
   const asks = sharedAsks.get(agent) ?? new Map<string, SharedAsk>();
   sharedAsks.set(agent, asks);
@@ -115,16 +116,16 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
       ...init,
       onOffer(offer) {
         shared.offers.push(offer);
-        for (const one of shared.askers) one.onOffer?.(offer);
+        for (const asker of shared.askers) asker.onOffer?.(offer);
       },
       onLog(log) {
         shared.log = log;
-        for (const one of shared.askers) one.onLog?.(log);
+        for (const asker of shared.askers) asker.onLog?.(log);
       },
       ...(init.onSpace && {
         onSpace(space: Space) {
           shared.space = space;
-          for (const one of shared.askers) one.onSpace?.(space);
+          for (const asker of shared.askers) asker.onSpace?.(space);
         },
       }),
     },
@@ -171,13 +172,16 @@ interface Running {
 /** Equal asks in flight, the earliest first; a node that does not know them has none. */
 async function findEqual(agent: Agent, key: string, tried: ReadonlySet<string>): Promise<readonly Running[]> {
   const found = await agent.query('asks', key).catch((error: unknown) => {
-    if (error instanceof AmpError && (error.code === 'AMP-1005' || error.code === 'AMP-1505'))
+    if (error instanceof AmpError && (error.code === 'AMP-1005' || error.code === 'AMP-1505')) {
       return { items: [] };
+    }
     throw error;
   });
-  const running = (found.items as Running[]).filter((one) => !tried.has(one.id));
+  const running = (found.items as Running[]).filter((item) => !tried.has(item.id));
   // The other job would lack this requester's private folders.
-  return running.some((one) => one.from !== agent.did) && (await hasOwnPermissions(agent)) ? [] : running;
+  return running.some((request) => request.from !== agent.did) && (await hasOwnPermissions(agent))
+    ? []
+    : running;
 }
 
 /** Runs the job as its first requester, or returns the equal job to which it has yielded. */
@@ -204,8 +208,9 @@ async function runOwn(
   };
   const waiting = setInterval(() => {
     if (job.space !== undefined) return clearInterval(waiting);
-    for (const reader of job.readers)
+    for (const reader of job.readers) {
       void answer(agent, id, reader, { equalAsk: 'joined', offers: job.offers }).catch(init.onProblem);
+    }
   }, spaceMs / 3);
   let withdrawn: Promise<unknown> | undefined;
   // Cancels the broadcast, so that no requester tries to join a finished job.
@@ -215,8 +220,9 @@ async function runOwn(
   }
   /** The waiting requesters must run the request themselves. */
   function dismissReaders(): void {
-    for (const reader of job.readers)
+    for (const reader of job.readers) {
       void answer(agent, id, reader, { equalAsk: 'over' }).catch(init.onProblem);
+    }
     job.readers.clear();
   }
   try {
@@ -235,7 +241,7 @@ async function runOwn(
         for (const reader of job.readers) void invite(agent, id, job, reader).catch(init.onProblem);
       },
       async yieldsBeforeBroadcast() {
-        equal = (await findEqual(agent, key, tried)).find((one) => one.from !== agent.did);
+        equal = (await findEqual(agent, key, tried)).find((request) => request.from !== agent.did);
         isBroadcast = equal === undefined;
         return !isBroadcast;
       },
@@ -342,8 +348,9 @@ async function joinJob(
     agent.on('message', (message) => {
       if (message.name !== undefined) names.set(message.from as Did, message.name);
       if (message.from !== running.from || message.thread !== running.id) return;
-      if (message.type === 'invite' && message.reader === true)
+      if (message.type === 'invite' && message.reader === true) {
         invited.resolve({ space: followSpace(agent, message.space!), invitation: message.id });
+      }
       if (message.type !== 'answer' || typeof message.content !== 'object') return;
       if (message.content.equalAsk === 'over') {
         answered.resolve(false);

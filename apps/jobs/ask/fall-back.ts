@@ -34,7 +34,7 @@ export async function fallBack(
     ...(makers as Did[]),
     ...nearest.flatMap(({ hits }) => hits.map((hit) => hit.agent as Did)),
   ]);
-  for (const did of [...others].filter((one) => !tried.includes(one)).slice(0, further.countMax)) {
+  for (const did of [...others].filter((other) => !tried.includes(other)).slice(0, further.countMax)) {
     const deadlineMs = (init.deadlineMs ?? askDeadlineMs) - (Date.now() - startedAtMs);
     if (init.signal?.aborted === true || deadlineMs <= 0) break;
     init.onNote?.(

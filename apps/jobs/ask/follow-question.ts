@@ -34,14 +34,16 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   for (const { result } of searches) sources.noteSearch(result);
 
   const used = searches.flatMap((search) => search.used);
-  for (const one of used) sources.inherit({ owner: one.agent, text: one.text }, one.label ?? []);
+  for (const passage of used) {
+    sources.inherit({ owner: passage.agent, text: passage.text }, passage.label ?? []);
+}
   const passages = used.filter(({ via }) => via === undefined).map(toBriefed);
   // Beside records, the follower ranks the passages again. One that a name led to may match the question too.
   const scoreMin = sources.hasRecords ? 0 : weakScoreMin;
   const nearest = first.result.passages
     .filter(({ score, agent: owner }) => score >= scoreMin && (among?.includes(owner) ?? true))
     .filter(({ via, label }) => via === undefined || (sources.hasRecords && label === undefined))
-    .filter((one) => !passages.some(({ text }) => text === one.text))
+    .filter((passage) => !passages.some(({ text }) => text === passage.text))
     .map(toBriefed);
   const claims = knownSchema
     .parse(init.context?.known ?? [])

@@ -8,12 +8,12 @@ export function markAsides(used: readonly Passage[], query: string): Evidence[] 
   const direct = used.filter(({ via }) => via === undefined);
   const isNamed = findTitlesIn([query, ...direct.slice(0, 2).map(({ text }) => text)].join('\n'));
   const amending = findLaterVersions(evidence).map(({ later }) => later);
-  return used.map((one, at) => {
+  return used.map((passage, at) => {
     const isWanted =
       direct.length === 0 ||
-      direct.includes(one) ||
+      direct.includes(passage) ||
       amending.includes(at) ||
-      (isNamed(one) && direct.every(({ file }) => file !== one.file));
+      (isNamed(passage) && direct.every(({ file }) => file !== passage.file));
     return isWanted ? evidence[at]! : { ...evidence[at]!, isAside: true };
   });
 }

@@ -14,8 +14,9 @@ export async function applyPermissions<Init extends AskInit>(agent: Agent, given
   const current = await withoutOutdatedTurns(agent, inheritAudience(given));
   const init = await withFolderDids(agent, await withUnselected(agent, current));
   const limits = (await readRequesterIdentity(agent))?.identity.limits;
-  if (limits === undefined)
+  if (limits === undefined) {
     return { init: await applyLabel(agent, await applyAudience(agent, init)), isGuest: false };
+  }
   if (init.audience !== undefined) throw new AmpError('AMP-1212', 'A guest cannot choose an audience.');
   const online = await agent.listAgents(limits.agents as Did[]);
   const only = init.only ?? online.filter(({ isOnline }) => isOnline).map(({ did }) => did);
@@ -38,7 +39,7 @@ async function withUnselected<Init extends AskInit>(agent: Agent, init: Init): P
   const selected = new Set(narrowDirectory(all, init.on).sources);
   return {
     ...init,
-    unselected: new Set(all.sources.filter((one) => !selected.has(one)).map((one) => one.agent)),
+    unselected: new Set(all.sources.filter((source) => !selected.has(source)).map((source) => source.agent)),
   };
 }
 
@@ -47,8 +48,9 @@ async function withFolderDids<Init extends AskInit>(agent: Agent, init: Init): P
   if (init.folders === undefined) return init;
   const { owners, offline } = await listOwners(agent, 'documents', { on: init.on, owners: init.folders });
   const folders = [...owners, ...offline].map((owner) => owner.agent);
-  if (folders.length === 0 || folders.length > 64)
+  if (folders.length === 0 || folders.length > 64) {
     throw new AmpError('AMP-1502', 'The option "folders" must name 1 to 64 shared folders.');
+  }
   return { ...init, folders };
 }
 

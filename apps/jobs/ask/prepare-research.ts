@@ -57,7 +57,7 @@ export async function prepareResearch(
   if (!hasRecords && searches.every(({ result }) => result.owners === 0)) return undefined;
   const { only } = searches[0]!;
   const isInJob = (owner: { readonly agent: string }) =>
-    privateOwners.some((one) => one.agent === owner.agent);
+    privateOwners.some((privateOwner) => privateOwner.agent === owner.agent);
 
   const mayUse = (owner: string, isRestricted: boolean) =>
     (only?.includes(owner) ?? true) &&
@@ -68,16 +68,16 @@ export async function prepareResearch(
     label.every(isInJob) && mayUse(owner, isRestricted === true);
   const owners = new Map(
     searches.flatMap(({ result }) =>
-      result.passages.filter(mayShow).map((one) => [one.agent, one.name] as const),
+      result.passages.filter(mayShow).map((passage) => [passage.agent, passage.name] as const),
     ),
   );
   // An audience's sources of records have no passage that matches.
   const allowed = hasRecords && init.audienceFolders?.length ? [...init.audienceFolders] : [...owners.keys()];
   if (allowed.length === 0 && only !== undefined) return undefined;
   const relevant = searches.filter(({ result }) => hasRelevantPassage(result));
-  const used = searches.flatMap((one) => one.used);
+  const used = searches.flatMap((search) => search.used);
   const recalled = await recallFindings(agent, used, mayUse);
-  const references = searches.flatMap((one) => one.references);
+  const references = searches.flatMap((search) => search.references);
   const later = relevant.map(listLater);
   const best = relevant.flatMap(({ result: { passages } }) =>
     passages.filter(({ score, via }) => isLinked(via) || score >= shareOfBestMin * passages[0]!.score),
@@ -91,7 +91,7 @@ export async function prepareResearch(
   const runnersUp = relevant.flatMap(({ result: { passages } }) =>
     passages
       .filter(isFirstOfFile)
-      .filter((one) => !best.includes(one) && !tableName.test(one.file))
+      .filter((passage) => !best.includes(passage) && !tableName.test(passage.file))
       .filter(({ score, text }) => score >= runnerUpScoreMin || text.length <= shortChars)
       .slice(0, runnersUpMax),
   );
@@ -105,13 +105,13 @@ export async function prepareResearch(
   ].filter(mayShow);
   const all = [
     ...used.map(toBriefed),
-    ...recalled.map((one) => ({ ...one, isRecalled: true })),
+    ...recalled.map((claim) => ({ ...claim, isRecalled: true })),
     ...found.map(toBriefed),
   ];
   const further = all.filter(
-    (one, at) =>
+    (claim, at) =>
       at >= used.length &&
-      at === all.findIndex((other) => other.owner === one.owner && other.text === one.text),
+      at === all.findIndex((other) => other.owner === claim.owner && other.text === claim.text),
   );
   return {
     owners: [...owners.values()].slice(0, 64),
@@ -126,8 +126,8 @@ export async function prepareResearch(
   };
 }
 
-const isFirstOfFile = (one: Passage, at: number, all: readonly Passage[]) =>
-  at === all.findIndex(({ agent, file }) => agent === one.agent && file === one.file);
+const isFirstOfFile = (passage: Passage, at: number, all: readonly Passage[]) =>
+  at === all.findIndex(({ agent, file }) => agent === passage.agent && file === passage.file);
 
 /** A later document on the same subject may rank below the one that it replaces. */
 function listLater({ result: { passages } }: FirstSearch): readonly Passage[] {
@@ -169,18 +169,20 @@ export function withLikelyChanges(
   const figures = changes.length > 0 || best.length > 2 ? [] : findFacts(best[0]?.text ?? '');
   const rival = references
     .slice(0, 3)
-    .find((one) => !best.some(isSame(one)) && hasRivalFigure(figures, one.text));
-  const added = [...changes.filter((one) => !best.some(isSame(one))), ...(rival ? [rival] : [])];
+    .find((reference) => !best.some(isSame(reference)) && hasRivalFigure(figures, reference.text));
+  const added = [...changes.filter((change) => !best.some(isSame(change))), ...(rival ? [rival] : [])];
   // A change may itself have been changed.
   const further = references.find(
-    (one) =>
-      ![...best, ...added].some(isSame(one)) &&
-      added.some(({ file, text }) => file === one.refersTo && hasRivalFigure(findFacts(text), one.text)),
+    (reference) =>
+      ![...best, ...added].some(isSame(reference)) &&
+      added.some(
+        ({ file, text }) => file === reference.refersTo && hasRivalFigure(findFacts(text), reference.text),
+      ),
   );
   return [
-    ...best.map((one) => {
-      const { refersTo, reference } = changes.find(isSame(one)) ?? {};
-      return refersTo === undefined ? one : { ...one, via: undefined, refersTo, reference };
+    ...best.map((passage) => {
+      const { refersTo, reference } = changes.find(isSame(passage)) ?? {};
+      return refersTo === undefined ? passage : { ...passage, via: undefined, refersTo, reference };
     }),
     ...added,
     ...(further ? [further] : []),

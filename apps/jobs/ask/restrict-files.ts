@@ -23,11 +23,12 @@ export async function restrictFiles(agent: Agent, init: AskInit): Promise<void> 
     const response = await fetch(`${url}/audiences`, { method: 'PUT', headers: { authorization }, body });
     const reply = await response.text();
 
-    if (response.status === 404)
+    if (response.status === 404) {
       init.onProblem?.(
         `This node cannot limit ${name}, so a member who knows its hash can fetch it. Upgrade the node.`,
       );
-    else if (!response.ok)
+    } else if (!response.ok) {
       throw new AmpError('AMP-1334', `${name} could not be given an audience: ${reply.slice(0, 300)}.`);
+    }
   }
 }

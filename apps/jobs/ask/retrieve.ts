@@ -38,19 +38,20 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   // A follow-up may change the topic, and the earlier requests would then outweigh it in one combined search.
   const texts =
     init.each === undefined ? [searchText({ ...init, conversation: undefined }), searchText(init)] : [];
-  if (texts.length > 0)
+  if (texts.length > 0) {
     init.onActivity?.(`Searching the ${init.folders ? 'chosen folders' : 'shared documents'}`);
+  }
   const tried = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
   // A passage that covers the question as it stands needs no earlier topic beside it.
   const standsAlone = (tried[0]?.search?.used[0]?.score ?? 0) >= answeredScore;
   const found = standsAlone ? tried.slice(0, 1) : tried;
-  const all = found.flatMap((one) => one.passages);
+  const all = found.flatMap((result) => result.passages);
   const passages = all.filter(
-    (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
+    (passage, at) => at === all.findIndex(({ by, text }) => by === passage.by && text === passage.text),
   );
-  const best = found.find((one) => one.passages.length > 0) ?? found[0];
-  const privateScores = new Map(found.flatMap((one) => [...(one.privateScores ?? [])]));
-  const searches = found.flatMap((one) => one.search ?? []);
+  const best = found.find((result) => result.passages.length > 0) ?? found[0];
+  const privateScores = new Map(found.flatMap((result) => [...(result.privateScores ?? [])]));
+  const searches = found.flatMap((result) => result.search ?? []);
 
   const failures: string[] = [];
   const followed = await followQuestion(agent, init, searches).catch((problem: unknown) => {
@@ -59,7 +60,7 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   });
   const { facts = [], sources } = followed ?? {};
   const privateOwners = mergeOwners([
-    ...found.flatMap((one) => one.privateOwners ?? []),
+    ...found.flatMap((result) => result.privateOwners ?? []),
     ...(sources?.listPrivateOwners(facts) ?? []),
   ]);
   const research = await prepareResearch(agent, init, searches, privateOwners, sources?.hasRecords).catch(

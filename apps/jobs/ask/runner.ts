@@ -35,6 +35,8 @@ export async function mayDetach(agent: Agent, init: AskInit): Promise<boolean> {
   if (await hasOwnPermissions(agent)) return false;
 
   const { sources } = await listSources(agent, {});
-  const admissions = sources.map((one) => 'skill' in one && one.isRestricted && admitRequester(agent, one));
+  const admissions = sources.map(
+    (source) => 'skill' in source && source.isRestricted && admitRequester(agent, source),
+  );
   return !(await Promise.all(admissions)).some(Boolean);
 }

@@ -31,11 +31,13 @@ export async function describeEdit(
   // Older nodes report no agent versions, so only capabilities are compared for them.
   const edited = makers.find(({ did, edition }) => !edition.startsWith(editions.get(did) ?? ''));
   if (edited !== undefined) return `${edited.name} has been edited`;
-  const away = makers.filter(({ did }) => !now.some((one) => one.did === did && one.isOnline));
+  const away = makers.filter(
+    ({ did }) => !now.some((attachedAgent) => attachedAgent.did === did && attachedAgent.isOnline),
+  );
   if (away.length === 0) return undefined;
   // A program that was changed and started again often comes with a new key.
   const successor = (await agent.listAgents()).find(
-    (one) => one.isOnline && away.some(({ name }) => name === one.name),
+    (attachedAgent) => attachedAgent.isOnline && away.some(({ name }) => name === attachedAgent.name),
   );
   return successor && `another agent has taken the place of ${successor.name}`;
 }

@@ -60,24 +60,24 @@ export async function runBeliefRounds(agent: Agent, init: BeliefInit): Promise<B
 
   async function requestOpinion(did: Did): Promise<Opinion[]> {
     const heard = [...latest.values()].map(({ agent, probability, why }) => ({ agent, probability, why }));
-    const own = heard.find((one) => one.agent === did);
-    const others = heard.filter((one) => one !== own);
+    const own = heard.find((belief) => belief.agent === did);
+    const others = heard.filter((belief) => belief !== own);
     const task = { instruction, claim: init.claim, round: rounds.length + 1, own: own ?? null, others };
     try {
       const { content } = await requestTask(agent, did, task, { deadlineMs: init.roundMs ?? 60_000 });
       const { probability, why, movedBy } = readOpinion(content);
       const before = own?.probability ?? probability;
       const change = probability - before;
-      const named = others.filter((one) => movedBy.includes(one.agent));
+      const named = others.filter((belief) => movedBy.includes(belief.agent));
       const movers =
-        named.length > 0 ? named : others.filter((one) => (one.probability - before) * change > 0);
+        named.length > 0 ? named : others.filter((belief) => (belief.probability - before) * change > 0);
       return [
         {
           agent: did,
           probability,
           why: why.slice(0, whyCharsMax).toWellFormed(),
           change,
-          movedBy: Math.abs(change) < changeMin ? [] : movers.map((one) => one.agent),
+          movedBy: Math.abs(change) < changeMin ? [] : movers.map((mover) => mover.agent),
         },
       ];
     } catch (error) {
@@ -90,20 +90,21 @@ export async function runBeliefRounds(agent: Agent, init: BeliefInit): Promise<B
     const opinions = (
       await Promise.all([...new Set(init.among)].filter((did) => !failed.has(did)).map(requestOpinion))
     ).flat();
-    for (const one of opinions) latest.set(one.agent, one);
-    if (latest.size < 2)
+    for (const opinion of opinions) latest.set(opinion.agent, opinion);
+    if (latest.size < 2) {
       throw new AmpError(
         'AMP-2403',
         `${latest.size} of ${init.among.length} gave an opinion. ${[...new Set(failed.values())].join(' ')}`.trim(),
       );
+    }
     if (opinions.length === 0) break;
     rounds.push(opinions);
     init.onRound?.(opinions, rounds.length);
-    isSettled = rounds.length > 1 && opinions.every((one) => Math.abs(one.change) < changeMin);
+    isSettled = rounds.length > 1 && opinions.every((opinion) => Math.abs(opinion.change) < changeMin);
   }
-  const last = [...latest.values()].map((one) => one.probability);
+  const last = [...latest.values()].map((opinion) => opinion.probability);
   return {
-    probability: last.reduce((sum, one) => sum + one, 0) / last.length,
+    probability: last.reduce((sum, value) => sum + value, 0) / last.length,
     spread: Math.max(...last) - Math.min(...last),
     isSettled,
     rounds,

@@ -82,8 +82,9 @@ export function forgetOwn(store: AnswerStore, topic: string, question: string): 
 
 /** Deletes the answers that were stored before `beforeMs`. */
 export function pruneAnswers(store: AgentStore, beforeMs: number): void {
-  for (const key of store.keys(bucket))
+  for (const key of store.keys(bucket)) {
     if (JSON.parse(store.load(bucket, key)!).at < beforeMs) store.save(bucket, key, null);
+  }
 }
 
 export function saveOwn(store: AnswerStore, topic: string, kept: CachedAnswer): void {
@@ -105,7 +106,9 @@ export function loadOwn(store: AnswerStore, topic: string, question: string): Ca
   if (text === undefined) return undefined;
   const { result, ...source } = JSON.parse(text);
   const view = { ...result.view, providers: new Map(result.view.providers) };
-  const deliverable = result.contributions.find((one: Contribution) => one.id === result.deliverable);
+  const deliverable = result.contributions.find(
+    (contribution: Contribution) => contribution.id === result.deliverable,
+  );
   return { ...source, result: { ...result, names: new Map(result.names), view, deliverable } };
 }
 
@@ -141,11 +144,12 @@ export async function shareAnswer(
     ...(sharerName && { sharerName }),
     ...(shares !== undefined && { shares }),
   };
-  if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
+  if (utf8(JSON.stringify([question, value])).length > sharedBytesMax) {
     throw new AmpError(
       'AMP-2402',
       `The answer is not shared: it is longer than ${sharedBytesMax / 1024} KiB.`,
     );
+  }
   // A predicate for each job: two answers to one question are no conflict.
   const claim = {
     type: 'solution',
@@ -176,7 +180,7 @@ export async function findShared(
   });
   // A single dispute disqualifies an answer, because computing it again is harmless.
   return found
-    .filter((one) => one.attestations.every(({ stance }) => stance !== 'dispute'))
+    .filter((claim) => claim.attestations.every(({ stance }) => stance !== 'dispute'))
     .flatMap(readShared);
 }
 
@@ -221,7 +225,7 @@ function readShared({ id, author, at, body, attestations, support }: Known): Cac
     view: { ...viewJob([]), goal: body.text, contributions },
   };
   const supporters = attestations.filter(
-    (one) => support > 0 && one.stance === 'support' && one.author !== author,
+    (attestation) => support > 0 && attestation.stance === 'support' && attestation.author !== author,
   );
   return [
     {
@@ -235,7 +239,7 @@ function readShared({ id, author, at, body, attestations, support }: Known): Cac
       sharedBy: author,
       sharerName,
       madeBy: makers.map(({ name }) => name),
-      verifiedBy: supporters.map((one) => one.author),
+      verifiedBy: supporters.map((supporter) => supporter.author),
     },
   ];
 }

@@ -40,7 +40,7 @@ export async function findClaimedSince(
       .filter((text) => text.trim() !== '')
       .map((text) => findClaims(memory, text, { min: similarityMin.touching, fromMs })),
   );
-  return [...new Map(found.flat().map((one) => [one.id, one])).values()].slice(0, claimsMax);
+  return [...new Map(found.flat().map((claim) => [claim.id, claim])).values()].slice(0, claimsMax);
 }
 
 async function findClaims(
@@ -58,7 +58,7 @@ async function findClaims(
   return found
     .filter(({ body }) => !hasOriginMark(body.text))
     .slice(0, claimsMax)
-    .map((one) => ({ id: one.id, text: textOf(one), status: one.status }));
+    .map((claim) => ({ id: claim.id, text: textOf(claim), status: claim.status }));
 }
 
 /** Describes how the related claims have changed since an answer was cached. Returns `undefined` if they have not. */
@@ -67,7 +67,7 @@ export function describeChange(
   now: readonly GivenClaim[],
 ): string | undefined {
   const findMissing = (these: readonly GivenClaim[], those: readonly GivenClaim[]) =>
-    these.find((one) => !those.some(({ id, text }) => id === one.id && text === one.text));
+    these.find((claim) => !those.some(({ id, text }) => id === claim.id && text === claim.text));
   const [gone, added] = [findMissing(before, now), findMissing(now, before)];
   if (gone !== undefined) return `it depended on "${gone.text}", which was retracted, changed or disputed`;
   return added && `"${added.text}" was not known then`;

@@ -55,8 +55,9 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
     makers = [],
   } = (mayRecall ? await findEarlier(agent, memory, init).catch(tellTo(init)) : undefined) ?? {};
   if (found !== undefined) {
-    if (init.isShared === true && found.entity === undefined)
+    if (init.isShared === true && found.entity === undefined) {
       await save(agent, init, found).catch(tellTo(init));
+    }
     const {
       result: { spent: _spent, ...result },
       makers: _makers,
@@ -74,7 +75,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
   const restsOn = (await findKnown(memory, init.query).catch(tellTo(init))) ?? [];
   // Every receiver of the request sees its context, so claims of a closed space are not included.
   const known = (init.memory ?? 'commons') === 'commons' ? restsOn : [];
-  for (const one of known) init.onNote?.(`gives the team a known claim (${one.status}): ${one.text}`);
+  for (const claim of known) init.onNote?.(`gives the team a known claim (${claim.status}): ${claim.text}`);
   return {
     doubt,
     similar,
@@ -104,21 +105,23 @@ export async function keepAnswer(
   if (earlier !== undefined) {
     if (earlier.at > done.at) return 'the cache already has a newer answer';
     forgetOwn(init.answers!, topic, init.query);
-    if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text)
+    if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text) {
       forgetSimilar(topic, init);
+    }
   }
   const flaw = isExcluded
     ? 'it continues a conversation, or uses --vote, --each or a time window'
     : describeFlaw(result);
   if (flaw !== undefined) {
-    if (init.isShared === true)
+    if (init.isShared === true) {
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
+    }
     return `this answer is not cached, because ${flaw}`;
   }
-  const judges = new Set(result.contributions.flatMap((one) => one.judgedBy));
+  const judges = new Set(result.contributions.flatMap((contribution) => contribution.judgedBy));
   const verifiedBy = [...judges].map((did) => result.names.get(did) ?? did);
   // Members that supplied facts or votes shaped the answer too, without a contribution of their own.
-  const members = result.context.map((one) => one.agent).filter((did) => did !== result.view.asker);
+  const members = result.context.map((score) => score.agent).filter((did) => did !== result.view.asker);
   const holders = result.view.team?.facts?.flatMap(({ holder }) => holder ?? []) ?? [];
   const authors = [...result.contributions.map(({ author }) => author), ...members, ...holders];
   const known = [...before, ...(await listMakers(agent, authors))];
@@ -135,8 +138,9 @@ export async function keepAnswer(
  */
 function forgetSimilar(topic: string, init: RecallInit): void {
   const { answers } = init;
-  for (const question of listOwnQuestions(answers!, topic))
+  for (const question of listOwnQuestions(answers!, topic)) {
     if (listSimilar(init, [question]).length > 0) forgetOwn(answers!, topic, question);
+  }
 }
 
 /** These options change the answer, and are not part of the cache key. */

@@ -28,7 +28,7 @@ export function recordJob(
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   function once(name: string, write: () => Promise<unknown>): void {
-    if (!writes.has(name))
+    if (!writes.has(name)) {
       writes.set(
         name,
         write().then(
@@ -36,6 +36,7 @@ export function recordJob(
           (error: unknown) => error,
         ),
       );
+    }
   }
 
   function claim(id: string, type: Claim['type'], text: string, more: Partial<Claim> = {}): void {
@@ -50,8 +51,9 @@ export function recordJob(
 
   function write(view: JobView): void {
     claim('goal', 'goal', view.goal);
-    for (const [at, one] of known.entries())
+    for (const [at, one] of known.entries()) {
       claim(`known-${at}`, 'hypothesis', one.text, { tags: ['known'], evidence: [one.id] });
+    }
     for (const [at, { text, by, place, holder, clue, disputes }] of (view.team?.facts ?? []).entries()) {
       const evidence = [oneLine(place === undefined ? by : `${by}: ${place}`, 200)];
       claim(`fact-${at}`, 'hypothesis', text, {
@@ -62,26 +64,28 @@ export function recordJob(
       relate(`fact-${at}`, 'about', clue === undefined ? 'goal' : `fact-${clue}`);
       if (disputes !== undefined) relate(`fact-${at}`, 'contradicts', `fact-${disputes}`);
     }
-    for (const one of view.contributions) {
-      claim(one.id, 'solution', readableText(one.content), {
-        tags: [one.type],
-        participants: [one.author],
-        evidence: [one.id],
+    for (const contribution of view.contributions) {
+      claim(contribution.id, 'solution', readableText(contribution.content), {
+        tags: [contribution.type],
+        participants: [contribution.author],
+        evidence: [contribution.id],
       });
-      if (one.supersededBy !== undefined) relate(one.supersededBy, 'supersedes', one.id);
+      if (contribution.supersededBy !== undefined) {
+        relate(contribution.supersededBy, 'supersedes', contribution.id);
+}
     }
     for (const [at, one] of view.requirements.entries()) {
       claim(`part-${at}`, 'requirement', one.text);
       if (one.state === 'met') for (const by of one.contributions) relate(by, 'meets', `part-${at}`);
     }
-    for (const one of view.concerns) {
-      claim(one.id, 'question', readableText(one.content), {
-        tags: ['concern', one.severity],
-        participants: [one.author],
-        evidence: [one.id],
+    for (const concern of view.concerns) {
+      claim(concern.id, 'question', readableText(concern.content), {
+        tags: ['concern', concern.severity],
+        participants: [concern.author],
+        evidence: [concern.id],
       });
-      for (const about of one.about) relate(one.id, 'about', about);
-      if (one.closedBy !== undefined) relate(one.closedBy, 'answers', one.id);
+      for (const about of concern.about) relate(concern.id, 'about', about);
+      if (concern.closedBy !== undefined) relate(concern.closedBy, 'answers', concern.id);
     }
   }
 

@@ -25,8 +25,9 @@ export async function tellProposer(
   content: z.infer<typeof requestReportSchema>,
 ): Promise<void> {
   const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
-  for (const { did, name, isOnline } of items as readonly AttachedAgent[])
+  for (const { did, name, isOnline } of items as readonly AttachedAgent[]) {
     if (isOnline && name === proposerName) await agent.send({ type: 'answer', to: did, content });
+  }
 }
 
 /** Settles like `answered`. */

@@ -75,8 +75,9 @@ export async function awaitDetached(
   const unwanted = AbortSignal.any([nobody.signal, ...(signal ? [signal] : [])]);
   let reported = 0;
   function onLine(line: JobLine): void {
-    if (line.number > reported)
+    if (line.number > reported) {
       onProgress?.({ type: 'timeline', text: `${line.who} ${line.text}`, at: line.at });
+    }
     reported = Math.max(reported, line.number);
     const { event } = line;
     // The keepers would try again for minutes, and the requester waits.
@@ -91,8 +92,9 @@ export async function awaitDetached(
       });
       return await jobs.result(id);
     } catch (error) {
-      if (hasCode(error, 'AMP-2002'))
+      if (hasCode(error, 'AMP-2002')) {
         throw new AmpError('AMP-2002', 'The mesh no longer stores this job.', { id }, error, 'Ask again.');
+      }
       if (!hasCode(error, ...outOfReach)) throw error;
     }
   }

@@ -116,7 +116,7 @@ export async function bringAlong(space: Space, from: JobCheckpoint): Promise<voi
     if (meets.includes(teamAnswer.id)) continue;
     const said = { content, confidence, meets: [...meets], attachments: [...attachments] };
     const ext = { for: { agent: author, name: authorName ?? author.slice(-8) } };
-    const known = references.flatMap((one) => newIds.get(one) ?? []);
+    const known = references.flatMap((reference) => newIds.get(reference) ?? []);
     newIds.set(id, await space.post({ type: 'proposal', ...said, references: known, ext }));
   }
   await postSaved(space, from.saved);

@@ -73,8 +73,9 @@ export function carryJobs(runner: Agent, init: CarryJobsInit): QueueWorker {
         task.attempt === 1 ? 'runs the job' : `resumes the job (attempt ${task.attempt})`,
       );
       const before = task.state;
-      if (task.value.answer !== undefined)
+      if (task.value.answer !== undefined) {
         return storeJobResult(conclude(task, restoreJobResult(task.value.answer), before));
+      }
       try {
         const result = conclude(task, await carry(task, init, teller), before);
         return { ...storeJobResult(result), askerKey: task.state?.key };
@@ -230,8 +231,9 @@ async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJo
     await Promise.allSettled([asker.send({ type: 'dissolve', space: from.members.space, reason: 'moved' })]);
     asker.close();
   }
-  if (from !== undefined)
+  if (from !== undefined) {
     report({ type: 'attempt' }, 'asker', `forms a new team; parts made so far: ${from.parts.length}`);
+  }
   const key = await createAgentKey();
   return { asker: await connect(key), key: await key.export(), space: undefined };
 }
@@ -263,8 +265,9 @@ function conclude(task: JobTask, result: JobResult, before: JobCheckpoint | unde
   const isCutShort = result.end === 'incomplete' && lost.length > 0;
   const markOf = (saved?: JobCheckpoint) => JSON.stringify([saved?.parts.length ?? 0, saved?.saved ?? []]);
   if (isCutShort && markOf(task.state) !== markOf(before)) task.giveBack();
-  if (isCutShort && !task.isLastTry)
+  if (isCutShort && !task.isLastTry) {
     throw new Error(`No agent is left to provide: ${lost.map(({ text }) => text).join('; ')}`);
+  }
   if (result.end !== 'complete') task.degrade();
   task.attach(...filesOf(result.contributions));
   return { ...result, id: task.id, durationMs: Math.max(result.durationMs, Date.now() - task.addedAt) };
@@ -286,8 +289,9 @@ function createTeller(task: JobTask) {
   const isTooLong = () => JSON.stringify(progress).length > queueLimits.progressLengthMax - 256;
   function tell(change: Partial<DetachedProgress>): void {
     progress = { ...progress, ...change };
-    while (isTooLong() && progress.lines.length > 1)
+    while (isTooLong() && progress.lines.length > 1) {
       progress = { ...progress, lines: progress.lines.slice(1) };
+    }
     if (!isTooLong()) task.progress(progress);
   }
   return {

@@ -95,7 +95,7 @@ export function restoreJobResult({
   ...rest
 }: StoredJobResult): JobResult {
   checkJobFormat(format);
-  const find = (id: string | undefined) => view.contributions.find((one) => one.id === id);
+  const find = (id: string | undefined) => view.contributions.find((contribution) => contribution.id === id);
   return {
     ...rest,
     names: new Map(names),
@@ -106,6 +106,7 @@ export function restoreJobResult({
 }
 
 export function checkJobFormat(format: unknown): void {
-  if (format !== jobFormat)
+  if (format !== jobFormat) {
     throw new AmpError('AMP-1007', `The job has format ${String(format)}; this release reads ${jobFormat}.`);
+  }
 }

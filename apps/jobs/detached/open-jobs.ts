@@ -61,16 +61,18 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
     retry,
     rollback,
     async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
-      if (order.audience !== undefined)
+      if (order.audience !== undefined) {
         throw new AmpError(
           'AMP-1502',
           'A question with an audience cannot be detached, because other nodes would store it.',
         );
-      if (order.conversation?.some((turn) => turn.privateOwners !== undefined))
+      }
+      if (order.conversation?.some((turn) => turn.privateOwners !== undefined)) {
         throw new AmpError(
           'AMP-1502',
           'A conversation about a private folder cannot be detached, because other nodes would store it.',
         );
+      }
       const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>('keepers', {});
       const label = order.query.slice(0, labelLength).toWellFormed();
       const own = await readRequesterIdentity(agent);
@@ -95,13 +97,14 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
         const job = await show(id);
         for (const line of (job.progress as DetachedProgress | undefined)?.lines ?? []) {
           const missed = line.number - told - 1;
-          if (missed > 0)
+          if (missed > 0) {
             onLine({
               ...line,
               event: { type: 'skipped' },
               who: '…',
               text: `${missed} earlier lines are not kept`,
             });
+          }
           if (missed >= 0) onLine(line);
           told = Math.max(told, line.number);
         }

@@ -45,8 +45,9 @@ export function createMemorySpace(agent: Agent, id: string, firstMembers: readon
   function add(entries: readonly Envelope[]): void {
     for (const entry of entries) {
       if (ids.has(entry.id)) continue;
-      if (log.length >= entriesMax)
+      if (log.length >= entriesMax) {
         throw new AmpError('AMP-1002', `A job has at most ${entriesMax} entries.`);
+      }
       ids.add(entry.id);
       log.push(entry);
       latestAt = Math.max(latestAt, Math.min(entry.at, Date.now() + limits.clockSkewMs));

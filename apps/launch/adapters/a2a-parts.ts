@@ -17,12 +17,18 @@ export function joinChunks(parts: readonly Part[]): readonly Part[] {
   const joined: Part[] = [];
   for (const part of parts) {
     const last = joined.at(-1);
-    if (last?.content?.$case === 'text' && part.content?.$case === 'text' && last.filename === part.filename)
+    if (
+      last?.content?.$case === 'text' &&
+      part.content?.$case === 'text' &&
+      last.filename === part.filename
+    ) {
       joined[joined.length - 1] = {
         ...last,
         content: { $case: 'text', value: last.content.value + part.content.value },
       };
-    else joined.push(part);
+    } else {
+      joined.push(part);
+    }
   }
   return joined;
 }
@@ -36,7 +42,8 @@ export function contentOfParts(parts: readonly Part[]): TeamContent {
     content === undefined || content.$case === 'raw' ? [] : [content.value],
   );
   const [first] = values;
-  if (values.length === 1 && typeof first === 'object' && first !== null && !Array.isArray(first))
+  if (values.length === 1 && typeof first === 'object' && first !== null && !Array.isArray(first)) {
     return { ...first };
+  }
   return values.map((value) => (typeof value === 'string' ? value : JSON.stringify(value))).join('\n');
 }

@@ -12,17 +12,19 @@ test('a task survives 503 and 429 responses while it is polled', async () => {
   const server = createServer(async (request, response) => {
     const send = (body: object) =>
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-    if (request.method === 'GET')
+    if (request.method === 'GET') {
       return send({
         name: 'slow',
         description: 'Counts',
         supportedInterfaces: [{ url, protocolBinding: 'JSONRPC', protocolVersion: '1.0' }],
       });
+    }
     const { id, method } = (await json(request)) as { id: number; method: string };
     const reply = (result: object) => send({ jsonrpc: '2.0', id, result });
     methods.push(method);
-    if (method === 'SendMessage')
+    if (method === 'SendMessage') {
       return reply({ task: { id: 't', status: { state: 'TASK_STATE_WORKING' } } });
+    }
     const status = failures.shift();
     if (status !== undefined) return response.writeHead(status).end('busy');
     const artifacts = [{ artifactId: 'a', parts: [{ text: 'seven' }] }];

@@ -51,15 +51,17 @@ export async function openA2aWorker(address: string, tokenFile: string | undefin
     const fetchImpl: typeof fetch = async (url, init) => {
       const headers = new Headers(init?.headers);
       // A card may point to any origin, so send the token only to the one that the user gave.
-      if (token !== undefined && new URL(String(url)).origin === origin)
+      if (token !== undefined && new URL(String(url)).origin === origin) {
         headers.set('authorization', `Bearer ${token}`);
+      }
       const response = await proxyFetch(url, {
         ...init,
         headers,
         signal: init?.signal ?? AbortSignal.timeout(answerMsMax),
       });
-      if (response.status === 429 || response.status >= 500)
+      if (response.status === 429 || response.status >= 500) {
         throw new ServerBusyError(`HTTP ${response.status}: ${oneLine(await response.text(), 300)}`);
+      }
       return response;
     };
     const options = { fetchImpl, legacyCompat: { enabled: true } };
@@ -100,8 +102,9 @@ async function sendTask(
   seat: AgentSeat,
 ): Promise<readonly Part[]> {
   const { signal } = work;
-  if (files.reduce((sum, { path }) => sum + statSync(path).size, 0) > filesBytesMax)
+  if (files.reduce((sum, { path }) => sum + statSync(path).size, 0) > filesBytesMax) {
     throw new Error('an A2A agent accepts at most 16 MiB of files');
+  }
   const attached = files.map(({ name, mediaType, path }) => ({
     filename: name,
     mediaType,
@@ -145,21 +148,25 @@ async function sendTask(
       );
     }
   } finally {
-    if (isIn(...atWork, TaskState.TASK_STATE_INPUT_REQUIRED, TaskState.TASK_STATE_AUTH_REQUIRED))
+    if (isIn(...atWork, TaskState.TASK_STATE_INPUT_REQUIRED, TaskState.TASK_STATE_AUTH_REQUIRED)) {
       await client
         .cancelTask(CancelTaskRequest.fromJSON({ id }))
         .catch((error: unknown) => seat.warn(`could not cancel its task ${id}: ${reasonOf(error)}`));
+    }
   }
   const said = task.status?.message?.parts ?? [];
-  if (!isIn(TaskState.TASK_STATE_COMPLETED))
+  if (!isIn(TaskState.TASK_STATE_COMPLETED)) {
     throw new Error(`${TaskState[task.status?.state ?? 0]}: ${JSON.stringify(contentOfParts(said))}`);
+  }
   return task.artifacts.length > 0 ? task.artifacts.flatMap((artifact) => joinChunks(artifact.parts)) : said;
 }
 
 function readResult(parts: readonly Part[], out: string): TeamContent {
   const names = createFileNames(out);
-  for (const { content, filename } of parts)
-    if (content?.$case === 'raw')
+  for (const { content, filename } of parts) {
+    if (content?.$case === 'raw') {
       writeFileSync(join(out, names.place(basename(filename.replaceAll('\\', '/')))), content.value);
+    }
+  }
   return contentOfParts(parts);
 }

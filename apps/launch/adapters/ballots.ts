@@ -43,8 +43,9 @@ export function readVote(reply: TeamContent, { options, rule }: TextBallot): Tex
       options.find((option) => [fold(line), fold(line.replace(/^- /, ''))].includes(fold(option))),
   );
   const leading = named.includes(undefined) ? named.indexOf(undefined) : named.length;
-  if (leading === 0 && fold(lines[0] ?? abstain) !== abstain)
+  if (leading === 0 && fold(lines[0] ?? abstain) !== abstain) {
     throw new AmpError('AMP-1855', `The reply "${oneLine(lines[0]!, 100)}" is not one of the options.`);
+  }
   const count = rule === 'ranked' || rule === 'approval' ? leading : Math.min(1, leading);
   const reasons = typeof reply === 'string' ? lines.slice(Math.max(1, count)).join(' ') : reply.opinion;
   const opinion = oneLine(String(reasons ?? ''), opinionCharsMax);

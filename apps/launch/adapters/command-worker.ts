@@ -31,9 +31,10 @@ function findStartProblem(program: string): string | undefined {
   const folders = program.includes('/') ? [''] : (process.env.PATH ?? '').split(delimiter);
   const path = folders
     .map((folder) => join(folder, program))
-    .find((one) => existsSync(one) && statSync(one).isFile());
-  if (path === undefined)
+    .find((path) => existsSync(path) && statSync(path).isFile());
+  if (path === undefined) {
     return existsSync(program) ? `is not on the PATH: write ./${program}` : 'was not found';
+  }
   const { mode, size } = statSync(path);
   if ((mode & 0o111) === 0) return `may not be executed: chmod +x ${program}`;
   const isFromWindows = size < 2 ** 20 && /^(\ufeff#!|#!.*\r\n)/.test(readFileSync(path, 'utf8'));

@@ -29,6 +29,7 @@ export function recordEnd({ store }: AgentSeat, { id, from, signal }: Work): voi
 export function notifyRequester(agent: Agent, work: Work, notice: string): void {
   const { from: to, id: task, fencing, skills } = work;
   // Contracts and coalitions have their own progress protocol.
-  if (skills.length === 0)
+  if (skills.length === 0) {
     void sendOrReport(agent, { type: 'progress', to, task, fencing, content: { notice } });
+  }
 }

@@ -29,7 +29,7 @@ export const memberWay: AgentWay = {
       .option(
         '--can <text>',
         'one sentence that says what the command or agent can do. Repeat the flag for several capabilities',
-        (one, all: string[] = []) => [...all, one],
+        (value, all: string[] = []) => [...all, value],
       )
       .option(
         '--acp <command>',
@@ -81,23 +81,29 @@ Existing programs as agents (docs/agents.md):
   },
   async open(given, command) {
     const flags: MemberFlags = given;
-    const wayCount = [flags.acp, flags.a2a, command[0]].filter((one) => one !== undefined).length;
+    const wayCount = [flags.acp, flags.a2a, command[0]].filter((choice) => choice !== undefined).length;
     // `agent run -- FILE` names a file, as it always did.
     const isFile = wayCount === 1 && command.length === 1 && /\.(ya?ml|[cm]?[jt]s)$/i.test(command[0]!);
     if (flags.can === undefined && (wayCount === 0 || isFile)) return undefined;
-    if (wayCount !== 1)
+    if (wayCount !== 1) {
       throw new AmpError('AMP-1502', 'Give one of: -- COMMAND, --acp "COMMAND", --a2a URL.');
-    if (flags.pure === true && flags.acp !== undefined)
+    }
+    if (flags.pure === true && flags.acp !== undefined) {
       throw new AmpError('AMP-1502', 'A coding agent is not --pure: its patch depends on the repository.');
-    if (flags.vote === true && flags.acp !== undefined)
+    }
+    if (flags.vote === true && flags.acp !== undefined) {
       throw new AmpError('AMP-1502', 'A coding agent cannot --vote: it answers with a patch.');
-    if (flags.mesh === true && command.length === 0)
+    }
+    if (flags.mesh === true && command.length === 0) {
       throw new AmpError('AMP-1502', '--mesh is for a command. Connect other agents to the MCP server.');
+    }
     const threshold = Number(flags.threshold ?? fitMin);
-    if (!(threshold >= 0 && threshold <= 1))
+    if (!(threshold >= 0 && threshold <= 1)) {
       throw new AmpError('AMP-1502', `--threshold is a number from 0 to 1, not "${flags.threshold}".`);
-    if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined)
+    }
+    if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined) {
       throw new AmpError('AMP-1502', 'Describe what the agent can do: --can "Counts the words of a text".');
+    }
     const worker = await openWorker(flags, command);
     const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], {
       threshold,
@@ -112,13 +118,15 @@ Existing programs as agents (docs/agents.md):
 };
 
 async function openWorker(flags: MemberFlags, command: readonly string[]): Promise<OutsideWorker> {
-  if (flags.acp !== undefined)
+  if (flags.acp !== undefined) {
     return (await import('./acp-worker.ts')).openAcpWorker(
       flags.acp,
       flags.repo ?? '.',
       flags.trustRequester,
     );
-  if (flags.a2a !== undefined)
+  }
+  if (flags.a2a !== undefined) {
     return (await import('./a2a-worker.ts')).openA2aWorker(flags.a2a, flags.a2aTokenFile);
+  }
   return (await import('./command-worker.ts')).openCommandWorker(command, flags.mesh);
 }

@@ -105,8 +105,9 @@ export function kindOfMember(
       agent.on('message', ({ type, to, from, id: parent }) => {
         const content =
           'This agent accepts tasks, not messages. Send an award, or use send_message with as_task.';
-        if (type === 'question' && to === agent.did)
+        if (type === 'question' && to === agent.did) {
           void sendOrReport(agent, { type: 'answer', to: from, parent, content });
+        }
       });
       return () => {
         stopOffering();

@@ -45,8 +45,9 @@ export async function withMeshEndpoint<Value>(
     express.json({ limit: '1mb', type: () => true }),
     async (request, response) => {
       const name = String(request.params.name);
-      if (!Object.hasOwn(operations, name))
+      if (!Object.hasOwn(operations, name)) {
         throw new AmpError('AMP-1502', `The operations are ${Object.keys(operations).join(', ')}.`);
+      }
       const input = operations[name]!.input.safeParse(request.body ?? {});
       if (!input.success) throw new AmpError('AMP-1502', z.prettifyError(input.error));
       const closed = new AbortController();

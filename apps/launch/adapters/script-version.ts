@@ -16,10 +16,10 @@ export function followScript(kind: AgentKind, command: readonly string[]): Agent
   function describe(): AgentKind['capabilities'] {
     const saved = script === undefined ? undefined : statSync(script, { throwIfNoEntry: false });
     const digest = hash('sha256', JSON.stringify([command, saved?.size, saved?.mtimeMs])).slice(0, 12);
-    return kind.capabilities.map((one) => {
-      const mode = (one.version as { name: string } | undefined)?.name;
+    return kind.capabilities.map((capability) => {
+      const mode = (capability.version as { name: string } | undefined)?.name;
       const name = mode === undefined ? digest : `${mode}-${digest}`;
-      return { ...one, version: { name, trafficShare: 1 } };
+      return { ...capability, version: { name, trafficShare: 1 } };
     });
   }
 

@@ -43,13 +43,14 @@ export async function withTaskFolder<Value>(
       files.push({ name: file.name, mediaType: file.mediaType, path });
     }
     const value = await work({ folder, files, out });
-    const outputs = (await readdir(out, { recursive: true, withFileTypes: true })).filter((one) =>
-      one.isFile(),
+    const outputs = (await readdir(out, { recursive: true, withFileTypes: true })).filter((entry) =>
+      entry.isFile(),
     );
-    if (outputs.length > outputCountMax)
+    if (outputs.length > outputCountMax) {
       throw new Error(
         `it produced ${outputs.length} files, but a result can hold only ${outputCountMax}: pack them into an archive`,
       );
+    }
     const attachments: FileReference[] = [];
     for (const entry of outputs) {
       const path = join(entry.parentPath, entry.name);

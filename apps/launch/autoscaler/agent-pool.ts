@@ -87,7 +87,7 @@ export class KindPool {
   }
 
   count() {
-    const open = [...this.#instances].reduce((sum, one) => sum + one.open, 0);
+    const open = [...this.#instances].reduce((sum, instance) => sum + instance.open, 0);
     return { running: this.#serving.length, idle: this.#listIdle().length, open };
   }
 
@@ -95,8 +95,9 @@ export class KindPool {
   update(file: ScalingFile): void {
     if (file.version === this.#onTrial?.file.version) return;
     this.#onTrial = [this.file.version, this.refused].includes(file.version) ? undefined : versionOf(file);
-    if (this.#onTrial !== undefined)
+    if (this.#onTrial !== undefined) {
       this.#init.note(`version ${file.version} is on trial for ${file.serve.trial} tasks`);
+    }
     this.#tellShares();
   }
 
@@ -104,15 +105,19 @@ export class KindPool {
   look(): void {
     this.#judge();
     const trial = this.#onTrial;
-    for (const one of this.#instances)
-      if (one.version !== this.#inUse && one.version !== trial) this.#drain(one, 'its version is not in use');
+    for (const instance of this.#instances) {
+      if (instance.version !== this.#inUse && instance.version !== trial) {
+        this.#drain(instance, 'its version is not in use');
+}
+    }
     if (
       trial === undefined ||
       !this.isReady ||
       this.#listOf(trial).length > 0 ||
       Date.now() < trial.startAtMs
-    )
+    ) {
       return;
+    }
     // If the host has no capacity for a second agent, the new version replaces the old one for its trial.
     if (this.#init.hasCapacity(trial.file)) this.#spawn(trial);
     else if (!trial.hasFreedCapacity) {
@@ -131,8 +136,9 @@ export class KindPool {
 
   stopOne(which: 'idle' | 'any'): void {
     const one = this.#listIdle()[0] ?? (which === 'any' ? this.#serving.at(-1) : undefined);
-    if (one !== undefined)
+    if (one !== undefined) {
       this.#drain(one, which === 'idle' ? 'idle' : 'more agents than `max` are running in the mesh');
+    }
   }
 
   offer(to: string, parent: string): void {
@@ -142,9 +148,9 @@ export class KindPool {
   /** Each agent finishes its running work first. If this process is killed meanwhile, they end at once. */
   async stop(): Promise<void> {
     await Promise.all(
-      [...this.#instances].map((one) => {
-        one.isDraining = true;
-        return one.host.process.stop(drainMs).then(() => this.#instances.delete(one));
+      [...this.#instances].map((instance) => {
+        instance.isDraining = true;
+        return instance.host.process.stop(drainMs).then(() => this.#instances.delete(instance));
       }),
     );
   }
@@ -156,12 +162,13 @@ export class KindPool {
   }
 
   #listOf(version: Version | undefined): readonly Instance[] {
-    return [...this.#instances].filter((one) => one.version === version && !one.isDraining);
+    return [...this.#instances].filter((instance) => instance.version === version && !instance.isDraining);
   }
 
   #listIdle(): readonly Instance[] {
     return this.#serving.filter(
-      (one) => one.name !== undefined && one.open === 0 && this.#isLongAgo(one.activeAtMs),
+      (instance) =>
+        instance.name !== undefined && instance.open === 0 && this.#isLongAgo(instance.activeAtMs),
     );
   }
 
@@ -198,15 +205,16 @@ export class KindPool {
   }
 
   #tellShares(): void {
-    for (const one of [...this.#listOf(this.#inUse), ...this.#listOf(this.#onTrial)])
-      if (one.host.isStarted) one.host.send({ share: this.#shareOf(one.version) });
+    for (const instance of [...this.#listOf(this.#inUse), ...this.#listOf(this.#onTrial)]) {
+      if (instance.host.isStarted) instance.host.send({ share: this.#shareOf(instance.version) });
+    }
   }
 
-  #drain(one: Instance, why: string): void {
-    if (one.isDraining) return;
-    one.isDraining = true;
-    this.#init.note(`stops ${one.name ?? 'the one that is starting'}: ${why}`);
-    void one.host.retire(drainMs).then(() => this.#instances.delete(one));
+  #drain(instance: Instance, why: string): void {
+    if (instance.isDraining) return;
+    instance.isDraining = true;
+    this.#init.note(`stops ${instance.name ?? 'the one that is starting'}: ${why}`);
+    void instance.host.retire(drainMs).then(() => this.#instances.delete(instance));
     this.#tellShares();
   }
 
@@ -248,18 +256,18 @@ export class KindPool {
     this.#instances.add(one);
   }
 
-  #backOff(one: Instance, reason: string, ranMs: number): void {
-    const { version } = one;
-    this.#instances.delete(one);
+  #backOff(instance: Instance, reason: string, ranMs: number): void {
+    const { version } = instance;
+    this.#instances.delete(instance);
     if (ranMs > restartMs.max) version.crashCount = 0;
 
     const pauseMs = Math.min(restartMs.max, restartMs.first * 2 ** version.crashCount++);
     version.failed += 1;
     version.startAtMs = Date.now() + pauseMs;
-    if (this.#serving.length === 0) this.#crashedAtMs = one.open > 0 ? Date.now() : one.activeAtMs;
+    if (this.#serving.length === 0) this.#crashedAtMs = instance.open > 0 ? Date.now() : instance.activeAtMs;
 
     this.#init.note(
-      `${one.name ?? 'one'} ended; the next start here is in ${pauseMs / 1_000} s at the earliest. ${reason}`,
+      `${instance.name ?? 'one'} ended; the next start here is in ${pauseMs / 1_000} s at the earliest. ${reason}`,
     );
     this.#tellShares();
   }

@@ -64,8 +64,8 @@ async function measureGpu(): Promise<Measured | undefined> {
 export function listLacking(machine: HostCapacity, needs: ScalingFile['needs']): string[] {
   const { gpuMemory = 0, model = [], tools = [] } = needs ?? {};
   return [
-    ...model.filter((one) => !machine.models.includes(one)).map((one) => `the model ${one}`),
-    ...tools.filter((one) => !machine.tools.includes(one)).map((one) => `the tool ${one}`),
+    ...model.filter((name) => !machine.models.includes(name)).map((name) => `the model ${name}`),
+    ...tools.filter((tool) => !machine.tools.includes(tool)).map((tool) => `the tool ${tool}`),
     ...(gpuMemory > machine.gpu.total ? [`${gpuMemory} MiB of GPU memory`] : []),
   ];
 }
@@ -88,9 +88,10 @@ export function findCapacity(
   ] as const) {
     const [{ total, free }, wanted] = [machine[kind], reserved(file)[kind]];
     if (kind === 'gpu' && wanted === 0) continue;
-    const unreserved = running.reduce((left, one) => left - reserved(one)[kind], total);
-    if (wanted > (kind === 'cpu' ? unreserved : Math.min(free, unreserved)))
+    const unreserved = running.reduce((left, demand) => left - reserved(demand)[kind], total);
+    if (wanted > (kind === 'cpu' ? unreserved : Math.min(free, unreserved))) {
       lacks.push(`${wanted} free ${unit}`);
+    }
     capacity = Math.min(capacity, Math.min(free, unreserved) / total);
   }
   return { capacity: lacks.length > 0 ? 0 : Math.max(0.1, Math.round(capacity * 10) / 10), lacks };

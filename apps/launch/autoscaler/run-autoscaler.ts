@@ -51,11 +51,12 @@ export async function runAutoscaler({
     issueProof: (name, did) => signInstance(owner, grant, name, did),
     hasCapacity: (file) => capacityFor(file).capacity > 0,
   });
-  if (served.pools.length === 0 && proposals === undefined)
+  if (served.pools.length === 0 && proposals === undefined) {
     throw new AmpError(
       'AMP-1502',
       `${folder} contains no agent file (*.yaml). Run TypeScript and Python with "ampmesh agent dev".`,
     );
+  }
   const capacityFor = (file: ScalingFile) =>
     findCapacity(
       machine,
@@ -103,10 +104,11 @@ export async function runAutoscaler({
     if (!others.has(supplier)) told.atMs = 0;
 
     const shared = stocks.find(({ name }) => served.pools.some(({ file }) => file.name === name));
-    if (shared !== undefined && report?.owner !== owner.did && !others.has(supplier))
+    if (shared !== undefined && report?.owner !== owner.did && !others.has(supplier)) {
       note(
         `${shared.name} counts as a different agent on another machine. To make them one, give all machines this release and the same file agents/autoscaler.key.`,
       );
+    }
     others.set(supplier, { atMs: Date.now(), stocks });
   });
   const listElsewhere = ({ file }: KindPool) =>
@@ -179,15 +181,17 @@ export async function runAutoscaler({
 
   let isRunning = true;
   async function repeat(ms: number, action: () => unknown): Promise<void> {
-    for (; isRunning && !signal.aborted; await sleep(ms, undefined, { ref: ms === everyMs.look }))
+    for (; isRunning && !signal.aborted; await sleep(ms, undefined, { ref: ms === everyMs.look })) {
       await Promise.resolve().then(action).catch(onProblem);
+    }
   }
 
   try {
-    for (const pool of served.pools)
+    for (const pool of served.pools) {
       note(
         `${pool.file.name}: ${findObstacle(pool) ?? `can start here; ${pool.serve.min} to ${pool.serve.max} in the mesh`}`,
       );
+    }
     needs.catchUp().catch(onProblem);
     await Promise.race([
       lost.promise,

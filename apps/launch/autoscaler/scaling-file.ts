@@ -68,8 +68,9 @@ export function readScalingFile(path: string, text: string): ScalingFile {
   const isCommand = document.has('run');
   if (!isCommand) readAgentFile(path, text);
   const read = matchSchema(isCommand ? commandFields : z.object(commandFields.shape), toJson());
-  if (!read.ok)
+  if (!read.ok) {
     throw new AmpError('AMP-1501', `${path}: ${read.refusal.path}: ${read.refusal.message}`, { file: path });
+  }
   const version = createHash('sha256').update(text).digest('hex').slice(0, 8);
   return { ...read.value, name: read.value.name ?? parsePath(path).name, path, text, version };
 }

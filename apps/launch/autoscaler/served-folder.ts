@@ -37,7 +37,7 @@ export class ServedFolder {
   /** Rescans the folder. @throws AmpError once for each invalid file; running agents are not affected. */
   read(): void {
     const paths = this.#list();
-    for (const path of this.#missed.filter((one) => !paths.includes(one))) {
+    for (const path of this.#missed.filter((missedPath) => !paths.includes(missedPath))) {
       this.#init.note(`${path} was removed: stopping its agents`);
       void this.#pools.get(path)?.stop();
       this.#pools.delete(path);
@@ -50,11 +50,13 @@ export class ServedFolder {
       this.#texts.set(path, text);
       const file = readScalingFile(path, text);
       const twin = this.pools.find((pool) => pool.file.name === file.name && pool.file.path !== path);
-      if (twin !== undefined)
+      if (twin !== undefined) {
         throw new AmpError('AMP-1501', `${path} and ${twin.file.path} define agents with the same name.`);
+      }
       const pool = this.#pools.get(path) ?? this.#open(file);
-      if (pool.refused === file.version)
+      if (pool.refused === file.version) {
         this.#init.note(`${path} was rolled back: the previous version runs until the file changes`);
+      }
       pool.update(file);
     }
   }

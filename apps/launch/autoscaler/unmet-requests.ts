@@ -58,8 +58,9 @@ export class UnmetNeeds {
       types: ['need'],
       statuses: ['open'],
     });
-    for (const { body } of items as { body: { capability?: string; text: string } }[])
+    for (const { body } of items as { body: { capability?: string; text: string } }[]) {
       await this.#hear(body.capability ?? body.text);
+    }
   }
 
   isNeeded(pool: KindPool): boolean {
@@ -102,15 +103,18 @@ export class UnmetNeeds {
         .join(' ');
       // A machine that is slow to start it is slow to bring its offer.
       const forMs = Math.min(waitMs.offerMax, Math.max(waitMs.offerMin, tookMs));
-      if (call?.job === true && ready.length > 0)
+      if (call?.job === true && ready.length > 0) {
         this.#repeated.set(call, { ready, atMs: Date.now(), forMs });
-      if (call?.job === true)
+      }
+      if (call?.job === true) {
         this.#say(call, {
           forMs: ready.length > 0 ? forMs : 0,
           askAgain: ready.length > 0,
           ...(trouble && { trouble }),
         });
-      else if (call !== undefined) for (const pool of ready) pool.offer(call.from, call.id);
+      } else if (call !== undefined) {
+        for (const pool of ready) pool.offer(call.from, call.id);
+      }
     }
   }
 
@@ -129,9 +133,10 @@ export class UnmetNeeds {
     }
     if (pools.length > 0 && this.#needs.size < needsMax) {
       this.#needs.add({ call, pools, sinceMs: Date.now(), told: { doing: '', atMs: Date.now() } });
-      if (call?.job === true)
+      if (call?.job === true) {
         this.#say(call, { forMs: waitMs.word, doing: `has a file for ${listNames(pools)}` });
-    } else if (call?.job === true && absent.length > 0)
+      }
+    } else if (call?.job === true && absent.length > 0) {
       this.#say(call, {
         forMs: 0,
         startable: absent
@@ -139,6 +144,7 @@ export class UnmetNeeds {
           .map(({ file }) => `${file.name} ("${file.can.slice(0, 80)}")`)
           .join(', '),
       });
+    }
   }
 
   #say({ from, id }: Call, judging: JobMessage['judging']): void {

@@ -49,21 +49,23 @@ export function createSourceKind(name: string, init: SourceKindInit): AgentKind 
 
 function createToolRunner([wanted, ...pairs]: readonly string[], tools: readonly AgentTool[]): RunWords {
   const tool = tools.find(({ name }) => name === wanted || name === wanted!.replaceAll(/\W/g, '_'));
-  if (tool === undefined)
+  if (tool === undefined) {
     throw new AmpError(
       'AMP-1502',
       `The server has no tool ${wanted}. It has ${tools.map(({ name }) => name).join(', ')}.`,
     );
+  }
 
   const properties: Record<string, { type?: unknown }> = Object(tool.input.properties);
   const unknown = pairs.find(
     (pair) => !pair.includes('=') || !Object.hasOwn(properties, pair.split('=', 1)[0]!),
   );
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new AmpError(
       'AMP-1502',
       `"${unknown}" must be NAME=VALUE. ${wanted} takes ${Object.keys(properties).join(', ') || 'nothing'}.`,
     );
+  }
 
   function readPair(pair: string): [string, unknown] {
     const name = pair.slice(0, pair.indexOf('='));

@@ -53,9 +53,11 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
   }
 
   function announceProofs(): void {
-    for (const agent of agents)
-      for (const proof of proofs.get(agent.did) ?? [])
+    for (const agent of agents) {
+      for (const proof of proofs.get(agent.did) ?? []) {
         if (!agent.capabilities.includes(proof)) agent.announce(proof);
+      }
+    }
   }
 
   function onJoined(joined: readonly Agent[]): Promise<void> {
@@ -78,11 +80,13 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
   }
 
   async function obey(command: HostCommand): Promise<unknown> {
-    if (command === 'ping')
+    if (command === 'ping') {
       return Promise.all([emit('pong'), emit({ kind: 'calls', counts: countWork(agents) })]);
+    }
     if ('load' in command) return emit({ kind: 'loaded', ...(await hosted.load(command)) });
-    if ('start' in command)
+    if ('start' in command) {
       return hosted.start(command, onJoined, command.hasIdentities ? certify : async () => []);
+    }
     if ('certified' in command) return takeProofs(command.certified, command.proofs);
     if ('endTrial' in command) return hosted.endTrial?.();
     if ('share' in command) return hosted.setShare?.(command.share);

@@ -110,12 +110,13 @@ export class SupervisedHost {
         this.undecided = event.undecided;
         this.refusal = this.#init.findRefusal?.(event);
         if (this.refusal !== undefined) return this.#fail(this.refusal);
-        if (event.problem === undefined)
+        if (event.problem === undefined) {
           return this.send({
             start: true,
             hasIdentities: this.#init.issueProof !== undefined,
             ...this.#init.start(),
           });
+        }
         return this.#fail(event.problem);
       case 'certify':
         return this.#certify(event.name, event.did);

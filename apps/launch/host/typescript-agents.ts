@@ -78,7 +78,7 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
       const problem =
         definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
       const skills = definitions
-        .flatMap((one) => one.skills ?? [])
+        .flatMap((definition) => definition.skills ?? [])
         .map(({ skill: { name, state } }) => ({
           name,
           state: state && { name: state.name, version: state.version ?? 1 },

@@ -73,10 +73,11 @@ export async function openModelKind(
     const check = () => findTrouble({ ...choice, headers }, key);
     checks.push(check);
     void check().then((trouble) => trouble !== undefined && warn(trouble));
-    if (file.budget.cost !== undefined && choice.price === undefined)
+    if (file.budget.cost !== undefined && choice.price === undefined) {
       warn(
         `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,
       );
+    }
   }
   const workspace = file.workspace && (await openWorkspace(file, path));
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
@@ -106,8 +107,9 @@ export async function openModelKind(
     threshold: 0,
     async place(nodes) {
       const placed = await placeAgents(file, nodes);
-      if (file !== written && file.model?.url === meshUrl)
+      if (file !== written && file.model?.url === meshUrl) {
         await checkAutoModel(() => ({ baseURL: `${placed[0]!.httpUrl}/v1`, apiKey: placed[0]!.token }));
+      }
       return placed;
     },
     serve(seat) {
@@ -193,8 +195,13 @@ export async function openModelKind(
 
 function announceTools(agent: Agent, tools: readonly AgentTool[]): void {
   const current = describeToolCapabilities(tools);
-  for (const { capability = '' } of [...agent.capabilities])
-    if (capability.startsWith('tools-') && !current.some((one) => one.capability === capability))
+  for (const { capability = '' } of [...agent.capabilities]) {
+    if (
+      capability.startsWith('tools-') &&
+      !current.some((announcement) => announcement.capability === capability)
+    ) {
       agent.withdraw(capability);
-  for (const one of current) agent.announce(one);
+    }
+  }
+  for (const announcement of current) agent.announce(announcement);
 }

@@ -23,7 +23,9 @@ export async function openWorkspace(
   path = '.',
   override = (settings: SandboxSettings) => settings,
 ): Promise<WorkspaceSettings> {
-  const read = workspace?.read?.map((one) => resolve(dirname(path), one.replace(/^~(?=\/)/, homedir())));
+  const read = workspace?.read?.map((folder) =>
+    resolve(dirname(path), folder.replace(/^~(?=\/)/, homedir())),
+  );
   const sandbox = await openSandbox(override({ ...workspace, read }));
   return { sandbox, timeoutMs: (workspace?.timeout ?? commandTimeoutSeconds) * 1_000 };
 }
@@ -39,8 +41,8 @@ export async function openBuilder(
   const access = () => openAiAccessOf(agent);
   if (file !== written && file.model?.url === meshUrl) await checkAutoModel(access);
   const models = await Promise.all(
-    listModels(file).map((one) =>
-      one.url === meshUrl ? openMeshModel(one, access) : openChoice(one, openSecrets(path)),
+    listModels(file).map((model) =>
+      model.url === meshUrl ? openMeshModel(model, access) : openChoice(model, openSecrets(path)),
     ),
   );
   const { can, instructions } = file;

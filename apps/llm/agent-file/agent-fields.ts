@@ -100,8 +100,9 @@ export const modelShape = {
 
 function withUrl<Said extends z.infer<z.ZodObject<typeof modelShape>>>(said: Said, context: z.RefinementCtx) {
   const url = said.url ?? (said.provider && providerUrls[said.provider]);
-  if (url === undefined && said.name.startsWith(meshModelPrefix))
+  if (url === undefined && said.name.startsWith(meshModelPrefix)) {
     return { ...said, url: meshUrl, name: said.name.slice(meshModelPrefix.length) };
+  }
   if (url === undefined) context.addIssue({ code: 'custom', path: ['url'], message: addressAdvice });
   return { ...said, url: url?.replace(/\/+$/, '') ?? '' };
 }
@@ -147,10 +148,10 @@ export const toolShape = {
     .default(false),
 };
 const toolEntry = fields(toolShape, 'must be like "- mcp: COMMAND", or the path of an .mcp.json')
-  .refine((one) => (one.mcp === undefined) !== (one.agent === undefined), {
+  .refine((tool) => (tool.mcp === undefined) !== (tool.agent === undefined), {
     error: 'must have either mcp or agent',
   })
-  .refine((one) => one.agent === undefined || one.share === false, {
+  .refine((tool) => tool.agent === undefined || tool.share === false, {
     path: ['share'],
     error: 'applies only to the agent’s own tools, not to shared ones',
   });

@@ -134,10 +134,12 @@ export async function* readAuditLog(
     try {
       line = JSON.parse(text);
       const { sig, ...body } = line;
-      if (!checkSignature(keys, { signer, sig, bytes: signingBytes(domain, body) }))
+      if (!checkSignature(keys, { signer, sig, bytes: signingBytes(domain, body) })) {
         throw new Error('the agent did not sign this');
-      if (line.cut === undefined ? line.before !== before : number > 1)
+      }
+      if (line.cut === undefined ? line.before !== before : number > 1) {
         throw new Error('a line before this one is missing or was changed');
+      }
     } catch (error) {
       throw new AmpError('AMP-2105', `${file}:${number}: ${errorTextOf(error)}.`, { file, line: number });
     }

@@ -72,12 +72,13 @@ function importSubagent(path: string, text: string): ImportedAgents {
     maxTurns: steps,
     ...ignored
   } = readFrontMatter(path, head ?? '');
-  if (typeof description !== 'string')
+  if (typeof description !== 'string') {
     throw new AmpError(
       'AMP-1501',
       `${path} is not a Claude Code subagent file: it must begin with front matter between "---" lines that has a description.`,
       { file: path },
     );
+  }
   const warnings = describeIgnored(String(name), ignored);
   const agent = {
     name,
@@ -104,8 +105,9 @@ function readFrontMatter(path: string, head: string): Fields {
 }
 
 function toCan(name: string, text: string, warnings: string[]): string {
-  if (text.length > canLengthMax)
+  if (text.length > canLengthMax) {
     warnings.push(`${name}: only the first ${canLengthMax} characters of its description are announced.`);
+  }
   return text.slice(0, canLengthMax).toWellFormed();
 }
 

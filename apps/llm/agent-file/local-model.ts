@@ -20,7 +20,7 @@ export async function findLocalModel(urls = process.env.AMPMESH_MODEL_URLS ?? us
     .map((url) => url.trim().replace(/\/+$/, ''))
     .filter((url) => url !== '')
     .map((url) => `${url.includes('://') ? '' : 'http://'}${url}${/\/v\d+$/.test(url) ? '' : '/v1'}`);
-  for (const [url, listed] of bases.map((one) => [one, describeServer({ url: one })] as const)) {
+  for (const [url, listed] of bases.map((base) => [base, describeServer({ url: base })] as const)) {
     // Ollama lists hosted models too, which may cost money.
     const name = rankChatModels((await listed)?.models.filter(({ isRemote }) => !isRemote) ?? [])[0]?.name;
     if (name !== undefined) return { url, name };

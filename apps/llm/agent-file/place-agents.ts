@@ -18,8 +18,9 @@ export async function placeAgents(
   const lacks = await Promise.all(nodes.map((node) => findLack(node, needs)));
   // Do not fail over to other nodes, because they may lack the required resources.
   const fitting = nodes.filter((_, at) => lacks[at] === undefined).map(({ foundAmong: _, ...node }) => node);
-  if (fitting.length === 0)
+  if (fitting.length === 0) {
     throw new AmpError('AMP-2104', `No node has the resources that ${name} needs. ${lacks.join(' ')}`);
+  }
   return fitting;
 }
 
@@ -33,8 +34,8 @@ async function findLack(
     });
     const lacking = [
       ...(has.gpuMemoryMiB < gpuMemory ? [`gpu-memory=${gpuMemory / 1_024}GB`] : []),
-      ...model.filter((one) => !has.models.includes(one)).map((one) => `model=${one}`),
-      ...tools.filter((one) => !has.tools.includes(one)).map((one) => `tool=${one}`),
+      ...model.filter((name) => !has.models.includes(name)).map((name) => `model=${name}`),
+      ...tools.filter((tool) => !has.tools.includes(tool)).map((tool) => `tool=${tool}`),
     ];
     return lacking.length === 0 ? undefined : `The node ${node.name} lacks ${lacking.join(', ')}.`;
   } catch (error) {

@@ -27,8 +27,9 @@ test('a file reads the same however an editor saved it', () => {
   const text = `can: Grüßt\ninstructions: |\n  a\n  b\n${model}\n`;
   const clean = read(text);
   const marked = `\ufeff${text.replaceAll('\n', '\r\n')}`;
-  for (const saved of [marked, Buffer.from(marked, 'utf16le'), Buffer.from(text, 'latin1')])
+  for (const saved of [marked, Buffer.from(marked, 'utf16le'), Buffer.from(text, 'latin1')]) {
     expect(read(saved)).toEqual(clean);
+  }
 });
 
 describe('a wrong file is refused with line, column and advice', () => {

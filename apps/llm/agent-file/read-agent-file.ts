@@ -29,17 +29,19 @@ export function readAgentFile(
   text = readSaved(path, 'The agent’s file'),
   warn: (line: string) => void = () => undefined,
 ): AgentFile {
-  if (/\.([cm]?[jt]s|py)$/.test(path))
+  if (/\.([cm]?[jt]s|py)$/.test(path)) {
     throw new AmpError('AMP-1501', `${path} is code, and no agent file. Run it with "ampmesh agent dev".`);
+  }
   const yaml = parseAgentYaml(path, text);
   const fields = yaml.toJson() as { tools?: unknown } | null;
-  if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
+  if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
     failAt(path, {
       line: 1,
       col: 1,
       what: 'An agent’s file is a list of "field: value" lines; it needs can and model.',
     });
-  if ('run' in fields)
+  }
+  if ('run' in fields) {
     failAt(
       path,
       yaml.locate(
@@ -47,13 +49,15 @@ export function readAgentFile(
         'A file with "run" is a command. Start its folder with "ampmesh agent serve" or "ampmesh deploy".',
       ),
     );
+  }
   for (const warning of yaml.warnings) warn(describeYamlProblem(path, warning));
-  if (fields.tools !== undefined)
+  if (fields.tools !== undefined) {
     fields.tools = [fields.tools].flat().flatMap((entry) => {
       if (typeof entry !== 'string' || !/\.jsonc?$/i.test(entry)) return [entry];
       const listed = resolve(dirname(path), entry);
       return importMcpJson(listed, readSaved(listed, `${path}: the list of MCP servers`), warn);
     });
+  }
   const read = agentFields.safeParse(fields);
   if (read.success) return { ...read.data, name: read.data.name ?? basename(path).replace(/\.[^.]*$/, '') };
   const issue = chooseIssue(read.error.issues);
@@ -130,8 +134,8 @@ export function listModels({
   models = [],
 }: AgentFile): readonly (ModelChoice & { isFallback?: boolean })[] {
   if (model === undefined) return models;
-  const fallbacks = (model.fallback ?? []).map((one) =>
-    typeof one === 'string' ? { ...model, name: one } : one,
+  const fallbacks = (model.fallback ?? []).map((fallback) =>
+    typeof fallback === 'string' ? { ...model, name: fallback } : fallback,
   );
-  return [model, ...models, ...fallbacks.map((one) => ({ ...one, isFallback: true }))];
+  return [model, ...models, ...fallbacks.map((fallback) => ({ ...fallback, isFallback: true }))];
 }

@@ -11,7 +11,7 @@ export function watchTrouble(
   let timer: NodeJS.Timeout | undefined;
   let isStopped = false;
   async function check(): Promise<void> {
-    const notice = (await Promise.all(checks.map((one) => one()))).find(Boolean);
+    const notice = (await Promise.all(checks.map((check) => check()))).find(Boolean);
     if (isStopped) return;
     onHealth({ notice });
     if (notice !== undefined) timer = setTimeout(check, recheckMs).unref();

@@ -49,12 +49,14 @@ export async function findRequest(memory: Memory, entity: Known): Promise<Known 
   const found = await memory.query(
     isFact(entity) ? { ids: [thread] } : { relation: { kind: 'answers', from: entity.id } },
   );
-  return found.find((one) => isRequest(one) && one.status !== 'retracted');
+  return found.find((claim) => isRequest(claim) && claim.status !== 'retracted');
 }
 
 /** The facts for a request, the oldest first. */
 export async function listFacts(memory: Memory, thread: string): Promise<readonly Known[]> {
-  const all = (await memory.query({ thread })).filter((one) => isFact(one) && one.status !== 'retracted');
+  const all = (await memory.query({ thread })).filter(
+    (claim) => isFact(claim) && claim.status !== 'retracted',
+  );
   return all.sort((a, b) => a.at - b.at).slice(0, factsMax);
 }
 
@@ -85,7 +87,7 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
     const isFirst = !progress.seen.has(request.id);
     for (const { id } of [request, ...fresh]) progress.seen.add(id);
     const question = request.body.text.slice(0, questionCharsMax).toWellFormed();
-    const own = textsOf(facts.filter((one) => !others.includes(one)));
+    const own = textsOf(facts.filter((fact) => !others.includes(fact)));
     const callWith = (clues: readonly Known[]) => {
       const value = { question, own, clues: textsOf(clues), job: makeId(), budget: {} };
       return { value, from: request.author, signal } as IncomingCall;
@@ -102,8 +104,9 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
       const reply = await skills![poolingSkills.facts](callWith(others));
       if (reply.problem !== undefined) onProblem(reply.problem);
       const known = textsOf(await listFacts(memory, thread));
-      for (const { text } of reply.facts.filter((fact) => !known.includes(fact.text)))
+      for (const { text } of reply.facts.filter((fact) => !known.includes(fact.text))) {
         await memory.claim({ type: 'hypothesis', text, thread, tags: [factTag], evidence: [agent.name] });
+      }
     } finally {
       await memory.retract(intention, 'done');
     }

@@ -124,8 +124,9 @@ async function undoWorseRepair(
   const at = turns.findIndex(({ feedback }) => feedback !== undefined);
   if (at < 0) return text;
   const countFaults = (feedback: string | undefined) => feedback?.split('\n').length ?? 0;
-  if (!text.endsWith(cutOff) && countFaults(await check?.(text)) <= countFaults(turns[at]!.feedback))
+  if (!text.endsWith(cutOff) && countFaults(await check?.(text)) <= countFaults(turns[at]!.feedback)) {
     return text;
+  }
   const begun = turns.slice(0, at).filter(isUnfinished);
   return [...begun, turns[at]!]
     .map((turn) => turn.text)
@@ -149,7 +150,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     wanted: Omit<WantedCall, 'system' | 'priority'>,
     context: CallContext,
   ) {
-    const hasFences = (wanted.tools ?? []).length > 0 || wanted.blocks.some((one) => typeof one !== 'string');
+    const hasFences =
+      (wanted.tools ?? []).length > 0 || wanted.blocks.some((block) => typeof block !== 'string');
     const role = context.job === undefined ? `${parts.identity}\n${parts.role}` : parts.role;
     const system = thought.system ?? (hasFences ? `${role}\n${fenceRule}` : role);
     if (context.isSavedByRequester !== true) journal.flush(context);
@@ -193,7 +195,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const own = (await parts.listTools(callContext)).filter((tool) => isUsable(tool) && !isReplaced(tool));
     let tools = [
       ...own,
-      ...(thought.tools ?? []).filter(isUsable).filter(({ name }) => !own.some((one) => one.name === name)),
+      ...(thought.tools ?? []).filter(isUsable).filter(({ name }) => !own.some((tool) => tool.name === name)),
     ];
     if (memory !== undefined) await callContext.onImpure?.();
     const { turns } = progress;
@@ -231,8 +233,9 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
           thought.check !== undefined ||
           tools.length === 0 ||
           turns.length > 0
-        )
+        ) {
           throw error;
+        }
         tools = [];
         return call();
       });
@@ -248,13 +251,14 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         isText && !reply.isCutOff && !isLast && turns.every(({ feedback }) => feedback === undefined);
       const feedback = mayRepair ? await thought.check?.([...begun, text].join('').trim()) : undefined;
       const mayGoOn = reply.canGoOn && !isLast && begun.length < continuationsMax;
-      if (feedback !== undefined)
+      if (feedback !== undefined) {
         callContext.onDoing?.('is correcting its answer after the check of its sources');
-      else if (isText && !(reply.isCutOff === true && mayGoOn)) {
+      } else if (isText && !(reply.isCutOff === true && mayGoOn)) {
         const latest = `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`;
         const answer = (await undoWorseRepair(latest, turns, thought)).toWellFormed();
-        if (answer.endsWith(cutOff))
+        if (answer.endsWith(cutOff)) {
           callContext.onDoing?.('delivers a text that was cut off at a length limit');
+        }
         journal.save(key, { ...progress, turns: [], answer });
         journal.save(keyOf(callContext, 'credit'), { record, skill: opening.skill });
         if (turns.length > 0) journal.save(`${key} opening`, undefined);
@@ -357,10 +361,11 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       if (used === undefined) return;
       journal.save(keyOf(callContext, 'credit'), undefined);
       calls.judge(used.record, score);
-      if (used.skill !== undefined && memory?.has(callContext))
+      if (used.skill !== undefined && memory?.has(callContext)) {
         memory
           .judgeSkill(used.skill, callContext.asker, score)
           .catch(report('could not record the rating of a skill'));
+      }
     },
   };
 }

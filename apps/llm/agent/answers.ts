@@ -32,8 +32,8 @@ export const reviewForm: AnswerForm<Verdict> = {
 /** The options that the agent chooses, the best first; none to abstain. */
 export function ballotForm(options: readonly string[]): AnswerForm<{ choice: string[]; opinion: string }> {
   const optionOf = (said: unknown) =>
-    options.find((one) => one === said) ??
-    options.find((one) => one.toLowerCase() === String(said).trim().toLowerCase());
+    options.find((option) => option === said) ??
+    options.find((option) => option.toLowerCase() === String(said).trim().toLowerCase());
   return {
     schema: objectOf({
       choice: { type: 'array', items: { type: 'string', enum: options } },
@@ -42,7 +42,7 @@ export function ballotForm(options: readonly string[]): AnswerForm<{ choice: str
     example: '{"choice": ["one of the options"], "why": "one sentence"}',
     read({ choice, why }) {
       const said = [choice].flat();
-      const chosen = said.flatMap((one) => optionOf(one) ?? []);
+      const chosen = said.flatMap((answer) => optionOf(answer) ?? []);
       if (chosen.length < said.length) return undefined;
       return { choice: [...new Set(chosen)], opinion: typeof why === 'string' ? oneLine(why, 1_000) : '' };
     },

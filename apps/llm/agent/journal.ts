@@ -107,15 +107,16 @@ export function openJournal(store: AgentStore): Journal {
 /** Deletes the rows of work that ended long ago. */
 export function pruneJournal(store: AgentStore): void {
   const rows = openRows(store, agentLoopBuckets.journal);
-  for (const old of store.keys(agentLoopBuckets.journal))
+  for (const old of store.keys(agentLoopBuckets.journal)) {
     if (Date.now() - rows.load<{ atMs: number }>(old)!.atMs > retentionMs) rows.save(old, undefined);
+  }
 }
 
 /** SHA-256 of the canonical JSON, hexadecimal. */
 export function digestJson(value: unknown): string {
   // Half a surrogate pair, which a model may write, has no canonical form.
-  const whole = JSON.stringify(value ?? null, (_, one) =>
-    typeof one === 'string' ? one.toWellFormed() : one,
+  const whole = JSON.stringify(value ?? null, (_, field) =>
+    typeof field === 'string' ? field.toWellFormed() : field,
   );
   return toHex(sha256(utf8(toCanonicalJson(JSON.parse(whole)))));
 }

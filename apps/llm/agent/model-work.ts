@@ -51,7 +51,7 @@ export function createModelWorker(
   const { similarity = wordSimilarity, tools = [] } = init;
   const nearnessOf = (text: string) =>
     Math.max(
-      ...[init.can, ...agent.capabilities.map((one) => one.text)].map((own) =>
+      ...[init.can, ...agent.capabilities.map((capability) => capability.text)].map((own) =>
         similarity(own, text.slice(0, 1_000)),
       ),
     );
@@ -60,7 +60,7 @@ export function createModelWorker(
     const sender = { did: work.from };
     const material = await gatherTaskMaterial(agent, work, wordsOf(work.content), init);
     const blocks: readonly Block[] = [
-      ...splitRequest(work.content).map((one) => ({ ...one, sender })),
+      ...splitRequest(work.content).map((piece) => ({ ...piece, sender })),
       ...(work.skills.length === 0
         ? []
         : [{ label: 'what you were chosen for', text: work.skills.join('\n'), sender }]),
@@ -97,7 +97,7 @@ export function createModelWorker(
       const nearness = Math.max(...(skills.length === 0 ? [wordsOf(content)] : skills).map(nearnessOf));
       if (nearness < sameMeaningMin) return { refuse: 'nothing that I announced' };
       return {
-        skills: skills.filter((one) => nearnessOf(one) >= sameMeaningMin),
+        skills: skills.filter((skill) => nearnessOf(skill) >= sameMeaningMin),
         confidence: Math.min(1, 0.5 + nearness / 2),
       };
     },
@@ -129,12 +129,13 @@ function splitRequest(content: Work['content']): readonly { label: string; text:
     typeof content.task !== 'string' ||
     typeof content.given !== 'object' ||
     Array.isArray(content.given)
-  )
+  ) {
     return [{ label, text: wordsOf(content) }];
+  }
   const { task, given, ...rest } = content;
   const all = Object.entries(given ?? {});
   const long = all.filter(([, value]) => wordsOf(value).length > inlineLengthMax).slice(0, apartMax);
-  const short = Object.fromEntries(all.filter((one) => !long.includes(one)));
+  const short = Object.fromEntries(all.filter((entry) => !long.includes(entry)));
   return [
     { label, text: wordsOf({ task, ...rest, given: short }) },
     ...long.map(([name, value]) => ({ label: `given: ${oneLine(name, 40)}`, text: wordsOf(value) })),
@@ -242,7 +243,7 @@ export async function argueByModel(
 ): Promise<DebateAnswer> {
   const { debate, from, question, phase, round, facts } = turn;
   const isOpen = phase === 'propose' || facts !== undefined;
-  const options = isOpen ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
+  const options = isOpen ? turn.options : [...new Set(turn.arguments.map((argument) => argument.option))];
   const blocks = [
     { label: 'the question', text: question, sender: { did: from } },
     { label: 'its options', text: options.join('\n'), sender: { did: from } },
@@ -251,10 +252,10 @@ export async function argueByModel(
       text,
       sender: { did: from },
     })),
-    ...turn.arguments.map((one) => ({
-      label: `argument (${one.phase}) about ${one.option}`,
-      text: one.text,
-      sender: { did: one.author },
+    ...turn.arguments.map((argument) => ({
+      label: `argument (${argument.phase}) about ${argument.option}`,
+      text: argument.text,
+      sender: { did: argument.author },
     })),
     `This is a debate. Name the one option that you ${phase === 'critique' ? 'object to most' : 'stand behind'}, and say why.`,
   ];

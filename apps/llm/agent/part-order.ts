@@ -19,6 +19,6 @@ export function findPart(
       id,
       nearness: Math.max(similarity(text, own), similarity(text, id.replaceAll('-', ' '))),
     }))
-    .filter((one) => one.nearness >= sameMeaningMin)
+    .filter((match) => match.nearness >= sameMeaningMin)
     .sort((a, b) => b.nearness - a.nearness)[0]?.id;
 }

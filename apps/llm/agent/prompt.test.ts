@@ -29,7 +29,7 @@ test('a prompt fits the window, in any script', async () => {
   await fc.assert(
     fc.property(fc.array(text, { maxLength: 6 }), fc.integer({ min: 400, max: 2_000 }), (texts, window) => {
       const prompt = composePrompt(
-        ['Task.', ...texts.map((one, at) => ({ label: `text ${at}`, text: one }))],
+        ['Task.', ...texts.map((text, at) => ({ label: `text ${at}`, text: text }))],
         window,
       );
       expect(countTokens(prompt)).toBeLessThanOrEqual(window);

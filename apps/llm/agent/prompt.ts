@@ -19,21 +19,21 @@ export interface QuotedText {
 
 /** Join the blocks to a prompt of at most `tokenCountMax` tokens, as far as own words allow. */
 export function composePrompt(blocks: readonly Block[], tokenCountMax: number): string {
-  const sizes = blocks.filter((one) => typeof one !== 'string').map((one) => countTokens(one.text));
+  const sizes = blocks.filter((block) => typeof block !== 'string').map((block) => countTokens(block.text));
   const share = shareOut(sizes, tokenCountMax - measureBlocks(blocks).least);
-  return blocks.map((one) => (typeof one === 'string' ? one : quoteText(one, share))).join('\n\n');
+  return blocks.map((block) => (typeof block === 'string' ? block : quoteText(block, share))).join('\n\n');
 }
 
 /** Tokens of the prompt with all of others' text left out, and with none left out. */
 export function measureBlocks(blocks: readonly Block[]): { readonly least: number; readonly whole: number } {
   let least = 0;
   let quoted = 0;
-  for (const one of blocks) {
-    if (typeof one === 'string') least += countTokens(one) + 1;
+  for (const block of blocks) {
+    if (typeof block === 'string') least += countTokens(block) + 1;
     else {
-      least += countTokens(`${one.label}${JSON.stringify(one.sender ?? '')}`) + frameTokenCount;
-      if (one.image !== undefined) least += imageTokenCount;
-      quoted += countTokens(one.text);
+      least += countTokens(`${block.label}${JSON.stringify(block.sender ?? '')}`) + frameTokenCount;
+      if (block.image !== undefined) least += imageTokenCount;
+      quoted += countTokens(block.text);
     }
   }
   return { least, whole: least + quoted };
@@ -45,7 +45,7 @@ const frameTokenCount = 24;
 const imageTokenCount = 1_000;
 
 export function listImages(blocks: readonly Block[]): readonly ModelImage[] {
-  return blocks.flatMap((one) => (typeof one === 'string' ? [] : (one.image ?? [])));
+  return blocks.flatMap((block) => (typeof block === 'string' ? [] : (block.image ?? [])));
 }
 
 /** Returns the largest per-text limit with which all texts fit into `total`. Shorter texts stay whole. */

@@ -22,8 +22,9 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   const endings = [
     stop,
     agent.on('message', (message) => {
-      if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
+      if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content) {
         agentLoop.reanchor();
+      }
     }),
   ];
   const role = createTeamRole(agent, agentLoop, init);
@@ -56,13 +57,15 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   );
   for (const space of init.watch ?? []) watchSpace(agent, agentLoop, init, space, signal);
   // Without skills or a choice of models there is nothing to learn.
-  if (init.memory !== undefined || init.models.length > 1)
+  if (init.memory !== undefined || init.models.length > 1) {
     endings.push(
       agent.subscribe({ topic: 'events', kinds: ['outcome'] }, (outcome) => {
-        if (outcome.agent === agent.did)
+        if (outcome.agent === agent.did) {
           agentLoop.learn({ id: String(outcome.task), asker: String(outcome.rater) }, Number(outcome.score));
+        }
       }),
     );
+  }
   const stopAll = () => {
     for (const end of endings.splice(0)) end();
   };

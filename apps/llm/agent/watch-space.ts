@@ -63,7 +63,7 @@ export function watchSpace(
       memory: {
         ...memory,
         query: async (query) =>
-          (await memory.query(query)).filter((one) => !isFact(one) && one.status !== 'disputed'),
+          (await memory.query(query)).filter((claim) => !isFact(claim) && claim.status !== 'disputed'),
       },
       self: agent.did,
       similarity: init.similarity ?? wordSimilarity,

@@ -29,8 +29,9 @@ export async function lookUpModel(
     calcPrice(usage, name.replace(/^models\//, ''), api ? { providerId: api } : { providerApiUrl: url });
   const found = calculate();
   // The library guesses the provider from the model's name if it does not know the address.
-  if (found === null || (api === undefined && !new RegExp(found.provider.api_pattern).test(url)))
+  if (found === null || (api === undefined && !new RegExp(found.provider.api_pattern).test(url))) {
     return api === undefined ? {} : { window: unknownWindowTokens };
+  }
   const window = found.model.context_window ?? (api && unknownWindowTokens);
   const perMillion = (price: number) => Number((price * 1_000).toPrecision(6));
   function readRate(name: string): number | undefined {

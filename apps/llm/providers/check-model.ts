@@ -63,8 +63,9 @@ async function checkConnection(ask: Ask, choice: ModelChoice, key: string | unde
   const startedAtMs = Date.now();
   try {
     const { text } = await ask({ prompt: 'Say hello in one word.' });
-    if (text.trim() !== '')
+    if (text.trim() !== '') {
       return { status: 'ok', detail: `It answered in ${((Date.now() - startedAtMs) / 1_000).toFixed(1)} s.` };
+    }
     return {
       status: 'failed',
       detail: 'Its answer was empty.',
@@ -81,16 +82,18 @@ async function checkConnection(ask: Ask, choice: ModelChoice, key: string | unde
 
 function checkWindow(real: number | undefined, given: number | undefined): Verdict {
   const assumed = given ?? real ?? windowTokensDefault;
-  if (real === undefined)
+  if (real === undefined) {
     return {
       status: 'warning',
       detail: `The server does not state its context size, so the file's ${assumed} tokens were not verified.`,
       advice: 'Set `model.window` to the size in the documentation of the model.',
     };
+  }
   const detail = `The server's context window has ${real} tokens, and the file assumes ${assumed}.`;
   if (real === assumed) return { status: 'ok', detail };
-  if (real > assumed)
+  if (real > assumed) {
     return { status: 'ok', detail, advice: `To use all of it, set \`model.window: ${real}\`.` };
+  }
   return {
     status: 'warning',
     detail: `${detail} Prompts are fitted to the smaller size.`,
@@ -105,8 +108,9 @@ async function checkStructuredOutput(ask: Ask): Promise<Verdict> {
   const advice = 'Plans and votes may fail. Use a server that supports `response_format`, or a larger model.';
   try {
     const { text } = await ask({ prompt: 'What colour is a clear sky? Reply with JSON.', schema });
-    if (form.safeParse(parseJson(text)).success)
+    if (form.safeParse(parseJson(text)).success) {
       return { status: 'ok', detail: 'Its answer matched the JSON schema.' };
+    }
     return {
       status: 'warning',
       detail: `Its answer did not match the JSON schema: "${oneLine(text, 80)}".`,
@@ -139,8 +143,9 @@ async function checkToolCalls(ask: Ask, toolFields: readonly string[]): Promise<
         };
   try {
     const { text, calls = [] } = await ask(request);
-    if (calls[0]?.name !== 'get_gate_code')
+    if (calls[0]?.name !== 'get_gate_code') {
       return lacking(`It did not call the tool: "${oneLine(text, 80)}".`);
+    }
     const last = await ask({ ...request, turns: [{ text, calls, results: calls.map(() => code) }] });
     if (last.text.includes(code)) return { status: 'ok', detail: 'It called a tool and used the result.' };
     return lacking(`It called the tool but did not use the result: "${oneLine(last.text, 80)}".`);

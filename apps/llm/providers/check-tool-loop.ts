@@ -42,8 +42,9 @@ export async function* checkToolLoop(model: Model, window: number): AsyncGenerat
         at === 0 ? 'The first tool call' : 'The call after a tool result',
         turns,
       );
-      if (!calls.some(({ name }) => name === tools[at]!.name))
+      if (!calls.some(({ name }) => name === tools[at]!.name)) {
         throw new Error(`The model did not call ${tools[at]!.name}: "${oneLine(text, 80)}".`);
+      }
       turns.push({ text, calls, results: calls.map(() => result) });
     }
     const shortened = turns.with(0, { ...turns[0]!, results: turns[0]!.calls.map(() => 'north-7') });
@@ -65,7 +66,7 @@ export async function* checkToolLoop(model: Model, window: number): AsyncGenerat
     };
   }
   const sum = (field: 'tokenCount' | 'cachedCount') =>
-    answers.reduce((total, one) => total + (one[field] ?? 0), 0);
+    answers.reduce((total, answer) => total + (answer[field] ?? 0), 0);
   yield {
     check: 'tool loop',
     status: 'ok',

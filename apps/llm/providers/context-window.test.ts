@@ -15,8 +15,9 @@ async function openCuttingServer({
 }) {
   const requests: { tokens: number; isCut: boolean }[] = [];
   const server = createServer(async (request, response) => {
-    if (request.url === '/api/ps' && statesWindow)
+    if (request.url === '/api/ps' && statesWindow) {
       return void response.end(JSON.stringify({ models: [{ name: 'q:latest', context_length: window }] }));
+    }
     if (request.method !== 'POST') return void response.writeHead(404).end();
     const { messages } = (await json(request)) as { messages: { content: string }[] };
     const text = messages.map(({ content }) => content).join('');

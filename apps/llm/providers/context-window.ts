@@ -63,8 +63,8 @@ export async function fetchContextWindow({ url, name, headers }: Server): Promis
       models = [],
       default_generation_settings: llama,
     } = reportSchema.safeParse(body).data ?? {};
-    const own = [...data, ...models].find((one) =>
-      [name, `${name}:latest`].includes(one.id ?? one.name ?? ''),
+    const own = [...data, ...models].find((listed) =>
+      [name, `${name}:latest`].includes(listed.id ?? listed.name ?? ''),
     );
     const window = llama?.n_ctx ?? own?.loaded_context_length ?? own?.max_model_len ?? own?.context_length;
     if (window !== undefined) return window;
@@ -114,8 +114,9 @@ export function watchContextWindow(
   let isLoaded = false;
 
   function readWindow(): Promise<number | undefined> {
-    if (cached === undefined || Date.now() - cached.atMs > freshMs)
+    if (cached === undefined || Date.now() - cached.atMs > freshMs) {
       cached = { atMs: Date.now(), window: fetchWindow() };
+    }
     return cached.window;
   }
 
@@ -141,8 +142,9 @@ export function watchContextWindow(
 
   async function mayBeCut({ system, prompt, turns = [] }: ModelRequest, readCount: number): Promise<boolean> {
     const sentCount = countTokens([system, prompt, ...turns.flatMap(({ results }) => results)].join(''));
-    if (readCount < checkedTokensMin)
+    if (readCount < checkedTokensMin) {
       return readCount > checkedTokensMin / 4 && sentCount > 4 * checkedTokensMin;
+    }
     const window = await readWindow();
     const limits = window === undefined ? [2 ** Math.round(Math.log2(readCount))] : [window, window / 2];
     return (

@@ -89,8 +89,9 @@ test('LM Studio, vLLM and OpenRouter state their facts in their lists', async ()
 test('a cloud model of a local Ollama counts as hosted, unless the settings say otherwise', async () => {
   const models = [{ name: 'huge:latest', remote_host: 'https://ollama.example' }, { name: 'qwen3:latest' }];
   const url = await serve({ '/api/tags': { models } });
-  for (const name of ['huge', 'huge:latest', 'gpt-oss:120b-cloud'])
+  for (const name of ['huge', 'huge:latest', 'gpt-oss:120b-cloud']) {
     expect(isHostedModel(await openLlm({ url, name })), name).toBe(true);
+  }
   expect(isHostedModel(await openLlm({ url, name: 'qwen3' }))).toBe(false);
   expect(isHostedModel(await openLlm({ url, name: 'huge', hosted: false }))).toBe(false);
 });

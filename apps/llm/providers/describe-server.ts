@@ -99,7 +99,7 @@ function openReader({ url, headers = {} }: ServerAddress) {
 }
 
 function isCloudModel(name: string, pulled: z.infer<typeof ollamaListSchema> | undefined): boolean {
-  const own = pulled?.models.find((one) => [name, `${name}:latest`].includes(one.name));
+  const own = pulled?.models.find((model) => [name, `${name}:latest`].includes(model.name));
   return own?.remote_host !== undefined || /[:-]cloud$/.test(name);
 }
 
@@ -140,12 +140,13 @@ export async function describeServer(
   const entries = listed.filter((entry) => entry !== undefined).filter(({ id }) => isWanted(id));
   const isMesh = listed.some((entry) => entry?.owned_by === 'ampmesh');
   if (entries.length === 0) return { status: response.status, models: [], isMesh };
-  if (isPlain === true)
+  if (isPlain === true) {
     return {
       status: response.status,
       models: entries.map(({ id }) => ({ name: id.replace(/^models\//, '') })),
       isMesh,
     };
+  }
   const [pulled, loaded, llama, studio] = await Promise.all([
     read(ollamaListSchema, '/api/tags'),
     read(ollamaListSchema, '/api/ps'),
@@ -160,7 +161,7 @@ export async function describeServer(
       parameters = '',
       model_info,
     } = (await read(ollamaModelSchema, '/api/show', { model: name })) ?? {};
-    const named = (one: { name: string }) => one.name === name;
+    const named = (listed: { name: string }) => listed.name === name;
     return {
       kind: can && (can.includes('completion') ? 'chat' : 'embeddings'),
       tools: can?.includes('tools'),
@@ -187,7 +188,7 @@ export async function describeServer(
     const own = isOllama ? await readOllama(entry.id) : await readLlama(entry);
     const facts = [
       readEntry(entry),
-      readEntry(studio?.data.find((one) => one?.id === entry.id) ?? entry),
+      readEntry(studio?.data.find((listed) => listed?.id === entry.id) ?? entry),
       own,
     ];
     const stated = facts.flatMap(Object.entries).filter(([, value]) => value !== undefined);
@@ -199,13 +200,13 @@ export async function describeServer(
 function readEntry({ architecture, pricing, meta, status, type, ...entry }: Entry) {
   const args = status?.args ?? [];
   const argued = size.parse(
-    Number(args[args.findIndex((one) => ['-c', '--ctx-size'].includes(one)) + 1 || -1]),
+    Number(args[args.findIndex((arg) => ['-c', '--ctx-size'].includes(arg)) + 1 || -1]),
   );
   const output = architecture?.output_modalities;
   const isEmbedder =
     type === 'embeddings' ||
     output?.includes('embeddings') ||
-    args.some((one) => /^--(embeddings?|rerank(ing)?)$/.test(one));
+    args.some((arg) => /^--(embeddings?|rerank(ing)?)$/.test(arg));
   const isChat = type === 'llm' || type === 'vlm' || (status === undefined && output?.includes('text'));
   return {
     kind: isEmbedder ? 'embeddings' : isChat ? 'chat' : undefined,

@@ -27,8 +27,9 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
 
   /** The usable servers of each matching model, the best model first. */
   async function find(readers?: readonly string[]): Promise<SharedModel[][]> {
-    if (listed === undefined || Date.now() - listed.atMs > freshMs)
+    if (listed === undefined || Date.now() - listed.atMs > freshMs) {
       listed = { atMs: Date.now(), models: fetchModels(access()) };
+    }
     const matching = matchModels(await listed.models, choice.name).filter(({ mayCall }) => mayCall);
     best = matching[0];
     const usable = matching.filter((server) => readers?.includes(toReaderKey(server)) ?? true);
@@ -42,14 +43,14 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
     const { baseURL: url, apiKey } = access();
     const readWindow = async () => windowOf((await find()).find(([one]) => one!.name === name) ?? []);
     // A call may reach any of the servers.
-    const api = servers.every((one) => one.api === servers[0]!.api) ? servers[0]?.api : undefined;
+    const api = servers.every((server) => server.api === servers[0]!.api) ? servers[0]?.api : undefined;
     const key = `${url} ${name} ${api}`;
     // Anthropic's OpenAI-compatible route has no prompt cache, and returns no thinking.
     const native = api === 'anthropic' && {
       provider: api,
       headers: { ...choice.headers, authorization: `Bearer ${apiKey}` },
     };
-    if (!opened.has(key))
+    if (!opened.has(key)) {
       opened.set(
         key,
         openModel(
@@ -59,13 +60,14 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
           { readWindow, api },
         ),
       );
+    }
     return opened.get(key)!;
   }
 
   const call: Model = async (request) => {
     const servers = await find(request.readers);
     const found = servers.map(([one]) => one!.name);
-    if (found.length === 0 && choice.name === 'auto')
+    if (found.length === 0 && choice.name === 'auto') {
       throw new AmpError(
         'AMP-1507',
         'No shared model that may take this call is online.',
@@ -73,6 +75,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
         undefined,
         sharedModelAdvice,
       );
+    }
     // Without a match, the node says what is wrong with the name.
     const [name = choice.name, ...others] = found.slice(0, 1 + alternativesMax);
     let hasWritten = false;
@@ -80,20 +83,21 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
       hasWritten = true;
       request.onText?.(piece);
     };
-    const attempt = async (one: string) => {
+    const attempt = async (attemptRequest: string) => {
       // A model without tools is usually small, and strays from its passages at a server's default temperature.
       const isSmall =
-        choice.name === 'auto' && servers.flat().some(({ name, tools }) => name === one && tools === false);
+        choice.name === 'auto' &&
+        servers.flat().some(({ name, tools }) => name === attemptRequest && tools === false);
       const sampling = isSmall && choice.temperature === undefined && { temperature: 0 };
       const { machine, ...answer } = await (
         await open(
-          one,
-          servers.find(([first]) => first!.name === one),
+          attemptRequest,
+          servers.find(([first]) => first!.name === attemptRequest),
         )
       )({ ...sampling, ...request, onText });
-      const same = servers.flat().filter(({ name }) => name === one);
+      const same = servers.flat().filter(({ name }) => name === attemptRequest);
       const price = choice.price ?? (same.find((server) => server.machine === machine) ?? same[0])?.price;
-      return { ...answer, price, writtenBy: `${one.replace(/:latest$/, '')} on ${machine}` };
+      return { ...answer, price, writtenBy: `${attemptRequest.replace(/:latest$/, '')} on ${machine}` };
     };
     return others.reduce(
       (earlier, other) =>

@@ -53,7 +53,7 @@ function isClaudes({ parts, providerOptions }: ReasoningEcho): boolean {
   const details = [providerOptions?.openaiCompatible?.reasoning_details ?? []].flat();
   return (
     parts.some((part) => 'anthropic' in part.providerOptions) ||
-    details.some((one) => /^anthropic/.test(Object(one).format))
+    details.some((detail) => /^anthropic/.test(Object(detail).format))
   );
 }
 
@@ -61,7 +61,7 @@ function describeTurn(
   { text, calls, results, feedback }: ToolTurn,
   { parts, ...options }: ReasoningEcho,
 ): ModelMessage[] {
-  if (calls.length === 0)
+  if (calls.length === 0) {
     return [
       { role: 'assistant', content: text },
       {
@@ -69,6 +69,7 @@ function describeTurn(
         content: feedback ?? 'Your text broke off. Go on exactly where it ends, and repeat nothing.',
       },
     ];
+  }
   const named = calls.map(({ id, name }) => ({ toolCallId: id, toolName: name }));
   const made = calls.map(({ input, echo }, at) => ({
     type: 'tool-call' as const,

@@ -176,17 +176,20 @@ export async function openModel(
       return { ...answer, ...(machine && { machine: decodeURIComponent(machine) }) };
     } catch (error) {
       if (signal.aborted) throw signal.reason;
-      if (silence.signal.aborted)
+      if (silence.signal.aborted) {
         throw failed(choice, key, `sent nothing for ${choice.silence} s (field \`silence\`).`, {});
-      if (late.aborted)
+      }
+      if (late.aborted) {
         throw failed(
           choice,
           key,
           `did not finish within ${choice.timeout ?? Math.round(limitMs / 1_000)} s (field \`timeout\`).`,
           {},
         );
-      if (error instanceof NoAnswerError)
+      }
+      if (error instanceof NoAnswerError) {
         throw failed(choice, key, `failed: ${reasonOf(error)}`, error.facts);
+      }
       if (!ai.APICallError.isInstance(error)) throw failed(choice, key, `failed: ${reasonOf(error)}`, {});
       const { statusCode, isRetryable, responseHeaders, responseBody = '' } = error;
       if (
@@ -198,7 +201,9 @@ export async function openModel(
         return await call(request);
       }
       // Reasoning models refuse sampling settings, and the older name of the limit. The error names one field at a time.
-      const field = refusableFields.find((one) => !wasRefused.has(one) && refusals[one].test(responseBody));
+      const field = refusableFields.find(
+        (refusableField) => !wasRefused.has(refusableField) && refusals[refusableField].test(responseBody),
+      );
       if (statusCode === 400 && field !== undefined) {
         refused.add(field);
         return await call(request);
@@ -223,8 +228,9 @@ export async function openModel(
         /\btools?\b|tool_choice/i.test(responseBody) &&
         (isRefused || statusCode === 500) &&
         !request.turns?.length
-      )
+      ) {
         refusesTools = true;
+      }
       const retryAfterMs =
         (Number(responseHeaders?.['retry-after-ms']) || undefined) ??
         readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ??
@@ -248,28 +254,32 @@ export async function openModel(
     }
   };
   // The hosted APIs refuse a prompt that is too long.
-  if ((provider ?? 'openai') !== 'openai' || (shared?.api ?? findHostedApi(choice.url)) !== undefined)
+  if ((provider ?? 'openai') !== 'openai' || (shared?.api ?? findHostedApi(choice.url)) !== undefined) {
     return Object.assign(
       call,
       { canCallTools: async () => !refusesTools },
       shared && { readWindow: shared.readWindow },
     );
+  }
   const server = { ...choice, headers: headersOf(key, choice.headers) };
-  if (shared !== undefined)
+  if (shared !== undefined) {
     return Object.assign(watchContextWindow(call, server, shared.readWindow), {
       canCallTools: async () => !refusesTools,
     });
+  }
   let support: { untilMs: number; found?: Promise<boolean | undefined> } = { untilMs: 0 };
   let size: { untilMs: number; found?: Promise<number | undefined> } = { untilMs: 0 };
   return Object.assign(watchContextWindow(call, server), {
     async readSize() {
-      if (Date.now() >= size.untilMs)
+      if (Date.now() >= size.untilMs) {
         size = { untilMs: Date.now() + supportMs, found: fetchModelSize(server) };
+      }
       return size.found;
     },
     async canCallTools() {
-      if (Date.now() >= support.untilMs)
+      if (Date.now() >= support.untilMs) {
         support = { untilMs: Date.now() + supportMs, found: fetchToolSupport(server) };
+      }
       return !refusesTools && (await support.found) !== false;
     },
   });
@@ -345,17 +355,22 @@ export async function findTrouble(
   const askedAtMs = Date.now();
   const served = await listServedModels(url, key, headers);
   // A connection attempt times out after ten seconds, whereas a closed port fails at once.
-  if (served === undefined && Date.now() - askedAtMs >= 10_000)
+  if (served === undefined && Date.now() - askedAtMs >= 10_000) {
     return `the model server at ${url} did not answer in time: it, or this machine, may be busy.`;
-  if (served === undefined)
+  }
+  if (served === undefined) {
     return `no model server answers at ${url}. ${adviseOnReach(url, 'Start it, or correct `model.url` in the agent’s file.')}`;
+  }
   const { status, names } = served;
-  if (status === 401)
+  if (status === 401) {
     return `the model server at ${url} requires ${key === undefined ? 'a' : 'another'} key (\`model.key\`).`;
-  if (status === 404 && hintOfAddress(url) !== '')
+  }
+  if (status === 404 && hintOfAddress(url) !== '') {
     return `the model server at ${url} has no list of models${hintOfAddress(url)}`;
-  if (name === undefined || names.length === 0 || names.some((one) => isSameModel(one, name)))
+  }
+  if (name === undefined || names.length === 0 || names.some((candidate) => isSameModel(candidate, name))) {
     return undefined;
+  }
   return `the model server at ${url} does not list "${name}".${suggest(name, names)} It has ${names.slice(0, 10).join(', ')}.`;
 }
 

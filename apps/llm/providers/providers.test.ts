@@ -53,10 +53,11 @@ async function serveEvents(events: readonly object[], refuse?: Refuse) {
     const body = await readText(request);
     requests.push({ headers: request.headers, body });
     const [status, error] = refuse?.(body, request.url!) ?? [];
-    if (status !== undefined)
+    if (status !== undefined) {
       return response
         .writeHead(status, { 'content-type': 'application/json' })
         .end(JSON.stringify({ error }));
+    }
     return response
       .writeHead(200, { 'content-type': 'text/event-stream' })
       .end(events.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(''));
@@ -283,7 +284,8 @@ test('a Responses stream that closes early is a failure', async () => {
 test('a call to Claude asks for a modest output, unless its agent sets a limit', async () => {
   const { choice, requests } = await serveEvents(streams.anthropic);
   const claude = { ...choice, provider: 'anthropic', name: 'claude-opus-4-7' } as const;
-  for (const one of [claude, { ...claude, maxTokens: 50_000 }])
-    await (await openModel(one, 'own-key'))(question);
+  for (const spec of [claude, { ...claude, maxTokens: 50_000 }]) {
+    await (await openModel(spec, 'own-key'))(question);
+  }
   expect(JSON.stringify(requests)).toMatch(/max_tokens\W+16384.*max_tokens\W+50000/);
 });

@@ -59,15 +59,17 @@ export async function readStream(
     if (part.finishReason === 'content-filter') completion.isFiltered = true;
     const problem = explainNoAnswer(completion);
     if (problem !== undefined) throw new NoAnswerError(problem, { billed, isFinal: true, isRefused: true });
-    if (!isKnownFinish(part.finishReason, part.rawFinishReason))
+    if (!isKnownFinish(part.finishReason, part.rawFinishReason)) {
       throw new NoAnswerError(`its answer is incomplete (finish reason: ${part.rawFinishReason ?? 'none'})`, {
         billed,
       });
+    }
   }
   if (end === undefined) throw new Error('its stream closed before the answer was complete');
   const echo = reasoning.echo();
-  if (calls[0] !== undefined && echo !== undefined)
+  if (calls[0] !== undefined && echo !== undefined) {
     calls[0] = { ...calls[0], reasoning: JSON.stringify({ ...echo, after: digest }) };
+  }
   // LM Studio can put Qwen's structured answer into the reasoning field.
   const isInReasoning = schema !== undefined && text.trim() === '' && /^\s*[{[]/.test(reasoning.text());
   return { text: isInReasoning ? reasoning.text() : dropUnopenedThinking(text), calls, ...end };

@@ -35,8 +35,9 @@ export function collectReasoning() {
       if (typeof delta?.reasoning_content === 'string') content = (content ?? '') + delta.reasoning_content;
       details.push(...(delta?.reasoning_details ?? []));
     }
-    if (part.type !== 'reasoning-start' && part.type !== 'reasoning-delta' && part.type !== 'reasoning-end')
+    if (part.type !== 'reasoning-start' && part.type !== 'reasoning-delta' && part.type !== 'reasoning-end') {
       return;
+    }
     const block = blocks.get(part.id) ?? { text: '' };
     blocks.set(part.id, block);
     if (part.type === 'reasoning-delta') block.text += part.text;

@@ -14,11 +14,14 @@ export async function chooseCurrentModels(
   const candidates: { model: ModelFacts; rank: number; family: number }[] = [];
   for (const model of listed) {
     const known = recogniseChatModel(model.name);
-    if (known?.api === api && (await lookUpProviderModel(api, model.name)).price !== undefined)
+    if (known?.api === api && (await lookUpProviderModel(api, model.name)).price !== undefined) {
       candidates.push({ model, ...known });
+    }
   }
 
   candidates.sort((a, b) => b.rank - a.rank);
-  const newest = candidates.filter((one) => one === candidates.find(({ family }) => family === one.family));
+  const newest = candidates.filter(
+    (candidate) => candidate === candidates.find(({ family }) => family === candidate.family),
+  );
   return [...new Set([...newest, ...candidates])].slice(0, chosenCount).map(({ model }) => model);
 }

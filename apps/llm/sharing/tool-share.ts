@@ -48,8 +48,9 @@ export async function openToolShareKind(
       });
       const index = openIndex(seat);
       function update(): void {
-        if (tools.own.length > toolsMax)
+        if (tools.own.length > toolsMax) {
           warn(`has ${tools.own.length} tools. Searches find only the first ${toolsMax}.`);
+        }
         const described = tools.own.slice(0, toolsMax).map((tool) => describeTool(agent.did, tool));
         const server = describeToolServer(name, audience === undefined);
         const tags = [

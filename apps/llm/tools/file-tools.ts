@@ -81,16 +81,18 @@ function checkEntry(offered: readonly AgentTool[], entry: ToolEntry, at: number)
   const unknown = [...(only ?? []), ...(reads ?? []), ...(typeof approve === 'string' ? [] : approve)].find(
     (name) => !names.includes(name),
   );
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     throw new AmpError(
       'AMP-2103',
       `There is no tool "${unknown}".${suggest(unknown, names)} There are ${names.join(', ')}.`,
     );
-  if (permitTools(offered, entry, at).length === 0)
+  }
+  if (permitTools(offered, entry, at).length === 0) {
     throw new AmpError(
       'AMP-2103',
       `Entry ${at + 1} of \`tools\` allows none of its tools (${names.join(', ')}). List the read-only tools under \`reads\`.`,
     );
+  }
 }
 
 function permitTools(

@@ -28,10 +28,11 @@ export function importMcpJson(path: string, text: string, warn: (line: string) =
   }
   const errors: ParseError[] = [];
   const read = fileSchema.safeParse(parse(text, errors, { allowTrailingComma: true }));
-  if (errors[0] !== undefined)
+  if (errors[0] !== undefined) {
     fail(
       `invalid JSON in line ${text.slice(0, errors[0].offset).split('\n').length} (${printParseErrorCode(errors[0].error)})`,
     );
+  }
   if (!read.success) fail(z.prettifyError(read.error).replaceAll(/\s+/g, ' '));
   const { mcpServers, servers: ofVsCode, ...others } = read.data;
   for (const field of Object.keys(others)) warn(`${path}: the field \`${field}\` is ignored.`);
@@ -54,8 +55,9 @@ export function importMcpJson(path: string, text: string, warn: (line: string) =
     for (const field of Object.keys(ignored)) warn(`${path}: the field \`${field}\` of ${name} is ignored.`);
     if (command !== undefined) return [{ mcp: [command, ...args].map(expand), env: expandAll(env) }];
     if (url === undefined) fail(`the server ${name} needs a command or a url`);
-    if (type === 'sse' || type === 'ws')
+    if (type === 'sse' || type === 'ws') {
       fail(`the server ${name} uses ${type}; only stdio and streamable HTTP are supported`);
+    }
     return [{ mcp: [expand(url)], headers: expandAll(headers) }];
   });
   return entries.length > 0 ? entries : fail('it lists no enabled server under "mcpServers"');

@@ -95,7 +95,7 @@ export function openMcpConnection(init: McpConnectionInit) {
 
     const openedAtMs = Date.now();
     const subscription = client.autoOpenedSubscription;
-    if (init.isHttp)
+    if (init.isHttp) {
       void subscription?.closed.then(() => {
         if (retired.has(client)) return;
         retire();
@@ -103,6 +103,7 @@ export function openMcpConnection(init: McpConnectionInit) {
         if (Date.now() - openedAtMs > reconnectMs.max) reconnectWaitMs = reconnectMs.first;
         reconnectLater();
       });
+    }
     // A restart ends a process, a session or a subscription.
     const seesRestart = !init.isHttp || (client.transport?.sessionId ?? subscription) !== undefined;
     const listTools = () => listing ?? refresh();

@@ -127,8 +127,9 @@ test('a call survives the restart of an HTTP server, runs once, and carries the 
       method: string;
       params: { uri?: string };
     };
-    if (method !== 'initialize' && request.headers['mcp-session-id'] !== session)
+    if (method !== 'initialize' && request.headers['mcp-session-id'] !== session) {
       return void response.writeHead(404).end();
+    }
     if (id === undefined) return void response.writeHead(202).end();
     callCount += Number(method === 'tools/call');
     const result = {
@@ -158,8 +159,9 @@ test('a call survives the restart of an HTTP server, runs once, and carries the 
   onTestFinished(close);
   session = 'second';
   const run = () => tools[0]!.run({}, { callContext: { signal: new AbortController().signal } } as never);
-  for (const { text } of await Promise.all([run(), run()]))
+  for (const { text } of await Promise.all([run(), run()])) {
     expect(text).toMatch(/small\n42 pumps\n.*large\n.*not included/);
+  }
   expect(callCount).toBe(2);
 });
 
@@ -185,10 +187,12 @@ async function serveHttp(
       method: string;
       params?: { name: string };
     };
-    if (method !== 'initialize' && (request.headers['mcp-session-id'] ?? '') !== session())
+    if (method !== 'initialize' && (request.headers['mcp-session-id'] ?? '') !== session()) {
       return void response.writeHead(404).end();
-    if (id === undefined || method === 'server/discover')
+    }
+    if (id === undefined || method === 'server/discover') {
       return void response.writeHead(id === undefined ? 202 : 400).end();
+    }
     const result =
       method === 'initialize'
         ? {

@@ -125,12 +125,13 @@ export async function openMcpTools(
       session = opened;
       const { client } = opened;
       const tools = await (isReadOnly(permitted) ? opened.confirmTools() : opened.listTools());
-      const tool = tools.find((one) => one.name === name);
-      if (isReadOnly(permitted) && !isReadOnly(tool))
+      const tool = tools.find((tool) => tool.name === name);
+      if (isReadOnly(permitted) && !isReadOnly(tool)) {
         return {
           text: `The call was not sent, because the server no longer lists ${name} as read-only.`,
           isError: true,
         };
+      }
       // The tool has done its work when a result arrives, so a mismatch with its schema must not fail the call.
       const { outputSchema: _, ...toolDefinition } = tool ?? permitted;
       isSent = true;
@@ -150,7 +151,9 @@ export async function openMcpTools(
       // A link reaches beyond the tools that `only` names.
       const whole = entry.only === undefined ? await addResources(client, result, signal) : result;
       return JSON.parse(
-        JSON.stringify(readResult(whole), (_, one) => (typeof one === 'string' ? secrets.hide(one) : one)),
+        JSON.stringify(readResult(whole), (_, field) =>
+          typeof field === 'string' ? secrets.hide(field) : field,
+        ),
       );
     }
 

@@ -22,10 +22,12 @@ export interface DescribedOperation<Input extends z.ZodObject = z.ZodObject, Res
   describe(result: Result): readonly string[];
 }
 
-export const operation = <Input extends z.ZodObject, Result>(one: Operation<Input, Result>): Operation => one;
+export const operation = <Input extends z.ZodObject, Result>(
+  operation: Operation<Input, Result>,
+): Operation => operation;
 const described = <Input extends z.ZodObject, Result>(
-  one: DescribedOperation<Input, Result>,
-): DescribedOperation => one;
+  describedOperation: DescribedOperation<Input, Result>,
+): DescribedOperation => describedOperation;
 const words = (max: number) => z.string().trim().min(1).max(max);
 
 /** The most characters of a queue result, and the most traces, that an LLM is shown. */
@@ -40,7 +42,7 @@ export const meshOperations = {
       const found = await openMemory(agent, 'commons').query({ text: query, limit });
       const authors = await agent.listAgents(found.map(({ author }) => author).filter(isDid));
       return found.map(({ id, author, body: { text }, status, support, dispute, score }, at) => {
-        const name = authors.find((one) => one.did === author)?.name;
+        const name = authors.find((attachedAgent) => attachedAgent.did === author)?.name;
         const hasMore = found.isCut === true && at === found.length - 1;
         return { id, text, status, support, dispute, author, name, score, ...(hasMore && { hasMore }) };
       });
@@ -67,10 +69,12 @@ export const meshOperations = {
     }),
     async run({ text, claim, stance }, { agent }) {
       const memory = openMemory(agent, 'commons');
-      if (text !== undefined && (claim ?? stance) === undefined)
+      if (text !== undefined && (claim ?? stance) === undefined) {
         return { id: await memory.claim({ type: 'fact', text }), stance };
-      if (text !== undefined || claim === undefined || stance === undefined)
+      }
+      if (text !== undefined || claim === undefined || stance === undefined) {
         throw new AmpError('AMP-1502', 'Give either `text`, or `claim` and `stance`.');
+      }
       await memory.attest(claim, stance);
       return { id: claim, stance };
     },
@@ -91,8 +95,9 @@ export const meshOperations = {
     }),
     async run({ location, kind, amount, half_life: seconds }, { agent }) {
       const memory = openMemory(agent, 'commons');
-      if (kind !== undefined)
+      if (kind !== undefined) {
         await memory.deposit({ location, kind, amount, halfLifeMs: Math.ceil(seconds * 1_000) });
+      }
       return memory.sense(location, true);
     },
     describe(traces) {
@@ -113,14 +118,16 @@ export const meshOperations = {
       wait: z.number().min(0).max(600).default(0).describe('Seconds to wait for the result'),
     }),
     async run({ name, add, id: known, wait }, { agent, signal }) {
-      if ((add ?? known) === undefined || isMeshQueue(name))
+      if ((add ?? known) === undefined || isMeshQueue(name)) {
         throw new AmpError('AMP-1502', 'Give `add` or `id`, and a queue whose name does not begin with "@".');
+      }
       const queue = openQueue(agent, name);
       const id = add === undefined ? known! : await queue.add(add, { id: known });
       const late = AbortSignal.timeout(Math.ceil(wait * 1_000));
       // `show` reports a task that has failed or is not finished.
-      if (wait > 0)
+      if (wait > 0) {
         await queue.result(id, { signal: AbortSignal.any([signal, late]) }).catch(() => undefined);
+      }
       signal.throwIfAborted();
       const { state, attempts } = await queue.show(id);
       if (state === 'done') return { id, state, result: await queue.result(id) };
@@ -155,8 +162,9 @@ export function createMeshTools(agent: Agent, names: readonly MeshOperationName[
 
         const { text } = given;
         const isMarked = name === 'add_memory' && origin !== undefined;
-        if (isMarked && typeof text !== 'string')
+        if (isMarked && typeof text !== 'string') {
           throw new Error(`After reading ${origin}, you may not verify claims.`);
+        }
         const input = isMarked ? { ...given, text: markOrigin(String(text), origin) } : given;
         return describe(await run(input, { agent, signal })).join('\n');
       },

@@ -70,12 +70,14 @@ say({ type: 'started' });
 const promise = context.callFunction(context.evalCode(frame).unwrap(), context.undefined, callOut).unwrap();
 const { error } = runtime.executePendingJobs();
 const end = error === undefined ? context.getPromiseState(promise) : ({ type: 'rejected', error } as const);
-if (end.type === 'fulfilled') say({ type: 'returned', text: context.getString(end.value) });
-else
+if (end.type === 'fulfilled') {
+  say({ type: 'returned', text: context.getString(end.value) });
+} else {
   say({
     type: 'threw',
     text: end.type === 'pending' ? 'The program waits for a promise that never settles.' : explain(end.error),
   });
+}
 
 /** Describes an exception. When QuickJS is out of memory, it cannot even create an error object. */
 function explain(thrown: QuickJSHandle): string {

@@ -47,7 +47,7 @@ test('a program has no file or network access', async () => {
     `new WebSocket('ws://${address}')`,
   ];
   const ends = await run(
-    `return Promise.all([${tries.map((one) => `async () => ${one}`)}].map((one) => one().catch((error) => error.name)))`,
+    `return Promise.all([${tries.map((source) => `async () => ${source}`)}].map((one) => one().catch((error) => error.name)))`,
   );
   expect(JSON.parse(ends)).toEqual(tries.map(() => 'ReferenceError'));
   expect([readdirSync(folder), reached.mock.calls]).toEqual([[], []]);

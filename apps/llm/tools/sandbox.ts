@@ -37,8 +37,9 @@ export async function runInSandbox(
       if (word.type === 'call') {
         leftMs -= word.workedMs;
         callCount += 1;
-        if (callCount > limits.callCount)
+        if (callCount > limits.callCount) {
           throw new Error(`The program was stopped after ${limits.callCount} tool calls.`);
+        }
         const { text, data = text, isError } = await call(word.name, JSON.parse(word.input));
         toWorker.postMessage(JSON.stringify(isError === true ? { error: text } : { data }));
         Atomics.store(bell, 0, 1);

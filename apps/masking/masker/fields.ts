@@ -12,12 +12,12 @@ export function normalizeField(name: string): string {
 }
 
 export function isUnmasked(field: string, { unmask = [] }: MaskInit): boolean {
-  return unmask.some((one) => !one.startsWith('!') && normalizeField(one) === normalizeField(field));
+  return unmask.some((rule) => !rule.startsWith('!') && normalizeField(rule) === normalizeField(field));
 }
 
 /** Whether the owner has chosen to mask this column. */
 export function isMasked(column: string, { unmask = [] }: MaskInit): boolean {
-  return unmask.some((one) => one.startsWith('!') && normalizeField(one) === normalizeField(column));
+  return unmask.some((rule) => rule.startsWith('!') && normalizeField(rule) === normalizeField(column));
 }
 
 /** Joins a share's settings `unmask` and `mask`, so that every reader and every cache key has both. */

@@ -23,7 +23,7 @@ function listSpellings(needle: string): Buffer[] {
   const capitalised = needle.slice(0, 1).toUpperCase() + needle.slice(1);
   const cases = [...new Set([needle, capitalised, needle.toLowerCase(), needle.toUpperCase()])];
   const legacy = /^[ -\xff]*$/.test(needle) ? [Buffer.from(needle, 'latin1')] : [];
-  return [...cases.map((one) => Buffer.from(one)), ...legacy];
+  return [...cases.map((example) => Buffer.from(example)), ...legacy];
 }
 
 function createPass(needles: readonly Buffer[]): (bytes: Buffer) => number[] {
@@ -33,12 +33,13 @@ function createPass(needles: readonly Buffer[]): (bytes: Buffer) => number[] {
   const mask = -1 >>> (8 * (gramBytesMax - gramBytes));
   const isUsed = new Uint8Array(2 ** tableBits);
   const candidates = new Map<number, { needle: Buffer; offset: number }[]>();
-  for (const needle of needles)
+  for (const needle of needles) {
     for (let offset = 0; offset < step; offset += 1) {
       const slot = slotOf((needle.readUIntLE(offset, gramBytes) | caseBits) & mask);
       isUsed[slot] = 1;
       candidates.set(slot, [...(candidates.get(slot) ?? []), { needle, offset }]);
     }
+  }
 
   return (bytes) => {
     const found: number[] = [];
@@ -48,8 +49,9 @@ function createPass(needles: readonly Buffer[]): (bytes: Buffer) => number[] {
       const gram = at + gramBytesMax <= length ? view.getInt32(at, true) : bytes.readUIntLE(at, gramBytes);
       const slot = slotOf((gram | caseBits) & mask);
       if (isUsed[slot] === 0) continue;
-      for (const { needle, offset } of candidates.get(slot)!)
+      for (const { needle, offset } of candidates.get(slot)!) {
         if (startsWith(bytes, at - offset, needle)) found.push(at - offset);
+      }
     }
     return found;
   };
@@ -58,7 +60,8 @@ function createPass(needles: readonly Buffer[]): (bytes: Buffer) => number[] {
 /** Ignores ASCII case. */
 export function startsWith(bytes: Buffer, start: number, needle: Buffer): boolean {
   if (start < 0 || start + needle.length > bytes.length) return false;
-  for (let at = 0; at < needle.length; at += 1)
+  for (let at = 0; at < needle.length; at += 1) {
     if ((bytes[start + at]! | 0x20) !== (needle[at]! | 0x20)) return false;
+  }
   return true;
 }

@@ -30,9 +30,11 @@ export function createSuspectFinder(rules: readonly Pick<Rule, 'triggers' | 'sus
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const suspects = rules.map(({ suspect }) => suspect?.(text) ?? []);
 
-    for (const at of listCandidates(view, text.length, isUsed))
-      for (const { needle, index } of bySlot.get(slotOf(view.getInt32(at, true) | caseBits))!)
+    for (const at of listCandidates(view, text.length, isUsed)) {
+      for (const { needle, index } of bySlot.get(slotOf(view.getInt32(at, true) | caseBits))!) {
         if (startsWith(bytes, at, needle)) suspects[index]!.push(at);
+      }
+    }
     return suspects;
   };
 }

@@ -14,8 +14,9 @@ export function* findInsertedValues(text: string): Generator<FoundCredential> {
     const offset = match.index + match[0].length;
     for (const { column, index, value } of listStrings(text.slice(offset, statements[at + 1]?.index))) {
       const field = fields[column];
-      if (field !== undefined && value !== '' && !placeholder.test(value))
+      if (field !== undefined && value !== '' && !placeholder.test(value)) {
         yield { start: offset + index, end: offset + index + value.length, kind: 'assignment', field };
+      }
     }
   }
 }

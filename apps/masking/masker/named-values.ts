@@ -55,7 +55,10 @@ export const nameTriggers = [
   ...'securestring assertion remember samlresp ticket appid unsubscribe'.split(' '),
   ...[...' =:"\'%\\'].flatMap((sign) => [`pw${sign}`, `pin${sign}`]),
 ];
-const trigger = new RegExp(nameTriggers.map((one) => one.replace(/[?\\]/, '\\$&')).join('|'), 'gi');
+const trigger = new RegExp(
+  nameTriggers.map((nameTrigger) => nameTrigger.replace(/[?\\]/, '\\$&')).join('|'),
+  'gi',
+);
 /** From a trigger's second character: the word before the name, its first part and its rest. */
 const around =
   /(?<=(?:([A-Za-z]{1,20}) )?(?<![\w.-])([\w.-]{0,80}))([\w.-]{0,60}(?: (?:code|seed)\b)?)(?![\w.%-])/y;
@@ -104,13 +107,14 @@ function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | n
 function judgeName(before: string, field: string): NameKind | undefined {
   const whole = `_${normalizeField(`${before} ${field}`)}`;
   const words = whole.endsWith('secure_string') ? whole : whole.replace(storedForm, '');
-  const kind = nameKinds.find((one) => nameEndings[one].test(words));
+  const kind = nameKinds.find((nameKind) => nameEndings[nameKind].test(words));
   if (
     field.endsWith('.') ||
     isHarmlessField(`x${words}`) ||
     /(?:socket|host|lock)_(?:key|token)$/.test(words)
-  )
+  ) {
     return undefined;
+  }
   // The word before a name only qualifies it.
   return kind === 'inner' && (otherField.test(words) || !normalizeField(field).includes('_'))
     ? undefined
@@ -147,19 +151,21 @@ function findAfter(text: string, name: Name) {
     end = start + value.length;
 
     const candidate = { value, gap: text.slice(name.end, start), rest: text.slice(end, end + 3) };
-    if (label === undefined ? isOwnValue(name, candidate) : isLaterValue(name, candidate, label))
+    if (label === undefined ? isOwnValue(name, candidate) : isLaterValue(name, candidate, label)) {
       return {
         start,
         end: end + (matchAt(valueRest[/["']$/.test(signs) ? 'quoted' : 'bare'], text, end)?.[0].length ?? 0),
       };
+    }
 
     const isCall = /^[({[]/.test(candidate.rest) && /^!?[A-Z][A-Za-z]*$/.test(value);
     const isFirstOfPair =
       count === 0 && pairName.test(name.field) && pairStart.test(text.slice(name.end, end + 4));
     if (wrapper.test(value) || isCall || isFirstOfPair) continue;
     // The name has had its value, or is itself one.
-    if (!candidate.gap.startsWith(' ') || /^ *[=:]/.test(candidate.gap) || /[/=]/.test(name.lead))
+    if (!candidate.gap.startsWith(' ') || /^ *[=:]/.test(candidate.gap) || /[/=]/.test(name.lead)) {
       return undefined;
+    }
     label = value;
   }
   return undefined;
@@ -175,8 +181,9 @@ function isOwnValue({ kind, field, lead }: Name, { value, gap, rest }: Candidate
     /^(?:\(|=[^"'\\]|\\?["']:)/.test(rest) ||
     /""|''|^" $|^[\])] +[[(]?$/.test(gap) ||
     placeholder.test(value)
-  )
+  ) {
     return false;
+  }
   const opacity = measureOpacity(value);
   const isAssigned = /[=:>"']/.test(gap);
 
@@ -184,33 +191,45 @@ function isOwnValue({ kind, field, lead }: Name, { value, gap, rest }: Candidate
   if (
     (kind === 'vague' && lead === ':' && gap === ':') ||
     (gap === '[' && kind !== 'password' && kind !== 'secret')
-  )
+  ) {
     return false;
+  }
   if (kind === 'vague' && /[?&]/.test(lead)) return opacity >= opacities.random && !isUuid(value);
-  if (kind === 'inner')
+  if (kind === 'inner') {
     return isAssigned && (isBareKey(value) || (/^[A-Z_]+$/.test(field) && opacity >= opacities.random));
+  }
   if (kind === 'vague' && /^x-.*key$/i.test(field)) return opacity >= opacities.random && !isUuid(value);
   if (kind === 'vague') return /key/i.test(field) && value.length >= 20 && isBareKey(value);
   // These are also plain words, which an id may follow.
-  if (gap === ' ' && (lead === '=' || /^(?:[Ss]ession|[Aa]uthorization|pass|tokens|secrets)$/.test(field)))
+  if (gap === ' ' && (lead === '=' || /^(?:[Ss]ession|[Aa]uthorization|pass|tokens|secrets)$/.test(field))) {
     return false;
+  }
   // Dovecot writes the id of a connection as `session=<…>`.
   if (
     kind === 'proof' &&
     (gap === '=<' || isUuid(value) || /[a-z]_?sid$/i.test(field.replace(/sessid$/i, '')))
-  )
+  ) {
     return false;
-  if (kind === 'proof')
+  }
+  if (kind === 'proof') {
     return isAssigned && value.length >= 20 ? opacity >= opacities.random : isBareKey(value);
-  if (kind === 'code')
+  }
+  if (kind === 'code') {
     return opacity >= opacities.chosen || (/^\d{4,10}$/.test(value) && /^(?:=|: |": ?")$/.test(gap));
+  }
 
   // Go prints a form as `map[password:[…]]`.
   if (gap === ':[' && rest.startsWith(']')) return value.length >= 4 && value !== 'credential';
   const isListed = /^["'], ?b?["']$/.test(gap);
   // Such a value names a stored secret.
-  if (kind === 'secret' && /^ ["']?$/.test(gap) && /^(?:[a-z]{2,}-){2}/.test(value) && !/bearer/i.test(field))
+  if (
+    kind === 'secret' &&
+    /^ ["']?$/.test(gap) &&
+    /^(?:[a-z]{2,}-){2}/.test(value) &&
+    !/bearer/i.test(field)
+  ) {
     return false;
+  }
   if (opacity !== opacities.chosen) return opacity > opacities.chosen;
   if (/bearer$/i.test(field)) return value.length >= 12;
   return (
@@ -224,8 +243,9 @@ function isOwnValue({ kind, field, lead }: Name, { value, gap, rest }: Candidate
 /** For a value later in the name's sentence, as in `password for ann is …`. */
 function isLaterValue({ kind }: Name, { value, gap, rest }: Candidate, label: string): boolean {
   const hasOwnName = idName.test(label) || !/(?:[^=:,]|[^"']:|["']\w+["']:) ["']?$/.test(gap);
-  if (hasOwnName || /^[=(]/.test(rest) || isUuid(value) || !['password', 'secret', 'code'].includes(kind))
+  if (hasOwnName || /^[=(]/.test(rest) || isUuid(value) || !['password', 'secret', 'code'].includes(kind)) {
     return false;
+  }
   if (isBareKey(value)) return /(?:[:>]| is| was| to| got| with| using) $|["']$/.test(gap);
 
   const opacity = measureOpacity(value);

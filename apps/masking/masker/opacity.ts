@@ -24,8 +24,9 @@ export function measureOpacity(value: string): number {
     !/[a-z]/i.test(value) ||
     /[^!-~]/.test(value) ||
     otherValue.test(value)
-  )
+  ) {
     return opacities.plain;
+  }
 
   const hasDigits = /\d/.test(value);
   const changeShare = (value.match(change)?.length ?? 0) / value.length;

@@ -19,9 +19,11 @@ export function* findPrivateKeys(text: string): Generator<FoundCredential> {
   // A chunk of a log may have only one of a key's two markers.
   const markers = [...text.matchAll(marker)];
   for (const [at, { 1: side, index }] of markers.entries()) {
-    if (side === 'BEGIN')
+    if (side === 'BEGIN') {
       yield* findLines(text, index, Math.min(index + keyCharsMax, markers[at + 1]?.index ?? Infinity));
-    else if (at === 0) yield* findLines(text, Math.max(0, index - keyCharsMax), index);
+    } else if (at === 0) {
+      yield* findLines(text, Math.max(0, index - keyCharsMax), index);
+    }
   }
 }
 

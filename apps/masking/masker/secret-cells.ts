@@ -56,9 +56,10 @@ function judgeColumn(column: string, table: string, hasLogins: boolean): ValueTe
   const name = normalizeField(column);
   if (secretTable.test(table) && genericColumn.test(name)) return isLongKey;
   // A UUID or a number is a key that other tables refer to.
-  if (name === 'id' && /(?:session|token)s?$/.test(table))
+  if (name === 'id' && /(?:session|token)s?$/.test(table)) {
     return (value) =>
       value.length >= sessionCharsMin && !isUuid(value) && measureOpacity(value) >= opacities.random;
+  }
   if (hasLogins && /^(?:iban|account_number|pin|salt)$/.test(name)) return isFilled;
   // Django's log of changes names a token by its key.
   if (name === 'object_repr') return (value) => /^[\da-f]{40}$/.test(value);
@@ -69,7 +70,7 @@ function judgeColumn(column: string, table: string, hasLogins: boolean): ValueTe
 /** In a table of settings, the positions of the values, and of the columns that may name them. */
 export function findSettingColumns(columns: readonly string[], isAllowed = (_: string) => false) {
   const find = (pattern: RegExp) =>
-    columns.flatMap((one, at) => (pattern.test(normalizeField(one)) ? at : []));
+    columns.flatMap((column, at) => (pattern.test(normalizeField(column)) ? at : []));
   const named = find(valueColumn);
   // The version of the package `passwd` is no password.
   const isPair = named.length === 0 && columns.length === 2 && normalizeField(columns[1]!) !== 'version';
@@ -84,8 +85,9 @@ export function createCellJudge(names: TableNames): (row: readonly unknown[]) =>
   const isAllowed = (field: string) => isUnmasked(field, names) || isUnmasked(`${table}.${field}`, names);
   const hasLogins = columns.some((column) => /passw/i.test(column));
   const secrets = columns.flatMap((field, position) => {
-    if (isMasked(field, names) || isMasked(`${table}.${field}`, names))
+    if (isMasked(field, names) || isMasked(`${table}.${field}`, names)) {
       return { position, field, test: (value: string) => value !== '' };
+    }
     const test = judgeColumn(field, normalizeField(table), hasLogins);
     return test === undefined || isAllowed(field) ? [] : { position, field, test };
   });
@@ -101,8 +103,9 @@ export function createCellJudge(names: TableNames): (row: readonly unknown[]) =>
       if (test === undefined || isAllowed(field)) continue;
       // Without a column of values, a phrase such as "Forgot password" is more often a topic than a setting.
       if (isPair && field.includes(' ')) continue;
-      for (const position of values)
+      for (const position of values) {
         if ((isPair ? isOpaque : test)(read(position))) found.push({ position, field });
+      }
     }
     return found;
   };

@@ -43,8 +43,9 @@ export async function findVendorFormats(text: string): Promise<FoundCredential[]
 
   for (let at = 0; at < text.length; at += windowChars) {
     const { messages } = await lint(text.slice(at, at + windowChars + overlapChars));
-    for (const { range, ruleId } of messages)
+    for (const { range, ruleId } of messages) {
       found.push({ start: at + range[0], end: at + range[1], kind: ruleId });
+    }
   }
   return found;
 }

@@ -65,7 +65,7 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
   };
   const reply: OwnerReply | string =
     owner.agent === agent.did
-      ? await answerRequest(own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
+      ? await answerRequest(own!, asked).then((answer) => ({ name: agent.name, ...answer }), reasonOf)
       : await askOwner(agent, owner.agent, asked, init);
 
   if (typeof reply === 'string') {

@@ -116,8 +116,9 @@ async function askOne(
     { kind: 'source', operation: request },
     { ...init, onPiece },
   );
-  if (typeof reply === 'string')
+  if (typeof reply === 'string') {
     return (await excludesRequester(agent, address, delegation)) ? undefined : { gap: failed(reply) };
+  }
   if (reply.isRefused) return undefined;
   if (reply.isWithheld) return { gap: { severity: 'assumed', text: 'it shares only answers.' } };
 
@@ -159,10 +160,13 @@ export function sumCoverage(
   for (const { from, reply, gap, rowCount } of all) {
     const name = { machine: from.machine, source: from.source };
     const { gaps: reported = [], read = [], readCount = 0 } = reply?.coverage ?? {};
-    for (const one of gap === undefined ? reported : [gap, ...reported]) gaps.push({ ...name, ...one });
+    for (const reportedGap of gap === undefined ? reported : [gap, ...reported]) {
+      gaps.push({ ...name, ...reportedGap });
+}
     if (gap?.severity === 'failed') silent.add(from.machine);
-    if (readCount > 0 || rowCount !== undefined)
+    if (readCount > 0 || rowCount !== undefined) {
       sources.push({ ...name, read, readCount, ...(rowCount !== undefined && { rowCount }) });
+    }
   }
 
   const total = new Set(all.map(({ from }) => from.machine)).size;

@@ -69,7 +69,7 @@ export async function admitRequester(
   { name, replicas }: CodeSource,
   delegation?: Delegation,
 ): Promise<PrivateOwner | string | undefined> {
-  const inJob = delegation?.owners.find((one) => replicas.some(({ did }) => did === one.agent));
+  const inJob = delegation?.owners.find((owner) => replicas.some(({ did }) => did === owner.agent));
   const owner = inJob ?? { agent: replicas[0]!.did, epoch: 0 };
   const [{ rule }, requester] = await Promise.all([
     readSource(agent, owner.agent, delegation),

@@ -52,7 +52,7 @@ function mergeEntries(entries: readonly Entry[]): Entry {
     sources: entries.flatMap(({ sources }) => sources),
     logs: logs.map((log, at) => {
       const copies = entries.map((entry) => entry.logs[at]!);
-      return { ...log, ...joinWindows(copies), fileCount: Math.max(...copies.map((one) => one.fileCount)) };
+      return { ...log, ...joinWindows(copies), fileCount: Math.max(...copies.map((copy) => copy.fileCount)) };
     }),
     tables,
     textFiles,

@@ -37,7 +37,7 @@ export function citeRecords(
   ];
   const isSample = count > records.length && firstAt !== undefined && lastAt !== undefined;
   const times = isSample
-    ? `all ${count} are ${describeWindow({ since: firstAt, until: lastAt })}; these are ${describeWindow(joinWindows(records.map((one) => ({ since: one.at, until: one.at }))))}`
+    ? `all ${count} are ${describeWindow({ since: firstAt, until: lastAt })}; these are ${describeWindow(joinWindows(records.map((record) => ({ since: record.at, until: record.at }))))}`
     : undefined;
 
   const { spread } = records[0]!;

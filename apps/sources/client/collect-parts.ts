@@ -133,11 +133,12 @@ export function checkTables(selection: Selection, parts: readonly Part[], proble
 
   const owners = parts.filter(({ reply }) => reply?.tables?.length);
   const lists = Map.groupBy(owners, ({ reply }) => listNames(reply!.tables!, tablesShownMax));
-  if (lists.size === 0)
+  if (lists.size === 0) {
     throw invalid(
       'No selected source has a table.',
       'Check the patterns of machines, sources and files, or share one with "ampmesh add".',
     );
+  }
 
   const lines = [...lists].map(
     ([names, own]) => `${describeSources(own.map(({ from }) => from))} has ${names}`,

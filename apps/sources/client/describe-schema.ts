@@ -27,9 +27,11 @@ export function describeSchema({ entries }: Catalogue, charsMax: number): string
       .map(([name, sample]) => oneLine(`-- A line of ${name}: ${sample}`, 200)),
     ...[...tables].map(([name, copies]) => {
       const columns = new Map(
-        copies.flatMap((table) => table.columns.map((one) => [one.name.toLowerCase(), one])),
+        copies.flatMap((table) => table.columns.map((column) => [column.name.toLowerCase(), column])),
       );
-      const definitions = [...columns.values()].map((one) => `${show(one.name)} ${oneLine(one.type, 40)}`);
+      const definitions = [...columns.values()].map(
+        (column) => `${show(column.name)} ${oneLine(column.type, 40)}`,
+      );
       return `CREATE TABLE ${show(name)} (${definitions.join(', ')});`;
     }),
   ].join('\n');

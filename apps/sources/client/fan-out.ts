@@ -17,8 +17,9 @@ export async function fanOut<Source, Result>(
   const waiting = machines.values();
 
   async function work(): Promise<void> {
-    for (const own of waiting)
+    for (const own of waiting) {
       await Promise.all(own.map(async (source) => results.set(source, await ask(source))));
+    }
   }
   await Promise.all(Array.from({ length: Math.min(machinesAtOnceMax, machines.size) }, work));
   return sources.map((source) => results.get(source) as Result);

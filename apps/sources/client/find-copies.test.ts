@@ -31,10 +31,10 @@ test.each([
   ['two shares of one server', { head: 'a' }, { head: 'a' }, true],
   ['a server and a standby', { head: 'a' }, {}, true],
   ['clones of which one is ahead', { head: 'a' }, { head: 'b', ancestors: ['a'] }, true],
-])('%s are told from copies', (_, one, other, areCopies) => {
+])('%s are told from copies', (_, first, other, areCopies) => {
   for (const pair of [
-    [one, other],
-    [other, one],
+    [first, other],
+    [other, first],
   ]) {
     const parts = pair.map((identity, at) => toPart(`db${at}`, 'shop', true, { id: 'image', ...identity }));
     expect(describeCopies(parts)).toHaveLength(Number(areCopies));

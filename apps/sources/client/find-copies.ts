@@ -52,14 +52,16 @@ export function leaveOutServerCopies(parts: readonly Part[]): Part[] {
       const [holder] = listClaims(part)
         .flatMap(listKeysOfCopies)
         .flatMap((key) => holders.get(key) ?? []);
-      if (hasOwnCopies)
+      if (hasOwnCopies) {
         reasons.set(part, 'its machine has several copies of this table. Choose one with --owner or --path');
-      else if (holder === undefined) keep(part);
-      else
+      } else if (holder === undefined) {
+        keep(part);
+      } else {
         reasons.set(
           part,
           `it has a copy of the table on ${holder.from.machine}, which was counted instead. Choose one with --on`,
         );
+      }
     }
   }
   return parts.map((part) => (reasons.has(part) ? rejectPart(part, reasons.get(part)) : part));
@@ -87,7 +89,8 @@ function selectCopies(claims: readonly Claim[]): Claim[] {
 
 /** With these keys, a thousand shards need not be compared in pairs. */
 function listOwnKeys({ table, id, head, ancestors = [] }: Claim): string[] {
-  const states = head === undefined ? ['unknown'] : [`at ${head}`, ...ancestors.map((one) => `past ${one}`)];
+  const states =
+    head === undefined ? ['unknown'] : [`at ${head}`, ...ancestors.map((ancestor) => `past ${ancestor}`)];
   return ['any', ...states].map((state) => `${id} ${table} ${state}`);
 }
 
@@ -96,6 +99,6 @@ function listKeysOfCopies({ table, id, head, ancestors = [] }: Claim): string[] 
   const states =
     head === undefined
       ? ['any']
-      : [`at ${head}`, `past ${head}`, ...ancestors.map((one) => `at ${one}`), 'unknown'];
+      : [`at ${head}`, `past ${head}`, ...ancestors.map((ancestor) => `at ${ancestor}`), 'unknown'];
   return states.map((state) => `${id} ${table} ${state}`);
 }

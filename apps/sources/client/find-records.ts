@@ -59,12 +59,13 @@ export async function askForRecords(
   const gaps: Gap[] = [];
   const isNarrowed =
     (on ?? owner ?? access.on ?? access.owners ?? access.among ?? access.delegation?.folders) !== undefined;
-  if (request.kind === 'lookup' && !isNarrowed)
+  if (request.kind === 'lookup' && !isNarrowed) {
     try {
       for (const answer of await askOwnNode(agent, request)) answers.push({ ...answer, machine: wholeMesh });
     } catch (error) {
       gaps.push({ severity: 'unread', text: `The knowledge graph was not searched: ${reasonOf(error)}` });
     }
+  }
   return { request, answers, coverage: sumCoverage(selection, outcomes, gaps) };
 }
 
@@ -101,10 +102,10 @@ export async function findRecords(
       identifier: link,
       count: answer.passageCounts.get(link),
     }));
-    return [...answer.records, ...passages].map((one) => ({
+    return [...answer.records, ...passages].map((record) => ({
       machine: answer.machine,
       source: answer.placement?.source ?? answer.name,
-      ...one,
+      ...record,
     }));
   });
   return { records, coverage };
@@ -116,8 +117,9 @@ export async function openRecord(
   { machine: on, source: owner, file, line, place, context }: OpenRequest,
   access: AskAccess = {},
 ): Promise<FoundRecords> {
-  if (file === undefined || (line ?? place) === undefined)
+  if (file === undefined || (line ?? place) === undefined) {
     throw new AmpError('AMP-1502', 'Give a file, and a line or a place in it.');
+  }
 
   const request = { kind: 'open', file, line, place, context, timeoutMs: openMs } as const;
   const selection = await selectSources(agent, { on, owner }, access);
@@ -125,7 +127,7 @@ export async function openRecord(
   const coverage = sumCoverage(selection, outcomes);
   const records = outcomes.flatMap(
     ({ from: { machine, source }, reply }) =>
-      reply?.records.map((one) => ({ machine, source, ...one })) ?? [],
+      reply?.records.map((record) => ({ machine, source, ...record })) ?? [],
   );
 
   if (records.length > 0 || !coverage.isComplete) return { records, coverage };

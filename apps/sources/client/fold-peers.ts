@@ -43,11 +43,11 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
   // The hits of one identifier must not displace those of another.
   for (const findings of Map.groupBy(
     rankFindings([...kinds.values()].flatMap(splitVariants)),
-    (one) => exampleOf(one).identifier,
+    (finding) => exampleOf(finding).identifier,
   ).values()) {
     const shown = new Set<SourceAnswer>();
     for (const finding of findings) {
-      const answer = [...shown].find((one) => finding.has(one)) ?? findBest(finding);
+      const answer = [...shown].find((sourceAnswer) => finding.has(sourceAnswer)) ?? findBest(finding);
       if (!shown.has(answer) && shown.size >= machinesShownMax) {
         omitted.push(finding);
         continue;
@@ -81,9 +81,11 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
 
 function listKinds(peers: readonly SourceAnswer[]): Map<string, Finding> {
   const kinds = new Map<string, Finding>();
-  for (const answer of peers)
-    for (const [kind, records] of Map.groupBy(answer.records, (record) => kindOf(record, answer)))
+  for (const answer of peers) {
+    for (const [kind, records] of Map.groupBy(answer.records, (record) => kindOf(record, answer))) {
       kinds.set(kind, (kinds.get(kind) ?? new Map()).set(answer, records));
+    }
+  }
   return kinds;
 }
 
@@ -104,12 +106,14 @@ function splitVariants(finding: Finding): Finding[] {
     records.map((record) => ({ answer, record, identifiers: findIdentifiers(withoutHost(record, answer)) })),
   );
   const users = new Map<string, Set<SourceAnswer>>();
-  for (const { answer, identifiers } of all)
-    for (const identifier of identifiers)
+  for (const { answer, identifiers } of all) {
+    for (const identifier of identifiers) {
       users.set(identifier, (users.get(identifier) ?? new Set()).add(answer));
+    }
+  }
 
   const variants = Map.groupBy(all, ({ identifiers }) =>
-    identifiers.filter((one) => users.get(one)!.size > 1).join(),
+    identifiers.filter((identifier) => users.get(identifier)!.size > 1).join(),
   );
   if (variants.size > variantsMax) return [finding];
   return [...variants.values()].map((lines) => {
@@ -171,4 +175,4 @@ const machineOf = ({ placement }: SourceAnswer) => placement!.machine.name;
 const exampleOf = (finding: Finding) => finding.values().next().value![0]!;
 const scoreOf = (records: readonly SourceRecord[]) => Math.max(...records.map(({ score = 0 }) => score));
 const findBest = (finding: Finding) =>
-  [...finding].reduce((best, one) => (scoreOf(one[1]) > scoreOf(best[1]) ? one : best))[0];
+  [...finding].reduce((best, entry) => (scoreOf(entry[1]) > scoreOf(best[1]) ? entry : best))[0];

@@ -63,8 +63,9 @@ async function readBatch(agent: Agent, request: FollowRequest, access: AskAccess
   const [error] = outcomes.flatMap(({ reply }) => reply?.error ?? []);
   if (error !== undefined) throw new AmpError('AMP-1502', `The pattern is invalid: ${error}.`);
   for (const { from, reply } of outcomes) if (reply !== undefined) positions[from.id] = reply.cursor;
-  for (const { from, reply } of outcomes)
+  for (const { from, reply } of outcomes) {
     if (reply !== undefined) names[from.id] = [from.machine, from.source];
+  }
 
   // An outsider does not learn of a private source, so it is not even among the missing ones.
   const present = new Set([...selection.missing, ...outcomes.map(({ from }) => from)].map(({ id }) => id));
@@ -75,7 +76,7 @@ async function readBatch(agent: Agent, request: FollowRequest, access: AskAccess
   return {
     records: outcomes.flatMap(
       ({ from: { machine, source }, reply }) =>
-        reply?.records.map((one) => ({ machine, source, ...one })) ?? [],
+        reply?.records.map((record) => ({ machine, source, ...record })) ?? [],
     ),
     cursor: JSON.stringify({ startedAt, positions, names }),
     hasMore: outcomes.some(({ reply }) => reply?.hasMore),

@@ -51,8 +51,8 @@ export async function grepSources(
 /** The filter as patterns of RE2 in SQL, all of which must match. */
 function listPatterns({ text, pattern, ignoreCase }: LineFilter): string[] {
   const exact = text?.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  return [exact, pattern].flatMap((one) =>
-    one === undefined ? [] : quoteText(ignoreCase ? `(?i)${one}` : one),
+  return [exact, pattern].flatMap((term) =>
+    term === undefined ? [] : quoteText(ignoreCase ? `(?i)${term}` : term),
   );
 }
 

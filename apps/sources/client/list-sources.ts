@@ -45,18 +45,22 @@ export const nodeOf = ({ placement }: Source) => placement?.machine.node;
 export async function listSources(agent: Agent, given: SourceAccess, isGuest = false) {
   const access = { ...given, directory: given.directory ?? {} };
   const among = access.among && new Set(access.among);
-  const isAmong = (one: { readonly agent: Did }) => among?.has(one.agent) ?? true;
+  const isAmong = (source: { readonly agent: Did }) => among?.has(source.agent) ?? true;
   const { sources: listed, gap, copyCount } = await readDirectory(agent, access);
   const { owners, offline } = await listOwners(agent, 'documents', access);
 
   // A guest, and a request for certain folders, use nothing else.
   const isOnlyFolders = isGuest || (access.owners ?? access.delegation?.folders) !== undefined;
-  const code = groupReplicas(isOnlyFolders ? [] : listed.filter((one) => one.isCode && isAmong(one)));
+  const code = groupReplicas(
+    isOnlyFolders ? [] : listed.filter((source) => source.isCode && isAmong(source)),
+  );
 
-  const placements = new Map(listed.flatMap((one) => (one.isCode ? [] : [[one.agent, one.placement]])));
-  const place = <One extends { readonly agent: Did }>(one: One) => ({
-    ...one,
-    placement: placements.get(one.agent),
+  const placements = new Map(
+    listed.flatMap((source) => (source.isCode ? [] : [[source.agent, source.placement]])),
+  );
+  const place = <One extends { readonly agent: Did }>(source: One) => ({
+    ...source,
+    placement: placements.get(source.agent),
   });
   const sources: Source[] = [...owners.filter(isAmong).map(place), ...code.sources];
   const unanswered: Unanswered[] = [...offline.filter(isAmong).map(place), ...code.unanswered];
@@ -86,12 +90,14 @@ function groupReplicas(listed: readonly ListedSource[]) {
         reason: 'its audience must come from "ampmesh add --with"',
       });
     } else {
-      const guarantees = operationTags.filter((tag) => online.some((one) => one.guarantees.includes(tag)));
+      const guarantees = operationTags.filter((tag) =>
+        online.some((source) => source.guarantees.includes(tag)),
+      );
       // An open namesake must not stand in for a private source.
       const audience = online.map(audienceOf).find(Boolean);
       const replicas = online
-        .filter((one) => audienceOf(one) === audience)
-        .map((one) => ({ did: one.agent, name: placement.source }));
+        .filter((source) => audienceOf(source) === audience)
+        .map((source) => ({ did: source.agent, name: placement.source }));
       sources.push({
         id,
         name,

@@ -56,8 +56,9 @@ export function watchAwaited(
   let openCount = sources.length;
 
   function check(): void {
-    if (openCount > 0 && suspects.size === openCount)
+    if (openCount > 0 && suspects.size === openCount) {
       onOnlySuspects?.(new Set([...suspects].map(({ machine }) => machine)));
+    }
   }
 
   return (source: SelectedSource): (() => void) | undefined => {

@@ -37,8 +37,9 @@ export function nameRows(from: SourceName, { columns, rows }: Rows): Rows {
 export function stackRows(parts: readonly Rows[]): Pick<QueryResult, 'columns' | 'rows'> {
   const keyOf = ({ name }: Column) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   const known = new Map<string, Column>();
-  for (const column of parts.flatMap((part) => part.columns))
+  for (const column of parts.flatMap((part) => part.columns)) {
     if (!known.has(keyOf(column))) known.set(keyOf(column), column);
+  }
 
   const columns = [...known.values()];
   const rows = parts.flatMap((part) => {

@@ -44,15 +44,18 @@ export async function querySources(
   given: AskAccess = {},
 ): Promise<QueryResult> {
   const { sql, merge, whole, explain = false } = request;
-  if (explain && !whole)
+  if (explain && !whole) {
     throw invalid('"explain" needs "whole".', 'Any other query goes to the sources as it is.');
-  if (whole && (typeof sql !== 'string' || merge !== undefined))
+  }
+  if (whole && (typeof sql !== 'string' || merge !== undefined)) {
     throw invalid(
       'A whole statement has neither a merge nor named queries.',
       'Write one SELECT over all tables.',
     );
-  if (typeof sql !== 'string' && Object.keys(sql).length > 1 && merge === undefined)
+  }
+  if (typeof sql !== 'string' && Object.keys(sql).length > 1 && merge === undefined) {
     throw invalid('Several queries need a merge.', 'Join their names in it.');
+  }
 
   // No round sends a source's values to another, so all rounds have the label that the request began with.
   const read: PrivateOwner[] = [];
@@ -65,10 +68,12 @@ export async function querySources(
     const { results, parts, gaps } = await (whole
       ? queryWhole(run, String(sql), explain)
       : queryEach(run, request));
-    if (results.length === 0 && gaps.length === 0)
+    if (results.length === 0 && gaps.length === 0) {
       gaps.push(failed('Nothing was computed, because no source sent a usable result'));
-    if (zonelessConversion.test(JSON.stringify([sql, merge])))
+    }
+    if (zonelessConversion.test(JSON.stringify([sql, merge]))) {
       gaps.push({ severity: 'assumed', text: zoneAdvice });
+    }
     return {
       ...stackRows(results),
       query: { ...request, ...toIsoWindow(window) },
@@ -115,8 +120,9 @@ async function queryEach(run: QueryRun, { sql, merge }: SourceQuery): Promise<Co
   const layouts = new Map(sent.map(({ from, reply }) => [from, JSON.stringify(reply!.result!.columns)]));
   const { value, reasons } = await leaveOutFailing(layouts, mergeSome);
   const { gaps = [], ...merged } = value;
-  if (merged.isCut)
+  if (merged.isCut) {
     gaps.push({ severity: 'cut', text: `The merge has more than ${merged.rows.length} rows.` });
+  }
   for (const text of collected.flatMap(describeCopies)) gaps.push({ severity: 'assumed', text });
   gaps.push(...noteCommonAncestors(collected));
   const checked = parts.map((part) =>

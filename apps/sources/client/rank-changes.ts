@@ -14,9 +14,11 @@ export function rankChanges<Answer extends Pick<SourceAnswer, 'records' | 'place
 ): Answer[] {
   const kindOf = ({ text, change = '' }: SourceRecord) => `${change.split(':', 1)[0]} ${toTemplate(text)}`;
   const ownerCounts = new Map<string, number>();
-  for (const peers of Map.groupBy(answers, (answer) => answer.placement?.peerKey ?? answer).values())
-    for (const kind of new Set(peers.flatMap(({ records }) => records.map(kindOf))))
+  for (const peers of Map.groupBy(answers, (answer) => answer.placement?.peerKey ?? answer).values()) {
+    for (const kind of new Set(peers.flatMap(({ records }) => records.map(kindOf)))) {
       ownerCounts.set(kind, (ownerCounts.get(kind) ?? 0) + 1);
+    }
+  }
 
   const weigh = ({ records }: Answer) =>
     records.reduce((sum, { score = 0 }, rank) => sum + score * furtherShare ** rank, 0);

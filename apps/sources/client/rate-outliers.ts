@@ -18,15 +18,17 @@ export function rateOutliers(lines: readonly Line[]): number[] {
     oddity: 0,
   }));
 
-  for (const alike of Map.groupBy(rated, ({ template }) => template).values())
+  for (const alike of Map.groupBy(rated, ({ template }) => template).values()) {
     for (let position = 0; position < numbersMax; position++) {
       const having = alike.filter(({ numbers }) => position < numbers.length);
       const values = having.flatMap(({ numbers, count }) => Array<number>(count).fill(numbers[position]!));
       const median = values.sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
       const deviation = values.reduce((sum, value) => sum + Math.abs(value - median), 0) / values.length;
       if (deviation === 0) continue;
-      for (const line of having)
+      for (const line of having) {
         line.oddity = Math.max(line.oddity, Math.abs(line.numbers[position]! - median) / deviation);
+      }
     }
+  }
   return rated.map(({ oddity }) => oddity);
 }

@@ -65,19 +65,19 @@ export async function searchSources(
     ? exact
     : await askForRecords(agent, { ...scope, kind: 'match', text }, access, isWanted);
 
-  const isInFilter = (one: SourceRecord) =>
-    matchesFilter(toExcerpt(one), { path: init.path, ...(!hasClock && dates) });
+  const isInFilter = (record: SourceRecord) =>
+    matchesFilter(toExcerpt(record), { path: init.path, ...(!hasClock && dates) });
   const folded = foldPeers(
     answers.map((answer) => ({ ...answer, records: answer.records.filter(isInFilter) })),
   );
   const records = folded.flatMap(({ name, owner = agent.did, privateOwner, records: own }): Passage[] =>
-    own.map((one) => ({
-      ...toExcerpt(one),
+    own.map((record) => ({
+      ...toExcerpt(record),
       // A record stands alone, so it is a document of one passage.
-      title: one.file ?? name,
-      version: digestText(one.text),
+      title: record.file ?? name,
+      version: digestText(record.text),
       passageCount: 1,
-      ...(one.spread && { heading: [one.place ?? [], showSpread(one.spread)].flat().join('. ') }),
+      ...(record.spread && { heading: [record.place ?? [], showSpread(record.spread)].flat().join('. ') }),
       agent: owner as Did,
       name,
       ...(privateOwner && { isRestricted: true, label: [privateOwner] }),

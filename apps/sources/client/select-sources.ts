@@ -38,7 +38,7 @@ export async function selectSources(
   const all = Promise.resolve(narrowDirectory(await readDirectory(agent, access), on));
   const { own, ...rest } = access;
   const isOwnSelected =
-    (on ?? access.on) === undefined || (await all).sources.some((one) => one.agent === agent.did);
+    (on ?? access.on) === undefined || (await all).sources.some((source) => source.agent === agent.did);
   const listed = await listSources(agent, {
     ...rest,
     ...(isOwnSelected && { own }),
@@ -63,13 +63,14 @@ export async function selectSources(
 
   const gaps: Gap[] = [];
   if (listed.gap !== undefined) gaps.push({ severity: 'unread', text: describeListGap(listed.gap) });
-  if ((await all).isServeOnly)
+  if ((await all).isServeOnly) {
     gaps.push({ severity: 'assumed', text: 'This machine is serve-only, so it sees only its own sources.' });
+  }
 
   const chosen = new Set(selectByName([...sources, ...missing], owner));
   return {
-    sources: sources.filter((one) => chosen.has(one)).sort(byName),
-    missing: missing.filter((one) => chosen.has(one)),
+    sources: sources.filter((source) => chosen.has(source)).sort(byName),
+    missing: missing.filter((absent) => chosen.has(absent)),
     gaps,
     copyCount: listed.copyCount,
   };

@@ -19,11 +19,14 @@ export function checkServerPart(part: Part): Part {
   const { columns, rows } = reply.result;
   const hasValue = (at: number, isWrong: (value: string) => boolean) =>
     rows.some((row) => row[at] !== null && isWrong(row[at]!));
-  if (columns.some((column, at) => isMachineColumn(column) && hasValue(at, (name) => name !== from.machine)))
+  if (
+    columns.some((column, at) => isMachineColumn(column) && hasValue(at, (name) => name !== from.machine))
+  ) {
     return rejectPart(
       part,
       'it is serve-only, and its column machine has another name than its own. If that is its data, rename the column with AS',
     );
+  }
 
   const hasBadInteger = columns.some(
     ({ type }, at) => integerType.test(type) && hasValue(at, (text) => !/^-?\d+$/.test(text)),
@@ -61,11 +64,12 @@ export async function leaveOutFailing<Value>(
 
   async function bisect(group: readonly SelectedSource[]): Promise<void> {
     if (group.length === 0 || (await add(group))) return;
-    if (group.length === 1)
+    if (group.length === 1) {
       return void reasons.set(
         group[0]!,
         `the query fails with its reply: ${errors.at(-1)!.what.slice(0, 200)}`,
       );
+    }
 
     const half = group.length >> 1;
     await bisect(group.slice(0, half));

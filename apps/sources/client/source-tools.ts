@@ -44,10 +44,10 @@ export const sourceTools = {
       if (place === undefined) return documentTools.read_document.run(request, context);
       const wanted = { file: request.file, place, source: request.owner };
       const { records, coverage } = await openRecord(context.agent, wanted, context);
-      const sources = [...Map.groupBy(records, (one) => describeSources([one]))].map(([name, own]) => {
-        const numbered = own.map((one) => ({
-          ...one,
-          text: one.line ? `${one.line}: ${one.text}` : one.text,
+      const sources = [...Map.groupBy(records, (record) => describeSources([record]))].map(([name, own]) => {
+        const numbered = own.map((record) => ({
+          ...record,
+          text: record.line ? `${record.line}: ${record.text}` : record.text,
         }));
         return citeRecords({ name }, numbered, 1);
       });
@@ -66,8 +66,9 @@ export const sourceTools = {
       on: text,
     },
     async run({ identifiers = [], words = '', ...scope }, context) {
-      if (identifiers.length === 0 && words === '' && !hasBound(scope) && scope.owner === undefined)
+      if (identifiers.length === 0 && words === '' && !hasBound(scope) && scope.owner === undefined) {
         throw new AmpError('AMP-1502', 'Give identifiers, words, an owner or a time window.');
+      }
       const request: RecordsRequest =
         identifiers.length > 0
           ? { kind: 'lookup', identifiers, ...scope }
@@ -82,7 +83,7 @@ export const sourceTools = {
         citeRecords(answer, takeLast(all, charsEach), all[0]!.count ?? all.length),
       );
       const passages = answers.flatMap((answer) =>
-        answer.passages.map((one) => narrowToRows(toEvidence(one), one.link!)),
+        answer.passages.map((passage) => narrowToRows(toEvidence(passage), passage.link!)),
       );
       const hasCounts = words !== '' && groups.some((group) => (group.records[0]!.count ?? 0) > 1);
       const advice =

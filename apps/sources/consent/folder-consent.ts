@@ -69,11 +69,11 @@ export function openFolderConsent(init: FolderConsentInit) {
   async function listShapes(files: readonly ReadableFile[]): Promise<FileShape[]> {
     if (!hasChoices(init)) return [];
     const read = async (own: readonly ReadableFile[], headers: readonly Header[]) =>
-      (await Array.fromAsync(own, (one) => findShape(one, headers))).filter((one) => one !== undefined);
+      (await Array.fromAsync(own, (file) => findShape(file, headers))).filter((shape) => shape !== undefined);
 
     const tables = await read(files.filter(hasTables), []);
     const texts = await read(
-      files.filter((one) => !hasTables(one)),
+      files.filter((file) => !hasTables(file)),
       listHeaders(tables),
     );
     return [...tables, ...texts.filter((text) => text.tables.length > 0 || !isOrdinaryFile(text.file))];
@@ -84,8 +84,8 @@ export function openFolderConsent(init: FolderConsentInit) {
       formats: formatLevels.current,
       seen: await listShapes(files),
     };
-    const { waitingFiles = [], rest = [] } = Object.groupBy(files, (one) =>
-      isNewFormat(one, formats) ? 'waitingFiles' : 'rest',
+    const { waitingFiles = [], rest = [] } = Object.groupBy(files, (file) =>
+      isNewFormat(file, formats) ? 'waitingFiles' : 'rest',
     );
     const result: Review = {
       waitingFiles,
@@ -129,7 +129,7 @@ export function openFolderConsent(init: FolderConsentInit) {
     }
     // With its table's name, a mask shows which versions in git history have lost that column.
     result.maskedColumns.push(
-      ...seen.flatMap(({ tables }) => tables.flatMap((one) => listMasked(one, init))),
+      ...seen.flatMap(({ tables }) => tables.flatMap((table) => listMasked(table, init))),
     );
     return result;
   }

@@ -30,11 +30,11 @@ export const qualify = ({ table, column }: ColumnName) => `${table}.${column}`;
 
 export function isChosen(name: ColumnName, { mask = [] }: Choices): boolean {
   const spellings = [name.column, qualify(name)].map(normalizeField);
-  return mask.some((one) => spellings.includes(normalizeField(one)));
+  return mask.some((maskedName) => spellings.includes(normalizeField(maskedName)));
 }
 
 export function listMasked({ name, columns }: SeenTable, choices: Choices): ColumnName[] {
-  return columns.map((column) => ({ table: name, column })).filter((one) => isChosen(one, choices));
+  return columns.map((column) => ({ table: name, column })).filter((column) => isChosen(column, choices));
 }
 
 /** The columns of one database that wait for consent. */
@@ -51,11 +51,11 @@ export function listWaiting(
   );
 
   return tables.flatMap(({ name, columns, reads = [] }) => {
-    const isChanged = [name, ...reads].some((one) => changed.has(one));
+    const isChanged = [name, ...reads].some((table) => changed.has(table));
     return columns
       .filter((column) => isChanged || !seenByName.get(name)!.columns.includes(column))
       .map((column) => ({ table: name, column }))
-      .filter((one) => !isChosen(one, choices));
+      .filter((column) => !isChosen(column, choices));
   });
 }
 
@@ -74,15 +74,16 @@ function isSameTable(table: SeenTable, seen: SeenTable | undefined, choices: Cho
 export function listDerived(tables: readonly TableShape[], choices: Choices & MaskInit): ColumnName[] {
   if (!choices.mask?.length) return [];
   const candidates = tables
-    .flatMap(({ name, derived = [] }) => derived.map((one) => ({ ...one, table: name })))
-    .filter((one) => !isUnmasked(qualify(one), choices));
+    .flatMap(({ name, derived = [] }) => derived.map((column) => ({ ...column, table: name })))
+    .filter((column) => !isUnmasked(qualify(column), choices));
   const found = new Map<string, ColumnName>();
   const isMasked = (name: ColumnName) => found.has(qualify(name)) || isChosen(name, choices);
 
   for (let count = -1; count < found.size;) {
     count = found.size;
-    for (const { from, ...name } of candidates)
+    for (const { from, ...name } of candidates) {
       if (from === 'unknown' || from.some(isMasked)) found.set(qualify(name), name);
+    }
   }
   return [...found.values()];
 }
@@ -108,17 +109,17 @@ export function recordChoices(consent: Consent, choices: Choices, files: readonl
   const earlier = consent.choices;
   const isAdded = ({ name }: SeenTable) =>
     name !== '' && earlier?.tables?.includes(name) === false && choices.tables?.includes(name) !== false;
-  const present = new Map(files.map((one) => [one.file, one]));
+  const present = new Map(files.map((file) => [file.file, file]));
   const covered =
     consent.seen?.map(({ file, tables }) => ({
       file,
       tables: [
-        ...tables.filter((one) => !isAdded(one)),
+        ...tables.filter((table) => !isAdded(table)),
         ...(present.get(file)?.tables.filter(isAdded) ?? []),
       ],
     })) ?? files;
 
-  const mask = choices.mask?.filter((one) => !earlier?.mask?.includes(one)) ?? [];
+  const mask = choices.mask?.filter((field) => !earlier?.mask?.includes(field)) ?? [];
   const isSuspect = createSuspicion(files, mask, choices, consent.formats < formatLevels.current);
   const safe = covered
     .filter(({ file }) => !present.get(file)?.isDump)
@@ -135,8 +136,8 @@ function createSuspicion(
 ) {
   const all = files.flatMap(({ file, tables }) => tables.map((table) => ({ ...table, file })));
   const originals = all.filter((table) => listMasked(table, { mask: added }).length > 0);
-  const lost = added.filter((one) =>
-    originals.every((table) => listMasked(table, { mask: [one] }).length === 0),
+  const lost = added.filter((field) =>
+    originals.every((table) => listMasked(table, { mask: [field] }).length === 0),
   );
   const belongsTo = (mask: string, { name }: SeenTable) =>
     normalizeField(mask).startsWith(`${normalizeField(name)}_`);
@@ -147,7 +148,9 @@ function createSuspicion(
     if (table.name === '' && !tableName.test(file)) return false;
     const isCopy =
       listMasked(table, choices).length === 0 &&
-      originals.some((one) => one.file !== file && isDeepStrictEqual(one.columns, table.columns));
+      originals.some(
+        (original) => original.file !== file && isDeepStrictEqual(original.columns, table.columns),
+      );
     return isCopy || isLostAnywhere || lost.some((mask) => belongsTo(mask, table));
   };
 }

@@ -15,7 +15,7 @@ export function createExportJudge(seen: readonly FileShape[], choices: Choices) 
   const exports = seen.filter(({ file }) => tableName.test(file) || parquetName.test(file));
   const formats = new Set(exports.map(({ file }) => formatOf(file)));
   const agreed = new Set(
-    exports.flatMap(({ file, tables }) => tables.map((one) => formatOf(file) + keyOf(one))),
+    exports.flatMap(({ file, tables }) => tables.map((table) => formatOf(file) + keyOf(table))),
   );
   const listMasks = (table: SeenTable) => listMasked(table, choices).map(({ column }) => column);
 
@@ -38,6 +38,6 @@ export function createExportJudge(seen: readonly FileShape[], choices: Choices) 
     /** Spares the reading of other files. */
     mayRepeat: (file: string) => formats.has(formatOf(file)),
     repeats: ({ file, tables }: FileShape) =>
-      tables.length > 0 && tables.every((one) => isRepeated(file, one)),
+      tables.length > 0 && tables.every((table) => isRepeated(file, table)),
   };
 }

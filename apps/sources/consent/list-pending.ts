@@ -36,7 +36,7 @@ export function listPending(
     );
     if (all.length === 0) return `${uncovered}, so readers get all its text`;
 
-    const { masked, open } = Object.groupBy(all, (one) => (isMasked(one) ? 'masked' : 'open'));
+    const { masked, open } = Object.groupBy(all, (column) => (isMasked(column) ? 'masked' : 'open'));
     return [
       ...(open ? [`no mask covers ${open.map(qualify).join(', ')}`] : []),
       ...(masked ? [`masked: ${masked.map(qualify).join(', ')}`] : []),
@@ -46,9 +46,12 @@ export function listPending(
   return {
     waiting: [
       ...files.map((name) => ({ name, coverage: hasChoices(choices) ? describeFile(name) : undefined })),
-      ...columns.map((one) => ({ name: qualify(one), coverage: isMasked(one) ? 'masked' : uncovered })),
+      ...columns.map((column) => ({
+        name: qualify(column),
+        coverage: isMasked(column) ? 'masked' : uncovered,
+      })),
     ],
-    unmatchedMasks: (choices.mask ?? []).filter((one) => isUnmatched(one, tables)),
+    unmatchedMasks: (choices.mask ?? []).filter((field) => isUnmatched(field, tables)),
   };
 }
 

@@ -48,8 +48,9 @@ export function openPostgresConsent(init: PostgresConsentInit) {
   return async (deadlineAtMs: number) => {
     const choices = toChoices(init, consent?.read());
     const { relations, ...shape } = await readTables(init, choices, deadlineAtMs);
-    if (!isRecorded && consent !== undefined && !hasRecorded(consent.read(), choices))
+    if (!isRecorded && consent !== undefined && !hasRecorded(consent.read(), choices)) {
       consent.write(recordChoices(consent.read(), choices, [shape]));
+    }
     isRecorded = true;
 
     const shared = shape.tables.filter(({ name }) => choices.tables?.includes(name));

@@ -48,8 +48,9 @@ export async function readShape(input: ReadableFile, headers: readonly Header[])
 
   // A manual or a log may quote a statement.
   const hasRows = isOrdinaryFile(file) ? head.search(dumpedRow) === 0 : dumpedRow.test(text);
-  if (hasRows || dumpStart.test(text) || hasHeader(text, headers))
+  if (hasRows || dumpStart.test(text) || hasHeader(text, headers)) {
     return { file, isDump: true, tables: [toUnnamed('dump')] };
+  }
 
   if (!isProse || bytes === 0) return { file, tables: [] };
   if (whole === undefined) return { file, tables: describeVersion(input) };

@@ -42,8 +42,8 @@ export async function restrictFiles(
   const waiting = new Set(verdicts.waitingFiles.map(({ file }) => file));
 
   const sql = request.kind === 'query' ? normalizeField(request.sql) : undefined;
-  const { tables = [], others = [] } = Object.groupBy(verdicts.waitingFiles, (one) =>
-    sql !== undefined && hasTables(one) ? 'tables' : 'others',
+  const { tables = [], others = [] } = Object.groupBy(verdicts.waitingFiles, (file) =>
+    sql !== undefined && hasTables(file) ? 'tables' : 'others',
   );
   const named = tables.filter(({ file }) =>
     sql!.includes(normalizeField(basename(file).replace(/\..*/, ''))),

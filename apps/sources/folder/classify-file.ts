@@ -90,7 +90,7 @@ export function createClassifier({
 function readKind(listed: Listed, converters: object): Kind | 'unreadable' | undefined {
   const name = withoutRotation(basename(listed.file));
   const isUsual =
-    hasLogName(name) || [/\.[ct]sv$/i, possibleLogName, databaseName].some((one) => one.test(name));
+    hasLogName(name) || [/\.[ct]sv$/i, possibleLogName, databaseName].some((pattern) => pattern.test(name));
   const isConverted = Object.hasOwn(converters, extname(listed.file).slice(1).toLowerCase());
   // Closing a database's journal would drop this process's locks on it.
   const isOther = otherName.test(name) || sidecar.test(name) || !isPlainText(name);
@@ -119,8 +119,9 @@ function judgeContent(name: string, text: OpenText, listed: Listed): Kind | unde
   if (name.endsWith('.journal')) return text.isPacked ? 'log' : undefined;
 
   const format = chooseLogFormat(text, listed);
-  if (hasLogName(name) || jobName.test(name))
+  if (hasLogName(name) || jobName.test(name)) {
     return !format?.share && /[^\s\0]/.test(head) ? 'untimed' : 'log';
+  }
   return (format?.share ?? 0) >= timedShareMin ? 'log' : undefined;
 }
 

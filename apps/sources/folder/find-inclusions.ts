@@ -17,5 +17,5 @@ export function findInclusions(folder: string, exclude: readonly string[] | unde
   if (existsSync(join(folder, '.git'))) found.add('history');
   if (listRepositories(listing).length > 0) found.add('repositories');
   if (found.has('databases') || found.has('repositories') || found.has('history')) found.add('queries');
-  return inclusions.filter((one) => found.has(one));
+  return inclusions.filter((inclusion) => found.has(inclusion));
 }

@@ -34,7 +34,7 @@ const otherTable = /^([^.]+)\.(?:[ct]sv\.(?:gz|xz|zst|bz2|lz4|zip)|orc|avro|arro
 export function createAcceptance(accept: readonly string[] = []): (file: string) => boolean {
   const rules = ignore({ allowRelativePaths: true }).add(accept);
   return (file) =>
-    accept.length > 0 && [file, `${file}/`, toCurrentLog(file)].some((one) => rules.ignores(one));
+    accept.length > 0 && [file, `${file}/`, toCurrentLog(file)].some((path) => rules.ignores(path));
 }
 
 export function findUnread(
@@ -65,20 +65,21 @@ export function findUnread(
         text: `${nameFiles(own)} ${reason}. Its owner can ${remedy}, or use --accept.`,
       };
     });
-    if (accepted)
+    if (accepted) {
       gaps.push({
         severity: 'assumed',
         text: `Not read, as its owner has accepted: ${nameFiles(accepted)}.`,
       });
+    }
     return gaps;
   }
 
   /** What the lines under `path` lack. The files that `include` leaves out get `severity`. */
   function listGaps(path: string | undefined, severity: Gap['severity'] = 'unread'): Gap[] {
-    const isChosen = (one: { readonly file: string }) => matchesFilter(one, { path });
+    const isChosen = (unread: { readonly file: string }) => matchesFilter(unread, { path });
     // A folder that could not be listed may have the chosen file.
-    const mayBeChosen = (one: UnreadFile) =>
-      isChosen(one) || /^\*/.test(path!) || path!.startsWith(`${one.file}/`);
+    const mayBeChosen = (file: UnreadFile) =>
+      isChosen(file) || /^\*/.test(path!) || path!.startsWith(`${file.file}/`);
     const { accepted = [], open } = Object.groupBy(withheld.filter(isChosen), ({ file }) =>
       isAccepted(file) ? 'accepted' : 'open',
     );
@@ -89,11 +90,12 @@ export function findUnread(
       ...accepted.map(({ file }) => ({ file, reason: 'is not shared' })),
     ]);
     gaps.push(...describe(journals.filter(isChosen), severity));
-    if (open !== undefined)
+    if (open !== undefined) {
       gaps.push({
         severity,
         text: `It leaves out ${countOf(open.length, 'compressed or large log')}. Its owner can use --include logs.`,
       });
+    }
     return gaps;
   }
 
@@ -108,7 +110,7 @@ export function findUnread(
           remedy: 'convert it to CSV or Parquet',
         })),
       ...unlisted,
-    ].filter((one) => matchesFilter(one, { path }));
+    ].filter((unread) => matchesFilter(unread, { path }));
     const byName = Map.groupBy(tables, ({ file }) =>
       basename(file)
         .replace(/\..*/, '')

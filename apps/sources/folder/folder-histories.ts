@@ -62,8 +62,9 @@ export function openFolderHistories(
     /** For `ampmesh status`. */
     describe(): string[] {
       const parts = own.length > 0 ? [historyName] : [];
-      if (own.length === 0 && existsSync(join(init.folder, '.git')))
+      if (own.length === 0 && existsSync(join(init.folder, '.git'))) {
         parts.push('no git history (see --include)');
+      }
       if (nested.length === 0) return parts;
       const ofNested = `git history of ${countOf(nested.length, 'subfolder')}`;
       return [

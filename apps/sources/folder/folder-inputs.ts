@@ -102,8 +102,9 @@ function takeSnapshot(init: FolderInputsInit) {
     // The owner shares the converter's output, and not the file.
     .filter(({ file }) => !Object.hasOwn(converters, extname(file).slice(1).toLowerCase()))
     .flatMap(({ file, path, modifiedAtMs }): Input[] => {
-      if (tableName.test(file) || parquetName.test(file))
+      if (tableName.test(file) || parquetName.test(file)) {
         return [{ kind: 'table', file, path, modifiedAtMs, encoding }];
+      }
       return isPlainText(file) ? [{ kind: 'text', file, path, modifiedAtMs, encoding }] : [];
     });
 
@@ -111,8 +112,8 @@ function takeSnapshot(init: FolderInputsInit) {
   const isAccepted = createAcceptance(init.accept);
   return {
     startMs,
-    inputs: [...included, ...documents].map((one) =>
-      isAccepted(one.file) ? { ...one, isAccepted: true } : one,
+    inputs: [...included, ...documents].map((input) =>
+      isAccepted(input.file) ? { ...input, isAccepted: true } : input,
     ) as Input[],
     ...findUnread(listing, found, init),
     isCurrent: () => isSettled && readTimes().join() === times.join(),

@@ -59,8 +59,8 @@ export function openFolderRecords(
   const masked = watchMasked(init.onProblem, init.onMasked);
   const classifyAll = createClassifier(init);
   const classify = (all: readonly ListedFile[]) =>
-    classifyAll(all).map((one) =>
-      one.kind === 'database' && init.tables ? { ...one, sharedTables: init.tables } : one,
+    classifyAll(all).map((file) =>
+      file.kind === 'database' && init.tables ? { ...file, sharedTables: init.tables } : file,
     );
   const current = openFolderInputs({ ...init, include, classify });
   const consent = openFolderConsent(init);
@@ -99,8 +99,9 @@ export function openFolderRecords(
     const unchanged = [...before.keys()].filter((file) => stamps.get(file) === before.get(file));
     current.forget();
     const isAnyRemoved = [...before.keys()].some((file) => !stamps.has(file));
-    if (unchanged.length < before.size)
+    if (unchanged.length < before.size) {
       exit.keepCached(isAnyRemoved ? unchanged : [...unchanged, ...histories.listNames()]);
+    }
   }
 
   /** Returns the listing without the files that wait for consent. Each request judges its own inputs again. */
@@ -109,7 +110,7 @@ export function openFolderRecords(
       needs === undefined || include.includes(needs as Inclusion);
     const readable = listReadable(listing.files, classify(listing.files)).filter(isIncluded);
     const review = await consent.update(readable);
-    screened = new Map(readable.map((one) => [one.file, one]));
+    screened = new Map(readable.map((file) => [file.file, file]));
     init.onWaiting?.([...listWaitingNames(review), ...histories.listWaiting()]);
 
     waiting = review.waitingFiles.map(({ file }) => file);
@@ -141,7 +142,7 @@ export function openFolderRecords(
 
     const isOnlyQueried = ({ file }: ListedFile) => parquetName.test(file) && !init.converters?.parquet;
     parquetCount = all.filter(isOnlyQueried).length;
-    return all.filter((one) => !isInPlace(one.path) && !isOnlyQueried(one));
+    return all.filter((file) => !isInPlace(file.path) && !isOnlyQueried(file));
   }
 
   /** The history is read only for an operation that may use it. */
@@ -245,11 +246,11 @@ export function openFolderRecords(
     },
     hasRecords: () => files.length + waiting.length > 0 || histories.listNames().length > 0,
     listNames: () => files.map(({ file }) => file),
-    findInput: (file: string) => current.list(file).inputs.find((one) => one.file === file),
+    findInput: (file: string) => current.list(file).inputs.find((input) => input.file === file),
     listMasked: masked.listFiles,
     /** What a search hit says about a log, as it does about a document. */
     describeLog(file: string) {
-      const log = listLogs().find((one) => one.file === file);
+      const log = listLogs().find((classifiedFile) => classifiedFile.file === file);
       const info = log && lstatSync(log.path, { throwIfNoEntry: false });
       return (
         info && {
@@ -268,8 +269,9 @@ export function openFolderRecords(
       })),
     read(request: ReadRequest, limit: number) {
       const log = listLogs().find(({ file }) => file === request.file);
-      if (log !== undefined && (request.page ?? request.section ?? request.digest) !== undefined)
+      if (log !== undefined && (request.page ?? request.section ?? request.digest) !== undefined) {
         throw new Error('a log is read by lines');
+      }
       return log && readLines(log, request, limit);
     },
     /** For `ampmesh status`. */

@@ -6,8 +6,8 @@ export function listReadable(
   files: readonly ReadableFile[],
   found: readonly ClassifiedFile[],
 ): ReadableFile[] {
-  const byPath = new Map(found.map((one) => [one.path, one]));
+  const byPath = new Map(found.map((file) => [file.path, file]));
   return files.flatMap(
-    (one) => byPath.get(one.path) ?? (byPath.has(one.path.replace(sidecar, '')) ? [] : one),
+    (file) => byPath.get(file.path) ?? (byPath.has(file.path.replace(sidecar, '')) ? [] : file),
   );
 }

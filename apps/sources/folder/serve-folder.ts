@@ -191,8 +191,9 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       : 'open to the whole mesh';
     seat.onHealth?.({ summary: `${counts}${space === undefined ? ', search by words' : ''}; ${readers}` });
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
-    if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
+    if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages) {
       ready.resolve();
+    }
   }
 
   function forgetRemovedText(): void {
@@ -230,10 +231,11 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
 
   function onChange(): void {
     version = index.version();
-    if (!isQueued)
+    if (!isQueued) {
       announcing = announcing
         .then(announce)
         .catch((error) => warn(`cannot announce its documents: ${reasonOf(error)}`));
+    }
     isQueued = true;
   }
 
@@ -348,8 +350,9 @@ function openIndex(file: string, warn: AgentSeat['warn']): PassageIndex {
   try {
     return open();
   } catch (error) {
-    if (!isDamage(error))
+    if (!isDamage(error)) {
       throw new AmpError('AMP-1301', `${file} could not be used: ${reasonOf(error)}.`, { file }, error);
+    }
     warn(`builds its index again: ${reasonOf(error)}`);
     for (const ending of ['', '-wal', '-shm']) rmSync(`${file}${ending}`, { force: true });
     return open();
@@ -362,11 +365,11 @@ function openIndex(file: string, warn: AgentSeat['warn']): PassageIndex {
  */
 function chooseEmbedder(nodeFeatures: readonly string[], server: Knowledge['embeddings']): EmbedderChoice {
   const { env } = process;
-  const ofNode = (['builtin', 'multilingual'] as const).find((one) =>
-    nodeFeatures.includes(`${embedderFeature}${one}`),
+  const ofNode = (['builtin', 'multilingual'] as const).find((kind) =>
+    nodeFeatures.includes(`${embedderFeature}${kind}`),
   );
   const own = (['auto', 'builtin', 'multilingual', 'remote', 'transformers'] as const).find(
-    (one) => one === env.AMPMESH_EMBEDDER,
+    (kind) => kind === env.AMPMESH_EMBEDDER,
   );
   const keyFile = env.AMPMESH_EMBEDDER_KEY_FILE;
   return embedderChoice({

@@ -39,8 +39,9 @@ export function shareFiles(
   function listAll(): ReadonlyMap<string, ListedDocument> {
     const { index } = folderIndex;
     const now = `${version()} ${index.size}`;
-    if (known?.version !== now)
-      known = { version: now, files: new Map(index.list().map((one) => [one.file, one])) };
+    if (known?.version !== now) {
+      known = { version: now, files: new Map(index.list().map((file) => [file.file, file])) };
+    }
     return known.files;
   }
   function hasCredentials(file: string): boolean {

@@ -30,24 +30,27 @@ export function chooseNearest<One extends Match & { readonly cover: number }>(
   matches: readonly One[],
 ): One[] {
   const terms = listTerms(question);
-  const shortTexts = matches.filter((one) => !isBulk(one)).map(({ text }) => text);
+  const shortTexts = matches.filter((match) => !isBulk(match)).map(({ text }) => text);
   const weights = weighQuestion(question, shortTexts);
   const byOwner = Map.groupBy(matches, ({ owner }) => owner);
 
-  function rate(one: One): number {
-    const part = one.passage ? focusOn(one.text, undefined, terms, false) : one.text;
+  function rate(candidate: One): number {
+    const part = candidate.passage ? focusOn(candidate.text, undefined, terms, false) : candidate.text;
     const lengthFactor = (part.match(/\p{L}{2,}/gu)?.length ?? 1) ** -lengthExponent;
-    if (isBulk(one)) return one.cover * lengthFactor * factors.bulk;
+    if (isBulk(candidate)) return candidate.cover * lengthFactor * factors.bulk;
 
-    const own = byOwner.get(one.owner)!;
+    const own = byOwner.get(candidate.owner)!;
     const isBesideBulk = 2 * own.filter(isBulk).length >= own.length;
     return weights.cover(part) * lengthFactor * (isBesideBulk ? factors.besideBulk : 1);
   }
-  const rated = matches.map((one) => ({ one, rating: rate(one) })).sort((a, b) => b.rating - a.rating);
+  const rated = matches
+    .map((match) => ({ one: match, rating: rate(match) }))
+    .sort((a, b) => b.rating - a.rating);
 
   // It is unknown which word matters, so each gets its turn.
-  for (const alike of Map.groupBy(rated, ({ one }) => weights.listShared(one.text).join()).values())
+  for (const alike of Map.groupBy(rated, ({ one }) => weights.listShared(one.text).join()).values()) {
     for (const [turn, entry] of alike.entries()) entry.rating *= factors.sameWords ** turn;
+  }
   rated.sort((a, b) => b.rating - a.rating);
   return rated.filter(({ rating }) => rating >= shareOfBestMin * rated[0]!.rating).map(({ one }) => one);
 }

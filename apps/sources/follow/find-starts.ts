@@ -68,14 +68,14 @@ export async function findStarts(sources: JobSources, question: string, first: F
     sources.window.since === undefined ? [] : sources.ask({ kind: 'changes' }),
   ]);
   const wanted = findIdentifiers(question);
-  const isExact = (text: string) => wanted.some((one) => hasWhole(text, one));
+  const isExact = (text: string) => wanted.some((identifier) => hasWhole(text, identifier));
   const definitions = candidates.filter(
-    (one) => one.record?.place === 'definition' && !sources.isConfined(one),
+    (candidate) => candidate.record?.place === 'definition' && !sources.isConfined(candidate),
   );
   const defined = codes.filter((name) => definitions.some(({ record }) => record!.identifier === name));
   const isAboutAnother = (text: string) =>
     !isExact(text) &&
-    findIdentifiers(text).some((own) => wanted.some((one) => shapeOf(one) === shapeOf(own)));
+    findIdentifiers(text).some((own) => wanted.some((identifier) => shapeOf(identifier) === shapeOf(own)));
 
   function rate(candidate: Candidate): number {
     const { text, record } = candidate;
@@ -85,7 +85,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
     const isDefinition = record?.place === 'definition' && codes.includes(record.identifier ?? '');
     if (isDefinition) return shareOfBestMin + codeBonus.definition + codeCoverWeight * cover;
     if (defined.some((name) => hasWhole(text, name))) {
-      const isUse = definitions.some((one) => extensionOf(one) === extensionOf(candidate));
+      const isUse = definitions.some((definition) => extensionOf(definition) === extensionOf(candidate));
       const kind = isCommit(text) ? 'commit' : isUse ? 'use' : 'mention';
       return shareOfBestMin + codeBonus[kind] + codeCoverWeight * cover;
     }
@@ -98,16 +98,21 @@ export async function findStarts(sources: JobSources, question: string, first: F
     return cover >= coverMin.answer && (isNamed || !weights.hasOnlySubject(text));
   }
   const ranked = candidates
-    .map((one) => ({ ...one, cover: rate(one) }))
+    .map((candidate) => ({ ...candidate, cover: rate(candidate) }))
     .filter(
-      (one) => one.cover >= coverMin[!one.record ? 'tried' : sources.isConfined(one) ? 'quoted' : 'nearest'],
+      (candidate) =>
+        candidate.cover >=
+        coverMin[!candidate.record ? 'tried' : sources.isConfined(candidate) ? 'quoted' : 'nearest'],
     )
     .sort((a, b) => b.cover - a.cover);
 
   // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
   const isTimed = ({ record }: Candidate) => record !== undefined && hasBound(sources.window);
-  const leagues = Map.groupBy(ranked, (one) => `${sources.isConfined(one)} ${isTimed(one)}`);
-  const open = ranked.filter((one) => !sources.isConfined(one));
+  const leagues = Map.groupBy(
+    ranked,
+    (candidate) => `${sources.isConfined(candidate)} ${isTimed(candidate)}`,
+  );
+  const open = ranked.filter((candidate) => !sources.isConfined(candidate));
   const bestOpen = open[0]?.cover ?? 0;
   const further: Find[] = [];
   const chosen = [...leagues.values()].flatMap((league) => {
@@ -117,21 +122,26 @@ export async function findStarts(sources: JobSources, question: string, first: F
     const near = isWeak
       ? chooseNearest(question, league)
       : league.filter(({ cover }) => cover >= shareOfBestMin * best);
-    function strengthOf(one: (typeof near)[number]): number {
-      if (!sources.hasRecords || !isBulk(one) || isExact(one.text))
-        return isWeak ? nextNearestFactor ** near.indexOf(one) : one.cover / best;
+    function strengthOf(candidate: (typeof near)[number]): number {
+      if (!sources.hasRecords || !isBulk(candidate) || isExact(candidate.text)) {
+        return isWeak ? nextNearestFactor ** near.indexOf(candidate) : candidate.cover / best;
+      }
       // Behind a note or a record, a manual is quoted, but its clues would lead only to more of its kind.
       if (!isBulk(near[0]!)) return 0;
-      return isWeak ? weakStrength : one.cover / best;
+      return isWeak ? weakStrength : candidate.cover / best;
     }
     /** Lookups of the words of an unlikely start cost the most, and find the least. */
-    function readStart(one: (typeof near)[number]): Find {
-      const find = one.read();
-      const isUnlikely = isWeak && (isBulk(one) || near.indexOf(one) >= likelyNearestMax);
+    function readStart(candidate: (typeof near)[number]): Find {
+      const find = candidate.read();
+      const isUnlikely = isWeak && (isBulk(candidate) || near.indexOf(candidate) >= likelyNearestMax);
       return isUnlikely ? keepIdentifiers(find) : find;
     }
     const distinct = withoutRepeats(
-      near.map((one) => ({ ...one, find: readStart(one), strength: strengthOf(one) })),
+      near.map((candidate) => ({
+        ...candidate,
+        find: readStart(candidate),
+        strength: strengthOf(candidate),
+      })),
     );
     further.push(
       ...distinct
@@ -142,16 +152,16 @@ export async function findStarts(sources: JobSources, question: string, first: F
   });
 
   const isGiven = ({ passage }: Candidate) => passage !== undefined && first.passages.includes(passage);
-  const isVisible = (one: Candidate) => !sources.isConfined(one) || isGiven(one);
+  const isVisible = (candidate: Candidate) => !sources.isConfined(candidate) || isGiven(candidate);
   const isUnknown =
     wanted.length > 0 &&
     ![...candidates.filter(isVisible), ...chosen.filter(({ record }) => record)].some(({ text }) =>
       isExact(text),
     );
-  function isSure(one: (typeof chosen)[number]): boolean {
-    if (one.passage === undefined) return one.cover >= coverMin.quoted;
-    if (!sources.hasRecords || isUnknown || first.claims.includes(one.passage)) return false;
-    return isVisible(one) && one.cover >= coverMin.quoted;
+  function isSure(candidate: (typeof chosen)[number]): boolean {
+    if (candidate.passage === undefined) return candidate.cover >= coverMin.quoted;
+    if (!sources.hasRecords || isUnknown || first.claims.includes(candidate.passage)) return false;
+    return isVisible(candidate) && candidate.cover >= coverMin.quoted;
   }
 
   const changed = listChanges(changes).map(({ answer, records }) =>
@@ -159,37 +169,39 @@ export async function findStarts(sources: JobSources, question: string, first: F
   );
   further.push(...changed.splice(startsMax.changes));
   const isClaim = (fact: Evidence) => first.claims.includes(fact);
-  const toStart = (one: (typeof chosen)[number]) => ({
-    find: one.find,
-    strength: one.strength,
-    isTentative: !isSure(one),
-    isNearest: sources.hasRecords && !isClaim(one.find.fact) && one.cover >= coverMin.nearest,
+  const toStart = (candidate: (typeof chosen)[number]) => ({
+    find: candidate.find,
+    strength: candidate.strength,
+    isTentative: !isSure(candidate),
+    isNearest: sources.hasRecords && !isClaim(candidate.find.fact) && candidate.cover >= coverMin.nearest,
   });
   /** Frequent lines that name only the question's subject say less than what has changed. */
-  function isRoutine(one: (typeof chosen)[number]): boolean {
-    const isFrequent = one.record?.isLog === true && (one.record.count ?? 1) > rareHitsMax;
-    return changed.length > 0 && isFrequent && !isAnswer(one) && weights.hasOnlySubject(one.text);
+  function isRoutine(candidate: (typeof chosen)[number]): boolean {
+    const isFrequent = candidate.record?.isLog === true && (candidate.record.count ?? 1) > rareHitsMax;
+    return changed.length > 0 && isFrequent && !isAnswer(candidate) && weights.hasOnlySubject(candidate.text);
   }
   const starts: Start[] = [
-    ...chosen.filter((one) => isTimed(one) && !isRoutine(one)).map(toStart),
+    ...chosen.filter((candidate) => isTimed(candidate) && !isRoutine(candidate)).map(toStart),
     ...changed.map((find) => ({ find, strength: weakStrength, isTentative: false })),
-    ...chosen.filter((one) => !isTimed(one)).map(toStart),
-    ...chosen.filter(isRoutine).map((one) => ({ ...toStart(one), strength: 0 })),
+    ...chosen.filter((candidate) => !isTimed(candidate)).map(toStart),
+    ...chosen.filter(isRoutine).map((candidate) => ({ ...toStart(candidate), strength: 0 })),
   ];
 
   const isSubject = (answer: SourceAnswer) =>
     wanted.length === 0 && weights.cover(describeNamed(answer)) >= coverMin.quoted;
   const shown = starts.filter(({ isTentative }) => !isTentative).map(({ find }) => find);
-  for (const answer of namedSources.filter((one) => isSubject(one) || !sources.isConfined(one)))
+  for (const answer of namedSources.filter((source) => isSubject(source) || !sources.isConfined(source))) {
     for (const find of findNamed(answer, shown)) {
-      const same = starts.findIndex((one) => one.find.fact.text === find.fact.text);
+      const same = starts.findIndex((start) => start.find.fact.text === find.fact.text);
       if (same < 0) starts.push({ find, strength: 0, isTentative: false });
       else starts[same] = { ...starts[same]!, isTentative: false };
     }
+  }
 
   // The search also matches by meaning, so its best passage may have few of the words.
   const [byMeaning] = first.passages;
-  const isCovered = changed.length > 0 || chosen.some((one) => isSure(one) && isAnswer(one));
+  const isCovered =
+    changed.length > 0 || chosen.some((candidate) => isSure(candidate) && isAnswer(candidate));
   if (!isCovered && byMeaning !== undefined && !isAboutAnother(byMeaning.text)) {
     const find = findInPassage(byMeaning, listTerms(question));
     const isManual = sources.hasRecords && isLongDocument(byMeaning);
@@ -208,7 +220,7 @@ export async function findStarts(sources: JobSources, question: string, first: F
     sources.hasRecords && isUnknown && isTentative && !isExact(fact.text) && !isClaim(fact);
   return {
     starts: starts
-      .filter(({ find }, at) => starts.findIndex((one) => one.find.fact.text === find.fact.text) === at)
+      .filter(({ find }, at) => starts.findIndex((start) => start.find.fact.text === find.fact.text) === at)
       .filter((start) => !isLookAlike(start)),
     /** A log's line has few of a question's words, so a note on the same subject would hide it. */
     failure: open.find(isMatchingFailure)?.read().fact,
@@ -247,11 +259,14 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
       !sources.hasRecords ||
       !isShortDocument(passage) ||
       find.clues.some(({ kind }) => kind === 'identifier')
-    )
+    ) {
       return find;
+    }
     const further = [...first.passages, ...first.nearest]
-      .filter((one) => one !== passage && one.owner === passage.owner && isSameFile(one, passage))
-      .flatMap((one) => findInPassage(one, terms).clues.filter(({ kind }) => kind !== 'phrase'));
+      .filter(
+        (sibling) => sibling !== passage && sibling.owner === passage.owner && isSameFile(sibling, passage),
+      )
+      .flatMap((sibling) => findInPassage(sibling, terms).clues.filter(({ kind }) => kind !== 'phrase'));
     return { ...find, clues: [...find.clues, ...further] };
   }
 
@@ -270,7 +285,7 @@ async function gatherCandidates(sources: JobSources, question: string, first: Fi
     })),
   ];
 
-  const listOpen = () => candidates.filter((one) => !sources.isConfined(one));
+  const listOpen = () => candidates.filter((candidate) => !sources.isConfined(candidate));
   function weigh() {
     const folded = new Map(listOpen().map(({ text, record }) => [record ? foldRecord(record) : text, text]));
     return weighQuestion(question, [...folded.values()]);
@@ -308,8 +323,9 @@ function withoutRepeats<One extends { readonly find: Find }>(all: readonly One[]
   const seen = new Set<string>();
   return all.filter(({ find: { fact, parts } }) => {
     // A small log is also a document, whose passages mix many records.
-    if (!fact.isRecord && all.some(({ find }) => find.fact.isRecord && isSameFile(find.fact, fact)))
+    if (!fact.isRecord && all.some(({ find }) => find.fact.isRecord && isSameFile(find.fact, fact))) {
       return false;
+    }
     const { size } = seen;
     for (const part of parts) seen.add(keyOf(part));
     return seen.size > size;

@@ -30,8 +30,10 @@ export async function findVariables(
     const byWord = new Map(unsure.sort((a, b) => a.count - b.count).map((hit) => [hit.word, hit]));
     for (const { word, rest, count } of [...byWord.values()].slice(0, templatesMax)) {
       const alike = await sources.askAgain(owner, { kind: 'match', text: rest });
-      const isFrequent = (one: SourceRecord) => (one.count ?? 1) >= templateRatioMin * count;
-      if (alike.some((one) => one.isLog && one.score === 1 && isFrequent(one))) variables.add(word);
+      const isFrequent = (record: SourceRecord) => (record.count ?? 1) >= templateRatioMin * count;
+      if (alike.some((record) => record.isLog && record.score === 1 && isFrequent(record))) {
+        variables.add(word);
+}
     }
   }
 

@@ -44,9 +44,11 @@ export function findInPassage(fact: PooledFact, question: Terms): Find {
   const part = focusOn(fact.text, fact.link, question, isTable);
   const clues = listClues(part, isTable ? 'row' : 'passage');
   // An agent's note leads to sources by the same names as to other holders.
-  if (fact.holder !== undefined)
-    for (const text of listFurtherNames(part, question))
+  if (fact.holder !== undefined) {
+    for (const text of listFurtherNames(part, question)) {
       if (/^\D{3,64}$/.test(text)) clues.push({ text, kind: 'value' });
+    }
+  }
   if (!isTable) clues.push(...listPhrases(part, question));
   return { fact, clues, parts: [fact.text], focus: isTable ? 1 / part.split('\n').length : 1 };
 }
@@ -64,7 +66,8 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   }));
   const seen = new Set<string>();
   const rate = ({ worth, template, identifiers }: (typeof rated)[number]) =>
-    (seen.has(template) ? worth / 2 : 1 + worth) + Number(identifiers.some((one) => !seen.has(one)));
+    (seen.has(template) ? worth / 2 : 1 + worth) +
+    Number(identifiers.some((identifier) => !seen.has(identifier)));
 
   const chosen: typeof rated = [];
   for (let chars = 0; rated.length > 0 && chosen.length < shownMax.records;) {
@@ -74,10 +77,10 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
     chars += next.record.text.length;
     if (chars > shownMax.chars && chosen.length > 0) break;
     chosen.push(next);
-    for (const one of [next.template, ...next.identifiers]) seen.add(one);
+    for (const key of [next.template, ...next.identifiers]) seen.add(key);
   }
 
-  const shown = records.filter((record) => chosen.some((one) => one.record === record));
+  const shown = records.filter((record) => chosen.some((candidate) => candidate.record === record));
   const count = records[0]!.change === undefined ? (records[0]!.count ?? records.length) : 1;
   const kindCount = records[0]!.isLog ? new Set(chosen.map(({ template }) => template)).size : 1;
   const { isLog, change, identifier = '' } = records[0]!;
@@ -103,14 +106,15 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
 
   const clues = [...listClues(text, isLog ? 'log' : 'record'), ...freeText];
   if (!isLog && listValues(text).length === 0) clues.push(...listPhrases(text, question));
-  if (isLog && record.change !== undefined && count !== 1 && at !== undefined)
+  if (isLog && record.change !== undefined && count !== 1 && at !== undefined) {
     return clues.map((clue) => ({ ...clue, example: { at, count } }));
+  }
 
-  const alike = isLog ? all.filter((one) => foldRecord(one) === foldRecord(record)) : all;
+  const alike = isLog ? all.filter((other) => foldRecord(other) === foldRecord(record)) : all;
   if (alike.length <= shownMax.alike || record.change !== undefined) return clues;
   // The last one stands for the others, if they are failures.
   if (record === all.at(-1) && failureMark.test(text)) return clues;
-  return clues.filter((clue) => alike.every((one) => one.text.includes(clue.text)));
+  return clues.filter((clue) => alike.every((other) => other.text.includes(clue.text)));
 }
 
 /** A ticket or a memo, unlike a manual or code. */

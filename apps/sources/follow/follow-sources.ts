@@ -46,7 +46,7 @@ export async function followSources(
     // A plain lookup should not ask the same folders for the same names twice.
     const isSettled = ({ text, kind }: Clue) =>
       (kind === 'phrase' || (first.isAnswered && kind !== 'identifier' && !/[./]/.test(text))) &&
-      first.linked?.every((one) => one === find.fact.text || !hasWhole(one, text));
+      first.linked?.every((linked) => linked === find.fact.text || !hasWhole(linked, text));
     const clues = sources.hasRecords ? find.clues : find.clues.filter((clue) => !isSettled(clue));
     search.addSeed({ ...find, clues }, strength);
   }
@@ -65,8 +65,9 @@ export async function followSources(
   const kept = sound.filter((fact) => !(sideLines.includes(fact) && sideLines.includes(found[fact.clue!]!)));
   for (const fact of sideLines) main.delete(fact);
   search.finish(found, kept);
-  if (failure && kept.length < factsMax.total && !kept.some((fact) => isSameFile(fact, failure)))
+  if (failure && kept.length < factsMax.total && !kept.some((fact) => isSameFile(fact, failure))) {
     kept.push(failure);
+  }
 
   const facts = kept.map((fact) => ({
     ...fact,
@@ -140,7 +141,7 @@ function discardGuesses(
       ? starts.some(({ find, isTentative }) => find.fact.text === fact.text && !isTentative)
       : !search.isGuess(fact);
 
-  const isNearest = (fact: PooledFact) => starts.some((one) => one.isNearest && one.find.fact === fact);
+  const isNearest = (fact: PooledFact) => starts.some((start) => start.isNearest && start.find.fact === fact);
   const isChainOfNotes = (path: readonly PooledFact[]) =>
     path.every(({ isRecord }) => !isRecord) &&
     (main.has(path[0]!) || new Set(path.map(({ by }) => by)).size > 2);

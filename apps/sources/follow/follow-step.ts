@@ -97,8 +97,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 
   function drop(facts: readonly PooledFact[], { from, text, kind }: Lead, reason: string): void {
     // Most names are ordinary words, and nobody expects them to lead anywhere.
-    if (kind === 'identifier' || kind === 'compound')
+    if (kind === 'identifier' || kind === 'compound') {
       dropped.push({ fact: facts[from]!.text, clue: text, reason });
+    }
   }
 
   /** It is empty for a fact whose clues may go to every source. */
@@ -133,7 +134,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const key = `${nameConfinement(facts[lead.from]!)}${word}`;
       // Free text reaches few sources, so another clue with its words is still followed.
       const ownKey = lead.isFreeText ? `${key} (free text)` : key;
-      if ([word, key, ownKey].some((one) => followed.has(one)) || hasWhole(questionText, word)) continue;
+      if ([word, key, ownKey].some((spelling) => followed.has(spelling)) || hasWhole(questionText, word)) {
+        continue;
+}
       if (leads.length < identifiersMax && lead.strength >= strengthMin && stepCount <= stepsMax) {
         followed.add(ownKey);
         leads.push(lead);
@@ -219,8 +222,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         const isGuess = kind !== 'identifier' && !/[./]/.test(link) && !isCell;
         if (lead.isFreeText && isGuess && !(link.includes(' ') && isShortNote(fact))) return [];
         // A manual has most words somewhere.
-        if (isGuess && sources.hasRecords && /^\p{L}+$/u.test(link) && isLongDocument(fact) && count > 2)
+        if (isGuess && sources.hasRecords && /^\p{L}+$/u.test(link) && isLongDocument(fact) && count > 2) {
           return [];
+        }
         return { lead, origin: fact, strength: weigh(lead, count), isGuess, read };
       });
   }
@@ -235,13 +239,14 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       // Within one file, only an identifier or a foreign key links two records. A shared status or word does not.
       const needsKey = lead.kind !== 'identifier' && isSameFile(parent.fact, origin);
       const related = needsKey
-        ? all.filter((one) => refersTo(one, parent, lead.text))
+        ? all.filter((record) => refersTo(record, parent, lead.text))
         : selectRelated(lead, parent, answer, all);
       if (related.length === 0) return [];
       const records = selectRecords(lead, parent, related, lead.hits);
       if (records.length === 0) {
-        if (!sources.isPrivate(answer) || answer.owner === parent.fact.owner)
+        if (!sources.isPrivate(answer) || answer.owner === parent.fact.owner) {
           drop(facts, lead, `too common in ${answer.name}`);
+        }
         return [];
       }
 
@@ -252,7 +257,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         const fresh = records.filter(({ text }) => !shown.has(keyOf(text)) && !isSibling(text));
         return fresh.length === 0 ? undefined : findInRecords(answer, fresh, question);
       }
-      const isValue = (isLog && lead.isValue) || records.some((one) => hasValue(one, lead.text));
+      const isValue = (isLog && lead.isValue) || records.some((record) => hasValue(record, lead.text));
       if (lead.isFreeText && !(isValue && isRow(all[0]!))) return [];
       // Large tables and histories have most words somewhere.
       const isLoneWord = lead.kind === 'phrase' && !isValue && !isLog && !lead.text.includes(' ');
@@ -269,9 +274,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 
   /** For each fact: the records that have one of its phrases as a value, and the texts that share the most words. */
   function choosePhrases(candidates: readonly Candidate[]): Candidate[] {
-    const fresh = candidates.flatMap((one) => {
-      const fact = one.read()?.fact;
-      return fact === undefined ? [] : { ...one, fact };
+    const fresh = candidates.flatMap((candidate) => {
+      const fact = candidate.read()?.fact;
+      return fact === undefined ? [] : { ...candidate, fact };
     });
     const groups = Map.groupBy(fresh, ({ lead, fact }) => `${lead.from} ${sources.isConfined(fact)}`);
 
@@ -279,7 +284,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       // A cell that has only one word of a longer name is about something else.
       const isPartOfName = ({ lead, fact }: (typeof own)[number]) =>
         own.some((other) => hasWhole(other.lead.text, lead.text) && !hasWhole(fact.text, other.lead.text));
-      const sure = own.filter((one) => !one.isGuess && !isPartOfName(one));
+      const sure = own.filter((clue) => !clue.isGuess && !isPartOfName(clue));
       if (!mayGuess) return sure;
 
       const others = own.filter(({ isGuess, fact }) => isGuess && (sure.length === 0 || isShortNote(fact)));
@@ -324,7 +329,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       if (best === undefined || best.strength < strengthMin) break;
 
       const { candidate, find, strength } = best;
-      waiting = rated.slice(1).map((one) => one.candidate);
+      waiting = rated.slice(1).map((rating) => rating.candidate);
       sources.inherit(find.fact, sources.labelOf(facts[candidate.lead.from]!));
       known.set(find.fact.text, { ...find, strength });
       for (const part of find.parts) shown.add(keyOf(part));
@@ -350,7 +355,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         listLeads(facts, first, ({ kind }) => kind !== 'phrase'),
       );
 
-      const leading = new Set(exact.filter((one) => !one.isGuess && one.read()).map(({ lead }) => lead.from));
+      const leading = new Set(
+        exact.filter((candidate) => !candidate.isGuess && candidate.read()).map(({ lead }) => lead.from),
+      );
       const phrases = listLeads(
         facts,
         first,
@@ -366,20 +373,22 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     finish(facts: readonly PooledFact[], kept = facts): void {
       for (const { lead, read } of waiting) {
         const find = read();
-        if (find !== undefined && !sources.isPrivate(find.fact))
+        if (find !== undefined && !sources.isPrivate(find.fact)) {
           drop(facts, lead, 'beyond the limits of one job');
+        }
       }
       waiting = [];
       stepCount = 0;
       mayGuess = false;
-      for (const { link } of facts.filter((fact) => !kept.includes(fact)))
+      for (const { link } of facts.filter((fact) => !kept.includes(fact))) {
         followed.delete(link?.toLowerCase() ?? '');
+      }
     },
 
     listClosed: (facts: readonly PooledFact[]) => facts.flatMap(({ text }) => closed.get(text) ?? []),
     /** The clues of these facts that were not followed to the end, by reason. */
     listDropped(facts: readonly PooledFact[]): ReadonlyMap<string, readonly string[]> {
-      const own = dropped.filter((one) => facts.some(({ text }) => text === one.fact));
+      const own = dropped.filter((clue) => facts.some(({ text }) => text === clue.fact));
       const byReason = Map.groupBy(own, ({ reason }) => reason);
       return new Map(
         [...byReason].map(([reason, all]) => [reason, [...new Set(all.map(({ clue }) => clue))]]),

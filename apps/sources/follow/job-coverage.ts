@@ -25,7 +25,7 @@ export class JobCoverage {
   readonly #copyCount: number;
 
   constructor(missing: readonly Unanswered[], listGap: string | undefined, copyCount = 0) {
-    for (const one of missing) this.noteFailure(one);
+    for (const source of missing) this.noteFailure(source);
     this.#listGap = listGap;
     this.#copyCount = copyCount;
   }
@@ -39,8 +39,9 @@ export class JobCoverage {
     const known: Answered = this.#answered.get(key) ?? { name, owner, placement, notices: new Map() };
     // A source in code does not say how grave a notice is.
     const gaps = coverage?.gaps ?? notices.map((text) => ({ text, severity: 'cut' }) as const);
-    for (const text of notices)
+    for (const text of notices) {
       known.notices.set(text, gaps.find((gap) => gap.text === text)?.severity ?? 'assumed');
+    }
     known.omission ??= omission;
     this.#answered.set(key, known);
   }
@@ -50,7 +51,7 @@ export class JobCoverage {
     const answered = [...this.#answered.values()];
     const unanswered = [...this.#unanswered.values()];
     const nameAll = (sources: readonly Origin[]) =>
-      foldSources(sources.map((one) => (one.placement?.peer ? one.placement : one)));
+      foldSources(sources.map((source) => (source.placement?.peer ? source.placement : source)));
 
     const quoted = answered.filter(mayQuote);
     const reported = quoted.flatMap((source) =>
@@ -77,7 +78,7 @@ export class JobCoverage {
       answered: limitLines(nameAll(answered).sort()),
       unanswered: limitLines([
         ...(this.#listGap === undefined ? [] : [describeListGap(this.#listGap)]),
-        ...describeUnanswered(unanswered.map((one) => ({ ...one, peer: locate(one) }))),
+        ...describeUnanswered(unanswered.map((source) => ({ ...source, peer: locate(source) }))),
       ]),
       notices: limitLines([...toLines(reported), ...omissions]),
       gaps: limitLines([...unreadLines, ...toLines(other), ...omissions]),

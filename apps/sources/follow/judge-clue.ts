@@ -33,19 +33,20 @@ export function countHits(answers: readonly SourceAnswer[], clue: string) {
 export const isRow = ({ place = '' }: SourceRecord) => place.startsWith('table ');
 
 export const hasValue = ({ text }: SourceRecord, value: string) =>
-  !isCommit(text) && listValues(text).some((one) => one.toLowerCase() === value.toLowerCase());
+  !isCommit(text) && listValues(text).some((candidate) => candidate.toLowerCase() === value.toLowerCase());
 
 /** Whether a row has a foreign key to the parent's row. */
 export function refersTo(record: SourceRecord, { fact }: Find, key: string): boolean {
   const table = /\btable (?:\w+\.)?(\w+)/.exec(fact.place ?? '')?.[1]?.toLowerCase();
   if (table === undefined || !isRow(record)) return false;
 
-  if (record.foreignKeys !== undefined)
+  if (record.foreignKeys !== undefined) {
     return Object.entries(record.foreignKeys).some(
       ([column, target]) =>
         target.toLowerCase() === table &&
         [key, JSON.stringify(key)].some((cell) => ` ${record.text} `.includes(` ${column}=${cell} `)),
     );
+  }
 
   // Without a declaration, names decide: `user_id=1042` refers to the key 1042 of `users`.
   const cells = record.text.toLowerCase().matchAll(/\b(\w{3,40}?)_?id=(\d+)\b/g);
@@ -62,7 +63,7 @@ export function isRepeatedCell(
   return answers.some((answer) =>
     listHits(answer, text)
       .filter(([first]) => isSameFile(parent.fact, { by: answer.name, file: first!.file }))
-      .filter((records) => !records.some((one) => refersTo(one, parent, text)))
+      .filter((records) => !records.some((record) => refersTo(record, parent, text)))
       .some(([first]) => (first!.count ?? 1) > parent.parts.length),
   );
 }
@@ -97,7 +98,9 @@ export function selectRelated(
   if (file === fact.file && name === fact.by) return records.filter(isSameRequest);
   if (file === fact.file && placement?.peerKey !== undefined && placement.peerKey === peerKey) return [];
   if (isRecurring) return records.filter(isSameRequest);
-  return records.filter((one) => count <= hitsMax.identifier || isSameRequest(one) || isFailure(one));
+  return records.filter(
+    (record) => count <= hitsMax.identifier || isSameRequest(record) || isFailure(record),
+  );
 }
 
 /** Returns those records of one file to which the clue leads. `isValue` says that a phrase has proved to be one. */
@@ -116,11 +119,11 @@ export function selectRecords(
   const isFromBulk = isCommit(parent.fact.text) || isLongDocument(parent.fact);
   if (isFromBulk && kind === 'value' && /^\d+$/.test(text) && isRow(records[0]!)) return [];
 
-  const named = records.filter((one) => !isCommit(one.text) || hasWhole(subjectOf(one.text), text));
+  const named = records.filter((record) => !isCommit(record.text) || hasWhole(subjectOf(record.text), text));
   if (hits.texts <= hitsMax[kind]) return isWord({ kind }) ? named : records;
 
   // One request may write many kinds of line, in many logs.
   if (kind === 'identifier') return isCommit(records[0]!.text) && named.length > hitsMax[kind] ? [] : named;
   if (hits.files > filesMax || (kind === 'phrase' && !isLog && count > hitsMax.phrase)) return [];
-  return records.filter((one) => hasValue(one, text) || (isLog && (isValue || kind !== 'phrase')));
+  return records.filter((record) => hasValue(record, text) || (isLog && (isValue || kind !== 'phrase')));
 }

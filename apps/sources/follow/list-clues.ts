@@ -50,7 +50,7 @@ export function listClues(text: string, origin: 'log' | 'record' | 'row' | 'pass
     ...findIdentifiers(text.replaceAll(colonAddress, ' ')),
     ...(text.match(colonAddress) ?? []),
   ]
-    .filter((one) => !ownAddress.test(one))
+    .filter((address) => !ownAddress.test(address))
     .sort((a, b) => b.length - a.length);
   const frames = listFrames(text);
   // The other names in a stack trace are those of its callers.
@@ -58,14 +58,15 @@ export function listClues(text: string, origin: 'log' | 'record' | 'row' | 'pass
   const cells = origin === 'row' ? text.split(/[,;\t|\n"]/).map((cell) => cell.trim()) : listValues(text);
   const values = [...cells.filter(isName), ...(origin === 'log' ? [] : (text.match(shortNumber) ?? []))];
 
-  const as = (kind: Clue['kind'], texts: readonly string[]) => texts.map((one) => ({ text: one, kind }));
-  if (origin === 'passage' && isLeaf(text))
+  const as = (kind: Clue['kind'], texts: readonly string[]) => texts.map((text) => ({ text: text, kind }));
+  if (origin === 'passage' && isLeaf(text)) {
     return as('identifier', [...frames, ...(identifiers.length > passageIdentifiersMax ? [] : identifiers)]);
+  }
 
   // A bare number in a log may be a size or a time.
-  const amounts = identifiers.filter((one) => origin === 'log' && /^\d{6,13}$/.test(one));
+  const amounts = identifiers.filter((identifier) => origin === 'log' && /^\d{6,13}$/.test(identifier));
   return [
-    ...as('identifier', [...frames, ...identifiers.filter((one) => !amounts.includes(one))]),
+    ...as('identifier', [...frames, ...identifiers.filter((identifier) => !amounts.includes(identifier))]),
     ...as('compound', compounds),
     ...as('value', [...new Set([...values, ...amounts])]),
   ].slice(0, cluesMax.record);
@@ -83,7 +84,7 @@ function isName(value: string): boolean {
 function listFrames(text: string): readonly string[] {
   const frames = [...text.matchAll(frame)]
     .map(([, path, line]) => `${path}:${line}`)
-    .filter((one) => !libraryPath.test(one));
+    .filter((location) => !libraryPath.test(location));
   // Python prints the innermost frame last.
   return [...new Set(text.includes('", line ') ? frames.reverse() : frames)].slice(0, cluesMax.frames);
 }
@@ -95,7 +96,7 @@ function listCompounds(text: string, isLog: boolean): readonly string[] {
     (form) => text.match(form) ?? [],
   );
   return [...new Set([...paths, ...names])].filter(
-    (one) => one.length <= 2 * nameCharsMax && !isIdentifier(one),
+    (clue) => clue.length <= 2 * nameCharsMax && !isIdentifier(clue),
   );
 }
 
@@ -108,12 +109,13 @@ export function listPhrases(text: string, question: Terms): Clue[] {
   const isNew = (word: string) => !question.has(stem(word.toLowerCase()));
 
   const phrases = new Set<string>();
-  for (let size = 1; size <= phraseWordsMax; size += 1)
+  for (let size = 1; size <= phraseWordsMax; size += 1) {
     for (let at = 0; at + size <= tokens.length; at += 1) {
       const words = tokens.slice(at, at + size);
       if (words.every(isWord) && words.some(isNew) && isName(words.join(' '))) phrases.add(words.join(' '));
     }
-  return [...phrases].map((one) => ({ text: one, kind: 'phrase' }));
+  }
+  return [...phrases].map((phrase) => ({ text: phrase, kind: 'phrase' }));
 }
 
 /** The phrases of a log's message, a commit's subject or a row's remarks, which may name a person, a host or a vendor. */

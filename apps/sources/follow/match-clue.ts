@@ -45,14 +45,17 @@ export function listTerms(text: string): Terms {
     const term = isCode ? lower : stem(lower);
     if (weight > 0) add(term, weight);
     if (gap.trim() === '' && last.term !== '') {
-      if (character) add(`${last.term} ${term}`, weights.pair / 2);
-      else if (last.weight > 0 && (weight > 0 || isName))
+      if (character) {
+        add(`${last.term} ${term}`, weights.pair / 2);
+      } else if (last.weight > 0 && (weight > 0 || isName)) {
         add(`${last.term} ${term}`, isName && last.isName ? weights.pairOfNames : weights.pair);
+      }
     }
     last = { term, weight, isName: word !== lower, end: index + word.length };
   }
-  for (const whole of listWholeTerms(read))
+  for (const whole of listWholeTerms(read)) {
     add(whole, /\d|-.+-/.test(whole) ? weights.code : weights.hyphenated);
+  }
   return terms;
 }
 
@@ -66,7 +69,7 @@ function listWholeTerms(text: string): readonly string[] {
     ...(text.match(shortNumber) ?? []),
     ...(text.match(hyphenated) ?? []),
   ];
-  return wholes.map((one) => `= ${one.toLowerCase()}`);
+  return wholes.map((whole) => `= ${whole.toLowerCase()}`);
 }
 
 export const splitSentences = (text: string) =>

@@ -31,7 +31,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
   const listed = await listSources(agent, access, isGuest);
   const { true: withRecords = [], false: folders = [] } = Object.groupBy(
     listed.sources,
-    (one) => `${one.hasRecords === true}`,
+    (source) => `${source.hasRecords === true}`,
   );
   const reachable = new Set([...withRecords, ...folders.slice(0, foldersMax)]);
   const isWholeMesh = !isGuest && (access.on ?? access.owners ?? access.among) === undefined;
@@ -54,8 +54,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     // A late source would delay every further round too.
     reachable.delete(source);
     // A follow-up's label is no failure of the source.
-    if (reply !== undefined && (await checkLabel(agent, hostsOf(source)[0]!, access)) !== undefined)
+    if (reply !== undefined && (await checkLabel(agent, hostsOf(source)[0]!, access)) !== undefined) {
       return void heldBack.add(reply.name);
+    }
     // A private owner's error may name its files.
     const reason = source.isRestricted && 'it did not answer';
     if (reply !== undefined) coverage.noteFailure({ ...reply, ...(reason && { reason }) });
@@ -85,12 +86,14 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
       .filter((source) => (source.hasRecords || isForAll) && !closed.has(source))
       .filter((source) => !request.skipsLogs || 'agent' in source);
     const asked: Promise<SourceAnswer[] | SourceAnswer | undefined>[] = [askAll(chosen, request)];
-    if (request.kind === 'lookup' && askGraph !== undefined)
+    if (request.kind === 'lookup' && askGraph !== undefined) {
       asked.push(
         askGraph(request).catch((error) => void noteFailure('The knowledge graph', reasonOf(error))),
       );
-    if (isForAll && folders.length > foldersMax)
+    }
+    if (isForAll && folders.length > foldersMax) {
       noteFailure(`Each of ${folders.length - foldersMax} folders`, `a lookup reaches ${foldersMax} folders`);
+    }
 
     const announced = isForAll ? announcements?.lookUp(request).catch(noteUnannounced) : undefined;
     const replies = (await Promise.all([...asked, announced])).flat().filter((reply) => reply !== undefined);
@@ -135,9 +138,10 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     /** Every search whose passages become facts must pass through here first. */
     noteSearch(result: SearchResult): void {
       for (const owner of result.privateOwners ?? []) notePrivate(owner);
-      for (const { agent: owner, text, label = [] } of result.passages)
+      for (const { agent: owner, text, label = [] } of result.passages) {
         labels.inherit({ owner, text }, label);
-      const failures = new Map(result.unanswered.map((one) => [one.agent as string, one]));
+      }
+      const failures = new Map(result.unanswered.map((source) => [source.agent as string, source]));
       for (const source of reachable) {
         const failure = failures.get(idOf(source));
         if (failure === undefined) continue;
@@ -148,7 +152,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
 
     /** A private owner's notices name its files, so they are shown only if it is among `inJob`. */
     describe(inJob: readonly PrivateOwner[]): Omit<Checked, 'dropped'> {
-      const included = new Set<string | undefined>(inJob.map((one) => one.agent));
+      const included = new Set<string | undefined>(inJob.map((source) => source.agent));
       const checked = coverage.describe((source) => !labels.isPrivate(source) || included.has(source.owner));
       return { ...checked, hasRecords: withRecords.length > 0 };
     },

@@ -29,7 +29,7 @@ export function trackLabels(agent: Agent, sources: readonly Source[]) {
   }
 
   /** The part of the label that keeps the fact from somebody. */
-  const confinementOf = (fact: Fact) => labelOf(fact).filter((one) => !unconfined.has(one.agent));
+  const confinementOf = (fact: Fact) => labelOf(fact).filter((owner) => !unconfined.has(owner.agent));
 
   async function judge(label: Label): Promise<void> {
     const known = (await readLabel(agent, { label })).filter(({ rule }) => rule?.admitsTeam);
@@ -40,9 +40,9 @@ export function trackLabels(agent: Agent, sources: readonly Source[]) {
     const hosts = [...sources.flatMap(hostsOf), ...bidders.map(({ did }) => did)];
     for (const alike of Map.groupBy(known, ({ rule }) => rule!.audience!.join()).values()) {
       const admitted = await selectAdmitted(agent, hosts, {
-        label: alike.map((one) => owners.get(one.agent)!),
+        label: alike.map((source) => owners.get(source.agent)!),
       });
-      if (admitted.length === hosts.length) for (const one of alike) unconfined.add(one.agent);
+      if (admitted.length === hosts.length) for (const source of alike) unconfined.add(source.agent);
     }
   }
 
@@ -56,8 +56,9 @@ export function trackLabels(agent: Agent, sources: readonly Source[]) {
     isUnconfined: (owner: string) => unconfined.has(owner),
     listPrivateOwners: (facts: readonly Fact[]) => mergeOwners(facts.flatMap(labelOf)),
     inherit(fact: Fact, label: Label): void {
-      if (label.length > 0)
+      if (label.length > 0) {
         inherited.set(`${fact.owner ?? ''} ${fact.text}`, mergeOwners([...labelOf(fact), ...label]));
+      }
     },
     /** Keeps the first epoch that was seen, so that a source's later change makes the job outdated. */
     notePrivate({ agent: did, epoch }: PrivateOwner): void {

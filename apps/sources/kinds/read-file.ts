@@ -9,8 +9,9 @@ export function readStart(path: string, bytes: number): Buffer {
   try {
     const buffer = Buffer.allocUnsafe(bytes);
     let filled = 0;
-    for (let count = 1; count > 0 && filled < bytes; filled += count)
+    for (let count = 1; count > 0 && filled < bytes; filled += count) {
       count = readSync(fd, buffer, filled, bytes - filled, filled);
+    }
     return buffer.subarray(0, filled);
   } finally {
     closeSync(fd);

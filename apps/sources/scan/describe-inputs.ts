@@ -33,31 +33,33 @@ export async function describeInputs(order: DescribeOrder): Promise<OperationRep
   const inputs = order.inputs.filter((input) => !lacksConsent(input, order));
   const gaps = [
     ...(order.gaps ?? []),
-    ...order.inputs.filter((one) => lacksConsent(one, order)).map(noConsent),
+    ...order.inputs.filter((input) => lacksConsent(input, order)).map(noConsent),
   ];
   const {
     log = [],
     command = [],
     text = [],
-  } = Object.groupBy(inputs, (one) => kindOf(one).lines?.kind ?? 'none');
+  } = Object.groupBy(inputs, (input) => kindOf(input).lines?.kind ?? 'none');
   const families = [...Map.groupBy([...log, ...command], ({ file }) => withoutRotation(file))];
   const listed = await listTables(inputs);
-  const distinct = [...new Map(listed.tables.map((one) => [one.name, one])).values()];
+  const distinct = [...new Map(listed.tables.map((table) => [table.name, table])).values()];
 
   const logs: LogDescription[] = [];
-  for (const [name, files] of families.sort(([a], [b]) => a.localeCompare(b)).slice(0, listedMax))
+  for (const [name, files] of families.sort(([a], [b]) => a.localeCompare(b)).slice(0, listedMax)) {
     logs.push(await describeLog(name, files, order, gaps));
+  }
 
   const untilMs = Math.min(order.deadlineAtMs, Date.now() + columnsMs);
   const tables: TableDescription[] = [];
-  for (const one of distinct.slice(0, listedMax)) {
-    const details = Date.now() < untilMs ? await describeTable(one, order, gaps) : undefined;
-    tables.push({ name: one.name, file: one.input.file, columns: [], ...details });
+  for (const table of distinct.slice(0, listedMax)) {
+    const details = Date.now() < untilMs ? await describeTable(table, order, gaps) : undefined;
+    tables.push({ name: table.name, file: table.input.file, columns: [], ...details });
   }
 
   const restCount = families.length + distinct.length - logs.length - tables.length;
-  if (restCount > 0)
+  if (restCount > 0) {
     gaps.push({ severity: 'cut', text: `The list lacks ${countOf(restCount, 'name')}. Give a path.` });
+  }
   const textFiles = text.length > textsNamedMax ? [] : text.map(({ file }) => file);
   return {
     logs,
@@ -72,7 +74,7 @@ async function describeLog(name: string, files: readonly Input[], order: Describ
   const log: LogDescription = { name, fileCount: files.length, sample: '', isAccessLog: false };
   const byAge = files.toSorted((a, b) => b.modifiedAtMs! - a.modifiedAtMs!);
 
-  for (const input of byAge)
+  for (const input of byAge) {
     await withLines(input, order, async ({ text, format }) => {
       checkTime(order);
       const end = text.canSeek ? decodeLines(await readBefore(text, text.bytes)) : '';
@@ -86,6 +88,7 @@ async function describeLog(name: string, files: readonly Input[], order: Describ
       log.sample = sample.slice(0, sampleCharsMax).toWellFormed();
       log.isAccessLog = request !== undefined;
     }).catch((error: unknown) => gaps.push(describeUnread(input.file, error, 'was not read')));
+  }
   return log;
 }
 

@@ -84,8 +84,9 @@ export async function findCopies(inputs: readonly Input[], given: CopyRules = {}
 
   for (const alike of Map.groupBy(logs, ({ content }) => content.start).values()) {
     if (alike.length === 1) continue;
-    for (const { input, content } of alike)
+    for (const { input, content } of alike) {
       content.bytes ??= await measure(input, beforeRead).catch(recordFailure(found, input));
+    }
 
     const rank = ({ input }: Log) => 2 * Number(mayBeCopy(input)) + Number(packedName.test(input.file));
     alike.sort(
@@ -109,8 +110,9 @@ function recordFailure({ uncompared }: FoundCopies, input: Input) {
 
 export function noteCopies({ copies, lookalikes, uncompared }: FoundCopies): Gap[] {
   const gaps = [...noteLookalikes(lookalikes), ...noteUncompared(uncompared)];
-  if (copies.size > 0)
+  if (copies.size > 0) {
     gaps.push({ severity: 'assumed', text: `Copies are counted once: ${namePairs(copies, 'in')}.` });
+  }
   return gaps;
 }
 
@@ -171,16 +173,16 @@ async function findHolder(log: Log, candidates: readonly Log[], beforeRead: () =
   const { bytes: end = 0, inode, isPrefixOf } = log.content;
   let digest: string | undefined;
 
-  for (const one of candidates) {
-    if ((await readTail(one, end)) !== (await readTail(log, end))) continue;
-    if (one.content.inode === inode) return one;
+  for (const candidate of candidates) {
+    if ((await readTail(candidate, end)) !== (await readTail(log, end))) continue;
+    if (candidate.content.inode === inode) return candidate;
 
-    const key = `${one.content.inode} ${one.content.bornAtMs}`;
+    const key = `${candidate.content.inode} ${candidate.content.bornAtMs}`;
     if (!isPrefixOf.has(key)) {
       digest ??= await digestStart(log, end, beforeRead);
-      isPrefixOf.set(key, digest === (await digestStart(one, end, beforeRead)));
+      isPrefixOf.set(key, digest === (await digestStart(candidate, end, beforeRead)));
     }
-    if (isPrefixOf.get(key)) return one;
+    if (isPrefixOf.get(key)) return candidate;
   }
   return undefined;
 }
@@ -198,8 +200,9 @@ function digestStart({ input }: Log, end: number, beforeRead: () => Promise<void
 }
 
 async function readTail({ input, content: { tails } }: Log, end: number): Promise<number | undefined> {
-  if (!tails.has(end))
+  if (!tails.has(end)) {
     await withLines(input, {}, async ({ text }) => tails.set(end, crc32(await readBefore(text, end))));
+  }
   return tails.get(end);
 }
 

@@ -28,8 +28,9 @@ const turnMs = 2_000;
 export async function followInputs(order: FollowOrder): Promise<OperationReply<'follow'>> {
   const { request, cursorKey } = order;
   const matches = await compileFilter(request).catch((error: Error) => error.message);
-  if (typeof matches === 'string')
+  if (typeof matches === 'string') {
     return { records: [], cursor: '', hasMore: false, error: matches, coverage: toCoverage([], []) };
+  }
 
   const known = openCursor(request.cursor, cursorKey);
   const gaps: Gap[] = [...(order.gaps ?? [])];
@@ -103,7 +104,7 @@ async function followOutput(
   let position = start;
   let own = { at: -Infinity, countAt: 0 };
   let hasOverlap = start.countAt === 0;
-  for await (const block of lines.readBlocks())
+  for await (const block of lines.readBlocks()) {
     for (const text of await lines.mask(block)) {
       const at = lines.format?.read(text) ?? own.at;
       own = at > own.at ? { at, countAt: 1 } : { at: own.at, countAt: own.countAt + 1 };
@@ -113,11 +114,13 @@ async function followOutput(
       if (batch.start !== 'end') batch.add({ file: input.file, text, at });
       position = own;
     }
+  }
 
-  if (!hasOverlap && position !== start)
+  if (!hasOverlap && position !== start) {
     batch.report({
       severity: 'cut',
       text: `${input.file} no longer prints the last line that was read, so lines may be missing.`,
     });
+  }
   return [{ log: withoutRotation(input.file), head: [0, 0], offset: 0, tail: 0, ...position }];
 }

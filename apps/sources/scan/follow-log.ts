@@ -55,8 +55,9 @@ export async function followLogs(
   // The logs take turns at being first, so that a flood in one does not starve the others.
   const names = [...new Set([...known.map(({ log }) => log), ...logs.keys()])];
   const positions: Position[] = [];
-  for (const log of [...names.slice(1), ...names.slice(0, 1)])
+  for (const log of [...names.slice(1), ...names.slice(0, 1)]) {
     positions.push(...(await followLog(log, logs.get(log)?.sort(byAge) ?? [], batch)));
+  }
 
   const failed = files.filter(({ error }) => error !== undefined);
   for (const { input, error } of failed) batch.report(describeUnreadInput(input, error));
@@ -64,13 +65,15 @@ export async function followLogs(
   // A file that is still being compressed may have a lost position.
   const isAnyUnsettled = failed.some(({ modifiedAtMs }) => Date.now() - modifiedAtMs < settleMs);
   const failedLogs = new Set(failed.map(logOf));
-  for (const one of lost) {
-    if (isAnyUnsettled || failedLogs.has(one.log)) positions.push(one);
-    else if (one.isActive)
+  for (const position of lost) {
+    if (isAnyUnsettled || failedLogs.has(position.log)) {
+      positions.push(position);
+    } else if (position.isActive) {
       batch.report({
         severity: 'cut',
-        text: `${one.log} was truncated or deleted, so lines may be missing.`,
+        text: `${position.log} was truncated or deleted, so lines may be missing.`,
       });
+    }
   }
   return positions;
 }
@@ -96,9 +99,9 @@ async function followLog(log: string, files: readonly LogFile[], batch: Batch): 
 
   const positions = [...reached.values()];
   const newest = positions.findLast(({ offset, isCopy }) => offset !== 0 && !isCopy) ?? positions.at(-1);
-  return positions.map((one) => ({
-    ...one,
-    isActive: !one.isCopy && (one === newest || one.stamp === undefined),
+  return positions.map((position) => ({
+    ...position,
+    isActive: !position.isCopy && (position === newest || position.stamp === undefined),
   }));
 }
 
@@ -124,8 +127,9 @@ async function readOn(
   const since = typeof batch.start === 'number' ? batch.start : start?.since;
   const isOld = start === undefined && since !== undefined && file.modifiedAtMs < since;
   const isFinished = packedName.test(input.file);
-  if (batch.start === 'end' || isOld || start?.offset === -1)
+  if (batch.start === 'end' || isOld || start?.offset === -1) {
     return { ...identity, stamp, ...(isFinished ? { offset: -1, tail: 0 } : await findEnd(lines)) };
+  }
 
   let { offset = 0, tail = 0, at } = start ?? {};
   if (batch.isFull()) return { ...identity, offset, tail, at, since };
@@ -138,8 +142,9 @@ async function readOn(
       // An unfinished line waits for its end, because a half could not be masked.
       if ((end === 0 && !isFinished) || batch.isFull()) break;
       at = lines.format?.read(text) ?? at;
-      if ((at ?? Infinity) >= (since ?? -Infinity))
+      if ((at ?? Infinity) >= (since ?? -Infinity)) {
         batch.add({ file: input.file, place: `byte ${position + used}`, text, at });
+      }
       used = end || bytes.length;
     }
 
@@ -166,8 +171,9 @@ async function findEnd({ text, format, readBlocks }: OpenLines) {
   let end = { offset: 0, tail: 0 };
   for await (const { bytes, position, before } of readBlocks()) {
     const used = bytes.lastIndexOf(newline) + 1;
-    if (used > 0)
+    if (used > 0) {
       end = { offset: position + used, tail: toTail(Buffer.concat([before, bytes.subarray(0, used)])) };
+    }
   }
   return end;
 }

@@ -24,7 +24,9 @@ function openFolder() {
 
   function list(): Input[] {
     const entries = fs.readdirSync(folder, { recursive: true, withFileTypes: true });
-    const paths = entries.filter((one) => one.isFile()).map((one) => join(one.parentPath, one.name));
+    const paths = entries
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
     return paths.map((path) => ({
       kind: 'log',
       file: relative(folder, path),
@@ -35,8 +37,9 @@ function openFolder() {
 
   function append(file: string, count: number): void {
     const from = written.length;
-    for (let at = from; at < from + count; at += 1)
+    for (let at = from; at < from + count; at += 1) {
       written.push(`${new Date(Date.UTC(2026, 2, 9, 0, 0, at)).toISOString()} ERROR event ${at}`);
+    }
     fs.appendFileSync(pathOf(file), `${written.slice(from).join('\n')}\n`);
   }
 

@@ -20,12 +20,13 @@ const standardNames = [...lineTables, 'commits', 'commit_files', 'diffs'];
 export async function listTables(inputs: readonly Input[]): Promise<{ tables: NamedTable[]; gaps: Gap[] }> {
   const found: Omit<NamedTable, 'name'>[] = [];
   const gaps: Gap[] = [];
-  for (const input of inputs.toSorted((a, b) => a.file.localeCompare(b.file)))
+  for (const input of inputs.toSorted((a, b) => a.file.localeCompare(b.file))) {
     try {
       for (const table of (await kindOf(input).listTables?.(input)) ?? []) found.push({ table, input });
     } catch (error) {
       gaps.push(describeUnreadInput(input, error, 'was not read'));
     }
+  }
 
   const namesakes = Map.groupBy(found, ({ table }) => table.name.toLowerCase());
   const taken = new Set([...standardNames, ...namesakes.keys()]);
@@ -34,7 +35,7 @@ export async function listTables(inputs: readonly Input[]): Promise<{ tables: Na
     // A Parquet export does not take the name from the table beside it.
     const rivals = namesakes
       .get(lower)!
-      .filter((one) => parquetName.test(input.file) || !parquetName.test(one.input.file));
+      .filter((namedTable) => parquetName.test(input.file) || !parquetName.test(namedTable.input.file));
     const isUnique = rivals.length === 1 && !standardNames.includes(lower);
     if (table.isStandard || isUnique) return { name: table.name, table, input };
 

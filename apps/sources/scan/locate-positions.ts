@@ -58,10 +58,11 @@ export async function locatePositions(
   const heads = new Map<LogFile, readonly number[]>();
 
   async function forEach(some: readonly LogFile[], act: (file: LogFile) => Promise<void>): Promise<void> {
-    for (const file of some.filter(({ start, copyOf, error }) => (start ?? copyOf ?? error) === undefined))
+    for (const file of some.filter(({ start, copyOf, error }) => (start ?? copyOf ?? error) === undefined)) {
       await act(file).catch((error: unknown) => {
         file.error = error;
       });
+    }
   }
 
   function claim(file: LogFile, position: Position | undefined): void {
@@ -73,15 +74,16 @@ export async function locatePositions(
     if (lost.size === 0) return [];
     const keyOf = ({ offset, tail, head }: Position) => `${offset} ${tail} ${head[1]}`;
     const kept = new Set(files.flatMap(({ start }) => (start?.isCopy ? keyOf(start) : [])));
-    return [...lost].filter((one) => !kept.has(keyOf(one)) && !passed.has(one));
+    return [...lost].filter((position) => !kept.has(keyOf(position)) && !passed.has(position));
   }
 
   // 1. Files that are unchanged, or have only grown.
-  for (const file of files)
+  for (const file of files) {
     claim(
       file,
       byInode.get(file.inode)?.find(({ stamp }) => stamp === file.stamp),
     );
+  }
   await forEach(files, async (file) => {
     heads.set(file, await listHeads(file));
     const own = byInode
@@ -115,10 +117,10 @@ export async function locatePositions(
     const empty = byInode.get(file.inode)?.filter(({ head, offset }) => head[0] === 0 && offset <= 0) ?? [];
     const found = await selectInside(
       file,
-      alike.filter((one) => lost.has(one)),
+      alike.filter((position) => lost.has(position)),
     );
     claim(file, found[0] ?? empty[0]);
-    for (const one of found) passed.add(one);
+    for (const position of found) passed.add(position);
   });
   await forEach(others, async (file) => {
     const name = withoutRotation(file.input.file);
@@ -156,16 +158,21 @@ async function listHeads({ input }: LogFile): Promise<number[]> {
 /** The furthest position comes first. */
 async function selectInside(file: LogFile, positions: readonly Position[]): Promise<Position[]> {
   const isOwn = ({ log }: Position) => withoutRotation(file.input.file) === log;
-  const isRelated = (one: Position) => isOwn(one) || isNamedAfter(file.input.file, one.log);
+  const isRelated = (position: Position) => isOwn(position) || isNamedAfter(file.input.file, position.log);
   const isTimed = positions.length > 0 && (await withLines(file.input, {}, async ({ format }) => format));
   const tried = (positions.some(isOwn) ? positions.filter(isOwn) : positions)
     // The next job may begin with the same words.
-    .filter((one) => isTimed || one.head[0] === headChars || one.inode === file.inode || isRelated(one))
+    .filter(
+      (position) =>
+        isTimed || position.head[0] === headChars || position.inode === file.inode || isRelated(position),
+    )
     .sort((a, b) => Number(isRelated(b)) - Number(isRelated(a)))
     .slice(0, triedMax);
 
   const inside: Position[] = [];
-  for (const one of tried) if (one.offset <= 0 || (await liesIn(file, one))) inside.push(one);
+  for (const position of tried) {
+    if (position.offset <= 0 || (await liesIn(file, position))) inside.push(position);
+}
   return inside.sort((a, b) => b.offset - a.offset || Number(b.isActive) - Number(a.isActive));
 }
 
@@ -185,9 +192,11 @@ function findAfterEdit({ input }: LogFile, last: Position, isLost: boolean): Pro
     let lastAt: number | undefined;
     for await (const { bytes, before, position } of readBlocks()) {
       const joined = Buffer.concat([before, bytes]);
-      for (let end = bytes.indexOf(newline) + 1; end > 0; end = bytes.indexOf(newline, end) + 1)
-        if (toTail(joined.subarray(0, before.length + end)) === last.tail)
+      for (let end = bytes.indexOf(newline) + 1; end > 0; end = bytes.indexOf(newline, end) + 1) {
+        if (toTail(joined.subarray(0, before.length + end)) === last.tail) {
           return { ...moved, offset: position + end };
+        }
+      }
       lastAt = readTimes('', bytes.toString(), format).until;
     }
     const spansPosition = isLost && (lastAt ?? -Infinity) >= (last.at ?? Infinity);

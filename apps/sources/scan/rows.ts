@@ -66,8 +66,13 @@ export function findTimeColumns(
     const cells = sample.map((row) => row[position] ?? '');
     // Account and phone numbers look like Unix times.
     const isNumber = cells.every((cell) => /^[\d.]*$/.test(cell));
-    if (isNumber && !/time|date|epoch|created|modified|(?:^|_)(?:ts|at)$/i.test(name) && !name.endsWith('At'))
+    if (
+      isNumber &&
+      !/time|date|epoch|created|modified|(?:^|_)(?:ts|at)$/i.test(name) &&
+      !name.endsWith('At')
+    ) {
       return [];
+    }
     if (cells.some(({ length }) => length > timeCharsMax)) return [];
 
     const format = chooseTimeFormat(cells, writtenAtMs, settings);
@@ -97,7 +102,13 @@ const toCellSpellings = (needle: string) => listSpellings(needle.replace(/^\w+="
 /** An index finds only exact values. */
 export function listKeySpellings(identifier: string): string[] {
   return [
-    ...new Set(toCellSpellings(identifier).flatMap((one) => [one, one.toLowerCase(), one.toUpperCase()])),
+    ...new Set(
+      toCellSpellings(identifier).flatMap((spelling) => [
+        spelling,
+        spelling.toLowerCase(),
+        spelling.toUpperCase(),
+      ]),
+    ),
   ];
 }
 

@@ -27,11 +27,12 @@ describe('in a real thread', () => {
   const run = (order: ScanOrder) => scheduler.run(order, signal) as Promise<Found>;
 
   beforeAll(() => {
-    for (const [file, count] of Object.entries(lineCounts))
+    for (const [file, count] of Object.entries(lineCounts)) {
       writeFileSync(
         join(folder, file),
         '2026-03-10T15:00:00.000Z INFO GET /home 200 in 12 ms\n'.repeat(count),
       );
+    }
   });
   afterAll(() => {
     scheduler.endIdleThreads();

@@ -117,7 +117,7 @@ export class ScanScheduler {
       this.#dispatch();
     };
     const onStuck = () => {
-      for (const job of this.#listJobs(thread).filter((one) => one !== turn.job)) {
+      for (const job of this.#listJobs(thread).filter((job) => job !== turn.job)) {
         job.thread = undefined;
         thread.isRetired = true;
       }

@@ -50,24 +50,27 @@ export async function evaluateCode(
     const typed = columns.map(([column, type]) => ({ name: column, type: codeColumnTypes[type] }));
     return { kind: 'rows', file, columns: typed, rows };
   });
-  if (log !== undefined)
+  if (log !== undefined) {
     inputs.push({ kind: 'output', file: name, text: log.map((line) => line.replace(/\n?$/, '\n')).join('') });
+  }
   const exit = openExit({ allowsQueries: true, listInputs: () => ({ inputs }) }, { cursorKey, scanner });
 
-  if (!isSourceRequest(request))
+  if (!isSourceRequest(request)) {
     return { records: [], result: JSON.stringify(await exit.operate(request, signal)) };
+  }
   return reply === undefined ? exit.records(request) : maskReply(reply);
 }
 
 /** Code matches in its own way, so its records are not compared with the request again. */
 async function maskReply({ records, notices = [] }: SourceReply): Promise<SourceReply> {
   const masked: SourceReply['records'] = [];
-  for (const { change, place, ...record } of records)
+  for (const { change, place, ...record } of records) {
     masked.push({
       ...record,
       change: change && (await maskCredentials(change)),
       place: place && (await maskCredentials(place)),
     });
+  }
   const gaps = notices.map((text) => ({ severity: 'assumed' as const, text }));
   return releaseRecords({ kind: 'changes' }, { records: masked, read: [], gaps });
 }

@@ -14,7 +14,7 @@ export function rememberIdlePolls() {
 
   return {
     find(request: Request, version: string): Reply | undefined {
-      known = known.filter((one) => one.version === version);
+      known = known.filter((poll) => poll.version === version);
       return known.find(
         ({ reply, filter }) => reply.cursor === request.cursor && filter === describeFilter(request),
       )?.reply;

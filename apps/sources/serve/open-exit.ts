@@ -76,8 +76,9 @@ const killGraceMs = 2_000;
 
 /** The cache and the key of an agent that is a source. */
 export function readExitInit({ folder, store }: Pick<AgentSeat, 'folder' | 'store'>): ExitInit {
-  if (store.load('source-cursor', 'key') === undefined)
+  if (store.load('source-cursor', 'key') === undefined) {
     store.save('source-cursor', 'key', randomBytes(32).toString('hex'));
+  }
   return {
     cacheFolder: join(folder, 'query-cache'),
     cursorKey: Buffer.from(store.load('source-cursor', 'key')!, 'hex'),
@@ -102,8 +103,9 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
 
   function listDiskGaps(isQuery: boolean): Gap[] {
     if (!isDiskLow()) return [];
-    if (isDiskFull(dirname(cacheFolder!)))
+    if (isDiskFull(dirname(cacheFolder!))) {
       return [{ severity: 'assumed', text: 'its disk is full, so it stores nothing.' }];
+    }
     return isQuery ? [{ severity: 'assumed', text: 'its disk is nearly full, so it keeps no cache.' }] : [];
   }
 
@@ -189,8 +191,9 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
       if (given.kind !== 'follow') reply.coverage.gaps.push(...listDiskGaps(given.kind === 'query'));
 
       const hasOwnGaps = reply.coverage.gaps.length > (order.gaps?.length ?? 0);
-      if (given.kind === 'follow' && version !== undefined && !hasOwnGaps)
+      if (given.kind === 'follow' && version !== undefined && !hasOwnGaps) {
         idlePolls.add(given, version, reply as OperationReply<'follow'>);
+      }
       return reply;
     }
     throw new Error('its logs kept rotating while they were read');

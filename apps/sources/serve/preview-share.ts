@@ -88,8 +88,9 @@ export async function previewRecords(
       commit: commit!,
       lineCount: Number(count),
     }));
-    if (findings.splice(findingsMax).length > 0)
+    if (findings.splice(findingsMax).length > 0) {
       gaps.push(`Only the newest ${findingsMax} findings in history are listed.`);
+    }
     return { commitCount: Number(counted?.rows[0]?.[0] ?? 0), findings };
   }
 

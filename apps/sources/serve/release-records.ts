@@ -47,28 +47,31 @@ export async function releaseRecords(
       if (
         isProbe ||
         (matcher !== undefined && matcher.score(toMatchedText({ ...record, text })).share < record.score!)
-      )
+      ) {
         continue;
+      }
       const place = record.place && oneLine(record.place, 300);
       kept.push({ ...record, place, text: clip(text, record.identifier ?? matcher?.prefixes?.[0]) });
     }
     groups.push(
       kept.length === group.length
         ? kept
-        : kept.map((one) => ({ ...one, count: kept.length, firstAt: undefined, lastAt: undefined })),
+        : kept.map((record) => ({ ...record, count: kept.length, firstAt: undefined, lastAt: undefined })),
     );
   }
 
   const records = takeInTurns(groups);
   const lostCount = groups.filter(([first]) => first !== undefined && !records.includes(first)).length;
   const gaps = [...found.gaps];
-  if (lostCount > 0)
+  if (lostCount > 0) {
     gaps.push({
       severity: 'cut',
       text: `The reply had no room for ${countOf(lostCount, 'more group')} of records.`,
     });
-  if (records.some(({ text }) => text.includes(credentialMask)))
+  }
+  if (records.some(({ text }) => text.includes(credentialMask))) {
     gaps.push({ severity: 'masked', text: maskedNotice });
+  }
 
   const coverage = toCoverage(found.read, gaps);
   return { records, coverage, notices: coverage.gaps.map(({ text }) => text) };

@@ -55,7 +55,7 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
   const segments: Segment[] = [];
   const keys: string[] = [];
 
-  for (const { input } of sized.filter((one) => !isSmall(one)))
+  for (const { input } of sized.filter((file) => !isSmall(file))) {
     try {
       const listKey = createKey(input.file, input.path && stampOf(input));
       segments.push(...(await cacheFile(input, listKey, context)));
@@ -64,6 +64,7 @@ export async function cacheLines(inputs: readonly Input[], context: QueryContext
       if (error instanceof LimitError) throw error;
       context.gaps.push(describeUnreadInput(input, error, leftOut));
     }
+  }
 
   for (const [kind, small] of Map.groupBy(sized.filter(isSmall), ({ input }) => kindOf(input).lines!.kind)) {
     const totalBytes = small.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -154,8 +155,9 @@ async function cachePack(kind: string, inputs: readonly Input[], context: QueryC
     checkDeadline(context);
     await withLines(input, order, async (lines) => {
       const own: TimedLines[] = [];
-      for await (const block of lines.readBlocks())
+      for await (const block of lines.readBlocks()) {
         own.push(addTimes(input, await lines.mask(block), lines.format, own.at(-1)?.facts));
+      }
       parts.push(...own);
     }).catch((error: unknown) => gaps.push(describeUnreadInput(input, error, leftOut)));
   }

@@ -21,11 +21,12 @@ export async function reportDroppedUnits(from: string, { db, names, gaps }: Quer
     const misread = await db.runAndReadAll(`
       SELECT regexp_extract(text, ${pattern}, 1) || regexp_extract(text, ${pattern}, 2)
       ${from} AND regexp_matches(text, ${pattern}) LIMIT 1`);
-    for (const [value] of misread.getRows())
+    for (const [value] of misread.getRows()) {
       gaps.push({
         severity: 'unread',
         text: `${field} has values such as ${value}, which num cannot read correctly. Use regexp_extract to get the value, and replace to remove its separators.`,
       });
+    }
 
     const reader = await db.runAndReadAll(String.raw`
       SELECT min(value) FROM (
@@ -34,10 +35,11 @@ export async function reportDroppedUnits(from: string, { db, names, gaps }: Quer
       WHERE value != '' AND TRY_CAST(value AS DOUBLE) IS NULL
       GROUP BY regexp_replace(value, '[-\d.]+', '0', 'g') ORDER BY 1`);
     const examples = reader.getRows().map(String);
-    if (examples.length > 0)
+    if (examples.length > 0) {
       gaps.push({
         severity: 'assumed',
         text: `${field} has values with units, such as ${listNames(examples, 4)}, and num ignores the units. To convert them, use seconds(text, name) or bytes(text, name).`,
       });
+    }
   }
 }

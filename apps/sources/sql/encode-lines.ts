@@ -37,8 +37,9 @@ export function encodeLines(
   // Numbers have no reserved character.
   const joined = hasOnlyNumbers({ columns }) ? '' : texts.join('\n');
   let text = joined;
-  for (const mark of reserved)
+  for (const mark of reserved) {
     if (text.includes(mark)) text = text.replaceAll(mark, String.fromCharCode(0x2400 + mark.charCodeAt(0)));
+  }
 
   const textBytes = Buffer.byteLength(text);
   const neededBytes = 3 * (textBytes + 1) + overheadBytesMax * texts.length;
@@ -103,7 +104,8 @@ function writeNumber(bytes: Buffer, start: number, value: number | undefined): n
 function writeDigits(bytes: Buffer, start: number, value: number, countMin: number): number {
   let count = 1;
   for (let limit = 10; limit <= value || count < countMin; limit *= 10) count += 1;
-  for (let at = start + count - 1, rest = value | 0; at >= start; at -= 1, rest = (rest / 10) | 0)
+  for (let at = start + count - 1, rest = value | 0; at >= start; at -= 1, rest = (rest / 10) | 0) {
     bytes[at] = 0x30 + (rest % 10);
+  }
   return start + count;
 }

@@ -77,11 +77,13 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
       tables.add(table);
       aliases.add(node.alias?.toLowerCase() ?? table);
     }
-    for (const name of [...(node.column_names?.slice(-1) ?? []), ...(node.using_columns ?? [])])
+    for (const name of [...(node.column_names?.slice(-1) ?? []), ...(node.using_columns ?? [])]) {
       columns.add(name.toLowerCase());
+    }
     // In `text.lower()`, the column stands in the place of a schema.
-    for (const name of node.qualified_name?.path ?? [node.schema ?? []].flat())
+    for (const name of node.qualified_name?.path ?? [node.schema ?? []].flat()) {
       columns.add(name.toLowerCase());
+    }
     usesAll ||= readsUnnamedColumns(node);
 
     const field = node.function_name === 'num' && textOf(node.arguments?.[1]?.expression);
@@ -119,10 +121,12 @@ function checkNode(node: SyntaxNode): void {
   const name = (node.function?.function_name ?? node.function_name ?? node.table_name)?.toLowerCase();
   if (name === undefined) return;
 
-  if (internalName.test(name) || (node.type === 'TABLE_FUNCTION' && !tableFunctions.includes(name)))
+  if (internalName.test(name) || (node.type === 'TABLE_FUNCTION' && !tableFunctions.includes(name))) {
     throw new SqlError(`${name} is not available. A query reads only the tables of the catalogue`);
-  if (node.table_name !== undefined && node.schema_name !== undefined)
+  }
+  if (node.table_name !== undefined && node.schema_name !== undefined) {
     throw new SqlError(`${node.schema_name}.${name} has a schema. Name a table as the catalogue does`);
+  }
 }
 
 function readsUnnamedColumns(node: SyntaxNode): boolean {

@@ -73,7 +73,7 @@ export function addTimes(
   const hasRequests = kindOf(input).lines?.kind !== 'text' && texts.some(probe.read);
 
   const wanted = fields.reduce(
-    (bits, one) => (columns.includes(one) ? bits | bitOf(one) : bits),
+    (bits, field) => (columns.includes(field) ? bits | bitOf(field) : bits),
     bitOf('status'),
   );
 
@@ -149,6 +149,6 @@ function writeRows(
   );
   writeFileSync(fd, rows);
 
-  const masked = text.includes(credentialMask) ? texts.filter((one) => one.includes(credentialMask)) : [];
+  const masked = text.includes(credentialMask) ? texts.filter((text) => text.includes(credentialMask)) : [];
   return { ...facts, ...requests?.counts, maskedCount: masked.length };
 }

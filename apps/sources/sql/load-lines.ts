@@ -29,16 +29,17 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
     (name === 'line' && inputs[0]?.kind === 'output');
   const segments = await cacheLines(inputs, { ...context, names: { ...names, usesColumn } });
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
-  if (names.tables.has('requests'))
+  if (names.tables.has('requests')) {
     context.gaps.push(
       ...listRequestGaps(
         segments.flatMap(({ facts }) => facts),
         context,
       ),
     );
+  }
   if (names.tables.has('requests') ? !hasRequests : inputs.length === 0) return false;
 
-  const paths = segments.filter((one) => isWanted(one, context)).map(({ path }) => path);
+  const paths = segments.filter((segment) => isWanted(segment, context)).map(({ path }) => path);
   const { contains } = order.request;
   const columns = `${selectNames(context)}, kind, file, line, epoch_ms(at_ms) AS time, text`;
   // A segment lacks the columns that no query has named.
@@ -48,9 +49,10 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
     ${contains === undefined ? '' : `AND contains(text, ${quoteText(contains)})`}`;
 
   if (names.tables.has('lines')) await db.run(`CREATE VIEW lines AS SELECT ${columns} ${from}`);
-  if (names.tables.has('requests'))
+  if (names.tables.has('requests')) {
     await db.run(`CREATE VIEW requests AS SELECT ${columns}, client, username, method, path, query, status, bytes,
       referer, agent ${(await wantsDuration(context)) ? ', duration' : ''} ${from} AND status IS NOT NULL`);
+  }
 
   context.files.push(...paths);
   reportCoverage(segments, context);
@@ -88,8 +90,8 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
   const { since = -Infinity, until = Infinity } = order.request;
   const all = segments
     .flatMap(({ facts }) => facts)
-    .filter((one) => names.tables.has('lines') || one.requestCount > 0);
-  const used = all.filter((one) => isWanted({ facts: [one] }, context));
+    .filter((lineFacts) => names.tables.has('lines') || lineFacts.requestCount > 0);
+  const used = all.filter((lineFacts) => isWanted({ facts: [lineFacts] }, context));
   const nameFiles = (facts: readonly LineFacts[]) =>
     listNames(
       facts.map(({ file }) => file),
@@ -107,21 +109,25 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
   function report(
     severity: 'masked' | 'assumed',
     among: typeof all,
-    count: (one: LineFacts) => number,
+    count: (lineFacts: LineFacts) => number,
     what: string,
   ) {
-    const own = among.filter((one) => count(one) > 0);
-    const total = own.reduce((sum, one) => sum + count(one), 0);
+    const own = among.filter((lineFacts) => count(lineFacts) > 0);
+    const total = own.reduce((sum, lineFacts) => sum + count(lineFacts), 0);
     if (total > 0) gaps.push({ severity, text: `${nameFiles(own)}: ${countOf(total, 'line')} ${what}.` });
   }
 
-  if (order.request.contains !== undefined || maskableColumns.some(names.usesColumn))
-    report('masked', used, (one) => one.maskedCount, 'with masked credentials');
-  if (hasBound(order.request))
-    report('assumed', all, (one) => one.untimedCount, 'without a time, left out of the window');
+  if (order.request.contains !== undefined || maskableColumns.some(names.usesColumn)) {
+    report('masked', used, (lineFacts) => lineFacts.maskedCount, 'with masked credentials');
+  }
+  if (hasBound(order.request)) {
+    report('assumed', all, (lineFacts) => lineFacts.untimedCount, 'without a time, left out of the window');
+  }
 
   if (!hasBound(order.request) && !names.usesColumn('time')) return;
-  for (const [assumption, own] of Map.groupBy(all, (one) => one.assumption))
-    if (assumption !== undefined)
+  for (const [assumption, own] of Map.groupBy(all, (lineFacts) => lineFacts.assumption)) {
+    if (assumption !== undefined) {
       gaps.push({ severity: 'assumed', text: `${nameFiles(own)}: ${assumption}.` });
+    }
+  }
 }

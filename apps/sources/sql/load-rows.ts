@@ -88,15 +88,18 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
     (column) => (order.waitingColumns?.includes(`${table.name}.${column}`) ? 'waiting' : 'masked'),
   );
   gaps.push(...toWaitingGaps(waiting.map((column) => `${name}.${column}`)));
-  for (const { severity, text, columns } of facts.gaps)
+  for (const { severity, text, columns } of facts.gaps) {
     if (columns?.some(names.usesColumn) ?? true) gaps.push({ severity, text: `${name}: ${text}` });
-  for (const { text, columns } of facts.gaps)
+  }
+  for (const { text, columns } of facts.gaps) {
     if (columns?.some(names.usesColumn)) context.hints.push(`${name}: ${text}`);
-  if (masked.length > 0)
+  }
+  if (masked.length > 0) {
     gaps.push({
       severity: 'masked',
       text: `${name}: credentials in ${masked.join(', ')} are masked, so SQL cannot tell them apart.`,
     });
+  }
   // A credential within a text leaves the rest of that text searchable.
   const hidden = table.isStandard ? [] : (facts.hiddenColumns ?? masked);
   const filtered = hidden.filter(names.filtersColumn);
@@ -109,24 +112,27 @@ export async function loadRows({ name, table, input }: NamedTable, context: Quer
   gaps.push(...describeMaskedComparison(compared.map((column) => `${name}.${column}`)));
 
   const ordered = table.isStandard ? [] : (order.request.ordered ?? names.ordered);
-  for (const column of facts.numericTexts ?? [])
+  for (const column of facts.numericTexts ?? []) {
     if (names.usesColumn(column) && isCompared(ordered, column)) gaps.push(describeTextOrder(name, column));
+  }
 
-  for (const identity of table.identities ?? facts.identities)
+  for (const identity of table.identities ?? facts.identities) {
     context.identities.set(`${input.file} ${name} ${identity.id}`, { table: name, ...identity });
+  }
   if (hasBound(order.request) && !table.isStandard) {
     const effect = facts.timeColumn
       ? `was applied to ${facts.timeColumn}`
       : 'does not apply, because it has no times';
     gaps.push({ severity: 'assumed', text: `${name}: the window ${effect}.` });
-    if (facts.timeColumn && facts.untimedCount > 0)
+    if (facts.timeColumn && facts.untimedCount > 0) {
       gaps.push({
         severity: 'assumed',
         text: `${name}: ${describeUntimed(facts.untimedCount, facts.timeColumn)}`,
       });
+    }
   }
   const read = { name: `${input.file}, table ${name}`, since: facts.since, until: facts.until };
-  const earlier = context.read.find((one) => one.name === read.name);
+  const earlier = context.read.find((table) => table.name === read.name);
   if (earlier === undefined) context.read.push(read);
   else Object.assign(earlier, joinWindows([earlier, read]));
   context.files.push(cache.pathOf(key));
@@ -162,8 +168,9 @@ async function writeCopy(
     for (const [at, name] of columns.entries()) {
       if (rows.some((row) => row[at]?.includes(credentialMask))) masked.add(name);
       if (rows.some((row) => row[at] === credentialMask)) hidden.add(name);
-      if (open.columns[at]!.type === 'VARCHAR' && areNumbers[at] !== false)
+      if (open.columns[at]!.type === 'VARCHAR' && areNumbers[at] !== false) {
         areNumbers[at] = holdsNumbers(rows, at) ?? areNumbers[at];
+      }
     }
 
     const ats = rows.map((row) => time?.read(row[time.position] ?? ''));
@@ -209,7 +216,7 @@ async function selectTyped(copy: string, columns: readonly Column[], { db }: Que
     type === 'TIMESTAMP' ? `TRY_CAST(v${at} AS TIMESTAMPTZ)::TIMESTAMP` : `TRY_CAST(v${at} AS ${type})`;
 
   const candidates = columns.flatMap(({ type }, at) =>
-    type === 'VARCHAR' ? [] : [type, ...(widerTypes[type] ?? [])].map((one) => ({ at, type: one })),
+    type === 'VARCHAR' ? [] : [type, ...(widerTypes[type] ?? [])].map((wider) => ({ at, type: wider })),
   );
   const checks = candidates.map(({ at, type }) => {
     const form = exactForms[type] ? `FILTER (regexp_full_match(v${at}, '${exactForms[type]}'))` : '';
@@ -219,7 +226,7 @@ async function selectTyped(copy: string, columns: readonly Column[], { db }: Que
     checks.length === 0 ? [] : (await db.runAndReadAll(`SELECT ${checks.join()} ${from}`)).getRows();
 
   const typeOf = (at: number) =>
-    candidates.find((one, index) => one.at === at && fits[index])?.type ?? 'VARCHAR';
+    candidates.find((candidate, index) => candidate.at === at && fits[index])?.type ?? 'VARCHAR';
   return {
     misfits: columns.filter(({ type }, at) => type !== 'VARCHAR' && typeOf(at) === 'VARCHAR'),
     select: `SELECT ${columns.map((_, at) => `${cast(at, typeOf(at))} AS v${at}`).join()}, at_ms ${from}`,

@@ -63,18 +63,22 @@ function settleTypes(table: string, parts: readonly Rows[], { usesColumn }: SqlN
   for (const [name, namesakes] of Map.groupBy(all, ({ column }) => column.name.toLowerCase())) {
     const types = [...new Set(namesakes.flatMap(({ column, hasValues }) => (hasValues ? column.type : [])))];
     for (const { column, hasValues } of namesakes) if (!hasValues) column.type = types[0] ?? column.type;
-    if (types.length > 1 && types.includes('VARCHAR') && usesColumn(name))
+    if (types.length > 1 && types.includes('VARCHAR') && usesColumn(name)) {
       notices.push(...describeMixed(table, { name, type: 'VARCHAR', mixedTypes: types }));
+    }
   }
   return notices.map((text) => ({ severity: 'assumed', text }));
 }
 
 function findNumericTexts(table: string, parts: readonly Rows[], { ordered }: SqlNames): Gap[] {
   const verdicts = new Map<string, boolean | undefined>();
-  for (const { columns, rows } of parts)
-    for (const [at, { name, type }] of columns.entries())
-      if (isCompared(ordered, name) && verdicts.get(name) !== false)
+  for (const { columns, rows } of parts) {
+    for (const [at, { name, type }] of columns.entries()) {
+      if (isCompared(ordered, name) && verdicts.get(name) !== false) {
         verdicts.set(name, type === 'VARCHAR' && (holdsNumbers(rows, at) ?? verdicts.get(name)));
+      }
+    }
+  }
   return [...verdicts].flatMap(([name, isNumeric]) => (isNumeric ? describeTextOrder(table, name) : []));
 }
 

@@ -39,10 +39,11 @@ export interface QueryContext {
 
 /** A source that has read only a part sends no rows at all. */
 export function checkDeadline({ order }: QueryContext): void {
-  if (Date.now() > order.deadlineAtMs)
+  if (Date.now() > order.deadlineAtMs) {
     throw new LimitError(
       'the time ran out while it was reading. Ask again to continue, or give a longer timeout',
     );
+  }
 }
 
 export const selectNames = ({ order: { request } }: QueryContext) =>

@@ -51,8 +51,8 @@ export function compareFacilities(inputs: readonly Input[], context: QueryContex
   if (pairs.length === 0) return undefined;
 
   // A line has its time and its host, so the folders of several hosts need not be told apart.
-  const whole = `file IN (${pairs.flatMap((one) => one.whole)})`;
-  const part = `file IN (${pairs.flatMap((one) => one.parts)})`;
+  const whole = `file IN (${pairs.flatMap((pair) => pair.whole)})`;
+  const part = `file IN (${pairs.flatMap((pair) => pair.parts)})`;
   return (table: string) => `NOT (${part} AND hash(text) IN (
     SELECT hash(text) FROM ${table} WHERE ${whole} AND hash(text) IN (SELECT hash(text) FROM ${table} WHERE ${part})))`;
 }
@@ -97,13 +97,15 @@ async function findCopied(output: Input, paths: readonly string[], context: Quer
   function match(at: number, message: string): void {
     const slot = slotOf(at);
     const own = [slot - 1, slot, slot + 1]
-      .map((one) => waiting.get(`${one} ${message}`))
+      .map((nearSlot) => waiting.get(`${nearSlot} ${message}`))
       .find((all) => all?.length);
     if (own !== undefined) copied.push(own.pop()!.line);
   }
 
   // The source of a log that cannot be read reports that, and its lines then count here.
-  for (const log of paths.flatMap(listRotations).filter(({ modifiedAtMs }) => modifiedAtMs >= window.since!))
+  for (const log of paths
+    .flatMap(listRotations)
+    .filter(({ modifiedAtMs }) => modifiedAtMs >= window.since!)) {
     await Promise.allSettled([
       withLines(log, context.order, async ({ text, format, readBlocks, mask }) => {
         const { start, end } = await findRange(text, format, window);
@@ -114,6 +116,7 @@ async function findCopied(output: Input, paths: readonly string[], context: Quer
         }
       }),
     ]);
+  }
   checkDeadline(context);
   return copied;
 }

@@ -11,9 +11,9 @@ const similarShareMin = 0.2;
 const statuslessLinesMin = 10;
 const filesNamedMax = 6;
 
-const sum = (facts: readonly LineFacts[], count: (one: LineFacts) => number) =>
-  facts.reduce((total, one) => total + count(one), 0);
-const countUnread = (one: LineFacts) => one.missedCount + one.similarCount;
+const sum = (facts: readonly LineFacts[], count: (lineFacts: LineFacts) => number) =>
+  facts.reduce((total, fact) => total + count(fact), 0);
+const countUnread = (lineFacts: LineFacts) => lineFacts.missedCount + lineFacts.similarCount;
 const nameFiles = (facts: readonly LineFacts[]) =>
   listNames(
     facts.map(({ file }) => file),
@@ -23,38 +23,45 @@ const nameFiles = (facts: readonly LineFacts[]) =>
 export function listRequestGaps(all: readonly LineFacts[], context: QueryContext): Gap[] {
   const { request, inputs } = context.order;
   const { since = -Infinity, until = Infinity } = request;
-  const inWindow = all.filter((one) => (one.since ?? since) <= until && (one.until ?? until) >= since);
+  const inWindow = all.filter(
+    (lineFacts) => (lineFacts.since ?? since) <= until && (lineFacts.until ?? until) >= since,
+  );
   const accepted = new Set(inputs.filter(({ isAccepted }) => isAccepted).map(({ file }) => file));
   const gaps: Gap[] = [];
 
-  const { lacking, tolerated } = Object.groupBy(inWindow.filter(countUnread), (one) =>
-    isAccessLog(one) && !accepted.has(one.file) ? 'lacking' : 'tolerated',
+  const { lacking, tolerated } = Object.groupBy(inWindow.filter(countUnread), (lineFacts) =>
+    isAccessLog(lineFacts) && !accepted.has(lineFacts.file) ? 'lacking' : 'tolerated',
   );
-  if (lacking !== undefined)
+  if (lacking !== undefined) {
     gaps.push({
       severity: 'unread',
       text: `${nameFiles(lacking)}: ${countOf(sum(lacking, countUnread), 'request')} in an unknown format, only in lines. Its owner can use --log-format, or --accept.`,
     });
+  }
 
-  const withRequests = inWindow.filter((one) => one.requestCount > 0);
-  const countOthers = (one: LineFacts) =>
-    one.requestCount > 0 ? one.lineCount - one.requestCount : countUnread(one);
+  const withRequests = inWindow.filter((lineFacts) => lineFacts.requestCount > 0);
+  const countOthers = (lineFacts: LineFacts) =>
+    lineFacts.requestCount > 0 ? lineFacts.lineCount - lineFacts.requestCount : countUnread(lineFacts);
   const named = new Set(lacking);
   const mixed = [...new Set([...withRequests, ...(tolerated ?? [])])].filter(
-    (one) => countOthers(one) > 0 && !named.has(one),
+    (lineFacts) => countOthers(lineFacts) > 0 && !named.has(lineFacts),
   );
-  if (mixed.length > 0)
+  if (mixed.length > 0) {
     gaps.push({
       severity: 'assumed',
       text: `${nameFiles(mixed)}: ${countOf(sum(mixed, countOthers), 'line')} in another format, only in lines.`,
     });
+  }
 
-  const untimed = withRequests.filter((one) => one.since === undefined && !accepted.has(one.file));
-  if (hasBound(request) && untimed.length > 0)
+  const untimed = withRequests.filter(
+    (lineFacts) => lineFacts.since === undefined && !accepted.has(lineFacts.file),
+  );
+  if (hasBound(request) && untimed.length > 0) {
     gaps.push({
       severity: 'unread',
       text: `${nameFiles(untimed)}: its requests have no times, so no window has them. Its owner can use --time-format, or --accept.`,
     });
+  }
   return [...gaps, ...describeUnknownFields(withRequests, context)];
 }
 
@@ -76,8 +83,9 @@ function describeUnknownFields(facts: readonly LineFacts[], { names }: QueryCont
   const used = fields.filter((field) =>
     field === 'duration' ? names.asksFor(field) : names.usesColumn(field),
   );
-  const listUnknown = (one: LineFacts) => used.filter((field) => one.unknownFields & bitOf(field));
-  const unsure = facts.filter((one) => listUnknown(one).length > 0);
+  const listUnknown = (lineFacts: LineFacts) =>
+    used.filter((field) => lineFacts.unknownFields & bitOf(field));
+  const unsure = facts.filter((fact) => listUnknown(fact).length > 0);
   if (unsure.length === 0) return [];
 
   const text = `${nameFiles(unsure)}: the format does not establish ${listNames(unsure.flatMap(listUnknown), fields.length)}, so some values are null or assumed. Its owner can use --log-format.`;

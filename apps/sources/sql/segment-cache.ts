@@ -39,8 +39,9 @@ export const createKey = (group: string, ...content: unknown[]) => `${digest(gro
 export function keepGroups(folder: string, groups: readonly string[]): void {
   if (!existsSync(folder)) return;
   const kept = new Set(groups.map(digest));
-  for (const entry of readdirSync(folder))
+  for (const entry of readdirSync(folder)) {
     if (!kept.has(groupOf(entry))) rmSync(join(folder, entry), { force: true });
+  }
 }
 
 export type SegmentCache = ReturnType<typeof openSegmentCache>;
@@ -89,16 +90,18 @@ export function openSegmentCache(
       total -= size;
     }
 
-    if (total > bytesMax)
+    if (total > bytesMax) {
       throw new LimitError('the query reads more than its cache holds. Give a time window or a path');
+    }
     stored.set(key, bytes);
   }
 
   function checkDisk(): void {
-    if (!hasRoom(folder))
+    if (!hasRoom(folder)) {
       throw new LimitError(
         'its disk is nearly full, and the query needs more room. Give a time window or a path',
       );
+    }
   }
 
   async function write(key: string, select: string, hasDictionary = true): Promise<void> {

@@ -20,7 +20,7 @@ export function findNeededShape({ names, order }: QueryContext): SegmentShape {
   const text = contains !== undefined || names.usesColumn('text') ? ['text'] : [];
   // A line is a request if it has a status.
   const named = names.tables.has('requests')
-    ? fields.filter((one) => one === 'status' || names.usesColumn(one))
+    ? fields.filter((field) => field === 'status' || names.usesColumn(field))
     : [];
   // Beside a text, two numbers cost little, and a later window then needs no second reading.
   const places = text.length > 0 ? ['line', 'at_ms'] : [...line, ...time];
@@ -33,7 +33,7 @@ export function covers(stored: SegmentShape, needed: SegmentShape): boolean {
 }
 
 export const hasOnlyNumbers = ({ columns }: SegmentShape) =>
-  columns.every((one) => numberColumns.includes(one));
+  columns.every((column) => numberColumns.includes(column));
 
 /** A number holds no credential, unless the owner masks fields by name. */
 export const needsMasker = (shape: SegmentShape, { order }: QueryContext) =>

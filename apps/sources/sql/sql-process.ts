@@ -79,10 +79,11 @@ async function runInScratch(order: object, limits: SqlLimits): Promise<unknown> 
     const startMs = performance.now();
     const reply = await withDeadline(limits, (signal) => send({ ...order, scratch }, signal));
     cpuBudget.charge(reply?.cpuMs ?? performance.now() - startMs);
-    if (reply === undefined)
+    if (reply === undefined) {
       throw new Error(
         `the query was stopped: it may take ${Math.round(limits.timeoutMs / 1_000)} s and 1 GB`,
       );
+    }
     if ('problem' in reply) throw new Error(reply.problem.replaceAll(scratch, ''));
     return reply.result;
   } finally {

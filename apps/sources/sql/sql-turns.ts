@@ -47,7 +47,7 @@ export class SqlTurns {
   #admit(): void {
     const [first, second] = this.#running;
     const others = [...this.#waiting].filter(({ query }) =>
-      this.#running.every((one) => one.query !== query),
+      this.#running.every((turn) => turn.query !== query),
     );
     const fresh = others.find(({ wasDisplaced }) => !wasDisplaced);
 

@@ -35,8 +35,9 @@ export async function certify(swarm: Swarm, attempt: Attempt, signal: AbortSigna
   ]
     .sort((a, b) => compareText(hashOf(attempt.id, a), hashOf(attempt.id, b)))
     .slice(0, rosterMax);
-  if (voters.length < nodesMin)
+  if (voters.length < nodesMin) {
     throw new Error(`It needs members on ${nodesMin} nodes, and has them on ${voters.length}.`);
+  }
   const topic = { kind: 'search', id: swarm.id, item: attempt.id };
   const question = `Does the attempt ${attempt.id} improve on the start of the search ${swarm.id}?`;
   const { space } = await connectSpace(
@@ -56,10 +57,12 @@ export async function certify(swarm: Swarm, attempt: Attempt, signal: AbortSigna
       signal,
     });
     const yesCount = listBallots(certificate).filter(({ choice }) => choice === 'yes').length;
-    if (outcome !== 'yes' || yesCount <= voters.length / 2)
+    if (outcome !== 'yes' || yesCount <= voters.length / 2) {
       throw new Error(`${yesCount} of ${voters.length} nodes confirmed the result (${reason ?? outcome}).`);
-    if ((certificate.roster as RosterRecord | undefined)?.label !== 'byzantine')
+    }
+    if ((certificate.roster as RosterRecord | undefined)?.label !== 'byzantine') {
       throw new Error(`Fewer than ${nodesMin} nodes took part in the vote.`);
+    }
     return certificate;
   } finally {
     space.forget();

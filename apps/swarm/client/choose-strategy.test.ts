@@ -9,8 +9,9 @@ import type { Assignment } from './types.ts';
 function assign(count: number, attempts: Readonly<Record<string, object>>): string[] {
   const originOf = (id: string, at: number) => ({ id, at, author: 'a' as Did, node: 'a' });
   const view = new SwarmView({ goal: 'maximize', startScore: 10 } as SwarmTerms, originOf('start', 0));
-  for (const [at, [id, entry]] of Object.entries(attempts).entries())
+  for (const [at, [id, entry]] of Object.entries(attempts).entries()) {
     view.add({ kind: 'attempt', parents: ['start'], diff: id, ...entry } as Entry, originOf(id, at + 1));
+  }
   const running: Assignment[] = [];
   return Array.from({ length: count }, () => {
     const { assignment, parent } = chooseStrategy({

@@ -24,50 +24,60 @@ const childrenMax = 2;
 
 export function chooseStrategy(situation: Situation): { assignment: Assignment; parent: Attempt } {
   const { view, parent, strategies, trails, running, mayBuildOn, random } = situation;
-  const recent = view.attempts.slice(-scannedMax).filter((one) => !isRejected(one));
+  const recent = view.attempts.slice(-scannedMax).filter((attempt) => !isRejected(attempt));
   const record = view.records[0]!;
   const isPlateau = recent.filter(({ at, isMerge }) => at > record.at && !isMerge).length >= plateauAttempts;
   const included = view.lineage([parent]);
-  const parentOf = (one: Attempt) => view.find(one.parents[0]!) ?? view.start;
-  const isGain = (one: Attempt) => view.beats(one.score, parentOf(one).score);
-  const isTaken = (one: Attempt) => running.some(({ source }) => source === one);
-  const isFree = (one: Attempt, strategy: Strategy) =>
-    !isTaken(one) && !recent.some((other) => other.strategy === strategy && other.source === one.id);
+  const parentOf = (attempt: Attempt) => view.find(attempt.parents[0]!) ?? view.start;
+  const isGain = (attempt: Attempt) => view.beats(attempt.score, parentOf(attempt).score);
+  const isTaken = (attempt: Attempt) => running.some(({ source }) => source === attempt);
+  const isFree = (attempt: Attempt, strategy: Strategy) =>
+    !isTaken(attempt) && !recent.some((other) => other.strategy === strategy && other.source === attempt.id);
   // Attempts that took another way than the parent, the best first.
   const rivals = recent
     .filter(
-      (one) => one.status !== 'failed' && !one.isMerge && !included.has(one) && one.score !== parent.score,
+      (attempt) =>
+        attempt.status !== 'failed' &&
+        !attempt.isMerge &&
+        !included.has(attempt) &&
+        attempt.score !== parent.score,
     )
-    .filter((one) => one.strategy === 'rewrite' || isGain(one))
+    .filter((attempt) => attempt.strategy === 'rewrite' || isGain(attempt))
     .sort((a, b) => view.gain(b.score, a.score));
   // Many scorers give an invalid program the score 0.
-  const isBroken = (one: Attempt) =>
-    one.status === 'failed' || (one.score === 0 && view.gain(0, parentOf(one).score) < 0);
+  const isBroken = (attempt: Attempt) =>
+    attempt.status === 'failed' || (attempt.score === 0 && view.gain(0, parentOf(attempt).score) < 0);
   const sources = {
     refine: rivals.find(
-      (one) =>
-        !isBroken(one) &&
-        !isTaken(one) &&
-        mayBuildOn(one) &&
-        recent.filter(({ parents }) => parents[0] === one.id).length < childrenMax,
+      (rival) =>
+        !isBroken(rival) &&
+        !isTaken(rival) &&
+        mayBuildOn(rival) &&
+        recent.filter(({ parents }) => parents[0] === rival.id).length < childrenMax,
     ),
     rewrite: undefined,
-    combine: rivals.find((one) => one.diff && !isBroken(one) && isFree(one, 'combine')),
+    combine: rivals.find((rival) => rival.diff && !isBroken(rival) && isFree(rival, 'combine')),
     repair: recent
       .slice(-2 * plateauAttempts)
       .findLast(
-        (one) =>
-          one.diff && one.output && isBroken(one) && one.strategy !== 'repair' && isFree(one, 'repair'),
+        (attempt) =>
+          attempt.diff &&
+          attempt.output &&
+          isBroken(attempt) &&
+          attempt.strategy !== 'repair' &&
+          isFree(attempt, 'repair'),
       ),
   };
   const possible = strategies.filter(
-    (one) => one === 'rewrite' || sources[one] !== undefined || (one === 'refine' && !isPlateau),
+    (strategy) =>
+      strategy === 'rewrite' || sources[strategy] !== undefined || (strategy === 'refine' && !isPlateau),
   );
   const options = possible.length > 0 ? possible : strategies;
-  const countOf = (strategy: Strategy) => running.filter((one) => one.strategy === strategy).length;
-  const leastBusy = options.filter((one) => countOf(one) === Math.min(...options.map(countOf)));
+  const countOf = (strategy: Strategy) =>
+    running.filter((assignment) => assignment.strategy === strategy).length;
+  const leastBusy = options.filter((option) => countOf(option) === Math.min(...options.map(countOf)));
   const drawn = chooseDirection(
-    leastBusy.map((one) => trails.get(one) ?? { tried: 0, improved: 0 }),
+    leastBusy.map((strategy) => trails.get(strategy) ?? { tried: 0, improved: 0 }),
     random,
   );
   // A search begins with the cheapest kind of change.

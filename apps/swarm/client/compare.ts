@@ -44,14 +44,14 @@ export function sumSquares(values: Scores): number {
 /** Estimates the standard deviation of one run. Of the distances between two normal values, 40 % are below 0.74 of it. */
 export function spreadOf(...groups: readonly Scores[]): number {
   const distances = groups
-    .flatMap((runs) => runs.flatMap((one, at) => runs.slice(0, at).map((other) => Math.abs(one - other))))
+    .flatMap((runs) => runs.flatMap((run, at) => runs.slice(0, at).map((other) => Math.abs(run - other))))
     .sort((a, b) => a - b);
   return (distances[Math.floor(0.4 * distances.length)] ?? 0) / 0.74;
 }
 
 /** The share of all pairs of runs in which `after` is better. A tie counts half. */
 export const shareOfWins = ({ gain }: SwarmView, before: Scores, after: Scores) =>
-  meanOf(after.flatMap((one) => before.map((other) => (1 + Math.sign(gain(one, other))) / 2)));
+  meanOf(after.flatMap((score) => before.map((other) => (1 + Math.sign(gain(score, other))) / 2)));
 
 /** Decides on equally many runs of both sides. Returns `undefined` if it needs more. */
 export function compareRuns(view: SwarmView, first: Scores, second: Scores): Comparison | undefined {
@@ -59,11 +59,11 @@ export function compareRuns(view: SwarmView, first: Scores, second: Scores): Com
   const [before, after] = [medianOf(first), medianOf(second)];
   const isEnough = view.beats(after, before);
   if (view.terms.exact) return { before, after, runs, noise: 0, isGain: isEnough };
-  const look = looks.find((one) => one.runs === runs);
+  const look = looks.find((candidate) => candidate.runs === runs);
   if (look === undefined) return undefined;
   const kept = runs - look.trimmed;
   const [a, b] = [first, second].map((scores) => {
-    const sorted = scores.toSorted((one, other) => view.gain(other, one));
+    const sorted = scores.toSorted((first, other) => view.gain(other, first));
     const winsorized = sorted.map((_, at) => sorted[Math.min(at, kept - 1)]!);
     return { mean: meanOf(sorted.slice(0, kept)), variance: sumSquares(winsorized) / (kept - 1) };
   });

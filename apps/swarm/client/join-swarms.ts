@@ -64,8 +64,9 @@ export async function watchSwarms(
         if (!swarm.view.endReason(Date.now()) || awaitsVote(swarm)) await serve(swarm, signal);
         return;
       } catch (error) {
-        if (!signal.aborted)
+        if (!signal.aborted) {
           warn(`leaves the search ${id.slice(0, 6)} for ${waitMs / 60_000} min: ${toText(error)}`);
+        }
       } finally {
         swarm?.close();
       }
@@ -75,13 +76,15 @@ export async function watchSwarms(
 
   async function look(): Promise<void> {
     try {
-      for (const { id, terms } of await listSwarms(agent))
+      for (const { id, terms } of await listSwarms(agent)) {
         if (
           problems.includes(terms.problem) &&
           !served.has(id) &&
           Date.now() < terms.endsAt + (terms.byzantine ? voteWaitMs : 0)
-        )
+        ) {
           served.set(id, join(id));
+        }
+      }
     } catch (error) {
       if (!signal.aborted) warn(`cannot look for searches: ${toText(error)}`);
     }

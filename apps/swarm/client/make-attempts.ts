@@ -59,8 +59,9 @@ export function readTrails(
   const trails = new Map<string, Trail>();
   for (const { location, kind, amount } of marks) {
     const name = location.slice(what.length + 1);
-    if (location.startsWith(`${what}/`) && Object.hasOwn(noTrail, kind))
+    if (location.startsWith(`${what}/`) && Object.hasOwn(noTrail, kind)) {
       trails.set(name, { ...(trails.get(name) ?? noTrail), [kind]: Math.max(0, amount) });
+    }
   }
   return trails;
 }
@@ -91,15 +92,21 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     port.deposit(place, kind, Math.round(Math.min(86_400_000, 100 + paceMs * halfLifeAttempts)));
 
   /** A worker can check an exact score itself, so it need not wait for the verifiers. */
-  const isCredible = (one: Attempt, isChecked = exact) =>
-    !isAvoided(one.id) &&
-    (isTrusted(one, port.agent.node) ||
-      (isChecked && !isRejected(one) && view.countFalseReports(one.author) === 0 && !isAvoided(one.author)));
+  const isCredible = (attempt: Attempt, isChecked = exact) =>
+    !isAvoided(attempt.id) &&
+    (isTrusted(attempt, port.agent.node) ||
+      (isChecked &&
+        !isRejected(attempt) &&
+        view.countFalseReports(attempt.author) === 0 &&
+        !isAvoided(attempt.author)));
 
   function listPool(): Attempt[] {
     const pool: Attempt[] = [];
-    for (const one of exact ? view.byClaim : view.records)
-      if (one.score !== pool.at(-1)?.score && isCredible(one) && pool.push(one) === poolSize) break;
+    for (const attempt of exact ? view.byClaim : view.records) {
+      if (attempt.score !== pool.at(-1)?.score && isCredible(attempt) && pool.push(attempt) === poolSize) {
+        break;
+}
+    }
     return pool;
   }
 
@@ -113,11 +120,12 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
         ...(trails.get(id) ?? noTrail),
       }));
       const chosen = best[rule(options, random)];
-      if (chosen === undefined)
+      if (chosen === undefined) {
         throw new AmpError(
           'AMP-2405',
           `The rule "parent" must return an index from 0 to ${best.length - 1}.`,
         );
+      }
       const { strategies = [] } = worker;
       const { parent, assignment } =
         strategies.length === 0
@@ -126,7 +134,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
               ...{ view, strategies, random, parent: chosen, running: [...running] },
               trails: readTrails(marks, 'strategy'),
               // The user's own rule has the last word.
-              mayBuildOn: (one) => init.parent === undefined && isCredible(one, true),
+              mayBuildOn: (attempt) => init.parent === undefined && isCredible(attempt, true),
             });
       if (assignment !== undefined) running.add(assignment);
       if (usable.has(parent)) return { parent, best, assignment };
@@ -142,8 +150,9 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       } catch (error) {
         running.delete(assignment!);
         signal.throwIfAborted();
-        if (parent === view.start)
+        if (parent === view.start) {
           throw new AmpError('AMP-1522', `The start fails on this machine: ${toText(error)}`);
+        }
         unusable.set(parent.id, Date.now()).set(parent.author, Date.now());
       }
     }
@@ -230,8 +239,9 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
         (error: unknown) => ({ failure: toText(error) }),
       );
       signal.throwIfAborted();
-      if (merged !== undefined)
+      if (merged !== undefined) {
         await publish({ idea: own.idea, ...merged, parents: [own.id] }, best, { isMerge: true });
+      }
     }
   }
 
@@ -243,7 +253,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     let direction =
       directions[
         chooseDirection(
-          places.map((one) => trails.get(one) ?? noTrail),
+          places.map((place) => trails.get(place) ?? noTrail),
           random,
         )
       ];
@@ -254,8 +264,8 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
         direction && mark(`direction/${shorten(direction)}`, kind),
       ]);
     const marked = markAll('tried');
-    const isNear = (one: Attempt) =>
-      Number(one.parents[0] === parent.id || (!!direction && one.direction === direction));
+    const isNear = (attempt: Attempt) =>
+      Number(attempt.parents[0] === parent.id || (!!direction && attempt.direction === direction));
     const related = view.attempts
       .slice(-scannedMax)
       .reverse()
@@ -296,8 +306,9 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     await marked;
     paceMs += (Date.now() - startedAtMs - paceMs) / Math.min(count, halfLifeAttempts);
     if (isGain) await markAll('improved');
-    if (errorCount >= errorsMax)
+    if (errorCount >= errorsMax) {
       throw new AmpError('AMP-1522', `The worker failed ${errorsMax} times in a row: ${proposal.failure}`);
+    }
     if (isGain && !exact) await port.verified();
     await mergeGains(false);
   }

@@ -47,9 +47,10 @@ export function measureGain(
   return runTest(view, problem, attempt, against, async (measure) => {
     const [reference, own]: [number[], number[]] = [[], []];
     for (;;) {
-      for (const isOwn of Math.random() < 0.5 ? [false, true] : [true, false])
+      for (const isOwn of Math.random() < 0.5 ? [false, true] : [true, false]) {
         if (isOwn) own.push(await measure());
         else reference.push(await scoreOf(problem, against.candidate, view.terms.data));
+      }
       const comparison = compareRuns(view, reference, own);
       if (comparison !== undefined) return { comparison, reference };
     }
@@ -71,11 +72,13 @@ export function retest(
     if (!view.terms.exact && attempt.verdicts.every(({ outcome }) => outcome === 'no-gain')) {
       const isDoubtful =
         claimedShare < Math.min(clearShare, (4 * spreadOf(reference)) / Math.abs(medianOf(reference)));
-      if (isDoubtful && kept.count() > runBudget.first + runBudget.perAttempt * view.attemptCount)
+      if (isDoubtful && kept.count() > runBudget.first + runBudget.perAttempt * view.attemptCount) {
         return undefined;
+      }
       // A further run of the reference also serves all later attempts.
-      if (claimedShare < clearShare && standsOut() && reference.length < referenceRuns)
+      if (claimedShare < clearShare && standsOut() && reference.length < referenceRuns) {
         reference = await kept.fill(against, undefined, reference.length + 1);
+      }
       if (!standsOut()) return undefined;
     }
     // One slow run must not end a clear claim.
@@ -125,8 +128,9 @@ async function runTest(
         throw error;
       }),
     );
-    if (found === undefined)
+    if (found === undefined) {
       return { outcome: 'no-gain', reason: 'Its gain is within the noise, so it was not run again.' };
+    }
     const { comparison, reference } = found;
     const score = openRuns(view, problem).rescale(against.score, reference, comparison.after);
     return { outcome: comparison.isGain ? 'confirmed' : 'no-gain', score, comparison };

@@ -41,9 +41,12 @@ export function openWorkerPort(swarm: Swarm, signal: AbortSignal, agent: Agent =
       ) {
         const members = await swarm.listMembers();
         if (
-          !listContenders(view, agent.node).some((one) => known.has(one) && awaitsVerdict(view, one, members))
-        )
+          !listContenders(view, agent.node).some(
+            (contender) => known.has(contender) && awaitsVerdict(view, contender, members),
+          )
+        ) {
           return;
+        }
       }
     },
   };
@@ -66,8 +69,9 @@ export async function takePart<Result>(
   let runningCount = 0;
 
   function mayStart(): boolean {
-    if (view.endReason(Date.now()) || view.attemptCount + runningCount >= (view.terms.attempts ?? Infinity))
+    if (view.endReason(Date.now()) || view.attemptCount + runningCount >= (view.terms.attempts ?? Infinity)) {
       return false;
+    }
     runningCount += 1;
     return true;
   }
@@ -92,9 +96,11 @@ export async function takePart<Result>(
       if (
         view.gain(best.score, target) >= 0 &&
         (best === view.start || !awaitsVerdict(view, best, await swarm.listMembers()))
-      )
+      ) {
         await swarm.write({ kind: 'end', reason: 'target' });
-      else await swarm.changed(signal);
+      } else {
+        await swarm.changed(signal);
+      }
     }
     ended.abort();
   }
@@ -103,9 +109,11 @@ export async function takePart<Result>(
     const caughtUpAtMs = view.endReason(Date.now()) ? Date.now() + catchUpMs : 0;
     while (Date.now() < caughtUpAtMs && (await swarm.isBehind())) await sleep(pollMs, signal);
     // After a crash, the others would wait for this agent's earlier session.
-    for (const { author, phase, session: earlier } of [...view.members.values()])
-      if (author === agent.did && phase !== 'left')
+    for (const { author, phase, session: earlier } of [...view.members.values()]) {
+      if (author === agent.did && phase !== 'left') {
         await swarm.write({ kind: 'member', session: earlier, phase: 'left' });
+      }
+    }
     await announce('working');
     verifyAttempts(swarm, problem, signal).catch(fail);
     watchLimits().catch(fail);
@@ -119,7 +127,9 @@ export async function takePart<Result>(
       await swarm.changed(signal)
     ) {
       const members = await swarm.listMembers();
-      const isOpen = listContenders(view, agent.node).some((one) => awaitsVerdict(view, one, members));
+      const isOpen = listContenders(view, agent.node).some((contender) =>
+        awaitsVerdict(view, contender, members),
+      );
       if (swarm.isCurrent && !isOpen && members.every(({ phase }) => phase !== 'working')) break;
     }
     return finish(signal);

@@ -94,10 +94,10 @@ async function chooseWinner(
   signal: AbortSignal,
 ): Promise<Pick<SwarmResult, 'best' | 'measured' | 'holdout' | 'dropped'>> {
   const { start } = view;
-  const beats = (one: Attempt, other: Attempt) => view.gain(one.score, other.score) > 0;
+  const beats = (attempt: Attempt, other: Attempt) => view.gain(attempt.score, other.score) > 0;
   const hidden = init.holdout && {
     ...problem,
-    score: (one: unknown, data: unknown) => init.holdout!(one, data),
+    score: (candidate: unknown, data: unknown) => init.holdout!(candidate, data),
   };
   const failed = new Map<Attempt, { outcome: string; reason: string }>();
   function passes(
@@ -112,14 +112,19 @@ async function chooseWinner(
   const listDropped = (best: Attempt) =>
     [...failed].filter(([one]) => beats(one, best)).map(([{ id, idea }, why]) => ({ id, idea, ...why }));
 
-  const records = view.records.filter((one) => isTrusted(one, agent.node) || one.author === agent.did);
+  const records = view.records.filter(
+    (record) => isTrusted(record, agent.node) || record.author === agent.did,
+  );
   // While a false record led, nobody verified the honest attempts below it.
   const runnersUp = view.byClaim
-    .filter((one) => view.terms.exact && !records.includes(one) && !beats(one, records[0]!))
+    .filter((attempt) => view.terms.exact && !records.includes(attempt) && !beats(attempt, records[0]!))
     .filter(({ status }) => status === 'hypothesis' || status === 'local')
     .slice(0, 3);
   let finalists = [...view.lineage([...records, ...runnersUp])]
-    .filter((one) => view.beats(one.score, start.score) && !beats(one, records[0]!) && !isRejected(one))
+    .filter(
+      (attempt) =>
+        view.beats(attempt.score, start.score) && !beats(attempt, records[0]!) && !isRejected(attempt),
+    )
     .sort((a, b) => view.gain(b.score, a.score));
   if (hidden !== undefined) {
     // A candidate that hard-codes the visible cases inherits its parent's gain. So each must beat the best before it.
@@ -127,23 +132,23 @@ async function chooseWinner(
     const suspects: Attempt[] = [];
     const slack = unmatchedFactorMax[view.terms.exact ? 'exact' : 'noisy'];
     finalists = [];
-    for (const one of rising) {
+    for (const attempt of rising) {
       const against = finalists[0] ?? start;
-      const held = await measureGain(view, hidden, one, against);
+      const held = await measureGain(view, hidden, attempt, against);
       const { before = 0, after = 0 } = held.comparison ?? {};
       // A hard-coded answer fixes the visible score, however much honest work builds on it.
       const isSuspect =
-        suspects.some((other) => !beats(one, other) && view.lineage([one]).has(other)) ||
+        suspects.some((other) => !beats(attempt, other) && view.lineage([attempt]).has(other)) ||
         isOverfit(
-          { before: against.score, after: one.score },
+          { before: against.score, after: attempt.score },
           { before, after: view.gain(after, before) > 0 ? after : before },
           slack,
         );
-      if (isSuspect) suspects.push(one);
-      if (!passes(one, 'holdout', held)) continue;
+      if (isSuspect) suspects.push(attempt);
+      if (!passes(attempt, 'holdout', held)) continue;
       const reason = `holdout: its visible gain does not carry over (${show(before)} → ${show(after)}), so it may hard-code the visible cases`;
-      if (isSuspect) failed.set(one, { outcome: 'overfit', reason });
-      else finalists.unshift(one);
+      if (isSuspect) failed.set(attempt, { outcome: 'overfit', reason });
+      else finalists.unshift(attempt);
     }
   }
   let noGainCount = 0;
@@ -151,8 +156,9 @@ async function chooseWinner(
     const visible = await assess(view, problem, best, start);
     if (passes(best, 'final measurement', visible)) {
       const held = hidden && (await measureGain(view, hidden, best, start));
-      if (held === undefined || passes(best, 'holdout', held))
+      if (held === undefined || passes(best, 'holdout', held)) {
         return { best, measured: visible.comparison, holdout: held?.comparison, dropped: listDropped(best) };
+      }
     }
     if (failed.get(best)!.outcome === 'no-gain' && ++noGainCount === noGainsMax) break;
   }

@@ -100,8 +100,9 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
     }
     // The earlier runs may have been close together by chance.
     const isSlight = Math.abs(Math.log(medianOf(fresh) / medianOf(earlier))) < Math.log(rateFactorMin);
-    if (!isFar(view, fresh, medianOf(earlier)) || (view.terms.goal === 'maximize' && isSlight))
+    if (!isFar(view, fresh, medianOf(earlier)) || (view.terms.goal === 'maximize' && isSlight)) {
       return of(attempt);
+    }
     known = new WeakMap();
     isOnScale = false;
     add(attempt, ...fresh);

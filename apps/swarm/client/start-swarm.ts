@@ -73,13 +73,15 @@ export async function measureStart(problem: SwarmProblem, { start, data }: Swarm
   };
   const refuse = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
   try {
-    while (scores.length < (problem.exact ? 2 : 3))
+    while (scores.length < (problem.exact ? 2 : 3)) {
       scores.push(await scoreOf(problem, start, data, { onOutput }));
+    }
   } catch (error) {
     throw refuse(`The start cannot be scored: ${toText(error)}`, 'A search needs a valid start.');
   }
-  if (problem.exact && !isSameScore(scores[0]!, scores[1]!))
+  if (problem.exact && !isSameScore(scores[0]!, scores[1]!)) {
     throw refuse(`The score is not exact: two runs gave ${scores.join(' and ')}.`, 'Leave out "exact".');
+  }
   // A verification takes up to 40 runs, on a machine that may be slower.
   const leaseMs = Math.min(dayMs, 60_000 + 30 * (Date.now() - startedAtMs));
   return { scores, startOutput, startScore: scores.toSorted((a, b) => a - b)[1]!, leaseMs };

@@ -87,7 +87,7 @@ export class SwarmView {
 
   /** The best verified attempt. A `node` also trusts the local attempts of its own agents. */
   best(node?: string): Attempt {
-    return this.records.find((one) => isTrusted(one, node))!;
+    return this.records.find((record) => isTrusted(record, node))!;
   }
 
   /** The attempts and all their known ancestors. */
@@ -100,11 +100,12 @@ export class SwarmView {
   /** Why no further attempt may start, if so. */
   endReason(nowMs: number) {
     const { attempts = Infinity, budget = {}, endsAt } = this.terms;
-    const stated = (['target', 'budget', 'cancelled'] as const).find((one) => this.ends.has(one));
+    const stated = (['target', 'budget', 'cancelled'] as const).find((reason) => this.ends.has(reason));
     if (stated !== undefined) return stated;
     if (this.attemptCount >= attempts) return 'attempts';
-    if (Object.entries(budget).some(([kind, limit]) => (this.spent[kind as keyof Spending] ?? 0) >= limit))
+    if (Object.entries(budget).some(([kind, limit]) => (this.spent[kind as keyof Spending] ?? 0) >= limit)) {
       return 'budget';
+    }
     return nowMs >= endsAt || this.ends.has('concluded') ? 'time' : undefined;
   }
 
@@ -124,8 +125,9 @@ export class SwarmView {
       this.#judge(this.find(entry.attempt));
     } else {
       const key = `${origin.author} ${entry.session}`;
-      if (phases.indexOf(entry.phase) > phases.indexOf(this.members.get(key)?.phase ?? ''))
+      if (phases.indexOf(entry.phase) > phases.indexOf(this.members.get(key)?.phase ?? '')) {
         this.members.set(key, { ...entry, ...origin });
+      }
     }
   }
 
@@ -149,12 +151,17 @@ export class SwarmView {
     const { id, author, node, status: before } = attempt;
     const measured = this.verdictsOn(id).filter(({ outcome }) => outcome !== 'unable');
     const counted: Verdict[] = [];
-    for (const one of measured)
-      if (![attempt, ...counted].some((other) => other.node === one.node || other.author === one.author))
-        counted.push(one);
-    const deciding = counted.length > 0 ? counted : measured.filter((one) => one.node === node).slice(0, 1);
+    for (const verdict of measured) {
+      if (
+        ![attempt, ...counted].some((other) => other.node === verdict.node || other.author === verdict.author)
+      ) {
+        counted.push(verdict);
+      }
+    }
+    const deciding =
+      counted.length > 0 ? counted : measured.filter((verdict) => verdict.node === node).slice(0, 1);
     const share = (...outcomes: string[]) =>
-      deciding.filter((one) => outcomes.includes(one.outcome)).length / deciding.length;
+      deciding.filter((verdict) => outcomes.includes(verdict.outcome)).length / deciding.length;
     const scores = deciding
       .flatMap(({ outcome, score }) => (outcome === 'confirmed' ? (score ?? []) : []))
       .sort((a, b) => this.gain(b, a));

@@ -47,9 +47,9 @@ export class Swarm {
 
   /** Follows a search until `close` is called. @throws AmpError AMP-2002 if the agent's node does not know it */
   static async open(agent: Agent, id: string): Promise<Swarm> {
-    const all = new Map((await listSwarms(agent)).map((one) => [one.id, one]));
+    const all = new Map((await listSwarms(agent)).map((listedSwarm) => [listedSwarm.id, listedSwarm]));
     const listed = all.get(id);
-    if (listed === undefined)
+    if (listed === undefined) {
       throw new AmpError(
         'AMP-2002',
         `This node knows no search ${id}.`,
@@ -57,10 +57,12 @@ export class Swarm {
         undefined,
         'Use a node of the mesh in which it was started.',
       );
+    }
     const swarm = new Swarm(agent, listed);
     // An id is a hash of the terms, so the chain has no cycle.
-    for (let earlier = listed.terms.continues; earlier; earlier = all.get(earlier)?.terms.continues)
+    for (let earlier = listed.terms.continues; earlier; earlier = all.get(earlier)?.terms.continues) {
       swarm.#threads.unshift(earlier);
+    }
     swarm.#endings.push(
       ...swarm.#threads.map((thread) =>
         openMemory(agent, 'commons').subscribe({ thread }, ({ entity }) => entity && swarm.#receive(entity)),
@@ -117,25 +119,27 @@ export class Swarm {
       const [known] = await Array.fromAsync(readClaims(agent, { ids: [`${agent.did}/${id}`] }));
       // The node has died with it.
       if (known === undefined) return this.write(entry, agent);
-      if (!this.#receive(known))
+      if (!this.#receive(known)) {
         throw new AmpError('AMP-1007', "This agent's node is too old for swarm searches.");
+      }
     }
     return id;
   }
 
   /** Traces are hints, so a lost one is only reported. */
   async deposit(place: string, kind: string, halfLifeMs: number, agent = this.agent): Promise<void> {
-    if (agent.isUp)
+    if (agent.isUp) {
       await openMemory(agent, 'commons')
         .deposit({ location: this.#prefix + place, kind, amount: 1, halfLifeMs })
         .catch(agent.report);
+    }
   }
 
   sense(): Promise<readonly SensedMark[]> {
     this.#sensing ??= untilAnswered(this.agent, () =>
       openMemory(this.agent, 'commons').sense(this.#prefix, true),
     )
-      .then((all) => all.map((one) => ({ ...one, location: one.location.slice(this.#prefix.length) })))
+      .then((all) => all.map((mark) => ({ ...mark, location: mark.location.slice(this.#prefix.length) })))
       .finally(() => {
         this.#sensing = undefined;
       });
@@ -167,8 +171,9 @@ export class Swarm {
 
   async #catchUp(): Promise<void> {
     this.#catchUpCount += 1;
-    for (const thread of this.#threads)
+    for (const thread of this.#threads) {
       for await (const known of readClaims(this.agent, { thread })) this.#receive(known);
+    }
     this.#catchUpCount -= 1;
   }
 
@@ -196,11 +201,12 @@ export async function listSwarms(agent: Agent): Promise<ListedSwarm[]> {
 /** @throws AmpError AMP-1502 for a value that is too large */
 export async function writeClaim(agent: Agent, head: Claim, content: object): Promise<string> {
   const value = JSON.stringify(content);
-  if (utf8Length(value) > entryBytesMax)
+  if (utf8Length(value) > entryBytesMax) {
     throw new AmpError(
       'AMP-1502',
       `A search's start with its data, and each attempt, may have ${entryBytesMax} bytes of JSON, not ${utf8Length(value)}.`,
     );
+  }
   const id = hashOf(agent.did, head.thread ?? '', value);
   await openMemory(agent, 'commons').claim({ ...head, id, value, viaNode: true });
   return id;

@@ -27,7 +27,10 @@ export function listContenders(view: SwarmView, node: string): Attempt[] {
   const count = view.byClaim.findIndex(({ claimed }) => !view.beats(claimed, best.score));
   const falseCount = ({ author }: Attempt) => view.countFalseReports(author);
   return [...new Set([...view.byClaim.slice(0, count), best])]
-    .filter((one) => one !== view.start && (falseCount(one) < falseReportsMax || one.verdicts.length > 0))
+    .filter(
+      (attempt) =>
+        attempt !== view.start && (falseCount(attempt) < falseReportsMax || attempt.verdicts.length > 0),
+    )
     .sort((a, b) => falseCount(a) - falseCount(b));
 }
 
@@ -40,7 +43,7 @@ function countWanted({ verdicts }: Attempt): number {
 function listEligible(view: SwarmView, attempt: Attempt, members: Members): Members {
   const involved = [attempt, ...view.verdictsOn(attempt.id)];
   return members.filter(
-    ({ node, author }) => !involved.some((one) => one.node === node || one.author === author),
+    ({ node, author }) => !involved.some((party) => party.node === node || party.author === author),
   );
 }
 
@@ -72,7 +75,7 @@ export async function verifyAttempts(
     const eligible = listEligible(view, attempt, members);
     const bids = view
       .bidsOn(attempt.id)
-      .filter(({ at, author }) => isRecent(at) && eligible.some((one) => one.author === author));
+      .filter(({ at, author }) => isRecent(at) && eligible.some((party) => party.author === author));
     const seed = bids.map(({ id }) => id).sort();
     const lotOf = (key: string) => hashOf(...seed, key);
     return bids
@@ -85,11 +88,12 @@ export async function verifyAttempts(
   }
 
   function chooseRole(attempt: Attempt, members: Members): 'bid' | 'measure' | undefined {
-    const isHere = (one: { readonly node: string; readonly author: string }) =>
-      one.node === agent.node || one.author === agent.did;
+    const isHere = (party: { readonly node: string; readonly author: string }) =>
+      party.node === agent.node || party.author === agent.did;
     const own = view.verdictsOn(attempt.id).filter(isHere);
-    if (isRecent(triedAt.get(attempt.id)) || own.some(({ outcome }) => outcome !== 'unable'))
+    if (isRecent(triedAt.get(attempt.id)) || own.some(({ outcome }) => outcome !== 'unable')) {
       return undefined;
+    }
     if (isHere(attempt)) {
       const isAlone = listEligible(view, attempt, members).length === 0 || !isRecent(attempt.at);
       return isAlone && attempt.node === agent.node && attempt.verdicts.length === 0 ? 'measure' : undefined;
@@ -112,7 +116,9 @@ export async function verifyAttempts(
   function findReference(attempt: Attempt): Attempt {
     if (exact) return view.start;
     const earlier = view.verdictsOn(attempt.id).flatMap(({ against }) => view.find(against) ?? []);
-    return [...earlier, ...view.records].find((one) => one !== attempt && isTrusted(one, agent.node))!;
+    return [...earlier, ...view.records].find(
+      (candidate) => candidate !== attempt && isTrusted(candidate, agent.node),
+    )!;
   }
 
   async function measure(attempt: Attempt): Promise<void> {
@@ -130,14 +136,15 @@ export async function verifyAttempts(
     if (outcome === 'unable' || outcome === 'no-gain' || attempt.author === agent.did) return;
     const stance = outcome === 'confirmed' ? 'support' : 'dispute';
     await openMemory(agent, 'commons').attest(`${attempt.author}/${attempt.id}`, stance).catch(agent.report);
-    if (outcome === 'false')
+    if (outcome === 'false') {
       agent.tellNode({ type: 'judge', task: makeId(), agent: attempt.author, score: 0 });
+    }
   }
 
   for (;;) {
     const members = await swarm.listMembers();
     signal.throwIfAborted();
-    const attempt = listContenders(view, agent.node).find((one) => chooseRole(one, members));
+    const attempt = listContenders(view, agent.node).find((contender) => chooseRole(contender, members));
     if (attempt === undefined) {
       await swarm.changed(signal);
       continue;

@@ -15,9 +15,9 @@ const running = new WeakMap<Swarm, Map<EditTask, string>>();
 const ended = new WeakMap<Swarm, Set<string>>();
 let similarity: ReturnType<typeof createWordSimilarity> | undefined;
 
-function isSame(one: string, other: string): boolean {
+function isSame(first: string, other: string): boolean {
   similarity ??= createWordSimilarity();
-  return one === other || similarity(one, other) >= similarityMin;
+  return first === other || similarity(first, other) >= similarityMin;
 }
 
 export function openDirections(task: EditTask) {
@@ -39,7 +39,7 @@ export function openDirections(task: EditTask) {
       const traces = readTrails(await swarm.sense(), 'direction');
       release();
       // A trace without an attempt belongs to a worker that is still busy.
-      const finished = new Set([...old, ...swarm.view.attempts.map((one) => one.direction)]);
+      const finished = new Set([...old, ...swarm.view.attempts.map((attempt) => attempt.direction)]);
       const remote = [...traces].flatMap(([name, { tried }]) =>
         tried >= traceMin && !finished.has(name) ? name : [],
       );

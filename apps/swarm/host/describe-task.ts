@@ -38,21 +38,25 @@ export function describeTrails(trails: ReadonlyMap<string, Trail>): string {
 
 const scoreBefore = (view: SwarmView, { parents }: Attempt) => (view.find(parents[0]!) ?? view.start).score;
 
-const claimsGain = (view: SwarmView, one: Attempt) =>
-  !isRejected(one) && view.beats(one.claimed, scoreBefore(view, one));
+const claimsGain = (view: SwarmView, attempt: Attempt) =>
+  !isRejected(attempt) && view.beats(attempt.claimed, scoreBefore(view, attempt));
 
-function describeAttempt(view: SwarmView, one: Attempt, isIncluded: boolean): string {
-  const scores = `from ${showChange(scoreBefore(view, one), one.score, 5).join(' to ')}`;
-  const isConfirmed = one.status === 'verified' || one.status === 'local';
+function describeAttempt(view: SwarmView, attempt: Attempt, isIncluded: boolean): string {
+  const scores = `from ${showChange(scoreBefore(view, attempt), attempt.score, 5).join(' to ')}`;
+  const isConfirmed = attempt.status === 'verified' || attempt.status === 'local';
   const gain = `${isConfirmed ? 'a confirmed' : 'an unconfirmed'} gain, not in your files`;
-  const outcome = isRejected(one) ? 'rejected by the verifiers' : claimsGain(view, one) ? gain : 'no gain';
-  const summary = one.failure ?? `${scores}, ${isIncluded ? 'in your files' : outcome}`;
-  return `- ${one.idea} [${summary}] ${one.lesson ?? ''}`;
+  const outcome = isRejected(attempt)
+    ? 'rejected by the verifiers'
+    : claimsGain(view, attempt)
+      ? gain
+      : 'no gain';
+  const summary = attempt.failure ?? `${scores}, ${isIncluded ? 'in your files' : outcome}`;
+  return `- ${attempt.idea} [${summary}] ${attempt.lesson ?? ''}`;
 }
 
 /** The changes with the largest claimed gains, as far as they fit the prompt together. */
 function listDiffs(view: SwarmView, attempts: readonly Attempt[]) {
-  const gainOf = (one: Attempt) => view.gain(one.claimed, scoreBefore(view, one));
+  const gainOf = (attempt: Attempt) => view.gain(attempt.claimed, scoreBefore(view, attempt));
   const texts = new Map<string, string>();
   let charsLeft = shownDiffs.charsMax;
   for (const { idea, diff } of attempts.toSorted((a, b) => gainOf(b) - gainOf(a))) {
@@ -92,14 +96,23 @@ export function describeTask(task: EditTask) {
   const { swarm, terms, protect, parent, best, related, trails, limitMs, assignment } = task;
   const { view } = swarm;
   const included = view.lineage([view.find(parent.id)!]);
-  const known = [...best, ...related].filter((one) => one !== view.start);
+  const known = [...best, ...related].filter((attempt) => attempt !== view.start);
   // A merge repeats the idea of its second parent, whose diff no longer fits the best files.
-  const sourceOf = (one: Attempt) => (one.isMerge === true ? view.find(one.parents[1]!) : one) ?? one;
+  const sourceOf = (attempt: Attempt) =>
+    (attempt.isMerge === true ? view.find(attempt.parents[1]!) : attempt) ?? attempt;
   const merged = new Set(known.filter(({ isMerge }) => isMerge).map(sourceOf));
   const others = [...new Set(known.map(sourceOf))];
-  const lacking = others.filter((one) => claimsGain(view, one) && !included.has(one) && !merged.has(one));
+  const lacking = others.filter(
+    (attempt) => claimsGain(view, attempt) && !included.has(attempt) && !merged.has(attempt),
+  );
   const unhelpful = others
-    .filter((one) => one.output && one !== assignment?.source && !included.has(one) && !claimsGain(view, one))
+    .filter(
+      (attempt) =>
+        attempt.output &&
+        attempt !== assignment?.source &&
+        !included.has(attempt) &&
+        !claimsGain(view, attempt),
+    )
     .sort((a, b) => b.at - a.at)
     .slice(0, shownOutputs.count);
   const noiseAdvice =
@@ -124,7 +137,8 @@ Your change is committed, tested and measured for you, perhaps on hidden cases t
     { label: 'files that you may not change', text: describeProtected(protect) },
     {
       label: 'earlier attempts',
-      text: others.map((one) => describeAttempt(view, one, included.has(one))).join('\n') || 'None.',
+      text:
+        others.map((attempt) => describeAttempt(view, attempt, included.has(attempt))).join('\n') || 'None.',
     },
     ...unhelpful.map(({ idea, output }) => ({
       label: 'an attempt that did not help, and the end of its output',
@@ -136,7 +150,7 @@ Your change is committed, tested and measured for you, perhaps on hidden cases t
     },
     ...listDiffs(
       view,
-      lacking.filter((one) => one !== assignment?.source),
+      lacking.filter((attempt) => attempt !== assignment?.source),
     ),
     ...(assignment === undefined ? [] : describeAssignment(assignment)),
   ];

@@ -83,8 +83,8 @@ export function editWithAcp(command: string, onNotice: (line: string) => void): 
     const { swarm, copy, signal, spend } = task;
     const text = [
       fenceRule,
-      ...describeTask(task).map((one) =>
-        typeof one === 'string' ? one : fenceText({ text: one.text, origin: one.label }),
+      ...describeTask(task).map((piece) =>
+        typeof piece === 'string' ? piece : fenceText({ text: piece.text, origin: piece.label }),
       ),
       'End your reply with one line of JSON: {"direction": "a few words", "idea": "what you changed", "lesson": "what the next worker should know"}',
     ].join('\n\n');
@@ -171,8 +171,9 @@ export function editWithLlm(builder: Builder): Editor {
         .map(({ raw }) => raw)
         .join(' ');
       const [path] = [namedIn(prose), namedIn(title), editable].find(({ length }) => length === 1) ?? [];
-      if (code === undefined || more.length > 0 || path === undefined)
+      if (code === undefined || more.length > 0 || path === undefined) {
         return 'Name one file, and write all of it in one code block.';
+      }
       writeWorkspaceFile(workspace, path, `${code.text}\n`);
       summary = { idea: prose };
       return undefined;
@@ -213,9 +214,11 @@ export function editWithLlm(builder: Builder): Editor {
     } catch (error) {
       if (!(error instanceof AmpError)) throw error;
       // What is left of the budget does not pay for another call.
-      if (error.facts.isAskers === true) await swarm.write({ kind: 'end', reason: 'budget' });
-      else if (error.code !== 'AMP-2101' && (error.code !== 'AMP-2102' || 'isAskers' in error.facts))
+      if (error.facts.isAskers === true) {
+        await swarm.write({ kind: 'end', reason: 'budget' });
+      } else if (error.code !== 'AMP-2101' && (error.code !== 'AMP-2102' || 'isAskers' in error.facts)) {
         throw error;
+      }
       return { idea: 'An unfinished change', lesson: error.what };
     } finally {
       directions.release();

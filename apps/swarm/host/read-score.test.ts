@@ -26,7 +26,7 @@ test.each([
 });
 
 test('a unit belongs to the label, and the names of metrics are found', () => {
-  expect(['time: 900 ms', 'time: 1.2s'].map((one) => readScore(one, 'time').label)).toEqual([
+  expect(['time: 900 ms', 'time: 1.2s'].map((output) => readScore(output, 'time').label)).toEqual([
     'time: # ms',
     'time: # s',
   ]);

@@ -30,18 +30,20 @@ export const lastLineOf = (output: string) => linesOf(output).at(-1)!;
 export function readScore(stdout: string, metric?: string): ReadScore {
   if (metric !== undefined) {
     const found = findMetric(stdout, metric);
-    if (found === undefined)
+    if (found === undefined) {
       throw new Error(`Its stdout has no metric "${metric}".${suggestMetrics(stdout)}`);
+    }
     return found;
   }
   const line = lastLineOf(stdout);
   const numbers = line.match(numberPattern) ?? [];
-  if (numbers.length === 1)
+  if (numbers.length === 1) {
     return {
       score: Number(numbers[0]),
       label: line.replace(numberPattern, '#').replaceAll(/\s+/g, ' ').trim(),
       line,
     };
+  }
   throw new Error(
     `The last line of its stdout must have exactly one number, but is ${JSON.stringify(oneLine(line, 200))}.${suggestMetrics(stdout)}`,
   );
@@ -65,11 +67,13 @@ export function findMetric(stdout: string, metric: string): ReadScore | undefine
         ? [...line.matchAll(pattern)].map((match) => line.slice(match.index + match[0].length))
         : [...fields].flatMap(([path, value]) => (path.endsWith(`.${metric}`) ? value : []));
     if (values.length === 0) continue;
-    if (values.length > 1)
+    if (values.length > 1) {
       throw new Error(`Its stdout has "${metric}" several times in one place.${suggestMetrics(stdout)}`);
+    }
     const [, value, unit] = valuePattern.exec(values[0]!) ?? [];
-    if (value === undefined)
+    if (value === undefined) {
       throw new Error(`The metric "${metric}" is no number: ${oneLine(values[0]!, 60)}`);
+    }
     const textOf = (shown: string) => `${metric}: ${shown} ${unit ?? ''}`.trim();
     return { score: Number(value), label: textOf('#'), line: textOf(value) };
   }

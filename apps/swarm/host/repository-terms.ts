@@ -59,8 +59,9 @@ export async function listScorerFiles(
   const scripts = await readScripts(repository, base);
   const all = new Set(commands);
   for (const command of all) {
-    for (const word of /\b(npm|pnpm|yarn|bun)\b/.test(command) ? command.split(/[\s;&|"']+/) : [])
+    for (const word of /\b(npm|pnpm|yarn|bun)\b/.test(command) ? command.split(/[\s;&|"']+/) : []) {
       if (Object.hasOwn(scripts, word)) all.add(scripts[word]!);
+    }
     for (const [, name] of command.matchAll(/ -m ([\w.]+)/g)) all.add(`${name!.replaceAll('.', '/')}.py`);
   }
   const named = [
@@ -68,11 +69,12 @@ export async function listScorerFiles(
   ];
   const words = new Set([...all].flatMap((command) => command.split(/[\s"';&|<>=()]+/).map(posix.normalize)));
   const sources = [...all].map((text) => ({ folder: '.', text }));
-  for (const path of named.filter((one) => one.endsWith('.py') && words.has(one)))
+  for (const path of named.filter((file) => file.endsWith('.py') && words.has(file))) {
     sources.push({
       folder: posix.dirname(path),
       text: (await tryGit(repository, ['cat-file', 'blob', `${base}:${path}`])) ?? '',
     });
+  }
   const found = sources.flatMap(({ folder, text }) => findEvaluator(text, folder, files) ?? []);
   return [...new Set([...named, ...found.map(({ evaluator }) => evaluator)])].filter(
     (path) => !found.some(({ program }) => program === path),

@@ -73,8 +73,9 @@ export function createScorer(
       cwd: copy.path,
       timeoutMs: limitMsOf(command),
     });
-    if (copy.base === base)
+    if (copy.base === base) {
       startMs.set(command, Math.max(startMs.get(command) ?? 0, Date.now() - startedAtMs));
+    }
     return stdout;
   }
 
@@ -99,10 +100,11 @@ export function createScorer(
     const outside = (edit ? await listChangedPaths(copy.path, base, commit) : []).filter(
       (path) => !mayChange(path, [], edit),
     );
-    if (outside.length > 0)
+    if (outside.length > 0) {
       throw new Error(
         `It is refused, because it changes ${outside.join(', ')}. Only ${edit!.join(', ')} may change.`,
       );
+    }
     if (setup !== undefined) throwFailure(await runSetup(copy, setup, shell));
     // Tests can leave build results that the scorer uses, so they run in every copy.
     for (const { command, counts } of tests) {
@@ -141,15 +143,16 @@ export function createScorer(
       if (commit === base) starts.set(command, { ...read, stdout });
       // "1.2 s" is not less than "900 ms".
       const { label } = starts.get(command) ?? read;
-      if (read.label !== label)
+      if (read.label !== label) {
         throw new Error(`The scorer printed "${read.label}", but "${label}" for the start.`);
+      }
       if (!copies.has(commit)) {
         spare = [...copies.set(commit, copy).values()].slice(0, -copiesMax);
-        for (const one of spare) copies.delete(one.base);
+        for (const copy of spare) copies.delete(copy.base);
       }
       return read.score;
     } finally {
-      for (const one of spare) await repository.release(one, sandbox !== undefined);
+      for (const copy of spare) await repository.release(copy, sandbox !== undefined);
     }
   }
 

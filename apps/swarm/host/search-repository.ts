@@ -32,8 +32,9 @@ export async function openSearchRepository(agent: Agent, base: string, clone?: s
   const fetched = new Set<string>();
   const copies = createTaskFolder();
   const idle: WorkingCopy[] = [];
-  if (clone !== undefined)
+  if (clone !== undefined) {
     writeFileSync(join(path, '.git/objects/info/alternates'), join(await findGitFolder(clone), 'objects'));
+  }
 
   const download = ({ commit, bundle: sha256 }: Revision, target = path) =>
     downloadBundle(board, target, { file: { sha256 }, commit, isStrict: commit !== base });
@@ -62,7 +63,7 @@ export async function openSearchRepository(agent: Agent, base: string, clone?: s
   ): Promise<Proposal<Revision>> {
     const patch = await git(source, ['diff-tree', '--patch', parents[0]!, tree, '--']);
     if (patch === '') return { failure: 'No file was changed.' };
-    const commit = await git(source, ['commit-tree', tree, ...parents.flatMap((one) => ['-p', one])], {
+    const commit = await git(source, ['commit-tree', tree, ...parents.flatMap((parent) => ['-p', parent])], {
       env: identity,
       input: `${oneLine(message, 200)}\n`,
     });
@@ -103,8 +104,9 @@ export async function openSearchRepository(agent: Agent, base: string, clone?: s
         if (
           (await tryGit(copy.path, ['merge', '--no-ff', '--no-commit', other.commit], { env: identity })) ===
           undefined
-        )
+        ) {
           return undefined;
+        }
         const merged = await propose(
           copy.path,
           await copy.run(['write-tree']),

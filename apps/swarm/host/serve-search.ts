@@ -135,13 +135,15 @@ export function joinRepositorySearches(
       revisionSchema.parse(swarm.view.start.candidate),
     ];
     const name = `the search ${swarm.id.slice(0, 6)}`;
-    if (lacksNetwork(terms, init.workspace))
+    if (lacksNetwork(terms, init.workspace)) {
       return init.warn(`stays out of ${name}, which needs "network" to be ${terms.network}.`);
-    const unmounted = terms.mounts?.find((one) => !init.workspace.sandbox?.mounts.includes(one));
-    if (unmounted !== undefined)
+    }
+    const unmounted = terms.mounts?.find((mount) => !init.workspace.sandbox?.mounts.includes(mount));
+    if (unmounted !== undefined) {
       return init.warn(
         `stays out of ${name}, which needs the data folder ${oneLine(unmounted, 100)} (--mount).`,
       );
+    }
     if (init.isPaused?.()) throw new Error('It is paused.');
     const repository = await openSearchRepository(agent, terms.base);
     const left = new AbortController();

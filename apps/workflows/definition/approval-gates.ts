@@ -32,7 +32,7 @@ export function findApprovalGates({ steps }: Pick<Flow, 'steps'>): ReadonlyMap<s
       const isOtherBranch = (name: string) =>
         gates.get(name)?.required.has(approval) === false && !(hasEffect(step) && isAlwaysRun(name, steps));
       const branch = inputs.has(approval) ? undefined : step.after.find(isOtherBranch);
-      const condition = step.if?.find((one) => handlesRefusal(one, approval, step));
+      const condition = step.if?.find((written) => handlesRefusal(written, approval, step));
       if (condition === undefined && branch === undefined) continue;
       required.delete(approval);
       bypassed.set(
@@ -74,7 +74,7 @@ export function listApprovalWarnings(flow: Pick<Flow, 'steps' | 'earlier'>): rea
           `${name} bypasses ${approval}: it also runs ${casesWithoutYes(approval)}, because ${why}.`,
       );
     const skips = [...required].flatMap((approval) => {
-      const other = after.find((one) => one !== approval && !gates.get(one)!.required.has(approval));
+      const other = after.find((other) => other !== approval && !gates.get(other)!.required.has(approval));
       return other === undefined || casesWithoutYes(approval) === ''
         ? []
         : `Through ${other}, ${name} would also run ${casesWithoutYes(approval)}. In that case it is skipped, because it needs the approval of ${approval}.`;
@@ -125,13 +125,13 @@ export function listUnapprovedEffects(
   const approvals = steps.filter(({ kind }) => kind === 'person').map(({ name }) => name);
 
   return steps.filter(hasEffect).flatMap(({ name: step }) => {
-    if (approvals.some((one) => isAfter(step, one))) return [];
+    if (approvals.some((approval) => isAfter(step, approval))) return [];
 
     const { after } = Object(written[step]);
-    const approval = approvals.findLast((one) => {
-      const isUnused = !steps.some(({ name }) => isAfter(name, one));
+    const approval = approvals.findLast((approval) => {
+      const isUnused = !steps.some(({ name }) => isAfter(name, approval));
       const hasOwnOrder = after !== undefined && (after.length === 0 || !isUnused);
-      return order.indexOf(one) < order.indexOf(step) && !isAfter(one, step) && !hasOwnOrder;
+      return order.indexOf(approval) < order.indexOf(step) && !isAfter(approval, step) && !hasOwnOrder;
     });
     return approval === undefined ? [] : { step, approval };
   });

@@ -12,15 +12,17 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
   const [isKnown, count, verb, what = '', first = '', second = ''] = mustForm.exec(must) ?? [];
   const find = (words: string) => steps.filter((step) => isMeant(step, words));
   if (isKnown === undefined) return `it is not a valid condition. ${mustAdvice}`;
-  if (count !== undefined)
+  if (count !== undefined) {
     return steps.length > Number(count) ? `there are ${steps.length} steps` : undefined;
+  }
   if (verb === 'no') return find(what).map(({ name }) => `remove the step ${name}`)[0];
   // A constraint that matches no step fails. Otherwise, renaming the step would bypass it.
   const meant = find(what || second);
   if (meant.length === 0) return `no step matches "${what || second}"`;
   if (verb === 'has') return undefined;
-  if (verb !== undefined)
+  if (verb !== undefined) {
     return meant.filter((step) => !('undo' in step)).map(({ name }) => `give the step ${name} an undo`)[0];
+  }
   const isSure = (guard: FlowStep, step: FlowStep) =>
     earlier.get(step.name)!.has(guard.name) &&
     guard.optional !== true &&
@@ -34,9 +36,14 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
 /** False if a condition, on this step or on all paths to it, can skip it. */
 export function isAlwaysRun(step: string, steps: readonly FlowStep[]): boolean {
   const always = new Set<string>();
-  for (const { name, after, if: conditions } of steps)
-    if (conditions === undefined && (after.length === 0 || after.some((one) => always.has(one))))
+  for (const { name, after, if: conditions } of steps) {
+    if (
+      conditions === undefined &&
+      (after.length === 0 || after.some((earlierName) => always.has(earlierName)))
+    ) {
       always.add(name);
+    }
+  }
   return always.has(step);
 }
 

@@ -102,7 +102,7 @@ const callContext = orText(
 );
 const member = <More extends z.ZodRawShape>(more: More) =>
   orText('who', fields({ who: line, ...more }, '{ who: Writes code }'));
-const teamOf = <Member extends z.ZodType>(one: Member) => byName(one, '{ coder: Writes code }');
+const teamOf = <Member extends z.ZodType>(member: Member) => byName(member, '{ coder: Writes code }');
 
 const common = {
   after: listOf(line, 0).default([]),

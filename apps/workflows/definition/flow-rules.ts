@@ -24,13 +24,14 @@ const wordsBetweenMax = 3;
 export function findRuling(all: readonly BindingRules[], texts: readonly string[]): Ruling | undefined {
   if (all.length === 0) return undefined;
   const mentions = readMentions(texts);
-  for (const kind of ['never', 'person'] as const)
+  for (const kind of ['never', 'person'] as const) {
     for (const isOfMesh of [true, false]) {
       const phrase = all
         .flatMap((rules) => ((rules.isOfMesh ?? false) === isOfMesh ? rules[kind] : []))
         .find(mentions);
       if (phrase !== undefined) return { kind, phrase, isOfMesh };
     }
+  }
   return undefined;
 }
 
@@ -50,8 +51,9 @@ export function readMentions(texts: readonly string[]): (phrase: string) => bool
       const find = (wanted: string, from: number, to?: number) =>
         places.slice(from, to).flatMap((stems, at) => (stems.includes(wanted) ? [from + at] : []));
       let ends = find(first, 0);
-      for (const wanted of rest)
+      for (const wanted of rest) {
         ends = [...new Set(ends.flatMap((end) => find(wanted, end + 1, end + 2 + wordsBetweenMax)))];
+      }
       return ends.length > 0;
     });
   };

@@ -77,10 +77,11 @@ export function conditionHolds(said: string, scope: FlowScope): boolean {
   const difference = areIntegers
     ? Number(BigInt(left) - BigInt(right))
     : Number(left || Number.NaN) - Number(right);
-  if (Number.isNaN(difference))
+  if (Number.isNaN(difference)) {
     throw new AmpError(
       'AMP-2602',
       `"${said}" compares numbers, not "${left.slice(0, 80)}" and "${right.slice(0, 80)}".`,
     );
+  }
   return difference === 0 ? test.endsWith('=') : difference > 0 === test.startsWith('>');
 }

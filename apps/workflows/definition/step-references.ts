@@ -16,9 +16,9 @@ export function taskOfStep(step: FlowStep): string {
 export function listSought(
   step: FlowStep,
 ): readonly { readonly who: string; readonly count?: number; readonly isTask?: boolean }[] {
-  const withTeam = (one: FlowMember): readonly FlowMember[] => [
-    one,
-    ...Object.values(one.team ?? {}).flatMap(withTeam),
+  const withTeam = (member: FlowMember): readonly FlowMember[] => [
+    member,
+    ...Object.values(member.team ?? {}).flatMap(withTeam),
   ];
   const by = 'by' in step && typeof step.by === 'string' ? [{ who: step.by }] : [];
   if (step.kind === 'ask') return [...(step.who ?? [{ who: step.ask, isTask: true }]), ...by];
@@ -30,14 +30,20 @@ export function listSought(
 /** The steps and values that it reads, each with the field that names it. */
 export function listUsedNames(step: FlowStep): readonly (readonly [field: string, name: string])[] {
   const paths: Record<string, readonly string[]> = {};
-  for (const [field, value] of Object.entries(step))
+  for (const [field, value] of Object.entries(step)) {
     paths[field] = listPlaceholders(JSON.stringify(value) ?? '');
-  paths.if = [...(paths.if ?? []), ...(step.if ?? []).flatMap((one) => readCondition(one)?.path ?? [])];
+  }
+  paths.if = [
+    ...(paths.if ?? []),
+    ...(step.if ?? []).flatMap((condition) => readCondition(condition)?.path ?? []),
+  ];
   paths.with = step.with ?? [];
-  if (step.kind === 'handoff')
+  if (step.kind === 'handoff') {
     paths.among = [...paths.among!, ...Object.values(step.among).flatMap(({ sees }) => sees ?? [])];
-  if (step.kind === 'ask' && typeof step.each === 'string' && paths.each!.length === 0)
+  }
+  if (step.kind === 'ask' && typeof step.each === 'string' && paths.each!.length === 0) {
     paths.each = [step.each];
+  }
   return Object.entries(paths).flatMap(([field, all]) =>
     all.map((path) => [field, path.split('.')[0]!] as const),
   );
@@ -51,7 +57,9 @@ export function isStrictStep({ loop, steps }: Flow, step: FlowStep): boolean {
   return (
     loop !== undefined ||
     hasEffect(step) ||
-    steps.some((one) => step.after.includes(one.name) && (one.kind === 'person' || hasEffect(one)))
+    steps.some(
+      (flowStep) => step.after.includes(flowStep.name) && (flowStep.kind === 'person' || hasEffect(flowStep)),
+    )
   );
 }
 

@@ -39,10 +39,12 @@ export function readNamedLines(output: unknown, names: readonly string[]): Reado
   let current: string | undefined;
   for (const line of outputText(output).split('\n')) {
     const [head = '', ...rest] = bareStart(line).split(':');
-    const name = rest.length === 0 ? undefined : names.find((one) => one.toLowerCase() === plainAnswer(head));
+    const name =
+      rest.length === 0 ? undefined : names.find((name) => name.toLowerCase() === plainAnswer(head));
     current = name ?? current;
-    if (current !== undefined)
+    if (current !== undefined) {
       found.set(current, `${found.get(current) ?? ''}\n${name ? rest.join(':').trim() : line}`.trim());
+    }
   }
   return found;
 }

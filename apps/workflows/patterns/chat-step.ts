@@ -27,7 +27,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
     });
   /** The participants who may speak next, longest silent first. Those who already agree are excluded. */
   const listWaiting = () => {
-    const lastTurnOf = (name: string) => said.findLastIndex((one) => one.name === name);
+    const lastTurnOf = (name: string) => said.findLastIndex((turn) => turn.name === name);
     return names.filter((name) => !agreeing.has(name)).sort((a, b) => lastTurnOf(a) - lastTurnOf(b));
   };
   const highest = (scores: readonly number[]) => listWaiting()[scores.indexOf(Math.max(...scores))];
@@ -94,8 +94,9 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
     for (let turn = 0; turn < step.rounds * names.length; turn++) {
       if (step.time !== undefined && (await now(turn)) - (await now(0)) >= step.time) return 'its time is up';
       const name = await choosers[step.speaker](`choose.${turn}`);
-      if (name === undefined)
+      if (name === undefined) {
         return step.speaker === 'hand' ? 'nobody raises a hand' : 'the moderator has closed it';
+      }
       const answer = [`Your next contribution to the discussion, as ${name}.`, ...endings]
         .filter(Boolean)
         .join(' ');
@@ -112,10 +113,11 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
   const reason = await talk();
   const isSettled =
     agreeing.size === names.length || (step.word !== undefined && said.at(-1)?.text.includes(step.word));
-  if (step.until !== undefined && !isSettled)
+  if (step.until !== undefined && !isSettled) {
     throw stepFailure(`The chat ended without agreement: ${reason}.`);
+  }
   return {
-    output: said.map((one) => `${one.name}: ${one.text.replaceAll('\n', '\n  ')}`).join('\n'),
+    output: said.map((turn) => `${turn.name}: ${turn.text.replaceAll('\n', '\n  ')}`).join('\n'),
     author,
     reason,
   };

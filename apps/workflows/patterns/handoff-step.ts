@@ -27,7 +27,7 @@ export async function runHandoffStep(run: StepRun, { handoff, among }: FlowStep<
       read(output) {
         const rest = /^handoff:? +(?:to )?(.*)/is.exec(bareStart(output))?.[1];
         if (rest === undefined) return { output };
-        const to = names.find((one) => one === readOption(rest, names));
+        const to = names.find((name) => name === readOption(rest, names));
         return to && { to, note: rest.slice(to.length).replace(/^[:\s]+/, '') };
       },
     });

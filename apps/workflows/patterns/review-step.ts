@@ -34,10 +34,11 @@ export async function runReviewStep(run: StepRun, step: FlowStep<'review'>) {
       .filter(({ value }) => !/^accept/i.test(value))
       .map(({ value }) => value.replace(/^changes?[:\s]*/i, ''));
     if (changes.length < (step.until === 'majority' ? seats.length / 2 : 1)) return { output: work, author };
-    if (round === step.rounds)
+    if (round === step.rounds) {
       throw stepFailure(
         `${step.review} was not accepted in the last round (${round}): ${oneLine(changes.join('; '), 500)}`,
       );
+    }
     ({ value: work } = await giveTask(run, {
       part: `revise.${round}`,
       who: author,

@@ -46,10 +46,11 @@ export function runSuperviseStep(run: StepRun, step: FlowStep<'supervise'>) {
         },
       });
       if (typeof value === 'string') return { output: value, author: from };
-      if (round === step.rounds)
+      if (round === step.rounds) {
         throw stepFailure(
           `After the last round (${round}), the supervisor still requests: ${oneLine([...value.values()].join('; '), 500)}`,
         );
+      }
       const given = { ...task.given, goal: task.text, ...soFar };
       const made = await allEnded(
         [...value].map(([name, text]) => assign(team[name]!, { part: `${part}.${name}`, text, given })),

@@ -61,22 +61,24 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
     const result = await jobs.result(id, { signal: run.hasEffect ? run.lost : run.signal });
     const { text: output, open } = composeAnswer(result);
     const used = { cost: result.spent?.cost ?? 0, tokens: result.spent?.tokens ?? 0 };
-    if (result.end !== 'complete')
+    if (result.end !== 'complete') {
       return journal.add('failed', key, {
         ...used,
         how: 'failed',
         reason: `did not finish (${result.end}). ${open.join(' ')}`,
       });
+    }
     const files = result.contributions.flatMap(({ attachments }) => attachments);
     if (
-      journal.list('answered').reduce((sum, one) => sum + one.files.length, files.length) >
+      journal.list('answered').reduce((sum, answer) => sum + answer.files.length, files.length) >
       flowLimits.filesMax
-    )
+    ) {
       return journal.add('failed', key, {
         ...used,
         how: 'failed',
         reason: `made too many files: a run can store at most ${flowLimits.filesMax}.`,
       });
+    }
     const unread = result.unread?.map(({ sha256 }) => sha256);
     return journal.add('answered', key, { ...used, output, files, unread });
   } catch (error) {

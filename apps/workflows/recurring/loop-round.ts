@@ -78,25 +78,27 @@ export async function runLoopRound(
       ),
     );
     for (const [looker, one] of seen.entries()) {
-      if (typeof one !== 'string') await compare(looker, one.value);
-      else if (!run.cancelled.aborted)
+      if (typeof one !== 'string') {
+        await compare(looker, one.value);
+      } else if (!run.cancelled.aborted) {
         noteNews(
           standing,
           'could not look',
           oneLine(one, 300),
           standing.today.counts['could not look'] === undefined,
         );
+      }
     }
-    return seen.flatMap((one, looker) => (typeof one === 'string' ? [] : [looker]));
+    return seen.flatMap((sighting, looker) => (typeof sighting === 'string' ? [] : [looker]));
   }
 
   async function compare(looker: number, listed: z.infer<typeof gapsForm>['gaps']): Promise<void> {
     const now = new Map(
       listed
         .toSorted((a, b) => b.weight - a.weight)
-        .map((one) => [oneLine(one.id ?? one.what, 300).toWellFormed(), one]),
+        .map((finding) => [oneLine(finding.id ?? finding.what, 300).toWellFormed(), finding]),
     );
-    for (const gap of standing.gaps.filter((one) => one.looker === looker)) {
+    for (const gap of standing.gaps.filter((loopGap) => loopGap.looker === looker)) {
       const isGone = !now.delete(gap.id);
       if (isGone) standing.gaps.splice(standing.gaps.indexOf(gap), 1);
       if (gap.unchecked === undefined) continue;
@@ -106,15 +108,16 @@ export async function runLoopRound(
       if (!isGone && attempt !== undefined) await undo(gap, attempt);
       if (!isGone && gap.tries >= loop.tries) leave(gap, `${gap.action} did not help; tries: ${gap.tries}`);
     }
-    const capacity = gapsMax - standing.gaps.filter((one) => one.looker === looker).length;
-    if (now.size > capacity)
+    const capacity = gapsMax - standing.gaps.filter((gap) => gap.looker === looker).length;
+    if (now.size > capacity) {
       noteNews(
         standing,
         'put off',
         `${now.size - capacity} gaps beyond the first ${gapsMax}`,
         standing.today.counts['put off'] === undefined,
       );
-    for (const [id, { what, do: action, weight }] of [...now].slice(0, capacity))
+    }
+    for (const [id, { what, do: action, weight }] of [...now].slice(0, capacity)) {
       standing.gaps.push({
         looker,
         id,
@@ -125,6 +128,7 @@ export async function runLoopRound(
         tries: 0,
         allowed: [],
       });
+    }
   }
 
   function prepareAttempt(gap: LoopGap, step: FlowStep, tries: number, event: unknown): StepRun {
@@ -168,34 +172,38 @@ export async function runLoopRound(
     const event = flow.values.get('event');
     const own = prepareAttempt(gap, step, gap.tries, event);
     const { key, scope } = own;
-    for (const entry of gap.begun ?? [])
+    for (const entry of gap.begun ?? []) {
       if (!journal.find(entry.type, entry.key)) journal.add(entry.type, entry.key, entry);
+    }
     gap.begun = undefined;
     try {
-      if (step.if?.some((one) => !conditionHolds(one, scope)))
+      if (step.if?.some((condition) => !conditionHolds(condition, scope))) {
         return leave(gap, `the "if" of ${step.name} does not hold`);
+      }
       await performStep(own, step);
     } catch (error) {
       const reason = reasonOfStep(error);
       const isRuled = error instanceof AmpError && error.code === 'AMP-2603';
       const isOutOfBudget = isRuled && error.facts.isBudget === true;
       if (run.cancelled.aborted) return;
-      if (gap.question !== undefined || isOutOfBudget)
-        gap.begun = journal.entries.filter((one) => one.key.startsWith(`${key}/`));
-      if (gap.question !== undefined)
+      if (gap.question !== undefined || isOutOfBudget) {
+        gap.begun = journal.entries.filter((entry) => entry.key.startsWith(`${key}/`));
+      }
+      if (gap.question !== undefined) {
         return noteNews(
           standing,
           'waits for a person',
           `${oneLine(gap.question.question, 2_000)} (ampmesh flow approve ${id} ${gap.question.id})`,
           true,
         );
+      }
       if (isRuled && !isOutOfBudget) return leave(gap, reason);
       noteNews(standing, 'failed', `${gap.what} (${oneLine(reason, 300)})`);
       if (isOutOfBudget) return;
     }
     gap.tries += 1;
     gap.allowed = [];
-    const entries = journal.entries.filter((one) => one.key.startsWith(`${key}/do.`));
+    const entries = journal.entries.filter((entry) => entry.key.startsWith(`${key}/do.`));
     gap.unchecked = {
       by: journal.list('given', `${key}/`).map(({ to }) => to),
       ...(step.kind === 'ask' && step.undo !== undefined && { undo: { event, entries } }),

@@ -69,8 +69,9 @@ export async function keepStanding(
     }
     if (JSON.stringify(standing) !== JSON.stringify(store.standing)) await store.keep(standing);
     const restMs = (standing.nextAt ?? Infinity) - Date.now();
-    if (restMs > heldMsMax && on.memory === undefined && on.queue === undefined)
+    if (restMs > heldMsMax && on.memory === undefined && on.queue === undefined) {
       return Math.min(restMs, findNextTime({ cron: '0 0 * * *', timezone: on.timezone })! - Date.now());
+    }
     // Returning the run to the queue once a day resets its count of lost runners.
     if (standing.today.date !== sinceDate) return 0;
     await sleep(Math.max(1, Math.min(lookMs, restMs)), run.lost, run.onNotes);
@@ -164,7 +165,7 @@ async function notifyPerson(
   key: string,
 ): Promise<void> {
   try {
-    if (tell !== undefined && standing.untold.length > 0)
+    if (tell !== undefined && standing.untold.length > 0) {
       await giveTask(
         {
           ...run,
@@ -186,6 +187,7 @@ async function notifyPerson(
           read: (output) => output,
         },
       );
+    }
     standing.untold = [];
   } catch (error) {
     noteNews(standing, 'could not tell', oneLine(reasonOfStep(error), 300));

@@ -14,7 +14,7 @@ type Searcher = Pick<StepRun, 'agent' | 'rules'>;
  */
 export async function describeAgents(run: Searcher, dids: readonly Did[], known: readonly FoundAgent[] = []) {
   const listed = dids.length === 0 ? [] : await run.agent.listAgents(dids);
-  const agents = dids.map((did) => ({ did, ...listed.find((one) => one.did === did) }));
+  const agents = dids.map((did) => ({ did, ...listed.find((agent) => agent.did === did) }));
   const isComplete = agents.every(({ isHere, capabilities = [] }) => isHere || capabilities.length > 0);
   const hits = isComplete ? known : [...known, ...(await searchByRules(run))];
   return agents.map(({ did, name = did.slice(-8), capabilities = [] }) => ({

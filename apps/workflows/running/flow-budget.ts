@@ -33,8 +33,9 @@ function findGrant(
     .list('given')
     .filter(({ key }) => !(journal.find('answered', key) ?? journal.find('failed', key)));
   const grant: { cost?: number; tokens?: number } = {};
-  if (spent.tasks >= flowLimits.tasksMax)
+  if (spent.tasks >= flowLimits.tasksMax) {
     throw new AmpError('AMP-2603', `A run has at most ${flowLimits.tasksMax} tasks.`);
+  }
   for (const kind of ['tasks', 'tokens', 'cost'] as const) {
     const limits = rules.flatMap(({ budget, daily }) => [
       budget?.[kind] ?? Infinity,
@@ -44,7 +45,7 @@ function findGrant(
     const left = Math.round((Math.min(...limits) - spent[kind]) * unit);
     if (left <= 0) throw new AmpError('AMP-2603', `The budget for ${kind} is used up.`, { isBudget: true });
     if (kind === 'tasks' || left === Infinity) continue;
-    const free = left - atWork.reduce((sum, one) => sum + Math.round((one.grant[kind] ?? 0) * unit), 0);
+    const free = left - atWork.reduce((sum, work) => sum + Math.round((work.grant[kind] ?? 0) * unit), 0);
     if (free <= 0) return undefined;
     grant[kind] = Math.ceil(free / Math.max(1, seeking.size)) / unit;
   }

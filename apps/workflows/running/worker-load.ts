@@ -23,7 +23,9 @@ export class WorkerLoad {
   readonly #open = new Map<Did, Set<OpenTask>>();
 
   countAt(did: Did): number {
-    return (this.#open.get(did)?.size ?? 0) + [...this.chosen.values()].filter((one) => one === did).length;
+    return (
+      (this.#open.get(did)?.size ?? 0) + [...this.chosen.values()].filter((chosen) => chosen === did).length
+    );
   }
 
   enqueue(did: Did, timeoutMs: number): Turn {
@@ -35,7 +37,7 @@ export class WorkerLoad {
     const task = { ended, deadlineAt: Date.now() + deadlineMs };
     this.#open.set(did, open.add(task));
     return {
-      started: Promise.all(ahead.map((one) => one.ended)),
+      started: Promise.all(ahead.map((openTask) => openTask.ended)),
       deadlineMs,
       end: () => {
         open.delete(task);

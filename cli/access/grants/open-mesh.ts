@@ -11,7 +11,7 @@ import type { WideGrant } from './wide-grant.ts';
 /** Only an operator node can close a mesh, so only that one lists it. */
 export async function findOpenMesh(flags: OperatorFlags): Promise<readonly WideGrant[]> {
   const { httpUrl } = findNodes(flags, 'operator')[0]!;
-  const node = listLocalNodes().find((one) => one.httpUrl === httpUrl);
+  const node = listLocalNodes().find((localNode) => localNode.httpUrl === httpUrl);
   if (node === undefined || !isInheritedOpen(dirname(node.tokenFile))) return [];
 
   const { invitedOnly, operators } = await callAsOperator<MeshMembers>(flags, 'GET /members');
@@ -20,8 +20,9 @@ export async function findOpenMesh(flags: OperatorFlags): Promise<readonly WideG
 
   async function narrow(): Promise<void> {
     const { unheard } = await callAsOperator<MeshChanged>(flags, 'POST /members', { change: 'close' });
-    if (unheard.length > 0)
+    if (unheard.length > 0) {
       note(`These nodes have not confirmed it: ${unheard.map(showMachine).join(', ')}.`);
+    }
   }
 
   return [

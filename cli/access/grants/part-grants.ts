@@ -51,7 +51,7 @@ async function listUnnamed(entry: PartEntry, inherited: readonly string[]): Prom
 const isOpen = (name: string) => readAudienceFile(folderOfAgent(`${name}-0`))?.rule.audience === undefined;
 
 function describeSecrets(name: string, entry: PartEntry, unnamed: readonly string[]): WideGrant {
-  const kept = listSecrets(entry).filter((one) => !unnamed.includes(one));
+  const kept = listSecrets(entry).filter((secret) => !unnamed.includes(secret));
   return {
     kind: 'secrets',
     name,

@@ -45,12 +45,12 @@ export function buildWheel(): ArchiveFile {
   const source = join(readPackageInfo().root, 'python/ampmesh');
   const metadata = [
     `Summary: ${project.description}`,
-    ...project.classifiers.map((one) => `Classifier: ${one}`),
+    ...project.classifiers.map((classifier) => `Classifier: ${classifier}`),
     `Requires-Python: ${project['requires-python']}`,
-    ...project.dependencies.map((one) => `Requires-Dist: ${one}`),
+    ...project.dependencies.map((dependency) => `Requires-Dist: ${dependency}`),
     ...Object.entries(project['optional-dependencies']).flatMap(([extra, needs]) => [
       `Provides-Extra: ${extra}`,
-      ...needs.map((one) => `Requires-Dist: ${one}; extra == "${extra}"`),
+      ...needs.map((need) => `Requires-Dist: ${need}; extra == "${extra}"`),
     ]),
   ];
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' })

@@ -12,8 +12,9 @@ const pythonLibraries = ['pydantic', 'cryptography', 'pytest', 'time-machine'];
 
 export function writeNewProject(names: readonly string[], language: Language): void {
   const [folder] = names;
-  if (folder === undefined || names.length > 1)
+  if (folder === undefined || names.length > 1) {
     throw new AmpError('AMP-1502', `Name one folder, as in "ampmesh agent new my-agents --${language}".`);
+  }
   const { root, dependencies, devDependencies } = readPackageInfo();
   const example = (name: string) => readFileSync(join(root, 'examples/agents', name), 'utf8');
   const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
@@ -55,11 +56,13 @@ export function writeNewProject(names: readonly string[], language: Language): v
   const notes = !existsSync(join(folder, 'AGENTS.md')) && { 'AGENTS.md': writeAssistantNotes(language) };
   const all = { ...files, ...notes, [vendored]: client };
   const taken = Object.keys(all).find((name) => existsSync(join(folder, name)));
-  if (taken !== undefined)
+  if (taken !== undefined) {
     throw new AmpError('AMP-1502', `${join(folder, taken)} already exists. Choose another folder.`);
+  }
   for (const inner of ['vendor', 'examples']) mkdirSync(join(folder, inner), { recursive: true });
-  for (const [name, content] of Object.entries(all))
+  for (const [name, content] of Object.entries(all)) {
     writeFileSync(join(folder, name), content, { flag: 'wx' });
+  }
   print(
     `Wrote ${Object.keys(all).join(', ')}. Next:`,
     command('cd', folder),

@@ -43,11 +43,12 @@ const twinCheckMs = 2_000;
 const languages = ['typescript', 'python'] as const;
 
 export async function runDev(paths: readonly string[], init: DevInit): Promise<void> {
-  if (listAgentFiles(paths).length === 0)
+  if (listAgentFiles(paths).length === 0) {
     throw new AmpError(
       'AMP-1502',
       `${paths.join(', ')} has no agents. "ampmesh agent new NAME --typescript" writes some. Start YAML files with "ampmesh agent run" or "ampmesh agent serve".`,
     );
+  }
   // `service.yaml` stores an added file as this command.
   const isAdded = isSupervised();
   const asked = init.environment ?? process.env.AMPMESH_ENVIRONMENT ?? (isAdded ? '' : undefined);
@@ -83,11 +84,12 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   }
 
   if (!init.quiet) note(`Loading ${paths.join(', ')}…`);
-  if (needsEnvironment)
+  if (needsEnvironment) {
     note(
       `Your agents run in the environment ${environment}, with their own graph.`,
       describeEnvironment(environment!, 'NAME'),
     );
+  }
   const { node, token, tokenFile, signal } = init;
   const given = { AMPMESH_NODE: node, AMPMESH_TOKEN: token, AMPMESH_TOKEN_FILE: tokenFile };
   for (const [name, value] of Object.entries(given)) if (value !== undefined) process.env[name] = value;
@@ -133,8 +135,9 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
     await Promise.all(groups.map((group) => group.stop()));
     finished.abort();
     await (await nodeReady.catch(() => undefined))?.();
-    if (failed.signal.aborted || groups.some((group) => group.hasFailed()))
+    if (failed.signal.aborted || groups.some((group) => group.hasFailed())) {
       process.exitCode ||= exitCodes.failure;
+    }
   }
 }
 
@@ -200,8 +203,9 @@ function superviseAgents(
 
   async function followEnvironment(): Promise<void> {
     const checked = started;
-    if (checked === undefined || (await chooseEnvironment(checked.loaded, true)) === checked.environment)
+    if (checked === undefined || (await chooseEnvironment(checked.loaded, true)) === checked.environment) {
       return;
+    }
     if (started !== checked || isStopped) return;
 
     // The agents stop first, because their files may not load now.
@@ -240,8 +244,9 @@ function superviseAgents(
       await old?.stop(drainMs.reload);
       if (isStopped || next === undefined) return;
       [current, hasFailed] = [next, false];
-      if (await next.start(undefined, environment))
+      if (await next.start(undefined, environment)) {
         note(`${old === undefined ? 'Running' : 'Reloaded'} ${loaded!.names.join(', ')}.`);
+      }
     });
     return swapping;
   }

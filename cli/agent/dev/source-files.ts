@@ -35,10 +35,11 @@ export function listAgentFiles(paths: readonly string[]): readonly string[] {
   return paths.flatMap((path) => {
     const found = statSync(path, { throwIfNoEntry: false });
     if (found === undefined) throw new AmpError('AMP-1502', `There is no file or folder ${path}.`);
-    if (found.isDirectory())
+    if (found.isDirectory()) {
       return readdirSync(path)
         .filter((name) => !testFile.test(name) && definesAgents(join(path, name)))
         .map((name) => resolve(path, name));
+    }
     if (languageOf(path) !== undefined) return resolve(path);
     throw new AmpError(
       'AMP-1502',

@@ -52,10 +52,11 @@ export function installOnHosts(
     });
 
     if (platform === undefined) return fail(probed.problem);
-    if (platform !== ownPlatform)
+    if (platform !== ownPlatform) {
       return fail(
         `It runs ${platform}, and this machine ${ownPlatform}. Install ampmesh there yourself, and put it into a cluster without --install.`,
       );
+    }
     if (readFact(probed.output, 'present')) return { host, before };
 
     const usesZstd = release.hasZstd && readFact(probed.output, 'zstd') !== undefined;

@@ -43,8 +43,9 @@ export function selectRelease(id: string): void {
   writeLauncher();
 
   const used = globSync('{current,previous}-*', { cwd: folder }).map((link) => readLink(join(folder, link)));
-  if (outdated !== undefined && !used.includes(outdated))
+  if (outdated !== undefined && !used.includes(outdated)) {
     rmSync(join(folder, basename(outdated)), { recursive: true, force: true });
+  }
 }
 
 /** Deletes the releases and their command, unless another machine uses this home folder. Returns a sentence if there are any. */
@@ -52,11 +53,13 @@ export function removeReleases(): string | undefined {
   const folder = join(homedir(), place);
   if (!existsSync(folder)) return undefined;
   const isUsed = globSync(['service.yaml', 'hosts/*.up'], { cwd: sharedFolder() }).length > 0;
-  if (isUsed || process.env.AMPMESH_HOME !== undefined)
+  if (isUsed || process.env.AMPMESH_HOME !== undefined) {
     return `The releases in ${folder} stay, because another machine or service may use them.`;
+  }
 
-  if (existsSync(launcherFile()) && readFileSync(launcherFile(), 'utf8').includes(currentWord))
+  if (existsSync(launcherFile()) && readFileSync(launcherFile(), 'utf8').includes(currentWord)) {
     rmSync(launcherFile());
+  }
   rmSync(folder, { recursive: true });
   return `The releases in ${folder} are deleted.`;
 }

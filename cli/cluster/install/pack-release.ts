@@ -78,16 +78,18 @@ export async function prepareRelease(scratch: string, unpacked?: string): Promis
     writeFileSync(join(scratch, id, 'bin/ampmesh'), launcher, { mode: 0o755 });
 
     for (const entry of ownEntries) link(join(entry === 'dist' ? built : own, entry), 'ampmesh', entry);
-    for (const [place, folder] of libraries)
-      for (const entry of readdirSync(folder))
+    for (const [place, folder] of libraries) {
+      for (const entry of readdirSync(folder)) {
         if (entry !== 'node_modules') link(join(folder, entry), 'ampmesh', place, entry);
+      }
+    }
   }
 
   async function writeArchive(compressor: Compressor): Promise<string> {
     const archive = join(scratch, `release.tar.${compressor}`);
     const options = [
       `--use-compress-program=${compressor} -1`,
-      ...listUnused().map((one) => `--exclude=${one}`),
+      ...listUnused().map((path) => `--exclude=${path}`),
     ];
     await promisify(execFile)('tar', ['-chf', archive, ...options, '-C', scratch, id]);
     return archive;
@@ -107,14 +109,14 @@ export async function prepareRelease(scratch: string, unpacked?: string): Promis
 
 /** Patterns of tar for the files that no host loads. */
 function listUnused(): string[] {
-  const otherPlatforms = platforms.filter((one) => one !== process.platform);
-  const otherProcessors = processors.filter((one) => one !== process.arch);
+  const otherPlatforms = platforms.filter((platform) => platform !== process.platform);
+  const otherProcessors = processors.filter((processor) => processor !== process.arch);
   return [
     ...['*.js.map', '*.[cm]js.map', '*ts.map', '*.d.ts', 'ampmesh/dist/node_modules', '__pycache__'],
     // Node.js runs no TypeScript inside `node_modules`.
     ...['node_modules/*.ts', '*.d.[cm]ts', 'node_modules/*/CHANGELOG.md'],
-    ...otherPlatforms.flatMap((one) => [`prebuilds/${one}-*`, `napi-v3/${one}`]),
-    ...otherProcessors.flatMap((one) => [`prebuilds/*-${one}`, `napi-v3/*/${one}`]),
+    ...otherPlatforms.flatMap((platform) => [`prebuilds/${platform}-*`, `napi-v3/${platform}`]),
+    ...otherProcessors.flatMap((processor) => [`prebuilds/*-${processor}`, `napi-v3/*/${processor}`]),
   ];
 }
 
@@ -137,7 +139,7 @@ export function placeLibraries(root: string): Map<string, string> {
   // `owners` are the places in whose `node_modules` Node.js looks, the nearest first.
   const packages = [{ folder: root, owners: [''] }];
 
-  for (const { folder, owners } of packages)
+  for (const { folder, owners } of packages) {
     for (const [name, installed] of findDependencies(folder)) {
       const visible = owners.map((owner) => places.get(join(owner, 'node_modules', name))).find(Boolean);
       if (visible === installed) continue;
@@ -147,6 +149,7 @@ export function placeLibraries(root: string): Map<string, string> {
       places.set(place, installed);
       packages.push({ folder: installed, owners: [place, ...above] });
     }
+  }
   return places;
 }
 
@@ -163,10 +166,12 @@ function* findDependencies(folder: string): Generator<[name: string, folder: str
   const searched = createRequire(join(folder, 'package.json')).resolve.paths('library')!;
 
   for (const name of [...Object.keys({ ...dependencies, ...optionalDependencies }), ...peers]) {
-    const found = searched.find((one) => existsSync(join(one, name, 'package.json')));
-    if (found !== undefined) yield [name, realpathSync(join(found, name))];
-    else if (name in dependencies && !(name in optionalDependencies))
+    const found = searched.find((folder) => existsSync(join(folder, name, 'package.json')));
+    if (found !== undefined) {
+      yield [name, realpathSync(join(found, name))];
+    } else if (name in dependencies && !(name in optionalDependencies)) {
       throw new AmpError('AMP-1502', `This installation cannot be copied, because ${folder} lacks ${name}.`);
+    }
   }
 }
 

@@ -57,19 +57,22 @@ export async function serveFilm(format: FormatPage, source: FilmSource, port: nu
       response
         .writeHead(status, { 'content-type': `${type}; charset=utf-8`, 'cache-control': 'no-store' })
         .end(body);
-    if (path === base) answer(200, 'text/html', format(parts, title));
-    else if (path === `${base}run` && method === 'POST')
+    if (path === base) {
+      answer(200, 'text/html', format(parts, title));
+    } else if (path === `${base}run` && method === 'POST') {
       try {
         source.restart((query.get('values') ?? '').split(','));
         answer(200, 'text/plain', '');
       } catch (error) {
         answer(400, 'text/plain', (error as Error).message);
       }
-    else if (path === `${base}film` && Number(query.get('run') ?? run) !== run)
+    } else if (path === `${base}film` && Number(query.get('run') ?? run) !== run) {
       answer(409, 'text/plain', 'Another run has started.\n');
-    else if (path === `${base}film`)
+    } else if (path === `${base}film`) {
       answer(200, 'application/json', JSON.stringify(parts.slice(Number(query.get('from')))));
-    else answer(404, 'text/plain', 'Open the whole address that `ampmesh sim watch` printed.\n');
+    } else {
+      answer(404, 'text/plain', 'Open the whole address that `ampmesh sim watch` printed.\n');
+    }
   });
   try {
     await once(server.listen(port, '127.0.0.1'), 'listening');

@@ -16,8 +16,9 @@ if (!existsSync(executablePath)) reportMissing('sim watch: no chromium');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-stepped-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const guide = readFileSync(join(import.meta.dirname, '../../../docs/reference/simulator.md'), 'utf8');
-for (const [, text, name] of guide.matchAll(/```\w+\n((?:#|\/\/) (my-slime\.\w+)\n.*?)```/gs))
+for (const [, text, name] of guide.matchAll(/```\w+\n((?:#|\/\/) (my-slime\.\w+)\n.*?)```/gs)) {
   writeFileSync(join(folder, name!), text!.replace('steps: 300', 'steps: 40'));
+}
 const read = (path: string) => readFileSync(join(folder, path), 'utf8');
 
 function sim(line: string, cwd = folder) {
@@ -29,11 +30,11 @@ const polling = { timeout: 60_000 };
 
 /** The share of the canvas that is painted. */
 function measurePaint(canvas: Locator): Promise<number> {
-  return canvas.evaluate((one: HTMLCanvasElement) => {
-    const { data } = one.getContext('2d')!.getImageData(0, 0, one.width, one.height);
+  return canvas.evaluate((element: HTMLCanvasElement) => {
+    const { data } = element.getContext('2d')!.getImageData(0, 0, element.width, element.height);
     let count = 0;
     for (let at = 3; at < data.length; at += 4) if (data[at]! > 0) count++;
-    return count / (one.width * one.height);
+    return count / (element.width * element.height);
   });
 }
 

@@ -52,12 +52,14 @@ export function addSimWatch(sim: Command): void {
 }
 
 async function watch(scenario: string, { seed, set, port, out }: WatchFlags): Promise<void> {
-  if (out !== undefined && !/\.html?$/i.test(out))
+  if (out !== undefined && !/\.html?$/i.test(out)) {
     throw new AmpError('AMP-1502', `--out takes the name of a page, such as run.html, not "${out}".`);
+  }
   const file = openScenario(scenario, { isOverridden: set.length > 0 });
   const [task, other] = planRuns(file, parseGrid(set), parseSeeds(seed), '');
-  if (task === undefined || other !== undefined)
+  if (task === undefined || other !== undefined) {
     throw new AmpError('AMP-1502', '`sim watch` shows one run: give one seed, and one value in each --set.');
+  }
   let current = prepareRun(file, task, 0, out === undefined);
   const format = await prepareFilmPage(current.title, file.question);
   if (out !== undefined) {
@@ -70,9 +72,10 @@ async function watch(scenario: string, { seed, set, port, out }: WatchFlags): Pr
     const sliders = listSliders(file, task);
     if (
       values.length !== sliders.length ||
-      !values.every((one) => one !== '' && Number.isFinite(Number(one)))
-    )
+      !values.every((value) => value !== '' && Number.isFinite(Number(value)))
+    ) {
       throw new AmpError('AMP-1502', 'Each slider needs a number.');
+    }
     const changed = sliders
       .slice(0, -1)
       .flatMap(({ name, value }, at) => (Number(values[at]) === value ? [] : `${name}=${values[at]}`));
@@ -108,7 +111,7 @@ function prepareRun(file: ScenarioFile, task: RunTask, run: number, hasControls:
 function listSliders({ parameters, sweep }: ScenarioFile, { point, seed }: RunTask): readonly FilmSlider[] {
   const sliders = Object.entries({ ...parameters, ...point }).flatMap(([name, value]) => {
     if (typeof value !== 'number') return [];
-    const named = [parameters[name], ...(sweep[name] ?? [])].filter((one) => typeof one === 'number');
+    const named = [parameters[name], ...(sweep[name] ?? [])].filter((value) => typeof value === 'number');
     const largest = Math.max(0, ...named);
     const max = Math.max(value, largest <= 1 ? Math.min(1, 2 * largest || 1) : 2 * largest);
     const isWhole = largest >= 1 && [...named, value].every(Number.isInteger);

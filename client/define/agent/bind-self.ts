@@ -80,8 +80,9 @@ const isInOtherRequest = (owner: Scope) => peekScope() !== undefined && findOwnC
 
 function runAsOwner<Value>(owner: Scope, run: () => Value): Value {
   const ambient = findOwnContext(owner);
-  if (ambient !== undefined)
+  if (ambient !== undefined) {
     return ambient.consent ? runInScope({ ...ambient, isOwnSelf: true }, run) : run();
+  }
 
   // A private result may reach either handler.
   owner.consent?.withdraw();

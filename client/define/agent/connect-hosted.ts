@@ -33,7 +33,7 @@ export async function connectHosted(
     transport,
     // The secret belongs to the agent, so it must not reach the files of the node's user.
     store: createMemoryStore(),
-    capabilities: listCapabilities('').filter((one) => !needsDid(one)),
+    capabilities: listCapabilities('').filter((capability) => !needsDid(capability)),
     reconnectMs: 0,
   });
   onJoined(agent);

@@ -154,8 +154,9 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
   const checkText = (where: string, text: unknown) =>
     typeof text === 'string' || fail(`\`${where}\` takes a text first.`);
   function checkStep(method: string, name: unknown, act: unknown, options: unknown) {
-    if (typeof name !== 'string' || typeof act !== 'function')
+    if (typeof name !== 'string' || typeof act !== 'function') {
       fail(`\`${method}\` takes a name, and then a function.`);
+    }
     checkOptions(method, options, method === 'step' ? stepShape : streamShape);
     return requireJournal(method, readScope(scope));
   }
@@ -257,7 +258,7 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
       );
       const { missing = [] } = offers;
       if (missing.length > 8) note(`misses ${missing.length} offers. A larger \`waitMs\` may help.`);
-      else for (const one of missing) note(`misses an offer: ${describeMissing(one)}`);
+      else for (const missingAgent of missing) note(`misses an offer: ${describeMissing(missingAgent)}`);
       return offers;
     },
     async publish(topic, message) {

@@ -67,10 +67,12 @@ export const shape = {
  */
 export function defineAgent(definition: AgentDefinition): AgentDefinition {
   checkOptions('defineAgent', definition, shape);
-  for (const prefix of Object.keys(definition.onTrace ?? {}))
+  for (const prefix of Object.keys(definition.onTrace ?? {})) {
     checkOptions('onTrace', { prefix }, { prefix: traceLocation });
-  for (const [name, follower] of Object.entries(definition.onRecord ?? {}))
+  }
+  for (const [name, follower] of Object.entries(definition.onRecord ?? {})) {
     checkOptions(`onRecord.${name}`, follower, followerShape);
+  }
   const names = definition.skills?.map(({ skill }) => skill.name) ?? [];
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice !== undefined) fail(`The agent ${definition.name} has two skills named ${twice}.`);
@@ -78,7 +80,8 @@ export function defineAgent(definition: AgentDefinition): AgentDefinition {
   const skills = definition.skills?.map(({ skill }) => skill) ?? [];
   const ofUsers = new Set(skills.flatMap(({ state, usersFrom }) => (usersFrom && state?.name) ?? []));
   const open = skills.find(({ state, usersFrom }) => state && !usersFrom && ofUsers.has(state.name));
-  if (open !== undefined)
+  if (open !== undefined) {
     fail(`The skill ${open.name} needs \`usersFrom\`, because its state has the keys of users.`);
+  }
   return Object.defineProperty({ ...definition }, agentMark, { value: simulateAgents });
 }

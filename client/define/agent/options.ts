@@ -37,8 +37,9 @@ export function checkOptions(where: string, given: unknown, shape: z.ZodRawShape
   const known = Object.keys(shape);
   const keys = typeof given === 'object' && given !== null && !Array.isArray(given) ? Object.keys(given) : [];
   const unknown = keys.find((key) => !known.includes(key));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
     fail(`${where} has no option "${unknown}".${suggest(unknown, known)} It takes ${known.join(', ')}.`);
+  }
   const [issue] = schemaOf(shape).safeParse(given).error?.issues ?? [];
   if (issue === undefined) return;
   if (issue.path.length === 0) fail(`${where} takes an object with ${known.join(', ')}.`);

@@ -4,11 +4,12 @@ import { type Agent, sleep, waitFor } from '../../connection/index.ts';
 /** Resolves once the agent is attached. Rejects if it stops or gives up first. */
 export async function whenUp(agent: Agent, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
-  if (!agent.isUp)
+  if (!agent.isUp) {
     await waitFor({ signal }, (resolve, reject) => [
       agent.on('up', () => resolve()),
       agent.on('over', reject),
     ]);
+  }
 }
 
 /** Runs a query without side effects, and repeats it if the connection breaks before the answer. */

@@ -132,8 +132,9 @@ export function recordMethods<Owner extends object>(
   const entries = Object.entries(methods).map(([name, member]) => {
     const declared = Reflect.get(declarations, name) as string | object;
     if (typeof declared === 'string') return [name, member];
-    if ('members' in declared)
+    if ('members' in declared) {
       return [name, recordMethods(member, declared.members as never, bound, `${name}.`)];
+    }
     return [name, recordMethod(`${prefix}${name}`, member, declared, bound)];
   });
   return Object.fromEntries(entries);
@@ -186,8 +187,8 @@ export function recordMethod<Given extends unknown[], Result>(
 }
 
 function describeArguments(...given: unknown[]): unknown {
-  const withoutSignal = (one: unknown) =>
-    Object(one).signal instanceof EventTarget ? { ...Object(one), signal: undefined } : one;
+  const withoutSignal = (argument: unknown) =>
+    Object(argument).signal instanceof EventTarget ? { ...Object(argument), signal: undefined } : argument;
   return { ...given.map(withoutSignal) };
 }
 

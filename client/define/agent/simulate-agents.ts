@@ -39,7 +39,7 @@ export async function simulateAgents(
   noteAgents?.({
     kind: 'placed',
     names: listNames(own),
-    starting: listNames(own.filter((one) => one.onStart)),
+    starting: listNames(own.filter((definition) => definition.onStart)),
   });
 
   await startAgents(own, {

@@ -135,25 +135,28 @@ export async function startAgentsIn(
     hosting: z.unknown().optional(),
     ...Object.fromEntries(callbacks.map((name) => [name, callback])),
   });
-  if (!Array.isArray(definitions) || !definitions.every((one) => agentMark in Object(one)))
+  if (!Array.isArray(definitions) || !definitions.every((definition) => agentMark in Object(definition))) {
     fail('Only the results of defineAgent can be started.');
-  const twice = definitions.find(({ name }, at) => definitions.findIndex((one) => one.name === name) !== at);
+  }
+  const twice = definitions.find(
+    ({ name }, at) => definitions.findIndex((definition) => definition.name === name) !== at,
+  );
   if (twice !== undefined) fail(`Two agents are named ${twice.name}.`);
   const names = namesByWatcher.get(init.onActivity ?? init) ?? new Map<string, string>();
   namesByWatcher.set(init.onActivity ?? init, names);
   const hints = new Set<string>();
   const settled = await Promise.allSettled(
-    definitions.map((one) => enter(one.name, () => join(one, init, names, hints))),
+    definitions.map((definition) => enter(definition.name, () => join(definition, init, names, hints))),
   );
-  const joined = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  const joined = settled.flatMap((outcome) => (outcome.status === 'fulfilled' ? outcome.value : []));
   const agents = joined.map(({ running }) => running);
   try {
-    for (const one of settled) if (one.status === 'rejected') throw one.reason;
+    for (const outcome of settled) if (outcome.status === 'rejected') throw outcome.reason;
     await Promise.all(agents.map(({ agent }) => untilIndexed(agent)));
     await Promise.all(joined.map(({ check }) => check()));
     await init.beforeStart?.(agents);
   } catch (error) {
-    await Promise.all(agents.map((one) => one.stop(0)));
+    await Promise.all(agents.map((agent) => agent.stop(0)));
     throw error;
   }
   for (const [at, { start }] of joined.entries()) enter(definitions[at]!.name, start);
@@ -238,10 +241,11 @@ async function join(
   agent.on('error', (error) => {
     note(`error: ${error.message}`);
     // The text of each refusal begins with its capability, and one warning is enough.
-    if (error.code === 'AMP-1605')
+    if (error.code === 'AMP-1605') {
       hint(
         `${name} cannot be called for all of its skills. ${error.what.replace(/^".*?" was not announced\. /, '')}`,
       );
+    }
   });
   agent.on('lost', (error) => onError(name, error));
   agent.on('over', (error) => {
@@ -266,8 +270,9 @@ async function join(
   async function stop(drainMs: number, isRetiring = false): Promise<void> {
     if (isRetiring && !signal.aborted) withdrawCapabilities(agent);
     await within(handlers.drain(drainMs, isRetiring), drainMs);
-    if (!signal.aborted)
+    if (!signal.aborted) {
       await within((async () => definition.onStop?.(self))().catch(report), Math.max(drainMs, 1_000));
+    }
     if (isStarting && !signal.aborted) hint(`${name} was stopped before its \`onStart\` had ended.`);
     stopped.abort(new AmpError('AMP-1211', `The agent ${name} has stopped.`));
     handlers.stop();

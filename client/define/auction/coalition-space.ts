@@ -73,8 +73,9 @@ export class CoalitionSpace {
     if (type === 'progress' && ext?.[auctionMark] === this.#id) this.#inviteWinners(from as Did);
     if (type !== 'accept' || space !== this.#id) return;
 
-    if (this.#joined.size === 0)
+    if (this.#joined.size === 0) {
       void sendOrReport(this.#agent, { type: 'broadcast', space, query: this.#goal });
+    }
     this.#joined.add(from);
   }
 
@@ -86,8 +87,9 @@ export class CoalitionSpace {
     if (!this.isOpen || staysOpen) return outcome;
 
     const dissolve = { type: 'dissolve', space: this.#id, reason, ...(outcome && { outcome }) } as const;
-    for (const to of this.#invited)
+    for (const to of this.#invited) {
       if (!this.#joined.has(to)) void sendOrReport(this.#agent, { ...dissolve, to });
+    }
     await sendOrReport(this.#agent, dissolve);
     return outcome;
   }

@@ -36,7 +36,7 @@ export async function findDescribedSkill(
     return { skill };
   }
 
-  const rivals = peers.filter((one) => one.skill === undefined && one.score >= rivalShare * best.score);
+  const rivals = peers.filter((peer) => peer.skill === undefined && peer.score >= rivalShare * best.score);
   const repeating = isChecked ? await findAgents(caller.agent, description, { tags: [idempotentTag] }) : [];
   const idempotent = new Set(repeating.map(({ did, instanceOf }) => instanceOf ?? did));
   return {

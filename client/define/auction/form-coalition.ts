@@ -56,8 +56,9 @@ export async function formCoalition(
 ): Promise<DoneParts> {
   checkCoalition(given);
   const init = given.signal ? { ...given, signal: toPlainSignal(given.signal) } : given;
-  if (init.onPart === undefined)
+  if (init.onPart === undefined) {
     return readParts(init, recordMethod('formCoalition', run, recording, bound)(init));
+  }
 
   const scope = readScope(bound);
   const failed = new AbortController();
@@ -89,8 +90,9 @@ export async function formCoalition(
 function checkCoalition(init: CoalitionInit): void {
   checkOptions('formCoalition', init, shape);
 
-  if (init.prefer !== undefined && init.check === undefined)
+  if (init.prefer !== undefined && init.check === undefined) {
     fail("`prefer: 'price'` needs a `check`, or the cheapest bidder would win with any result.", 'checks');
+  }
 
   const partCount = Object.keys(init.parts).length;
   if (partCount === 0) fail('A coalition needs at least one part.');
@@ -122,11 +124,12 @@ async function readParts(init: CoalitionInit, running: Promise<DoneParts>): Prom
     const results: DoneParts['results'] = {};
     const missing = [...(error.facts.missing as string[])];
 
-    for (const key of Object.keys(finished.results))
+    for (const key of Object.keys(finished.results)) {
       await read(finished, key).then(
         (output) => Object.assign(results, { [key]: output }),
         () => missing.push(key),
       );
+    }
     // Facts are logged, and results may be private.
     Object.defineProperties(error.facts, {
       missing: { value: missing },

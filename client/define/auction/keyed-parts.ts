@@ -53,8 +53,9 @@ export class KeyedParts {
     const earlier = this.#calls.get(part.key);
     const { agent: winner, version } = authorOf(worker);
     const mayReplace = earlier?.award.winner !== winner;
-    if (earlier !== undefined && !(mayReplace && (await this.#isOpen(part, earlier.award))))
+    if (earlier !== undefined && !(mayReplace && (await this.#isOpen(part, earlier.award)))) {
       return earlier.result.promise;
+    }
 
     const award = { number: (earlier?.award.number ?? 0) + 1, winner, version, name: worker.name };
     await this.#init.records.award(part, award);
@@ -140,9 +141,10 @@ export class KeyedParts {
       if (replicas.some(({ isOnline, verdict }) => isOnline && verdict === undefined)) seenAt = Date.now();
       if (Date.now() - seenAt < lostAfterMs) continue;
 
-      const workers = (await directory.known(part.skill)).filter((one) => !one.isSuspect);
-      if (workers.length > 0)
+      const workers = (await directory.known(part.skill)).filter((replica) => !replica.isSuspect);
+      if (workers.length > 0) {
         await runAuction(this.#caller, { ...terms, id: makeId(), markets: [{ parts: [part], workers }] });
+      }
       seenAt = Date.now();
     }
   }

@@ -93,8 +93,9 @@ export class MailSeat {
       if (this.#isMember || this.#invitation === undefined) this.#sendRoster();
       return [() => clearTimeout(timer), () => this.#close(task)];
     });
-    if (!result.complete)
+    if (!result.complete) {
       throw failureOf(name, skill.name, { kind: 'failed', message: 'it ran out of budget' });
+    }
 
     const { value, error } = await fromContent(agent, result.content, did);
     if (error !== undefined) throw failureOf(name, skill.name, error, value);
@@ -104,8 +105,9 @@ export class MailSeat {
   #receive(message: Delivered): void {
     const received = message.from === this.#worker.did ? readWork(message) : undefined;
     // A defined agent sends the reason of a failure outside the space.
-    if (received?.type === 'failure')
+    if (received?.type === 'failure') {
       this.#open.get(received.body.task)?.fail('failed', received.body.reason);
+    }
     if (received?.space !== this.#auction.id) return;
 
     if (received.type === 'decline') {

@@ -145,8 +145,9 @@ export class PartRecords {
 
   /** Keeps a result while it is checked, so that a crash repeats only the check. */
   async hold({ key }: OpenPart, { name, value, author }: PartOutput): Promise<void> {
-    if (!this.unchecked.has(key))
+    if (!this.unchecked.has(key)) {
       await this.#records?.write({ name, value, author, ...this.#sums }, 'unchecked', this.retry, key);
+    }
   }
 
   async refuse({ key }: OpenPart, refusal: RefusedResult, isLast: boolean): Promise<void> {

@@ -69,8 +69,9 @@ export async function runParts(
   inherited?: Origin,
 ): Promise<DoneParts> {
   const origin = await addUser(caller.agent, inherited, init.user);
-  if (!takesQuestions(init, origin) && init.onEvent === undefined)
+  if (!takesQuestions(init, origin) && init.onEvent === undefined) {
     return runForOrigin(caller, init, selfIn, origin);
+  }
 
   const scope = readScope(caller.scope);
   let account: Account | undefined;
@@ -117,8 +118,9 @@ async function runForOrigin(
 
   await records.load(parts, check !== undefined);
   // Stored results and events do not say whether they are private.
-  if (parts.some(({ stateKey }) => stateKey !== undefined) || (init.onEvent ?? init.onQuestion))
+  if (parts.some(({ stateKey }) => stateKey !== undefined) || (init.onEvent ?? init.onQuestion)) {
     consent?.withdraw();
+  }
   const unfinished = parts.filter(({ key }) => !records.done.has(key) && !records.givenUp.has(key));
   const isAwarded = ({ key }: OpenPart) => records.awards.has(key) || records.unchecked.has(key);
   const awarded = unfinished.filter(isAwarded);
@@ -198,19 +200,24 @@ async function runForOrigin(
   if (end.status === 'rejected') throw end.reason;
 
   const result = end.value;
-  for (const one of resumed) if (one.status === 'rejected') result.failures.add(describeCause(one.reason));
+  for (const outcome of resumed) {
+    if (outcome.status === 'rejected') result.failures.add(describeCause(outcome.reason));
+}
   const absent = (await new Replies(agent, result.missing).listMissing()).map(describeMissing);
-  if (workers.some(({ isAmongMore }) => isAmongMore))
+  if (workers.some(({ isAmongMore }) => isAmongMore)) {
     absent.push('the search returned only some of the agents with these skills');
+  }
 
-  for (const [key, why] of [...result.repeats, ...keyed.repeats])
+  for (const [key, why] of [...result.repeats, ...keyed.repeats]) {
     caller.hint(`The part "${key}" of "${goal}" may have run twice, because ${why}.`);
+  }
   const failure = explainFailure(result, checks, absent, account);
   const done = collectResults(parts, records, failure, usage, writeReceipt(caller, goal, parts, records));
 
   if (account.hasRefused) absent.unshift(usedUp);
-  for (const reason of result.failures)
+  for (const reason of result.failures) {
     caller.hint(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
+  }
   if (absent.length > 0) caller.hint(`Not all agents bid for "${goal}": ${listSome(absent, '; ')}.`);
   return done;
 }
@@ -324,10 +331,11 @@ async function findMarket(
   const workers = found ?? (await directory.replicas(parts[0]!.skill, false));
   const names = new Set(workers.map(({ name }) => name));
   const named = names.size > 1 && parts.find(({ key }) => names.has(key));
-  if (named)
+  if (named) {
     fail(
       `The part "${named.key}" has an agent's name, but any bidder may get it. Rename it, or use \`call\` with \`to\`.`,
     );
+  }
   return { parts, workers };
 }
 

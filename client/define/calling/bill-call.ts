@@ -31,8 +31,9 @@ export function createBillStages(
     // The keepers hold a call with a key, and a workflow's next runner has the same DID. Any other call ends with this
     // attempt, and may have gone on spending.
     const isLasting = (options.key ?? options.ledger) !== undefined;
-    if (!isLasting && (options.within?.journal.init.task.attempt ?? 1) > 1)
+    if (!isLasting && (options.within?.journal.init.task.attempt ?? 1) > 1) {
       own.account.addUnknown(agent.name);
+    }
 
     const run = async () => {
       const address = isLasting ? await own.lastingTracestate(true) : own.account.tracestate;
@@ -43,12 +44,13 @@ export function createBillStages(
 
     // A durable run records the bill with the outcome.
     if (end.status === 'fulfilled') return { ...end.value, usage };
-    if (end.reason instanceof AmpError && end.reason !== signal?.reason)
+    if (end.reason instanceof AmpError && end.reason !== signal?.reason) {
       Object.assign(
         end.reason.facts,
         { usage },
         own.account.hasRefused && own.account.isUsedUp && { isOwnBudget: true },
       );
+    }
     throw end.reason;
   }
 

@@ -150,5 +150,8 @@ export async function callAnyInstance(
 async function findOtherInstance(agent: Agent, worker: Did, suggested: Did) {
   const listed = await agent.listAgents([worker, suggested]);
   const identity = listed.find(({ did }) => did === worker)?.identity;
-  return identity && listed.find((one) => one.did === suggested && one.identity === identity);
+  return (
+    identity &&
+    listed.find((attachedAgent) => attachedAgent.did === suggested && attachedAgent.identity === identity)
+  );
 }

@@ -32,16 +32,18 @@ export function chooseConsent(
   // A thin agent's own calls have a scope too.
   if (scope === undefined || (scope.isExplicit && scope.traceparent === undefined)) {
     const own = init.showTexts ? acceptConsent(agent.nodeFeatures) : undefined;
-    if (init.showTexts && own === undefined)
+    if (init.showTexts && own === undefined) {
       hint('`showTexts` has no effect for an agent with an audience, or at a node before 0.12.0.');
+    }
     return own;
   }
 
   const consent = readConsent(scope);
   // Events and questions do not say whether they are private.
   if (init.showTexts === false || (init.onEvent ?? init.onQuestion)) consent?.withdraw();
-  if (init.showTexts && !consent?.isGiven)
+  if (init.showTexts && !consent?.isGiven) {
     hint('`showTexts: true` has no effect inside a handler. Set it in the first call of the request.');
+  }
   return consent;
 }
 

@@ -95,8 +95,9 @@ export async function callSkill(
 
   const scope = readScope(caller.scope);
   const consent = chooseConsent(caller, scope, init);
-  if (!hasSdk())
+  if (!hasSdk()) {
     return sendCall(caller, skill, input, init, extras, { scope, consent, traceparent: undefined });
+  }
 
   // A description is a text of the user.
   const name = `${extras.isSubmitted ? 'submit' : 'call'} ${typeof skill === 'string' ? 'by description' : skill.name}`;
@@ -147,12 +148,13 @@ function sendCall(
     signal: signal && scope ? signalIn(scope, signal) : (signal ?? scope?.signal),
   };
   request.signal?.throwIfAborted();
-  if (request.timeoutMs <= 0)
+  if (request.timeoutMs <= 0) {
     throw new AmpError(
       'AMP-1505',
       `${request.skill} was not called, because the deadline of the running call has passed.`,
       { outcome: 'not-started' },
     );
+  }
 
   const mayWait =
     init?.timeoutMs === undefined && (awaiting === undefined || awaiting.journal?.init.mayWait === true);
@@ -180,26 +182,31 @@ function sendCall(
 
 function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras: Extras): void {
   if (init !== undefined) checkOptions('call', init, callShape);
-  if (extras.isSubmitted && (init?.budget ?? init?.onUsage) !== undefined)
+  if (extras.isSubmitted && (init?.budget ?? init?.onUsage) !== undefined) {
     fail(
       'A submitted call outlives its caller, so it takes no `budget` or `onUsage`. Give its agent a `budget`.',
     );
+  }
 
-  if (extras.isSubmitted && (init?.onEvent ?? init?.onQuestion) !== undefined)
+  if (extras.isSubmitted && (init?.onEvent ?? init?.onQuestion) !== undefined) {
     fail('A submitted call outlives its caller, so it takes no `onEvent` or `onQuestion`.');
+  }
 
   if (typeof skill === 'string') {
-    if ((init?.key ?? init?.delayMs ?? init?.idempotencyKey ?? extras.isSubmitted) !== undefined)
+    if ((init?.key ?? init?.delayMs ?? init?.idempotencyKey ?? extras.isSubmitted) !== undefined) {
       fail('A call with `key` takes a skill from defineSkill.');
+    }
     return;
   }
 
-  if (!extras.isUntyped && !('handle' in Object(skill)))
+  if (!extras.isUntyped && !('handle' in Object(skill))) {
     fail('`call` takes a skill from defineSkill, or a description.');
-  if (!extras.isSubmitted && (skill.stream ?? false) !== (extras.onItem !== undefined))
+  }
+  if (!extras.isSubmitted && (skill.stream ?? false) !== (extras.onItem !== undefined)) {
     fail(
       `The skill ${skill.name} ${skill.stream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
     );
+  }
 }
 
 async function routeCall(
@@ -209,8 +216,9 @@ async function routeCall(
   options: CallOptions,
 ): Promise<CallOutput> {
   const endsAt = Date.now() + given.timeoutMs;
-  if (typeof skill === 'string')
+  if (typeof skill === 'string') {
     return { name: '', value: await callByMeaning(caller, { ...given, endsAt }, options) };
+  }
 
   const request = { ...given, endsAt, isIdempotent: isIdempotent(skill) };
   let name = '';
@@ -230,8 +238,9 @@ async function routeCall(
 
   // By mail, and with a key, the items arrive as one list.
   const items = (request.checked ? value : (Object(value).items ?? value)) ?? [];
-  if (!Array.isArray(items))
+  if (!Array.isArray(items)) {
     throw new AmpError('AMP-1407', `The skill ${skill.name} of ${name} is no stream.`);
+  }
   for (const item of items) await request.onItem(item);
   return { name, value: undefined };
 }
@@ -248,10 +257,11 @@ async function callKeyed(
   const isOpen = known.length > 0 && known.every(({ isRestricted }) => isRestricted === false);
   const credential = isOpen ? undefined : await readCredential(caller, request, options);
   const isTooLate = Date.now() + (options.delayMs ?? 0) > (credential?.expiresAt ?? Infinity);
-  if (options.delayMs && isTooLate && known.some(({ isRestricted }) => isRestricted))
+  if (options.delayMs && isTooLate && known.some(({ isRestricted }) => isRestricted)) {
     fail(
       `${skill.name} has an audience, and the caller's credential expires before the delay ends. Sleep in the handler instead.`,
     );
+  }
 
   const usersFrom = findUsersFrom(skill, known);
   const own = usersFrom
@@ -368,7 +378,7 @@ async function callReplicas(
       const usable = all.filter((_, at) => reasons[at] === undefined);
       const older = usable.filter(({ guarantees }) => !guarantees?.includes(thinkingMark));
       if (older.length > 0) await reportHired(agent, request.tracestate, older);
-      return init.durable ? usable.map((one) => ({ ...one, needsMail: true })) : usable;
+      return init.durable ? usable.map((replica) => ({ ...replica, needsMail: true })) : usable;
     },
     byMail(replica, timeoutMs, moveScope) {
       // An earlier release refuses the fields that its version lacks.

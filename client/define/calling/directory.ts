@@ -143,9 +143,13 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
   async function listAllWith(name: string): Promise<readonly AttachedAgent[]> {
     const { items, explain } = await readAll();
     const known = items as readonly AttachedAgent[];
-    const isKnown = known.some((one) => one.isOnline && one.node === agent.node && isAddressed(one, name));
-    if (isKnown || explain?.knowsAll !== false || name === '' || name.length > limits.nameLengthMax)
+    const isKnown = known.some(
+      (attachedAgent) =>
+        attachedAgent.isOnline && attachedAgent.node === agent.node && isAddressed(attachedAgent, name),
+    );
+    if (isKnown || explain?.knowsAll !== false || name === '' || name.length > limits.nameLengthMax) {
       return known;
+    }
 
     const found = (await agent.query('agents', undefined, { agents: [], name })).items as AttachedAgent[];
     return found.length > 0 ? found : known;
@@ -184,7 +188,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const search = async (text: string) => {
         const { items, explain } = await query('discover', text, filter);
         isCut = Object(explain).reasons?.includes('cut') === true;
-        return (items as FoundSkill[]).flatMap((one) => one.hits);
+        return (items as FoundSkill[]).flatMap((item) => item.hits);
       };
       const similar = await search(description);
       const best = similar.length > 0 ? similar : await search(describeTags(name));
@@ -194,7 +198,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
           : await discoverAll(agent, [description], { similarityMin: 0, filter: filter.filter });
       const hits = preferDefined([
         ...best,
-        ...(all?.hits ?? []).filter((hit) => !best.some((one) => one.agent === hit.agent)),
+        ...(all?.hits ?? []).filter((hit) => !best.some((foundAgent) => foundAgent.agent === hit.agent)),
       ]);
       const agents = hits.map((hit) => hit.agent);
       const known =
@@ -209,7 +213,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
           identity,
           identityName,
           verdict,
-        } = known.find((one) => one.did === did) ?? {};
+        } = known.find((attachedAgent) => attachedAgent.did === did) ?? {};
         return {
           ...{
             did,
@@ -269,13 +273,13 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     async namedReplica(skill: SkillInit, ref: AgentRef, isRetry: boolean): Promise<readonly SkillReplica[]> {
       const wanted = readAddress(ref);
       const all = await listReplicas(skill, isRetry);
-      const named = all.filter((one) => isAddressed(one, wanted));
-      const instances = all.filter((one) => isAddressed(one, Object(ref).instanceOf));
+      const named = all.filter((replica) => isAddressed(replica, wanted));
+      const instances = all.filter((replica) => isAddressed(replica, Object(ref).instanceOf));
       if (instances.length > 0 && (isRetry || named.length === 0)) return instances;
       if (new Set(named.map(identityOf)).size === 1) return named;
       const { did, name, verdict } = await directory.resolve(ref);
       return [
-        all.find((one) => one.did === did) ?? {
+        all.find((replica) => replica.did === did) ?? {
           did,
           name,
           readsText: false,
@@ -314,12 +318,13 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       }
       const all = await poll(
         () => listAllWith(wanted),
-        (some) => some.some((one) => isAddressed(one, wanted)),
+        (some) => some.some((attachedAgent) => isAddressed(attachedAgent, wanted)),
       );
       const named = onePerAgent(listNamed(all, wanted));
       const online = named.filter(({ isOnline }) => isOnline);
-      if (online.length > 1)
+      if (online.length > 1) {
         fail(`${online.length} agents are named "${wanted}". Use a DID or a result of \`find\`.`);
+      }
       const best = online[0] ?? named[0];
       if (best !== undefined) return best;
       const hint = suggest(

@@ -27,13 +27,15 @@ export async function mapSkill(
 ): Promise<PromiseSettledResult<unknown>[]> {
   checkOptions('map', init, mapShape);
   const { concurrency = concurrencyDefault, key, ...terms } = init;
-  if (typeof skill !== 'object' || !Array.isArray(inputs))
+  if (typeof skill !== 'object' || !Array.isArray(inputs)) {
     fail('`map` takes a skill from defineSkill, and then a list.');
+  }
   if (skill.stream) fail(`The skill ${skill.name} is a stream, so \`map\` cannot call it.`);
-  if ((skill.state === undefined) !== (key === undefined))
+  if ((skill.state === undefined) !== (key === undefined)) {
     fail(
       `\`map\` takes \`key\` if and only if the skill has a state, and ${skill.name} has ${skill.state ? 'one' : 'none'}.`,
     );
+  }
 
   const keys = key && inputs.map((input, index) => key(input, index));
   const signal = signalIn(readScope(caller.scope), caller.signal, init.signal);

@@ -65,8 +65,9 @@ export function openUntypedCaller(
      * @throws AmpError AMP-1406 if no agent has announced the skill within `waitMs`
      */
     async find(name: string, waitMs = freshMs, timeoutMs = 0): Promise<SkillContract> {
-      if (!/^[a-z][\w-]{0,47}$/i.test(name))
+      if (!/^[a-z][\w-]{0,47}$/i.test(name)) {
         fail('The name of a skill has up to 48 letters, digits, "_" and "-".');
+      }
 
       const contract = await caller.directory.awaitRestart(name, Date.now() + timeoutMs, async () => {
         for (const untilMs = Date.now() + waitMs; Date.now() <= untilMs; await sleep(pollMs, signal)) {

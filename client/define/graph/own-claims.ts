@@ -70,11 +70,12 @@ export async function isOwnClaim(
   if (author === agent.did || identity === undefined) return author === agent.did;
 
   // An agent can get its identity while it runs.
-  if (identities.get(agent) === undefined)
+  if (identities.get(agent) === undefined) {
     identities.set(
       agent,
       (await readSurely(agent, signal, () => agent.listAgents([agent.did])))[0]?.identity,
     );
+  }
   return identities.get(agent) === identity;
 }
 

@@ -224,8 +224,9 @@ export function openGraph(
       checkOptions('graph.attest', { stance }, { stance: z.enum(['support', 'dispute']) });
       const ids = [idOf(id)];
       const [known] = await readSurely(agent, signal, () => memory.query({ ids }));
-      if (known?.author === agent.did)
+      if (known?.author === agent.did) {
         fail('An agent cannot attest its own claim. To withdraw the claim, use `graph.retract`.');
+      }
 
       try {
         await memory.attest(id, stance);
@@ -290,8 +291,9 @@ export function openTraces(
       // Taking back a deposit that has faded a little is no mistake.
       const covers = (trace: { kind: string; amount: number }) =>
         trace.kind === kind && trace.amount > -amount / 2;
-      if (amount < 0 && !(await readSurely(agent, signal, () => memory.sense(location))).some(covers))
+      if (amount < 0 && !(await readSurely(agent, signal, () => memory.sense(location))).some(covers)) {
         hint(overdraftHint);
+      }
       await memory.deposit({
         location,
         kind,
@@ -333,12 +335,14 @@ export function watchClaims(
   }
   function see(known: Known, isNew: boolean, wasFact: boolean): void {
     const isNews = isNew && known.author !== agent.did && known.status !== 'retracted';
-    if (isNews && known.identity === undefined) report('claim', known);
-    else if (isNews)
+    if (isNews && known.identity === undefined) {
+      report('claim', known);
+    } else if (isNews) {
       isOwnClaim(agent, signal, known).then(
         (isOwn) => isOwn || report('claim', known),
         (error: AmpError) => signal.aborted || agent.report(error),
       );
+    }
     if (!wasFact && known.status === 'fact') report('fact', known);
   }
   async function catchUp(): Promise<void> {
@@ -349,8 +353,9 @@ export function watchClaims(
 
     for (let cursor = {}; ;) {
       const page = await readSurely(agent, signal, () => memory.query({ ...query, ...cursor }));
-      for (const known of page)
+      for (const known of page) {
         see(known, !reported.has(`claim ${known.id}`), reported.has(`fact ${known.id}`));
+      }
       if (!page.isCut || page.length === 0) return;
       cursor = { after: page.at(-1)!.id };
     }

@@ -50,8 +50,9 @@ export class SubjectTurns {
   }
 
   forgetEnded(): void {
-    for (const [subject, { forgetAtMs }] of this.#turns)
+    for (const [subject, { forgetAtMs }] of this.#turns) {
       if (forgetAtMs <= Date.now()) this.#turns.delete(subject);
+    }
   }
 
   /** Takes the present list of the agent's instances. */
@@ -68,8 +69,9 @@ export class SubjectTurns {
       const owner = this.#ownerOf(subject);
       if (owner === this.#own && !turn.isOwn) this.#onInherit(subject);
       // Cut off from the owner, this replica may have acted last, and on an old value. The owner sees no change then.
-      if (owner !== this.#own && turn.isOwn && this.#absent.has(owner))
+      if (owner !== this.#own && turn.isOwn && this.#absent.has(owner)) {
         turn.sharedUntilMs = Date.now() + mergeMs;
+      }
       if (owner !== this.#own) turn.isOwn = false;
     }
   }

@@ -53,11 +53,12 @@ export async function watchTraces(
     try {
       await readAll();
       for (const knownMax = known.size + unreadMax; known.size < knownMax;) {
-        if (events.length === 0)
+        if (events.length === 0) {
           await waitFor({ signal }, (resolve) => {
             wake = () => resolve();
             return [];
           });
+        }
 
         const event = events.shift()!;
         if (!event.complete) return;

@@ -135,10 +135,11 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     const choice = await onBallot?.({ question, options, rule: rule as Ballot['rule'], from }, own);
     const chosen = choice === undefined ? [] : [choice].flat();
     const takesList = rule === 'approval' || rule === 'ranked';
-    if (chosen.some((one) => !options.includes(one)) || (chosen.length > 1 && !takesList))
+    if (chosen.some((choice) => !options.includes(choice)) || (chosen.length > 1 && !takesList)) {
       fail(
         `\`onBallot\` returned ${JSON.stringify(choice)}, but must return ${takesList ? 'a list with only options from' : 'one of'} ${JSON.stringify(options)}.`,
       );
+    }
     note(chosen.length === 0 ? 'abstains' : `votes ${chosen.join(', ')}`, { isDetail: true });
     return chosen;
   }
@@ -147,10 +148,11 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     const stance = await runReaction('onClaim', (own) => onClaim?.(claim, own), chainOfClaim(claim));
     if (stance === 'support' || stance === 'dispute') return self.graph.attest(claim.id, stance);
     // An arrow function may return anything by accident, so only what looks like a verdict is refused.
-    if (stance === true || (typeof stance === 'string' && /^\p{L}+$/u.test(stance)))
+    if (stance === true || (typeof stance === 'string' && /^\p{L}+$/u.test(stance))) {
       fail(
         `\`onClaim\` returned ${JSON.stringify(stance)}, but must return "support", "dispute" or nothing.`,
       );
+    }
   }
 
   async function offer(asked: DeliveredOf<'broadcast'>): Promise<void> {
@@ -178,21 +180,25 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
   }
 
   function receive(message: Delivered): void {
-    if (isVoteInvitation(agent, message))
+    if (isVoteInvitation(agent, message)) {
       answerInvitation(agent, message, (onBallot ?? onMessage) ? undefined : noBallotHandler, {
         isVoteOnly: onMessage === undefined,
         reportsUsage: true,
       }).catch(agent.report);
-    if (message.type === 'broadcast' && message.space === undefined && !message.delivery?.history)
+    }
+    if (message.type === 'broadcast' && message.space === undefined && !message.delivery?.history) {
       void guard(() => offer(message));
-    if (onMessage !== undefined)
+    }
+    if (onMessage !== undefined) {
       void guard(() => runReaction('onMessage', (own) => onMessage(message, own), undefined, message.trace));
+    }
   }
 
   /** Its requester would otherwise wait for this agent's offer. */
   function declineBroadcast(message: Delivered): void {
-    if (message.type === 'broadcast' && message.space === undefined && !message.delivery?.history)
+    if (message.type === 'broadcast' && message.space === undefined && !message.delivery?.history) {
       void Promise.allSettled([answerBroadcast(agent, message, undefined)]);
+    }
   }
 
   const endReceiving = agent.on('message', receive);
@@ -225,7 +231,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
       );
     }),
   ];
-  if ((onClaim ?? onFact) !== undefined)
+  if ((onClaim ?? onFact) !== undefined) {
     endings.push(
       watchClaims(self, (kind, claim) =>
         kind === 'claim'
@@ -233,6 +239,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
           : react('onFact', { id: claim.id }, chainOfClaim(claim), (own) => onFact?.(claim, own)),
       ),
     );
+  }
 
   function followBeliefs(predicate: string): void {
     const watch = new BeliefWatch(self, predicate, {

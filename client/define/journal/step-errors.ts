@@ -25,7 +25,7 @@ export const messageOf = (error: unknown) =>
 export async function describeFailure(error: unknown, declared: readonly ErrorClass[]): Promise<string> {
   const { name = 'Error', message = error } = Object(error);
   const own = error instanceof AmpError ? error : undefined;
-  const isInstance = (one: ErrorClass) => error instanceof one;
+  const isInstance = (errorClass: ErrorClass) => error instanceof errorClass;
   const failure: Failure = {
     name: String(name === 'Error' && error instanceof Error ? error.constructor.name : name),
     message: maskSecrets(String(message)),
@@ -48,11 +48,13 @@ export function rebuildError(failure: Failure, fields: unknown, declared: readon
 
 function buildError(failure: Failure, fields: unknown, declared: readonly ErrorClass[]): Error {
   const { name, message, code, what = '' } = failure;
-  if (code !== undefined && Object.hasOwn(errorTable, code))
+  if (code !== undefined && Object.hasOwn(errorTable, code)) {
     return Object.assign(new AmpError(code, what, Object(fields)), { name, message });
+  }
 
   // Its constructor may take anything, and its prototype may have getters.
-  const { prototype } = [...declared, ...builtIn].find((one) => one.name === failure.class) ?? Error;
+  const { prototype } =
+    [...declared, ...builtIn].find((errorClass) => errorClass.name === failure.class) ?? Error;
   const error = Object.setPrototypeOf(new Error(message), prototype);
   return Object.defineProperties(error, Object.getOwnPropertyDescriptors({ ...Object(fields), name }));
 }

@@ -39,10 +39,11 @@ export function requireJournal(method: string, scope: Scope | undefined): KeyedS
 /** The first attempt gets a copy of the result or the error too, so that all attempts take the same path. */
 export function runStep(scope: KeyedScope, name: string, act: (step: StepWork) => unknown, init: StepInit) {
   const { journal, signal, step: parent } = scope;
-  if (init.undo !== undefined && parent !== undefined)
+  if (init.undo !== undefined && parent !== undefined) {
     fail(
       'A step inside another step takes no `undo`, because later attempts skip it. Give it to the outer step.',
     );
+  }
   if (init.undo !== undefined && !hasAmbientScope) fail('`undo` does not work in a browser.');
 
   const endOverlap = init.input === undefined ? watchOverlap(scope, name) : undefined;
@@ -65,10 +66,11 @@ export function runStep(scope: KeyedScope, name: string, act: (step: StepWork) =
 function watchOverlap({ journal, step: parent }: KeyedScope, name: string): () => void {
   const running = runningNames.get(journal) ?? new Set();
   const key = `${parent?.id} ${name}`;
-  if (running.has(key))
+  if (running.has(key)) {
     journal.writer.warn(
       `runs several steps named ${name} at once, which may swap their results. Give each an \`input\``,
     );
+  }
 
   runningNames.set(journal, running.add(key));
   return () => running.delete(key);
@@ -127,9 +129,11 @@ export async function recordItems<Item>(
         if (order.delivered !== delivered) after[texts.length] = order.delivered;
         delivered = order.delivered;
 
-        if (texts.length >= recordedItemsMax)
+        if (texts.length >= recordedItemsMax) {
           journal.writer.stop(`a stream has more than ${recordedItemsMax} items`);
-        else texts.push(await toText(`An item of ${request.name}`, item));
+        } else {
+          texts.push(await toText(`An item of ${request.name}`, item));
+        }
         await onItem(item);
       }
 

@@ -55,8 +55,9 @@ export function sleepDurably(journal: Journal, parent: Step | undefined, ms: num
     const untilAt = (await recordStart(journal, step, isLong)) + ms;
     if (untilAt <= readSteadyTime(journal.init.agent)) return journal.orderIn(parent).awaitOverdue(untilAt);
 
-    if (isLong && untilAt - readSteadyTime(journal.init.agent) > recordedMsMin)
+    if (isLong && untilAt - readSteadyTime(journal.init.agent) > recordedMsMin) {
       journal.wait(step, { untilAt });
+    }
     await sleep(untilAt - readSteadyTime(journal.init.agent), signal, (wake) => journal.onSuspended(wake));
   }
 }
@@ -129,8 +130,9 @@ export async function askAtNode(agent: Agent, asked: Question, signal: AbortSign
   };
 
   const answer = await askPerson(agent, { question, signal, ...details }).catch((error: unknown) => {
-    if (deadlineMs && !signal.aborted && error instanceof AmpError && error.code === 'AMP-1505')
+    if (deadlineMs && !signal.aborted && error instanceof AmpError && error.code === 'AMP-1505') {
       return unanswered;
+    }
     throw error;
   });
   return requireApprover(asked, answer);
@@ -157,10 +159,11 @@ async function recordStart(journal: Journal, step: Step, maySuspend: boolean): P
   if (
     maySuspend &&
     [...records.values()].filter((text) => text.slice(0, startLengthMax).includes(head)).length >= changesMax
-  )
+  ) {
     fail(
       'A sleep or an approval differs each time that the handler runs. Compute its time or text in `self.step`.',
     );
+  }
 
   const atMs = readSteadyTime(journal.init.agent);
   journal.addStart(step, `{${head}"value":${atMs}}`);

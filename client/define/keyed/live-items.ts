@@ -34,8 +34,9 @@ export class LiveWriter {
     this.#length += line.length;
     if (this.#length > liveLengthMax) return;
 
-    for (let at = 0; at < line.length; at += queueLimits.chunkLengthMax)
+    for (let at = 0; at < line.length; at += queueLimits.chunkLengthMax) {
       this.#chunks.push(line.slice(at, at + queueLimits.chunkLengthMax));
+    }
     this.sending ??= this.#send();
   }
 
@@ -116,7 +117,7 @@ export class LiveReader {
 
   async #restart(validCount: number): Promise<void> {
     const { onItem, onRestart } = this.#listeners;
-    if (onRestart === undefined)
+    if (onRestart === undefined) {
       throw new AmpError(
         'AMP-1430',
         'The stream starts again with other items, because its handler ran again. The call continues.',
@@ -124,6 +125,7 @@ export class LiveReader {
         undefined,
         'Pass `onRestart`, and discard the earlier items in it.',
       );
+    }
 
     await onRestart();
     this.#delivered = this.#delivered.slice(0, validCount);

@@ -18,8 +18,9 @@ export interface ReplyFormInit {
 }
 
 export function toReplyForm({ choices, schema }: ReplyFormInit): ReplyForm | undefined {
-  if (choices !== undefined && schema !== undefined)
+  if (choices !== undefined && schema !== undefined) {
     fail('`llm` takes `choices` or a `schema`, but not both.');
+  }
   return choices === undefined ? schema && toSchemaForm(schema) : toChoiceForm(choices);
 }
 
@@ -47,7 +48,8 @@ function toChoiceForm(choices: readonly LlmChoice[]): ReplyForm {
       const text = dropReasoning(reply).trim();
       const { value = text } = acceptAny({}).parse(text) ?? {};
       const similar = choices.filter((choice) => toBare(choice) === toBare(value));
-      const chosen = similar.length === 1 ? similar[0] : similar.find((one) => String(one) === String(value));
+      const chosen =
+        similar.length === 1 ? similar[0] : similar.find((choice) => String(choice) === String(value));
       if (chosen === undefined) throw new Error(`It is none of ${listed}.`);
       return chosen;
     },

@@ -48,15 +48,17 @@ const writeResponse: WriteReply = ({ id, model, text, calls, tokens, isCutOff })
   }
 
   const part = { type: 'output_text', text, annotations: [] };
-  if (text !== '' || calls.length === 0)
+  if (text !== '' || calls.length === 0) {
     add({ type: 'message', role: 'assistant', content: [part] }, { content: [] }, [
       { type: 'response.content_part.added', part: { ...part, text: '' } },
       { type: 'response.output_text.delta', delta: text, logprobs: [] },
     ]);
-  for (const { id: callId, name, input } of calls)
+  }
+  for (const { id: callId, name, input } of calls) {
     add({ type: 'function_call', call_id: callId, name, arguments: input }, { arguments: '' }, [
       { type: 'response.function_call_arguments.delta', delta: input },
     ]);
+  }
 
   const head = { id, object: 'response', created_at: 0, model };
   const status = isCutOff ? 'incomplete' : 'completed';
@@ -81,8 +83,9 @@ const writeMessage: WriteReply = ({ id, model, text, calls, tokens, isCutOff }) 
     );
   }
 
-  if (text !== '' || calls.length === 0)
+  if (text !== '' || calls.length === 0) {
     add({ type: 'text', text }, { text: '' }, { type: 'text_delta', text });
+  }
   for (const { id: callId, name, input } of calls) {
     const block = { type: 'tool_use', id: callId, name, input: parseJson(input) ?? {} };
     add(block, { input: {} }, { type: 'input_json_delta', partial_json: input });

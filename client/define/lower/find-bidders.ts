@@ -32,18 +32,20 @@ export async function findBidders(
     const fitting = hits.filter(({ factors }) => factors.similarity >= fitMin);
     const best = Math.max(...fitting.map(({ factors }) => factors.similarity));
     const able = fitting.filter(({ factors }) => factors.similarity * nearerFactor >= best);
-    const instances = able.flatMap((hit) => (hit.instances ?? [hit]).map((one) => one.agent));
+    const instances = able.flatMap((hit) => (hit.instances ?? [hit]).map((instance) => instance.agent));
 
-    for (const did of able.length > 0 ? new Set(instances) : (named ?? []))
+    for (const did of able.length > 0 ? new Set(instances) : (named ?? [])) {
       announced.set(did, [...(announced.get(did) ?? []), skill]);
+    }
     for (const hit of hits.toReversed()) reputations.set(hit.agent, hit.factors.because.reputationMean);
-    if (named === undefined)
+    if (named === undefined) {
       for (const hit of [...hits.slice(0, nearestCount), ...fitting]) called.add(hit.agent);
+    }
   }
 
   called.delete(agent.did);
   const listed = called.size === 0 ? [] : await agent.listAgents([...called]);
-  const known = new Map(listed.map((one) => [one.did, one]));
+  const known = new Map(listed.map((attachedAgent) => [attachedAgent.did, attachedAgent]));
   const workers = [...called].map((did) => ({
     did,
     name: known.get(did)?.name ?? did,

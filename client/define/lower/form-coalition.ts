@@ -66,8 +66,9 @@ export function formInside(agent: Agent, work: Work, init: InnerCoalitionInit): 
       mapAmount((kind) => init.budget?.[kind] ?? 0),
       work.left(),
     )
-  )
+  ) {
     throw new AmpError('AMP-1810', 'The nested team would exceed the budget.', { left: work.left() });
+  }
 
   const { signal, deadlineAt, mail } = work;
   const own = { signal, deadlineAt, traceparent: mail?.facts.trace, tracestate: mail?.facts.tracestate };
@@ -82,15 +83,16 @@ export async function resumeCoalitions(agent: Agent, init: ResumeInit): Promise<
 
 function startCoalition(agent: Agent, init: CoalitionInit, scope: WorkScope | undefined): Coalition {
   const { skills, store, judge: _judge, onEvent: _onEvent, endMs = 300_000, ...terms } = init;
-  if (skills.length === 0 || skills.length > teamSkillsMax)
+  if (skills.length === 0 || skills.length > teamSkillsMax) {
     throw new AmpError(
       'AMP-1811',
       `A coalition has 1 to ${teamSkillsMax} parts or skills, not ${skills.length}.`,
     );
+  }
 
-  const items = skills.map((one) => ({
+  const items = skills.map((skill) => ({
     task: makeId(),
-    ...(typeof one === 'string' ? { skill: one } : one),
+    ...(typeof skill === 'string' ? { skill: skill } : skill),
   }));
   const defaults = { budget: {}, leaseMs: 5_000, itemMs: 60_000 };
   const call = { ...defaults, ...terms, coalition: makeId(), items, endsAt: Date.now() + endMs };
@@ -208,8 +210,9 @@ function runCoalition(
     if (isStopped) return new Promise(() => undefined);
 
     for (const bucket of [callBucket, progressBucket]) store?.save(bucket, id, null);
-    for (const key of store?.keys(resultBucket) ?? [])
+    for (const key of store?.keys(resultBucket) ?? []) {
       if (key.startsWith(`${id}/`)) store?.save(resultBucket, key, null);
+    }
 
     const outcome = end.outcome ?? conclude('done', []);
     const results = new Map(

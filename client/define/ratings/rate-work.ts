@@ -19,21 +19,24 @@ export async function rateWork(caller: Caller, work: unknown, verdict: unknown):
     receiptForm.safeParse(receiptOf(work)).data ??
     fail('`rate` takes the result of `formCoalition`, that of `decide` with `record`, or their `receipt`.');
 
-  if (receipt.mesh !== agent.mesh)
+  if (receipt.mesh !== agent.mesh) {
     fail(`This receipt is from the mesh ${receipt.mesh}, and does not count in ${agent.mesh}.`);
+  }
 
   const environment = environmentOf(agent.name);
-  if (receipt.environment !== environment)
+  if (receipt.environment !== environment) {
     fail(
       `This receipt is from the environment ${receipt.environment || 'default'}, and does not count in ${environment || 'default'}.`,
     );
+  }
 
   const batches = 'parts' in receipt ? scoreParts(receipt, verdict) : [scoreBallots(receipt, verdict)];
   // A repeated rating replaces itself.
-  for (const batch of batches)
+  for (const batch of batches) {
     await readSurely(agent, signal, async () => {
       return agent.askNode({ type: 'rate_work', subject: receipt.subject, ...batch });
     });
+  }
 }
 
 function scoreParts({ parts }: TeamReceipt, verdict: unknown): readonly Omit<RatedWork, 'subject'>[] {

@@ -47,7 +47,7 @@ export const markVersion = (version: string) => `${versionMark}${cutText(version
 export function authorOf(
   worker: Parameters<typeof identityOf>[0] & { readonly guarantees?: readonly string[] | undefined },
 ): Author {
-  const mark = worker.guarantees?.find((one) => one.startsWith(versionMark));
+  const mark = worker.guarantees?.find((guarantee) => guarantee.startsWith(versionMark));
   return { agent: identityOf(worker), ...(mark && { version: mark.slice(versionMark.length) }) };
 }
 

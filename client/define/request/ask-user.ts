@@ -65,8 +65,9 @@ function findListener(asker: Asker, timeoutMs: number | undefined): ((asked: Ask
   const scope = readScope(asker.scope);
   const request = readRequest(asker);
   const { listener, lostAt } = request?.origin ?? {};
-  if (scope && request && listener?.takesQuestions)
+  if (scope && request && listener?.takesQuestions) {
     return (asked) => askOnce({ asker, scope, request, listener, timeoutMs }, asked);
+  }
 
   if (onQuestion !== undefined) {
     const answer = async (asked: Asked) =>

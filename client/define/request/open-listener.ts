@@ -62,8 +62,9 @@ export async function openListener({ onEvent, onQuestion }: RequestOptions, init
     const goesUp = note.question ? outer?.takesQuestions : outer?.takesEvents;
     const reply = goesUp ? await sendUp(agent, outer!, note, signal) : undefined;
     // The asker takes a lasting listener's `closed` for a pause between two attempts, and would ask for ever.
-    if (note.question && lastingId && reply?.state === 'closed')
+    if (note.question && lastingId && reply?.state === 'closed') {
       return { state: 'failed', reason: 'The caller that took questions no longer waits.' };
+    }
     // This listener still wants the events if the one above it has left.
     return reply === undefined || (note.report && runs) ? { state: 'open' } : reply;
   };
@@ -105,7 +106,7 @@ function notify({ scope, hint }: ListenerInit, onEvent: (event: RunEvent) => unk
 function answerInScope(
   scope: Scope | undefined,
   question: UserQuestion,
-  onQuestion: (one: UserQuestion) => unknown,
+  onQuestion: (userQuestion: UserQuestion) => unknown,
 ) {
   const own = scope && {
     ...withoutJournal(scope),

@@ -52,10 +52,11 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
 
     function onAccepted(id: string): void {
       options.onAccepted?.(id);
-      if (stored)
+      if (stored) {
         followStoredQuestions(stored, id, own.origin.listener.id, ended.signal).catch((error) =>
           ended.abort(error),
         );
+      }
     }
 
     /** Once a call has been suspended, only the keepers know its deadline. */

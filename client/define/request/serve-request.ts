@@ -21,8 +21,9 @@ export async function requireUser(
 
   const { user } = origin!.pass!;
   const key = journal?.init.task.key;
-  if (key !== undefined && key !== keyOfUser(user, key))
+  if (key !== undefined && key !== keyOfUser(user, key)) {
     throw new CallRefusal('denied', 'its `key` must begin with its `user` and a slash');
+  }
   return user;
 }
 

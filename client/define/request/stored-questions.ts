@@ -37,7 +37,7 @@ export async function followStoredQuestions(
       if (hasEnded || signal.aborted) return;
 
       for (const [known, withdrawn] of open) {
-        if (questions.some((one) => one.id === known)) continue;
+        if (questions.some((question) => question.id === known)) continue;
         open.delete(known);
         withdrawn.abort();
       }

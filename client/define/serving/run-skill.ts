@@ -160,8 +160,9 @@ export function createSkillRunner(
     hint(
       `An LLM's call of ${self.name}/${skill.name} waits for a person: ampmesh approvals --node ${origin}. To run it without one, mark the skill \`readOnly: true\` or \`llm: 'allow'\`.`,
     );
-    if (!asksRequester)
+    if (!asksRequester) {
       onWaiting?.(`${skill.name} waits for a person: "ampmesh approvals" on the machine that runs it`);
+    }
 
     const asking =
       keyed && maySuspend
@@ -187,8 +188,9 @@ export function createSkillRunner(
     checked = false,
     emit,
   }: Pick<SkillRequest, 'value' | 'checked' | 'emit'>): Promise<unknown> {
-    if (emit !== undefined && skill.stream !== true)
+    if (emit !== undefined && skill.stream !== true) {
       throw new CallRefusal('invalid', 'its version of the skill is no stream');
+    }
     const text =
       skill.input === undefined && typeof value !== 'string' && !checked ? JSON.stringify(value) : value;
     return parse(
@@ -216,12 +218,13 @@ export function createSkillRunner(
       (Symbol.asyncIterator in made ||
         ('next' in made && typeof made.next === 'function') ||
         Array.isArray(made));
-    if (isStream !== (skill.stream ?? false) && !Array.isArray(made))
+    if (isStream !== (skill.stream ?? false) && !Array.isArray(made)) {
       throw new Error(
         skill.stream
           ? 'the handler of a stream must yield its items'
           : 'its handler yields, so the skill needs `stream: true`',
       );
+    }
     const check = (output: unknown) =>
       parse(`The output of ${skill.name}`, skill.output, output).then(() => output);
     if (skill.stream !== true) return check(made);
@@ -230,9 +233,11 @@ export function createSkillRunner(
       signal.throwIfAborted();
       await check(item);
       if (keyed?.onItem !== undefined) await keyed.onItem(item);
-      if (emit !== undefined) await emit(item);
-      else if (items.push(item) > collectedMax)
+      if (emit !== undefined) {
+        await emit(item);
+      } else if (items.push(item) > collectedMax) {
         throw new Error(`it yields more than ${collectedMax} items, which needs a streaming call`);
+      }
     }
     return emit === undefined ? items : undefined;
   }
@@ -265,8 +270,9 @@ export function createSkillRunner(
     const consent = takeConsent(request);
     const arrivedAt = hasSdk() ? Date.now() : undefined;
     const tracestate = keyed && !keyed.keepsAccount ? outliveAccount(given, keyed.isAwaited) : given;
-    if (skill.state !== undefined && keyed === undefined)
+    if (skill.state !== undefined && keyed === undefined) {
       throw new CallRefusal('invalid', `it has the state ${skill.state.name}, so the call needs a \`key\``);
+    }
     const whileWaiting: Place['freeDuring'] = keyed?.freeDuring ?? ((wait) => wait());
     const unlessSuspended = <Value>(work: Promise<Value>) => keyed?.journal.unlessSuspended(work) ?? work;
     const isLlm = request.chooser === 'llm';
@@ -357,8 +363,9 @@ export function createSkillRunner(
       if (leavesBranch) await reportUnknown(agent, scope);
 
       const end = hasFailed ? { error: `${skill.name} has failed.` } : {};
-      if (served?.reporter)
+      if (served?.reporter) {
         await served.reporter.close(hasFailed && keyed?.journal.willResume ? undefined : end);
+      }
     }
   }
 
@@ -419,12 +426,13 @@ export function openPlaces(owner: string, count: number, isChosen: boolean, hint
 /** Whether an error is the agent's fault. A refusal, a caller's spent budget, a person's denial and a declared error are not. */
 export function isFailure(error: unknown, { errors = [] }: SkillInit): boolean {
   if (originOf(error) === 'budget') return false;
-  if (error instanceof ReportedError)
+  if (error instanceof ReportedError) {
     return (
       error.name !== 'Denied' &&
       error.name !== needsApproval &&
       !errors.some(({ name }) => name === error.name)
     );
+  }
   return !(error instanceof CallRefusal);
 }
 
@@ -433,7 +441,7 @@ export const mayUse = (skill: SkillInit, caller: Identity) =>
 
 /** Only a declared class shows all its fields. Errors of libraries can hold secrets, such as the headers of a request. */
 function toReported({ errors = [] }: SkillInit, error: unknown): Error {
-  const declared = errors.find((one) => error instanceof one);
+  const declared = errors.find((errorClass) => error instanceof errorClass);
   const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = Object(error);
   const message = maskSecrets(
     error instanceof AmpError ? error.what : String(Object(error).message ?? error),

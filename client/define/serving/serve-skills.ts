@@ -58,7 +58,7 @@ export function serveSkills(
   const { agent } = self;
   const { note, hint, worker } = init;
   const shared = concurrency === undefined ? undefined : openPlaces(self.name, concurrency, true, hint);
-  const skills = handlers.map((one) => createSkillRunner(one, self, init, shared));
+  const skills = handlers.map((handler) => createSkillRunner(handler, self, init, shared));
   const named = (name: string | undefined) => skills.find(({ skill }) => skill.name === name);
   const names = skills.map(({ skill }) => skill.name);
   const has = `It has ${names.join(', ') || 'no skills'}`;
@@ -72,11 +72,13 @@ export function serveSkills(
   const bidding = serveBids(agent, { findRunner, makeBids, note });
   const runPart = createPartRunner(agent);
 
-  for (const { skill } of skills)
-    if (skill.input !== undefined && toJsonSchema(skill.input) === undefined)
+  for (const { skill } of skills) {
+    if (skill.input !== undefined && toJsonSchema(skill.input) === undefined) {
       hint(
         `The input of ${skill.name} has no JSON Schema, so LLMs see no parameters and typos go unnoticed. Use a library with Standard JSON Schema.`,
       );
+    }
+  }
 
   /** The own skill that a label names, or that is nearest to it in meaning. */
   async function match(
@@ -90,7 +92,7 @@ export function serveSkills(
     const text = label.slice(0, 500).toWellFormed();
     const [found] = await discoverAll(agent, [text], { similarityMin, among: [agent.did] });
     const own = found?.hits.map(({ capability }) => named(capability));
-    return own?.find((one) => one !== undefined && among.includes(one));
+    return own?.find((runner) => runner !== undefined && among.includes(runner));
   }
 
   /** A requester of an earlier release names no skill, so the content decides. */
@@ -108,13 +110,14 @@ export function serveSkills(
   async function chooseByContent(content: unknown): Promise<SkillRunner> {
     if (skills.length === 1) return skills[0]!;
     const fitting: SkillRunner[] = [];
-    for (const one of skills.filter(
+    for (const runner of skills.filter(
       ({ skill }) => (skill.input === undefined) === (typeof content === 'string'),
-    ))
-      await parse('', one.skill.input, content).then(
-        () => fitting.push(one),
+    )) {
+      await parse('', runner.skill.input, content).then(
+        () => fitting.push(runner),
         () => undefined,
       );
+    }
     const chosen =
       fitting.length > 1 && typeof content === 'string'
         ? await match(content, fitting, 0)
@@ -156,15 +159,17 @@ export function serveSkills(
           { replicas: () => [{ did: to }] },
         ) as never,
     };
-    if (skill === toolsSkill)
+    if (skill === toolsSkill) {
       return serveTool({
         ...call,
         work,
         onWaiting: (message) => call.emit?.({ message }).catch(() => undefined),
       });
+    }
     // Another part of the program may take the mesh's own requests as mail.
-    if (skill.startsWith('amp:'))
+    if (skill.startsWith('amp:')) {
       throw new CallRefusal('unsupported', 'it takes this call only as an `award`');
+    }
     note(`← ${name} call ${skill}`, { caller: name });
     const runner = findRunner(skill);
     const running = call.part?.award
@@ -206,7 +211,7 @@ export function serveSkills(
       emit: undefined,
     };
     const toolRequest = typeof content === 'string' ? undefined : content[toolRequestMark];
-    if (typeof toolRequest === 'string' && worker === undefined)
+    if (typeof toolRequest === 'string' && worker === undefined) {
       return JSON.stringify(
         await serveTool({
           ...head,
@@ -214,6 +219,7 @@ export function serveSkills(
           onWaiting: (message) => work.partial({ message }),
         }),
       );
+    }
     const { value } = await fromContent(agent, content, from);
     const runner = worker ? skills[0]! : await choose(label, value);
     // A task on the raw protocol has no mark, and names its skill in the label.
@@ -244,8 +250,9 @@ export function serveSkills(
       );
     } catch (error) {
       // Another replica may take it, so it is declined and has not failed.
-      if (error instanceof CallRefusal && ['moved', 'overloaded'].includes(error.kind))
+      if (error instanceof CallRefusal && ['moved', 'overloaded'].includes(error.kind)) {
         admission?.refuse(error);
+      }
       const data = error instanceof ReportedError ? error.data : undefined;
       // The message `failure` has only a text, and counts against this agent.
       if (checked !== true || (data === undefined && originOf(error) !== 'budget')) throw error;
@@ -300,7 +307,7 @@ export function serveSkills(
       const hasText = stateless.some(({ skill }) => skill.input === undefined);
       const first = hasText ? await match(asked.query, stateless, 0) : stateless[0];
       const isNamed = isNamedIn(agent, asked);
-      const allowed = stateless.filter((one) => (isNamed ? isOpen(one) : takesQuestions(one.skill)));
+      const allowed = stateless.filter((runner) => (isNamed ? isOpen(runner) : takesQuestions(runner.skill)));
       // If the nearest skill may not run, another one takes the question only if it fits too.
       const fitting =
         first === undefined || allowed.includes(first)
@@ -310,8 +317,9 @@ export function serveSkills(
       if (nearest === undefined) return;
 
       const isNamedOnly = !allowed.includes(nearest);
-      if (!isNamedOnly && nearest.skill.input === undefined)
+      if (!isNamedOnly && nearest.skill.input === undefined) {
         return void (await offerPlainly(agent, asked, fitMin, { skill: nearest.skill.name }));
+      }
       if (!isNamed) return;
       const { id, thread = id, from: to } = asked;
       const trouble = `its skill ${isNamedOnly ? 'must be named' : 'takes typed input'}, so use "ampmesh tools call ${self.name}/${nearest.skill.name}".`;

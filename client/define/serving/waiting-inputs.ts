@@ -8,8 +8,9 @@ export class WaitingInputs {
   /** Counts `input` while `wait` runs. @throws CallRefusal if the other inputs leave no room for it */
   async hold<Value>(input: unknown, wait: () => Promise<Value>): Promise<Value> {
     const bytes = measureValue(input);
-    if (this.#bytes > 0 && this.#bytes + bytes > callLimits.waitingBytesMax)
+    if (this.#bytes > 0 && this.#bytes + bytes > callLimits.waitingBytesMax) {
       throw new CallRefusal('overloaded', `${Math.round(this.#bytes / 2 ** 20)} MiB of inputs are waiting`);
+    }
 
     this.#bytes += bytes;
     try {

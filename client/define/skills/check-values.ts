@@ -31,13 +31,14 @@ function toDeclaredError({ errors }: SkillInit, error: AmpError): Error {
   if (declared === undefined) return error;
 
   const rebuilt = Object.setPrototypeOf(new Error(String(reason), { cause: error }), declared.prototype);
-  for (const [key, value] of Object.entries({ ...Object(data), name: declared.name }))
+  for (const [key, value] of Object.entries({ ...Object(data), name: declared.name })) {
     Object.defineProperty(rebuilt, key, {
       value,
       enumerable: key !== 'name',
       writable: true,
       configurable: true,
     });
+  }
   return rebuilt;
 }
 

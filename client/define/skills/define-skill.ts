@@ -56,20 +56,23 @@ export function defineSkill<
   State = unknown,
 >(init: SkillInit<In, Out, Streams, State>): Skill<In, Out, Streams, State> {
   checkOptions('defineSkill', init, skillShape);
-  if (init.state?.migrate !== undefined && (init.state.version ?? 1) === 1)
+  if (init.state?.migrate !== undefined && (init.state.version ?? 1) === 1) {
     fail(`The state ${init.state.name} has \`migrate\`, so it needs a \`version\` of 2 or more.`);
+  }
   checkSchema(`The input of the skill ${init.name}`, init.input, true);
   checkSchema(`The output of the skill ${init.name}`, init.output, true);
   return {
     ...init,
     handle(handler, own = {}) {
       checkOptions('handle', own, handlerShape);
-      if ((own.replay ?? init.replay) !== undefined && init.state === undefined)
+      if ((own.replay ?? init.replay) !== undefined && init.state === undefined) {
         fail(
           `The skill ${init.name} takes no \`replay\`, because only a skill with \`state\` records steps.`,
         );
-      if (/GeneratorFunction/.test(Object.prototype.toString.call(handler)) && init.stream !== true)
+      }
+      if (/GeneratorFunction/.test(Object.prototype.toString.call(handler)) && init.stream !== true) {
         fail(`The handler of ${init.name} yields, so the skill needs \`stream: true\`.`);
+      }
       return { skill: { ...init, ...own }, handler: handler as never };
     },
     with(input, own) {
@@ -97,8 +100,9 @@ export function defineTopic<S extends Schema | undefined = undefined>(name: stri
     name,
     schema: schema as S,
     handle: (handler, onGap): TopicHandler => {
-      if (onGap !== undefined && typeof onGap !== 'function')
+      if (onGap !== undefined && typeof onGap !== 'function') {
         fail('`handle` takes a function for gaps after the handler.');
+      }
       return { topic: { name, schema }, handler, ...(onGap && { onGap }) };
     },
   };

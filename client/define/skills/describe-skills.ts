@@ -76,17 +76,18 @@ export function listCapabilities(
     // `onMessage` sees only mail.
     ...(onMessage === undefined ? [bidGuarantees.calls] : []),
   ];
-  const records = skills.flatMap((one): CapabilityAnnouncement[] => {
-    const { skill } = one;
-    const record = describeSkill(one, environment, guarantees);
+  const records = skills.flatMap((handler): CapabilityAnnouncement[] => {
+    const { skill } = handler;
+    const record = describeSkill(handler, environment, guarantees);
     // A shared tool has no key.
     if (llmRuleOf(skill) === 'hide' || skill.state !== undefined) return [record];
     return [record, { ...describeTool(did, skill), capability: `amp:tool:${skill.name}` }];
   });
-  if (skills.length > 0)
+  if (skills.length > 0) {
     records.push({
       ...describeToolServer(qualify('agent', name, environment), true),
       capability: 'amp:tools',
     });
+  }
   return description === undefined ? records : [{ capability: 'amp:agent', text: description }, ...records];
 }

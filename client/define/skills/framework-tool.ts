@@ -38,7 +38,7 @@ export function toFrameworkTool(
       return showOutput(skill.stream ? items : output);
     } catch (error) {
       if (error instanceof AmpError && error.code !== 'AMP-1211') return `Error: ${error.what}`;
-      if (!skill.errors?.some((one) => error instanceof one)) throw error;
+      if (!skill.errors?.some((errorClass) => error instanceof errorClass)) throw error;
       return `${error} ${showOutput({ ...Object(error) })}`;
     }
   }

@@ -29,12 +29,14 @@ const depthMax = 12;
 export function convertSchema(schema: object, hasNatives: boolean): JsonSchema | undefined {
   const { vendor, jsonSchema } = Reflect.get(schema, '~standard');
   const options = hasNatives ? ({ unrepresentable: 'any', override } as const) : {};
-  if (jsonSchema !== undefined)
+  if (jsonSchema !== undefined) {
     return {
       ...jsonSchema.input({ target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: options }) }),
     };
-  if ('_zod' in schema)
+  }
+  if ('_zod' in schema) {
     return { ...z.toJSONSchema(schema as z.ZodType, { io: 'input', ...options }) } as JsonSchema;
+  }
   if (vendor === 'zod') return convert(schema, readZod3, 0);
   return vendor === 'valibot' ? convert(schema, readValibot, 0) : undefined;
 }
@@ -47,8 +49,9 @@ function override({
   jsonSchema: object;
 }): void {
   const { type } = _zod.def;
-  if (type === 'map' || type === 'set' || type === 'symbol' || type === 'function')
+  if (type === 'map' || type === 'set' || type === 'symbol' || type === 'function') {
     throw new Error(`a ${type} has no form in JSON`);
+  }
   if (type === 'bigint' || type === 'date') Object.assign(jsonSchema, natives[type]);
   if (Object(_zod.bag).Class?.name === 'Uint8Array') Object.assign(jsonSchema, natives.bytes);
 }
@@ -66,10 +69,10 @@ interface Level {
 
 function convert(schema: object, read: (schema: object) => Level, depth: number): JsonSchema {
   const { kind, description, isInteger, isOpen, inner, fields, options = [] } = read(schema);
-  const next = (one: unknown): JsonSchema =>
-    depth < depthMax && one ? convert(one as object, read, depth + 1) : {};
-  const isOptional = (one: object): boolean => {
-    const level = read(one);
+  const next = (child: unknown): JsonSchema =>
+    depth < depthMax && child ? convert(child as object, read, depth + 1) : {};
+  const isOptional = (child: object): boolean => {
+    const level = read(child);
     return (
       ['optional', 'nullish'].includes(level.kind) ||
       (['wrapper', 'nullable'].includes(level.kind) && isOptional(level.inner!))
@@ -135,7 +138,7 @@ const valibotKinds: Record<string, string> = {
 
 function readValibot(schema: object): Level {
   const { type, pipe = [], wrapped, item, value, entries, options, literal } = Object(schema);
-  const step = (name: string) => pipe.find((one: { type: string }) => one.type === name);
+  const step = (name: string) => pipe.find((action: { type: string }) => action.type === name);
   return {
     kind: valibotKinds[type] ?? type,
     description: step('description')?.description,

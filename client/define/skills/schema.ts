@@ -44,18 +44,20 @@ export function toJsonSchema(schema: Schema | undefined): JsonSchema | undefined
  */
 export function checkSchema(what: string, schema: unknown, hasNatives = false): void {
   if (schema === undefined) return;
-  if (typeof Object(schema)['~standard']?.validate !== 'function')
+  if (typeof Object(schema)['~standard']?.validate !== 'function') {
     fail(`${what} must be a schema, such as z.object({ text: z.string() }).`);
+  }
   let type: unknown;
   try {
     type = convertSchema(schema as Schema, hasNatives)?.type;
   } catch (error) {
     fail(`${what} cannot travel as JSON: ${reasonOf(error)}.`);
   }
-  if ((type ?? 'object') !== 'object')
+  if ((type ?? 'object') !== 'object') {
     fail(
       `${what} must describe an object. Wrap it, as in z.object({ value: … }), or omit it for plain text.`,
     );
+  }
 }
 
 /** Without a schema, the value must be text. @throws AmpError AMP-1005 that names the wrong fields */
@@ -108,15 +110,18 @@ function listUnknown(
   path: readonly string[] = [],
 ): Issue[] {
   const schema = typeof value === 'object' ? resolve(root, given) : undefined;
-  if ((schema?.properties ?? schema?.items ?? schema?.additionalProperties) === undefined || !schema)
+  if ((schema?.properties ?? schema?.items ?? schema?.additionalProperties) === undefined || !schema) {
     return [];
-  if (Array.isArray(value))
+  }
+  if (Array.isArray(value)) {
     return value.flatMap((item, at) => listUnknown(root, item, schema.items ?? {}, [...path, `${at}`]));
+  }
   return Object.entries(isRecord(value) ? value : {}).flatMap(([key, field]): Issue[] => {
-    if (!isUnknown(schema, key))
+    if (!isUnknown(schema, key)) {
       return typeof field === 'object'
         ? listUnknown(root, field, fieldOf(schema, key) ?? {}, [...path, key])
         : [];
+    }
     if ('additionalProperties' in schema || field === undefined) return [];
     const message = `unknown field.${suggest(key, Object.keys(schema.properties!))}`.replace(/\.$/, '');
     return [{ path: [...path, key], message }];
@@ -138,8 +143,9 @@ export function adapt(
   if (schema === undefined) return value;
   const native = schema[nativeKeyword];
   if (typeof value === 'string' && native === 'date') return new Date(value);
-  if (typeof value === 'string' && native === 'bytes')
+  if (typeof value === 'string' && native === 'bytes') {
     return /^[A-Za-z\d+/]*={0,2}$/.test(value) && value.length % 4 === 0 ? fromBase64(value) : value;
+  }
   if (Number.isSafeInteger(value) && native === 'bigint') return BigInt(value as number);
   if (
     typeof value === 'bigint' &&
@@ -147,18 +153,21 @@ export function adapt(
     schema.type !== undefined &&
     BigInt(Number(value)) === value &&
     (schema.type === 'number' || Number.isSafeInteger(Number(value)))
-  )
+  ) {
     return Number(value);
+  }
   if (
     schema.type === 'string' &&
     native === undefined &&
     Object.prototype.toString.call(value) === '[object Date]'
-  )
+  ) {
     return (value as Date).toJSON();
-  if (Array.isArray(value))
+  }
+  if (Array.isArray(value)) {
     return schema.items === undefined
       ? value
       : value.map((item) => adapt(root, item, dropsUnknown, schema.items));
+  }
   if (!isRecord(value) || (schema.properties ?? schema.additionalProperties) === undefined) return value;
   const isAbsent = (key: string, field: unknown) =>
     field === null &&
@@ -174,7 +183,7 @@ export function adapt(
 
 function allowsNull(root: JsonSchema | undefined, schema: JsonSchema): boolean {
   const branches = schema.anyOf ?? (schema.oneOf as JsonSchema['anyOf']);
-  if (branches !== undefined) return branches.some((one) => allowsNull(root, one));
+  if (branches !== undefined) return branches.some((branch) => allowsNull(root, branch));
   const { type, enum: options } = resolve(root, schema) ?? {};
   return type === undefined
     ? !Array.isArray(options) || options.includes(null)

@@ -30,7 +30,7 @@ export function listFormTags(skill: SkillInit, hasSchemas: boolean): readonly st
 
 /** Whether the record of a skill says that its input has a schema. */
 export function isTypedRecord(record: FoundSkill['hits'][number]['record']): boolean {
-  const letters = record.tags?.find((one) => one.startsWith(formTag))?.split(':')[1] ?? '';
+  const letters = record.tags?.find((tag) => tag.startsWith(formTag))?.split(':')[1] ?? '';
   return Reflect.get(record, 'input') !== undefined || letters.includes('i');
 }
 
@@ -48,12 +48,12 @@ export async function findContracts(agent: Agent, name?: string, environment = e
   const terms = { limit: name === undefined ? contractsMax : 10, similarityMin: 0, filter: { tags: [tag] } };
   const found: readonly FoundSkill[] = await agent.discover(`${tag} ${callsTag}`, terms);
 
-  const hits = preferDefined(found.flatMap((one) => one.hits));
+  const hits = preferDefined(found.flatMap((skill) => skill.hits));
   const contracts = hits.flatMap(({ agent: did, capability, record }): SkillContract | [] => {
     const { text, tags = [], input, output } = record as typeof record & SkillContract['schemas'];
     if (!tags.includes(`skill:${capability}${environment && `~${environment}`}`)) return [];
 
-    const [, letters = '', state] = tags.find((one) => one.startsWith(formTag))?.split(':') ?? [];
+    const [, letters = '', state] = tags.find((tag) => tag.startsWith(formTag))?.split(':') ?? [];
     return {
       name: capability,
       description: text,

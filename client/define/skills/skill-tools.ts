@@ -27,7 +27,7 @@ export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
     const usable = skills.filter(
       ({ skill }) => mayUse(skill, caller!) && (chooser === undefined || llmRuleOf(skill) !== 'hide'),
     );
-    if (call === undefined)
+    if (call === undefined) {
       return usable
         .filter(({ skill }) => names?.includes(skill.name) ?? true)
         .map(({ skill }) => ({
@@ -38,6 +38,7 @@ export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
           isReadOnly: skill.readOnly === true,
           needsApproval: chooser === 'llm' && llmRuleOf(skill) === 'approve',
         }));
+    }
     try {
       const one = usable.find(({ skill }) => skill.name === call.name);
       if (one === undefined) throw new Error(`There is no tool "${call.name}" for you.`);

@@ -58,8 +58,9 @@ export function defineSource(init: SourceInit): SkillHandler {
     changes: aFunction.optional(),
   });
   const hasData = (init.tables ?? init.log) !== undefined;
-  if ((init.lookup ?? init.match ?? init.changes) === undefined && !hasData)
+  if ((init.lookup ?? init.match ?? init.changes) === undefined && !hasData) {
     fail(`The source ${init.name} needs \`tables\`, \`log\`, \`lookup\`, \`match\` or \`changes\`.`);
+  }
 
   const served = defineSkill({
     name: `${sourceSkill.prefix}${init.name}`,
@@ -85,10 +86,11 @@ export function defineSource(init: SourceInit): SkillHandler {
 async function answer(source: SourceInit, request: SourceRequest): Promise<SourceReply> {
   const { kind, text = '', identifiers = [], ...window } = request;
   if (kind === 'match') return { records: toRecords(await source.match?.(text, window)) };
-  if (kind === 'changes')
+  if (kind === 'changes') {
     return source.changes === undefined
       ? { records: [], notices: ['It does not report changes.'] }
       : { records: toRecords(await source.changes(window)) };
+  }
 
   const found = identifiers.map(async (identifier) => {
     const records = toRecords(await source.lookup?.(identifier, window), recordsMax / identifiers.length);
@@ -100,8 +102,8 @@ async function answer(source: SourceInit, request: SourceRequest): Promise<Sourc
 /** `count` tells the reader how many there were. */
 function toRecords(given: Records = [], countMax = rareHitsMax): SourceRecord[] {
   if (!Array.isArray(given)) fail('A source must return a list of texts or records.');
-  return given.slice(0, Math.min(countMax, rareHitsMax)).map((one) => {
-    const { text, ...rest } = typeof one === 'string' ? { text: one } : one;
+  return given.slice(0, Math.min(countMax, rareHitsMax)).map((hit) => {
+    const { text, ...rest } = typeof hit === 'string' ? { text: hit } : hit;
     const shown =
       text.length <= recordCharsMax ? text : `${text.slice(0, recordCharsMax - 1).toWellFormed()}…`;
     return { count: given.length, ...rest, text: shown };

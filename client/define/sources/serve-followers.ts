@@ -79,8 +79,9 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     while (!isStopping) {
       const nextAt = Date.now() + pauseMs;
       try {
-        if (await isOwnTurn(self, key))
+        if (await isOwnTurn(self, key)) {
           await awaitTurn(key, caller.call(turn, '', { key, timeoutMs: turnMsMax }));
+        }
       } catch (error) {
         if (!isStopping) hint(`${self.name} is not following "${key}", and tries again: ${reasonOf(error)}`);
       }
@@ -90,8 +91,9 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
 
   async function awaitTurn(key: string, call: Promise<unknown>): Promise<void> {
     const ended = Promise.allSettled([call]);
-    while (!isStopping && (await within(ended, checkKeepersMs)) === undefined)
+    while (!isStopping && (await within(ended, checkKeepersMs)) === undefined) {
       if (!wanted.has(key) && (await areKeepersAway(self.agent))) await followWithoutKeepers(key);
+    }
     await call;
   }
 
@@ -119,8 +121,9 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
     if (running.has(work.key)) await within(Promise.allSettled([running.get(work.key)]), quietTurnMs);
     const stored = work.state.cursor;
     const known = remembered.get(work.key);
-    if (known?.follows.includes(stored) && Date.now() - known.atMs < rememberedMsMax)
+    if (known?.follows.includes(stored) && Date.now() - known.atMs < rememberedMsMax) {
       work.state = known.progress;
+    }
     // The end of this turn may or may not be stored.
     await runAlone(work, () => [stored, work.state.cursor], quietTurnMs).finally(() =>
       wanted.delete(work.key),

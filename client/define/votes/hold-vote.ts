@@ -78,8 +78,9 @@ export async function holdVote(
   canVote: boolean,
 ): Promise<VoteResult> {
   checkOptions('decide', init, shape);
-  if (init.record !== undefined && !rulesWithWeights.includes(init.rule ?? 'majority'))
+  if (init.record !== undefined && !rulesWithWeights.includes(init.rule ?? 'majority')) {
     fail(`The rule ${init.rule} counts heads, so it takes no \`record\`.`);
+  }
 
   checkVoteOptions(init.options);
   const { agent, directory } = caller;
@@ -88,14 +89,19 @@ export async function holdVote(
   const distinct = [...agents.values()].map(([first]) => first!);
   const chosen = await readSurely(agent, caller.signal, () => spreadVoters(agent, distinct, init.voters));
   const areNamesUnique = new Set(chosen.map(({ name }) => name)).size === chosen.length;
-  const voters = areNamesUnique ? chosen : chosen.map((one) => ({ ...one, name: `${one.name} ${one.did}` }));
+  const voters = areNamesUnique
+    ? chosen
+    : chosen.map((voter) => ({ ...voter, name: `${voter.name} ${voter.did}` }));
   if (voters.length > votersMax) fail(`A vote has at most ${votersMax} \`voters\`, not ${voters.length}.`);
-  if (init.record !== undefined && voters.length > ratedVotersMax)
+  if (init.record !== undefined && voters.length > ratedVotersMax) {
     fail(`A vote with a \`record\` has at most ${ratedVotersMax} \`voters\`, not ${voters.length}.`);
-  if (voters.length < (init.machinesMin ?? 0))
+  }
+  if (voters.length < (init.machinesMin ?? 0)) {
     fail(`\`machinesMin\` is more than the ${voters.length} voters.`);
-  if (voters.some(({ did }) => did === agent.did) && !canVote)
+  }
+  if (voters.some(({ did }) => did === agent.did) && !canVote) {
     fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
+  }
 
   const { tracestate, within } = readScope(caller.scope) ?? {};
   const { account, close } = await openAccount(agent, {
@@ -129,7 +135,7 @@ async function holdRounds(caller: Caller, init: StartedVote, voters: readonly Vo
     if (next === undefined) return result;
 
     caller.note('asks another replica for a lost ballot');
-    const replaced = round.voters.flatMap((one) => (next.includes(one) ? [] : one.did));
+    const replaced = round.voters.flatMap((voter) => (next.includes(voter) ? [] : voter.did));
     // The reports of a lost voter's nested work went through it.
     for (const { did, name } of round.voters) if (replaced.includes(did)) init.account.addUnknown(name);
     round = {
@@ -176,12 +182,14 @@ async function holdRound(caller: Caller, init: StartedVote, round: Round): Promi
     ? { decided: direct, space: direct.decision, unmetered: [] }
     : await holdInSpace(caller, round, init.account.id, describe);
 
-  for (const { did, name } of round.voters)
+  for (const { did, name } of round.voters) {
     if (unmetered.includes(did) && !decided.absent?.includes(did)) init.account.addUnmetered(name);
+  }
 
   const result = await readResult(caller, init, round.voters, decided);
-  for (const { did, name } of result.silentMachines ? round.voters : [])
+  for (const { did, name } of result.silentMachines ? round.voters : []) {
     if (result.missing.includes(name) && !decided.absent?.includes(did)) init.account.addUnknown(name);
+  }
   if (result.reason === 'too-few-machines') reportUndecided(caller.agent, space, result.reason);
   if (weights === undefined) return result;
 
@@ -282,9 +290,11 @@ async function readResult(
   const silentMachines = await listSilentMachines(agent, didsOf(missing));
 
   const warning = machines.warning ?? '';
-  if (rule === 'byzantine' && roster?.label !== 'byzantine')
+  if (rule === 'byzantine' && roster?.label !== 'byzantine') {
     hint('This `byzantine` vote tolerates no faulty node, because fewer than four nodes took part.');
-  else if (rule === 'byzantine' && warning !== '') hint(warning);
+  } else if (rule === 'byzantine' && warning !== '') {
+    hint(warning);
+  }
 
   return hideCertificate({
     outcome: hasTooFew ? 'undecided' : outcome,

@@ -41,7 +41,7 @@ export async function replaceVoters(
 
   const loads = new MachineLoads();
   const current = new Set(voters.map(({ did }) => did));
-  for (const one of listed) if (current.has(one.did)) loads.take([one]);
+  for (const attachedAgent of listed) if (current.has(attachedAgent.did)) loads.take([attachedAgent]);
 
   const next = voters.map((voter) => {
     if (voter.identity === undefined) return voter;
@@ -51,14 +51,14 @@ export async function replaceVoters(
     if (own !== undefined && isAnswering(own) && !silent.includes(voter.did)) return voter;
 
     const others = listServing(
-      instances.filter((one) => one !== own && isAnswering(one) && !lost.has(one.did)),
+      instances.filter((instance) => instance !== own && isAnswering(instance) && !lost.has(instance.did)),
     );
     const other = loads.take(others.filter(({ node }) => node !== own?.node)) ?? others[0];
     return other === undefined ? voter : { ...voter, did: other.did };
   });
 
   const answering = new Set(listed.filter(isAnswering).map(({ did }) => did));
-  const gainsBallot = voters.some((one, at) => one !== next[at] && !counted.has(one.did));
+  const gainsBallot = voters.some((voter, at) => voter !== next[at] && !counted.has(voter.did));
   const losesBallot = next.some(({ did }) => cast.has(did) && !answering.has(did));
   return gainsBallot && !losesBallot ? next : undefined;
 }

@@ -36,23 +36,27 @@ export async function spreadVoters(
   );
   const choices = voters.map(({ did, identity = did }, position) => {
     const instances = byIdentity.get(identity) ?? [];
-    const own = instances.filter((one) => one.did === did);
+    const own = instances.filter((instance) => instance.did === did);
     const isPinned = own.some(
       ({ name, identityName }) => named.has(did) || (name !== identityName && named.has(name)),
     );
-    const others = listServing(instances).filter((one) => one.did !== did && one.verdict === undefined);
+    const others = listServing(instances).filter(
+      (attachedAgent) => attachedAgent.did !== did && attachedAgent.verdict === undefined,
+    );
     return { position, instances: isPinned ? own : [...own, ...others] };
   });
 
   const loads = new MachineLoads();
   const spread = [...voters];
   const holders = matchMachines(choices.sort((a, b) => a.instances.length - b.instances.length));
-  for (const [node, { position, instances }] of holders)
-    spread[position] = loads.take(instances.filter((one) => one.node === node))!;
+  for (const [node, { position, instances }] of holders) {
+    spread[position] = loads.take(instances.filter((instance) => instance.node === node))!;
+  }
 
   const matched = new Set(holders.values());
-  for (const { position, instances } of choices.filter((one) => !matched.has(one)))
+  for (const { position, instances } of choices.filter((choice) => !matched.has(choice))) {
     spread[position] = loads.take(instances) ?? voters[position]!;
+  }
   return spread;
 }
 

@@ -58,6 +58,7 @@ async function checkReplies(caller: Caller, round: Round, refused: ReadonlyMap<D
   }
 
   const mayReplace = absent.length > 0 && round.lost.size === 0 && hasReplicas(round);
-  if (mayReplace && (await replaceVoters(caller, round, absent)) !== undefined)
+  if (mayReplace && (await replaceVoters(caller, round, absent)) !== undefined) {
     throw new AmpError('AMP-1857', 'A replica did not answer the invitation.', { absent });
+  }
 }

@@ -231,12 +231,13 @@ function followChannel(
     if (event.kind !== 'channel' || event.channel !== id) return;
     if (event.state === 'ended') return step({ type: 'broken', reason: String(event.reason) });
     if (event.state === 'resumed') return resumed(Number(event.nextSeq));
-    if (event.state === 'path')
+    if (event.state === 'path') {
       status = {
         ...status,
         path: event.path as ChannelStatus['path'],
         relay: event.relay as Did | undefined,
       };
+    }
   }
 
   /** Yields all messages that arrived before the end. It throws if the channel was cut off. */
@@ -252,18 +253,20 @@ function followChannel(
       if (machine.state === 'ended') break;
       await wake.promise;
     }
-    if (!isClean)
+    if (!isClean) {
       throw new AmpError('AMP-1410', `The channel to ${other} was cut off: ${status.reason}.`, {
         reason: status.reason,
         channel: id,
       });
+    }
   }
 
   const endings = [
     agent.on('channel', (message) => {
       // Skip the opening message, which is still being dispatched to listeners.
-      if (message !== first && message.channel === id && message.from === other)
+      if (message !== first && message.channel === id && message.from === other) {
         receive(readChannelMessage(message));
+      }
     }),
     agent.on('event', (_subscription, event) => onEvent(event)),
     agent.on('down', suspend),

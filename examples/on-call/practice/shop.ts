@@ -54,8 +54,9 @@ export async function startShop(folder: string, port = 0, onAction?: (line: stri
   }
 
   const server = createServer(async (request, response) => {
-    if (request.method === 'POST')
+    if (request.method === 'POST') {
       return void response.writeHead(operate(request, await readText(request).catch(String))).end();
+    }
 
     const status = serveBasket();
     const [, day, month, year, time] = new Date().toUTCString().split(' ');

@@ -73,8 +73,9 @@ function unitOf(word: string): string | null {
 function convertUnits(intent: string): DomainAnswer {
   const match = /(-?\d+(?:[.,]\d+)?)\s*(°?[a-z]+)\s+(?:to|in|into|as|=)\s+(°?[a-z]+)/i.exec(intent);
   const [from, to] = [unitOf(match?.[2] ?? ''), unitOf(match?.[3] ?? '')];
-  if (match === null || from === null || to === null || units[from]![0] !== units[to]![0])
+  if (match === null || from === null || to === null || units[from]![0] !== units[to]![0]) {
     return cannot('Units', 'ask like “5 miles to km”, with two units of one kind.');
+  }
   const amount = Number(match[1]!.replace(',', '.'));
   const value =
     units[from]![0] === 'temperature'
@@ -180,8 +181,9 @@ export const loanCalculator = createDomain({
     const amount = Number(/(?:[$€£]\s*)?(\d[\d,]{3,})/.exec(intent)?.[1]?.replaceAll(',', ''));
     const rate = Number(/(\d{1,2}(?:\.\d+)?)\s*(?:%|per ?cent)/i.exec(intent)?.[1]);
     const years = Number(/(\d{1,2})\s*years?/i.exec(intent)?.[1]);
-    if (!(amount > 0) || !(rate >= 0) || !(years > 0))
+    if (!(amount > 0) || !(rate >= 0) || !(years > 0)) {
       return cannot('Loan', 'name the amount, the yearly rate in per cent and the years.');
+    }
     const { payment, interest } = annuity(amount, { yearlyRate: rate / 100, years });
     return {
       title: 'Loan',
@@ -229,8 +231,9 @@ export const music = createDomain({
         .replace(/^[^:]*:/, '')
         .matchAll(/(?<![\p{L}#])([A-G])([#b]?)((?:m|maj|min|dim|aug|sus|add|\d)*)(?![\p{L}])/gu),
     ];
-    if (Number.isNaN(steps) || chords.length === 0 || !intent.includes(':'))
+    if (Number.isNaN(steps) || chords.length === 0 || !intent.includes(':')) {
       return cannot('Chords', 'ask like “transpose up 2 semitones: C Am F G7”.');
+    }
     const moved = chords.map(([, char, sign, rest]) => {
       const name = flats[`${char}${sign}`] ?? `${char}${sign}`;
       return `${notes[(((notes.indexOf(name) + steps) % 12) + 12) % 12]}${rest}`;

@@ -35,8 +35,9 @@ const groundHours = 0.6;
 function answerFlight(intent: string): DomainAnswer {
   const named = citiesIn(intent);
   const to = named.at(-1);
-  if (to === undefined)
+  if (to === undefined) {
     return cannot('Flights', `name one of ${cities.map((city) => city.name).join(', ')}.`);
+  }
   const from =
     named.length > 1
       ? named[0]!
@@ -71,8 +72,9 @@ export const hotels = createDomain({
   heeds: ['guide'],
   answer: (intent, heard) => {
     const city = citiesIn(intent).at(-1);
-    if (city === undefined)
+    if (city === undefined) {
       return cannot('Hotels', `name one of ${cities.map((each) => each.name).join(', ')}.`);
+    }
     const nights = nightsIn(intent);
     const advised = heard.findLast((each) => each.kind === 'guide')?.data.area;
     const areas = [...city.areas].sort(
@@ -104,15 +106,17 @@ export const guide = createDomain({
   doubt: (heard, intent) => {
     const city = citiesIn(intent).at(-1);
     if (city === undefined) return null;
-    if (heard.data.city !== city.name)
+    if (heard.data.city !== city.name) {
       return `The journey is to ${city.name}, not to ${String(heard.data.city)}.`;
+    }
     const isKnown = heard.kind !== 'hotel' || city.areas.some((area) => area.name === heard.data.area);
     return isKnown ? null : `${String(heard.data.area)} is not an area of ${city.name} that I know.`;
   },
   answer: (intent, heard) => {
     const city = citiesIn(intent).at(-1);
-    if (city === undefined)
+    if (city === undefined) {
       return cannot('Guide', `name one of ${cities.map((each) => each.name).join(', ')}.`);
+    }
     const flight = heard.findLast((each) => each.kind === 'flight')?.data;
     const hotel = heard.findLast((each) => each.kind === 'hotel')?.data;
     const days = planDays(city, nightsIn(intent), String(flight?.arrives ?? '12:00'));

@@ -56,8 +56,9 @@ function translate(intent: string): DomainAnswer {
   const quoted =
     /["“„']([^"”']{1,300})["”']/.exec(intent)?.[1] ??
     /(?:translate|say)\s+(.+?)\s+(?:in|into|to)\s+\w+\s*\??$/i.exec(intent)?.[1];
-  if (target === undefined || quoted === undefined)
+  if (target === undefined || quoted === undefined) {
     return cannot('Translation', 'say what and into which language: translate "good day" into German.');
+  }
   const done: string[] = [];
   const unknown: string[] = [];
   let rest = quoted
@@ -96,8 +97,9 @@ export const haiku = createDomain({
   answer: (intent) => {
     const poem = intent.replace(/^[^:]*:\s*/, '');
     const lines = poem.split(/\s*[/\n]\s*/).filter((line) => wordsOf(line).length > 0);
-    if (!intent.includes(':') || lines.length === 0)
+    if (!intent.includes(':') || lines.length === 0) {
       return cannot('Syllables', 'send the lines after a colon, divided by “/”.');
+    }
     const counts = lines.map((line) => wordsOf(line).reduce((total, word) => total + syllablesOf(word), 0));
     const isHaiku = counts.join() === '5,7,5';
     return {

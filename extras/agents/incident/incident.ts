@@ -121,6 +121,6 @@ export function repair<T extends ServiceConfig>(config: T): T {
 export function isRepaired(config: ServiceConfig, { log }: Incident): boolean {
   const change = log
     .map((line) => /"cache\.ttl_seconds" (\d+) -> (\d+)/.exec(line))
-    .find((one) => one !== null);
+    .find((match) => match !== null);
   return change !== undefined && change !== null && config.cache.ttl_seconds === Number(change[1]);
 }

@@ -66,12 +66,16 @@ export async function runIncident(
   print({ stage: 'answered', helpers: helpers.map(({ role, confidence }) => ({ role, confidence })) });
   const capacity = await connectSpace(
     agent,
-    helpers.map((one) => one.did),
+    helpers.map((helper) => helper.did),
     { goal, acceptMs: answersMs },
   );
-  const team = helpers.filter((one) => one.confidence >= teamConfidence);
+  const team = helpers.filter((helper) => helper.confidence >= teamConfidence);
   const found = await findCause(agent, goal, team);
-  print({ stage: 'teamed', team: ['monitoring', ...team.map((one) => one.role)].sort(), found: found.cause });
+  print({
+    stage: 'teamed',
+    team: ['monitoring', ...team.map((helper) => helper.role)].sort(),
+    found: found.cause,
+  });
 
   onBallot(agent, () => {
     print({ stage: 'asked' });
@@ -96,11 +100,11 @@ export async function runIncident(
     outcome.outcome === 'undecided' ? await awaitPersonAnswer(agent, outcome, print) : outcome.outcome;
 
   const config = JSON.parse(configText) as ServiceConfig;
-  const nameOf = (did: string) => helpers.find((one) => one.did === did)?.role;
+  const nameOf = (did: string) => helpers.find((helper) => helper.did === did)?.role;
   const contract = await callForProposals(agent, {
-    to: team.map((one) => one.did),
+    to: team.map((helper) => helper.did),
     content: { task: `Repair: ${cause}`, decision: outcome.decision, config },
-    skills: team.map((one) => one.role),
+    skills: team.map((helper) => helper.role),
     criteria: { rule: 'quality' },
     bidMs,
     leaseMs,
@@ -121,7 +125,7 @@ export async function runIncident(
   } else print({ stage: 'not-repaired', ...contract });
   await found.space.dissolve('repaired');
   await capacity.space.dissolve('over');
-  await untilSpaces([found.space, capacity.space], (one) => one.isClosed);
+  await untilSpaces([found.space, capacity.space], (space) => space.isClosed);
   print({ stage: 'dissolved' });
 }
 
@@ -158,7 +162,7 @@ async function findCause(
 ): Promise<{ readonly space: Space; readonly cause: string | undefined }> {
   const { space } = await connectSpace(
     agent,
-    team.map((one) => one.did),
+    team.map((helper) => helper.did),
     { goal: `Find the cause: ${goal}`, acceptMs: answersMs },
   );
   const said = (): readonly string[] =>

@@ -161,8 +161,9 @@ async function quantileIn(
       `SELECT ${name} AS value FROM data WHERE ${name} BETWEEN ${low} AND ${high} ORDER BY ${name} LIMIT 2 OFFSET ${first - below}`,
     );
     const [left, right] = near.map((row) => numberOf(row.value));
-    if (left !== undefined && (right !== undefined || place === first))
+    if (left !== undefined && (right !== undefined || place === first)) {
       return left + ((right ?? left) - left) * (place - first);
+    }
   }
   // The sample's range missed the quantile, so compute it over all rows.
   const [all] = await ask(
@@ -215,12 +216,13 @@ async function describeTexts({ ask, name, column }: Asked): Promise<Column> {
   );
   const missingCount = numberOf(row!.missing);
   const kinds = numberOf(row!.kinds);
-  if (kinds > countedMax)
+  if (kinds > countedMax) {
     return { ...column, missingCount, distinctCount: await countDistinct({ ask, name }, kinds), top: [] };
+  }
   const counts = await ask(
     `SELECT ${name} AS text, count(*)::DOUBLE AS n FROM data WHERE ${name} IS NOT NULL GROUP BY ALL ORDER BY n DESC, text`,
   );
-  const top = counts.slice(0, 12).map((one) => ({ text: String(one.text), count: numberOf(one.n) }));
+  const top = counts.slice(0, 12).map((count) => ({ text: String(count.text), count: numberOf(count.n) }));
   return { ...column, missingCount, distinctCount: counts.length, top };
 }
 

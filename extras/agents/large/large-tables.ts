@@ -106,10 +106,11 @@ async function download({ file, stream }: LargeTableInit, path: string): Promise
   }
   await pipeline(hashed(await stream()), createWriteStream(path, { mode: 0o600 }));
   const found = hash.digest('hex');
-  if (found !== file.sha256)
+  if (found !== file.sha256) {
     throw new AmpError('AMP-1330', `The node sent content with the wrong SHA-256: ${found}.`, {
       sha256: file.sha256,
     });
+  }
 }
 
 /** Runs the reader process. Returns the reason if it fails. */

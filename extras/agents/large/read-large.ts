@@ -73,8 +73,9 @@ async function toText(connection: DuckDBConnection): Promise<Written | { readonl
   const head = wholeLines(await readAt(path, 0, headBytes));
   const decoded = decodeText(head);
   if (decoded === null) return { refused: `${name} is too large to read as ${nameBinary(head)}` };
-  if (/^\s*(?:\{\s*"|\[\s*\{)/.test(decoded.text))
+  if (/^\s*(?:\{\s*"|\[\s*\{)/.test(decoded.text)) {
     return copy(connection, `read_json(${literal(path)}, maximum_object_size=268435456)`);
+  }
   if (decoded.encoding.startsWith('utf-8')) return { path, notes: decoded.notes };
   await pipeline(
     createReadStream(path),
@@ -112,7 +113,7 @@ async function readText(connection: DuckDBConnection, written: Written): Promise
   );
   const sample = [
     ...records.slice(0, first + headRows),
-    ...spread.records.filter((one) => one.length === width),
+    ...spread.records.filter((record) => record.length === width),
   ];
   const reading = buildTable(name, {
     ...dialect,

@@ -26,8 +26,9 @@ export function expressionOf(column: Column, name: string): string {
   const { form } = column;
   if (form?.kind === 'number') return plainNumberSql(column.cells, name, form.mark) ?? numberSql(name, form);
   if (form?.kind === 'date') return dateSql(name, form.date, column.cells);
-  if (form?.kind === 'moment')
+  if (form?.kind === 'moment') {
     return `make_timestamp_ms((TRY_CAST(${name} AS DOUBLE) * ${form.unit.ms} + ${form.unit.zero})::BIGINT)`;
+  }
   return `nullif(trim(${name}), '')`;
 }
 
@@ -36,8 +37,9 @@ export function expressionOf(column: Column, name: string): string {
  * have any.
  */
 function plainNumberSql(cells: readonly string[], name: string, mark: 'point' | 'comma'): string | null {
-  if (cells.every((cell) => /^(?:[-+]?\d*\.?\d*(?:e[-+]?\d+)?)?$/i.test(cell)) && mark === 'point')
+  if (cells.every((cell) => /^(?:[-+]?\d*\.?\d*(?:e[-+]?\d+)?)?$/i.test(cell)) && mark === 'point') {
     return `TRY_CAST(${name} AS DOUBLE)`;
+  }
   // A point in another row would be a group, so that row is not read this way.
   return cells.every((cell) => /^(?:[-+]?\d*,?\d*)?$/.test(cell)) && mark === 'comma'
     ? `CASE WHEN NOT contains(${name}, '.') THEN TRY_CAST(replace(${name}, ',', '.') AS DOUBLE) END`

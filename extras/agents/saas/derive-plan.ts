@@ -209,10 +209,12 @@ function fieldsOfUnknown(name: string): AppField[] {
     required,
   });
   const fields = [text('name', 'text', true)];
-  if (/(er|or|ist|ant|[a-z]{3}ee|person|man|woman|child)$/.test(name))
+  if (/(er|or|ist|ant|[a-z]{3}ee|person|man|woman|child)$/.test(name)) {
     fields.push(text('email', 'email'), text('phone'));
-  if (/(tion|ment|ing|meeting|session|log|entry|day|date)$/.test(name))
+  }
+  if (/(tion|ment|ing|meeting|session|log|entry|day|date)$/.test(name)) {
     fields.push(text('happened_on', 'date'));
+  }
   if (/(fee|price|fund|grant|bid|offer)$/.test(name)) fields.push(text('amount', 'money'));
   fields.push(
     { name: 'status', type: 'choice', required: false, options: ['new', 'active', 'done'] },

@@ -70,8 +70,9 @@ export function readPlan(data: Readonly<Record<string, unknown>>): AppPlan | nul
     plan === null ||
     !Array.isArray(plan.entities) ||
     plan.entities.length === 0
-  )
+  ) {
     return null;
+  }
   const isSafe = plan.entities.every(
     (entity: AppEntity) =>
       isIdentifier(entity.name) &&

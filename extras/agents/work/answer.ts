@@ -106,8 +106,8 @@ function answerFrom(table: Table, question: string): TablePart {
 
 /** Joins several answers: their sentences, then their tables, then how the question was interpreted. */
 function joinAnswers(said: readonly WordedAnswer[]): string {
-  const tables = said.flatMap((one) => one.table ?? []);
-  const understood = said.flatMap((one) => one.understood ?? []).join('; ');
+  const tables = said.flatMap((wordedAnswer) => wordedAnswer.table ?? []);
+  const understood = said.flatMap((wordedAnswer) => wordedAnswer.understood ?? []).join('; ');
   const last = understood === '' ? [] : [`*Understood: ${understood}.*`];
-  return [...said.map((one) => one.sentence), ...tables, ...last].join('\n\n');
+  return [...said.map((wordedAnswer) => wordedAnswer.sentence), ...tables, ...last].join('\n\n');
 }

@@ -156,7 +156,7 @@ function groupCharts(table: Table, input: WorkInput, stem: string): Chart[] {
       return {
         file: svg(`${stem}-bars-${fileStem(each.column)}-by-${fileStem(each.category)}`, chart),
         caption: title,
-        shows: heard(input, 'groups').map((one) => one.id),
+        shows: heard(input, 'groups').map((contribution) => contribution.id),
       };
     });
 }
@@ -181,7 +181,7 @@ function pairCharts(table: Table, input: WorkInput, stem: string): Chart[] {
         }),
       ),
       caption: `${pair.right} against ${pair.left} (r = ${pair.pearson.toFixed(2)})`,
-      shows: heard(input, 'correlations').map((one) => one.id),
+      shows: heard(input, 'correlations').map((contribution) => contribution.id),
     }));
 }
 
@@ -209,6 +209,6 @@ function spreadCharts(table: Table, input: WorkInput, stem: string): Chart[] {
       }),
     ),
     caption: `Distribution of ${column.name}${found !== null && found.count > 0 ? `; ${found.count} far out` : ''}`,
-    shows: heard(input, 'outliers').map((one) => one.id),
+    shows: heard(input, 'outliers').map((contribution) => contribution.id),
   }));
 }

@@ -146,12 +146,13 @@ export function measureCode(file: string, source: string): CodeMetrics {
     if (kinds[index] !== 'code') return;
     const bare = withoutStrings(raw, rule);
     const match = rule.define.exec(bare);
-    if (match)
+    if (match) {
       functions.push({
         name: match.slice(1).find((name) => name !== undefined) ?? '?',
         line: index + 1,
         complexity: 1,
       });
+    }
     const found = bare.match(rule.decide)?.length ?? 0;
     decisions += found;
     // Python's unindented code belongs to no function.
@@ -205,8 +206,9 @@ function classify(lines: readonly string[], rule: LanguageRule): LineKind[] {
 
 /** Blocks count as comments when they begin a line; Python's docstrings are comments too. */
 function openedBlock(line: string, rule: LanguageRule): { close: string; length: number } | null {
-  if (rule.block !== null && line.startsWith(rule.block[0]))
+  if (rule.block !== null && line.startsWith(rule.block[0])) {
     return { close: rule.block[1], length: rule.block[0].length };
+  }
   const triple = rule.name === 'Python' ? /^[rbu]{0,2}("""|''')/i.exec(line) : null;
   return triple === null ? null : { close: triple[1]!, length: triple[0].length };
 }
@@ -265,14 +267,16 @@ function codeFindings(each: CodeMetrics): Finding[] {
       ),
     );
   }
-  if (each.todos.length > 0)
+  if (each.todos.length > 0) {
     found.push(
       finding(
         `${name} has ${each.todos.length} open ${each.todos.length === 1 ? 'mark' : 'marks'} (TODO, FIXME): first in line ${each.todos[0]!.line}.`,
         0.45,
       ),
     );
-  if (each.code >= 30 && each.comment === 0)
+  }
+  if (each.code >= 30 && each.comment === 0) {
     found.push(finding(`${name} has no comment in ${each.code} lines of code.`, 0.35));
+  }
   return found;
 }

@@ -36,12 +36,13 @@ const domain = {
 };
 
 function convertTable(table: Table): TablePart {
-  if (table.sampleCount !== undefined)
+  if (table.sampleCount !== undefined) {
     return {
       markdown: `${plain(table.name)} has ${table.rowCount} rows: too many to convert here.`,
       findings: [],
       data: { records: 0, cut: true },
     };
+  }
   const records = recordsOf(table);
   const json = table.format.kind !== 'json';
   const name = `${fileStem(table.name)}.${json ? 'json' : 'csv'}`;

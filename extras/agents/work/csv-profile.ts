@@ -140,10 +140,11 @@ function profileFindings(table: Table): Finding[] {
   }
   found.push(...missingFindings(table, gaps));
   const doubled = countDoubledRows(table);
-  if (doubled > 0)
+  if (doubled > 0) {
     found.push(
       finding(`${countOf(doubled, 'row')} repeat${doubled === 1 ? 's' : ''} an earlier row exactly.`, 0.45),
     );
+  }
   return found;
 }
 
@@ -157,7 +158,7 @@ interface Gap {
 const gapsMax = 3;
 
 function missingFindings(table: Table, gaps: readonly Gap[]): Finding[] {
-  if (gaps.length <= gapsMax)
+  if (gaps.length <= gapsMax) {
     return gaps.map(({ column, share }) =>
       finding(
         `${plain(column.name)} is missing in ${column.missingCount} of ${table.rowCount} rows (${percent(share)})${gapOf(table, column)}.`,
@@ -165,6 +166,7 @@ function missingFindings(table: Table, gaps: readonly Gap[]): Finding[] {
         [column.name],
       ),
     );
+  }
   const widest = gaps.toSorted((a, b) => b.share - a.share);
   const named = widest.slice(0, 5).map(({ column, share }) => `${plain(column.name)} (${percent(share)})`);
   const more = widest.length > named.length ? ` and ${widest.length - named.length} more` : '';
@@ -205,8 +207,9 @@ function unreadableFinding(table: Table, column: Column): Finding {
 const doubledRowsMax = 300_000;
 
 function countDoubledRows(table: Table): number {
-  if (table.sampleCount !== undefined || table.rowCount > doubledRowsMax || table.columns.length < 2)
+  if (table.sampleCount !== undefined || table.rowCount > doubledRowsMax || table.columns.length < 2) {
     return 0;
+  }
   const seen = new Set<string>();
   for (let row = 0; row < table.rowCount; row += 1) {
     seen.add(table.columns.map((column) => column.cells[row]).join('\u001f'));

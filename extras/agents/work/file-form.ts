@@ -49,8 +49,9 @@ export function formOf(file: {
 /** Rows of one width, or JSON, make a table; other text is prose. */
 export function formByHead(head: Uint8Array): FileForm {
   // The content of a compressed file is unknown until it is unpacked. Assume a table, which is the common case.
-  if (/^(1f8b|28b52ffd|504b0304|d0cf11e0|50415231)/.test(Buffer.from(head.subarray(0, 4)).toString('hex')))
+  if (/^(1f8b|28b52ffd|504b0304|d0cf11e0|50415231)/.test(Buffer.from(head.subarray(0, 4)).toString('hex'))) {
     return 'table';
+  }
   const text = decodeText(head.length % 2 === 1 ? head.subarray(0, -1) : head)?.text;
   if (text === undefined) return 'other';
   if (/^\s*(?:\{\s*"|\[\s*[[{"\d])/.test(text)) return 'table';

@@ -146,9 +146,11 @@ function groupsOfTable(table: Table): TablePart {
 
 /** Finds the categories that bring in the most money. */
 function moneyFindings({ columns }: Table): Finding[] {
-  const additive = nameColumns(columns).filter((one) => one.isQuantity && !one.isLevel && !one.isProduct);
+  const additive = nameColumns(columns).filter(
+    (column) => column.isQuantity && !column.isLevel && !column.isProduct,
+  );
   const earned = findHinted(money.split(' '), additive)?.named.column;
-  const kinds = columns.filter((one) => one.type === 'category' && one.distinctCount <= leadersMax);
+  const kinds = columns.filter((column) => column.type === 'category' && column.distinctCount <= leadersMax);
   if (earned?.values == null || earned.whole !== undefined) return [];
   const total = sum(earned.values.filter((value) => !Number.isNaN(value)));
   return kinds.slice(0, 2).flatMap((kind) => {

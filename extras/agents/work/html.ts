@@ -52,15 +52,17 @@ function renderBlocks(markdown: string, images: ReadonlyMap<string, string>): st
 function renderBlock(block: string, images: ReadonlyMap<string, string>): string {
   const lines = block.split('\n');
   const heading = /^(#{1,4}) (.*)$/.exec(block);
-  if (heading && lines.length === 1)
+  if (heading && lines.length === 1) {
     return `<h${heading[1]!.length}>${inline(heading[2]!)}</h${heading[1]!.length}>`;
+  }
   const image = /^!\[((?:[^\]\\]|\\.)*)\]\(([^)\s]+)\)$/.exec(block);
   if (image) return figure(image[1]!, images.get(image[2]!));
   if (lines.length > 1 && /^\|(?:\s*:?-+:?\s*\|)+$/.test(lines[1]!)) return table(lines);
   if (lines.every((line) => /^\d+\. /.test(line))) return list('ol', lines, /^\d+\. /);
   if (lines.every((line) => /^- /.test(line))) return list('ul', lines, /^- /);
-  if (lines.every((line) => /^>/.test(line)))
+  if (lines.every((line) => /^>/.test(line))) {
     return `<blockquote>${lines.map((line) => inline(line.replace(/^> ?/, ''))).join('<br>')}</blockquote>`;
+  }
   return block === '' ? '' : `<p>${inline(lines.join(' '))}</p>`;
 }
 

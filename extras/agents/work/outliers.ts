@@ -125,7 +125,7 @@ function outliersOfTable(table: Table): TablePart {
             `${figure(each.lowFence)} … ${figure(each.highFence)}`,
             each.outliers
               .slice(0, 5)
-              .map((one) => `${one.row}: ${figure(one.value)}`)
+              .map((outlier) => `${outlier.row}: ${figure(outlier.value)}`)
               .join('; '),
           ]),
         );
@@ -151,7 +151,7 @@ function outlierFinding(each: ColumnOutliers, rowCount: number): ReturnType<type
     `${name}: ${figure(first.value)} in row ${first.row}${others} ${each.count > 1 ? 'lie' : 'lies'} far outside the usual ${figure(each.lowFence)} … ${figure(each.highFence)}.`,
     0.6 + Math.min(0.35, Math.abs(first.modifiedZ ?? 10) / 100),
     [each.column],
-    each.outliers.map((one) => one.row),
+    each.outliers.map((outlier) => outlier.row),
   );
 }
 
@@ -195,7 +195,7 @@ function reviewMeans(contribution: ReceivedContribution, input: WorkInput): Conc
       flagged: pulled.map(({ table, found }) => ({
         table,
         column: found.column,
-        rows: found.outliers.map((one) => one.row),
+        rows: found.outliers.map((outlier) => outlier.row),
       })),
     },
   };

@@ -76,8 +76,9 @@ function describeTable(table: Table, flagged: ReadonlyMap<string, ReadonlySet<nu
       (whole ? withoutRows(whole, column, flagged) : describeColumn(column.name, column.values, rows)) ?? []
     );
   });
-  if (described.length === 0)
+  if (described.length === 0) {
     return { markdown: 'No column of numbers.', findings: [], data: { columns: [], isEmpty: true } };
+  }
   const revised = described.filter((each) => each.meanWithoutFlagged !== undefined);
   const body = tableOf(
     ['column', 'n', 'mean', 'median', 'sd', 'min', 'q1', 'q3', 'max', 'sum'],
@@ -107,9 +108,9 @@ function withoutRows(
   flagged: ReadonlyMap<string, ReadonlySet<number>>,
 ): ColumnStatistics {
   const rows = flagged.get(column.name) ?? new Set();
-  const left = (column.whole?.outliers?.outliers ?? []).filter((one) => rows.has(one.row));
+  const left = (column.whole?.outliers?.outliers ?? []).filter((outlier) => rows.has(outlier.row));
   if (left.length === 0) return all;
-  const sum = left.reduce((rest, one) => rest - one.value, all.sum);
+  const sum = left.reduce((rest, outlier) => rest - outlier.value, all.sum);
   return { ...all, meanWithoutFlagged: sum / (all.count - left.length) };
 }
 
@@ -122,8 +123,9 @@ function shapeFindings(each: ColumnStatistics): Finding[] {
   if (
     each.skewness === null ||
     Math.abs(each.skewness) < Math.max(skewNotable, 2 * Math.sqrt(6 / each.count))
-  )
+  ) {
     return [];
+  }
   const side = each.skewness > 0 ? 'high' : 'low';
   return [
     finding(

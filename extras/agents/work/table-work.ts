@@ -72,8 +72,9 @@ ${body}`
     );
     tables.push({ table: file.name, ...part.data });
   }
-  if (files.length > tablesMax)
+  if (files.length > tablesMax) {
     sections.push(`Only the first ${tablesMax} of ${files.length} tables were read.`);
+  }
   if (files.length === 0) sections.push('No table was attached.');
   return finish({
     kind: told.kind,

@@ -131,8 +131,9 @@ function trendOf(
     if (list === undefined) inBucket.set(bucket, [value]);
     else list.push(value);
     const far = farthest.get(bucket);
-    if (far === undefined || Math.abs(value - usual) > Math.abs(far.value - usual))
+    if (far === undefined || Math.abs(value - usual) > Math.abs(far.value - usual)) {
       farthest.set(bucket, { row, value });
+    }
   });
   const partial = measure === 'total' ? cut.partial : [];
   // If the rows are a sample, weight each by the number of rows that it represents.
@@ -207,12 +208,13 @@ function fitLine(
 
 function trendsOfTable(table: Table): TablePart {
   const found = findTrends(table);
-  if (found.length === 0)
+  if (found.length === 0) {
     return {
       markdown: 'No date column with at least four periods.',
       findings: [],
       data: { trends: [], isEmpty: true },
     };
+  }
   const { date, period } = found[0]!;
   const body = tableOf(
     ['column', 'measure', `per ${period}`, 'change over all', 'p', `unusual ${period}s (value, expected)`],

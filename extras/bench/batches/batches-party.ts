@@ -59,8 +59,9 @@ async function startInMesh({
   if (role === 'worker') queue.serve(() => '', { concurrency: 16 });
 
   return async (count, concurrency) => {
-    if (way === 'queue')
+    if (way === 'queue') {
       return Promise.all((await queue.addAll(listInputs(count))).map((id) => queue.result(id)));
+    }
 
     const { id, state, note } = await runs.follow(
       await runs.startBatch(way!, listInputs(count), { concurrency }),

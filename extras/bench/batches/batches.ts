@@ -47,9 +47,11 @@ export async function runBatchesBench({
   }
 
   function note(rounds: readonly Awaited<ReturnType<typeof measure>>[]): void {
-    for (const [name, own] of Map.groupBy(rounds, (one) => one.name))
-      for (const figure of ['cpuMs', 'perSecond', 'bytes'] as const)
-        figures[`${name}.${figure}`] = round(medianOf(own.map((one) => one[figure])));
+    for (const [name, own] of Map.groupBy(rounds, (round) => round.name)) {
+      for (const figure of ['cpuMs', 'perSecond', 'bytes'] as const) {
+        figures[`${name}.${figure}`] = round(medianOf(own.map((result) => result[figure])));
+      }
+    }
   }
 
   try {
@@ -58,8 +60,9 @@ export async function runBatchesBench({
       ...(data && (await startTemporal(endings, folder, resolve(data)))),
     };
     const rounds = [];
-    for (let at = 0; at <= roundCount; at++)
+    for (let at = 0; at <= roundCount; at++) {
       for (const [name, way] of Object.entries(ways)) rounds.push(await measure(name, way, roundSize));
+    }
     // The first round warms up.
     note(rounds.slice(Object.keys(ways).length));
     figures['ampmesh.peakMiB'] = readPeakMiB(ways.safe!.pids);
@@ -104,8 +107,9 @@ async function startMesh(endings: Endings, folder: string): Promise<Record<strin
   const pids = [started.pid, (await start(endings, { role: 'worker', node })).pid];
 
   const ways: Record<string, StoringWay> = {};
-  for (const way of ['safe', 'unsafe', 'state', 'queue'])
+  for (const way of ['safe', 'unsafe', 'state', 'queue']) {
     ways[way] = { caller: await start(endings, { role: 'caller', node, way }), pids, data };
+  }
   return ways;
 }
 
@@ -147,7 +151,7 @@ function measureStore(data: string): number {
   const files = globSync('**', { cwd: copy }).map((name) => join(copy, name));
 
   let bytes = 0;
-  for (const path of files.filter((one) => !/-(wal|shm|journal)$/.test(one) && statSync(one).isFile())) {
+  for (const path of files.filter((file) => !/-(wal|shm|journal)$/.test(file) && statSync(file).isFile())) {
     const base = path.endsWith('.sqlite') ? new DatabaseSync(path) : undefined;
     const read = (pragma: string) => Number(base!.prepare(`PRAGMA ${pragma}`).get()![pragma]);
     bytes += base ? (read('page_count') - read('freelist_count')) * read('page_size') : statSync(path).size;

@@ -80,7 +80,8 @@ export async function runChecksBench({
 }
 
 function meanOf(outcomes: readonly Outcome[]): Outcome {
-  const mean = (field: keyof Outcome) => outcomes.reduce((sum, one) => sum + one[field], 0) / outcomes.length;
+  const mean = (field: keyof Outcome) =>
+    outcomes.reduce((sum, outcome) => sum + outcome[field], 0) / outcomes.length;
   return { right: mean('right'), calls: mean('calls'), price: mean('price') };
 }
 

@@ -77,15 +77,16 @@ export function readSample({ seed, isLenient }: Pool, model: RecordedModel, prob
 export function playOrder(pool: Pool, order: readonly RecordedModel[]): Outcome {
   const sums = { right: 0, calls: 0, price: 0 };
 
-  for (const problem of pool.problems)
+  for (const problem of pool.problems) {
     for (const [at, model] of order.entries()) {
-      const turn = order.slice(0, at).filter((one) => one === model).length;
+      const turn = order.slice(0, at).filter((earlier) => earlier === model).length;
       const { isRight, passes } = readSample(pool, model, problem, turn);
       sums.calls += 1;
       sums.price += model.price;
       sums.right += Number(isRight);
       if (passes) break;
     }
+  }
   return perProblem(pool, sums);
 }
 

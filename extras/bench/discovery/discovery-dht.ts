@@ -42,8 +42,9 @@ export async function runDhtBench(options: DhtBenchOptions = {}): Promise<BenchR
       ? await embedTexts(nodeCounts.at(-1)!, options)
       : { makeText: makeCapabilityText };
   const runs = nodeCounts.map((nodeCount) => ({ nodeCount, run: simulate(nodeCount, options, texts) }));
-  for (const { nodeCount, run } of runs)
+  for (const { nodeCount, run } of runs) {
     for (const [name, value] of Object.entries(run)) figures[`n${nodeCount}.${name}`] = value;
+  }
   const { nodeCount, run: largest } = runs.at(-1)!;
   const first = runs[0]!;
   if (runs.length > 1) {
@@ -74,8 +75,9 @@ async function embedTexts(
   const texts = Array.from({ length: nodeCount * agentsPerNode }, () => makeCapabilityText(random));
   const questions = tasks.flatMap(({ task }) => [`who ${task[0]}?`, task[1]]);
   const sentences = await embedByModel([...texts, ...questions], progress);
-  if (sentences === undefined)
+  if (sentences === undefined) {
     throw new AmpError('AMP-1690', 'The sentence model is not installed, or AMPMESH_EMBEDDER rules it out.');
+  }
   let count = 0;
   return { sentences, makeText: () => texts[count++ % texts.length]! };
 }

@@ -85,13 +85,16 @@ export async function runLayersBench(
   };
   for (const [name, embed] of Object.entries(others)) {
     const judged = judgeVectors(data, embed);
-    for (const figure of ['ndcg5', 'recall5.paraphrase'])
+    for (const figure of ['ndcg5', 'recall5.paraphrase']) {
       if (figure in judged) figures[`${name}.${figure}`] = judged[figure]!;
+    }
   }
-  for (const [name, value] of Object.entries(judgeVectors({ ...data, queries: foreign }, best)))
+  for (const [name, value] of Object.entries(judgeVectors({ ...data, queries: foreign }, best))) {
     if (name.startsWith('recall5.')) figures[name] = value;
-  for (const name of ['without-model', 'lexicon-alone'] as const)
+  }
+  for (const name of ['without-model', 'lexicon-alone'] as const) {
     [figures[`${name}.woken.right`], figures[`${name}.woken.wrong`]] = countWoken(data, others[name]);
+  }
   // The difficulty of a user's data set is unknown, so the lower goals of the lexicon apply.
   const goals =
     folder !== undefined
@@ -112,7 +115,7 @@ function readUnseen(): AgentSearchData {
   const { agents, queries } = readAgentSearchData(`${sets}unseen`);
   return {
     queries,
-    agents: [...[sets, `${sets}tuning`].flatMap((one) => readAgentSearchData(one).agents), ...agents],
+    agents: [...[sets, `${sets}tuning`].flatMap((set) => readAgentSearchData(set).agents), ...agents],
   };
 }
 
@@ -126,9 +129,9 @@ function countWoken(
     const near = queries.flatMap(({ query, relevant }) =>
       vectors
         .filter((_, at) => (relevant[agents[at]!.id] ?? 0) === grade)
-        .map((one) => compareQuantized(embed(query), one)),
+        .map((vector) => compareQuantized(embed(query), vector)),
     );
-    return near.filter((one) => one >= wakeThresholdDefault).length / Math.max(1, near.length);
+    return near.filter((similarity) => similarity >= wakeThresholdDefault).length / Math.max(1, near.length);
   };
   return [shareOf(3), shareOf(0)];
 }

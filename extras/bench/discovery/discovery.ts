@@ -125,11 +125,12 @@ function addFigures(
   };
   add('', grades);
   const kinds = [...new Set(data.queries.map(({ kind }) => kind))].sort();
-  for (const kind of kinds)
+  for (const kind of kinds) {
     add(
       `.${kind}`,
       grades.filter((_, i) => data.queries[i]!.kind === kind),
     );
+  }
 }
 
 function addHalves(
@@ -234,7 +235,8 @@ export function goalsFor(
   const paraphrase = figures['recall5.paraphrase'];
   if (paraphrase !== undefined) goals.push(atLeast('recall5.paraphrase', paraphrase, 0.4));
   const rate = figures['embed.textsPerSecond'];
-  if (rate !== undefined && embedder.space.startsWith('builtin'))
+  if (rate !== undefined && embedder.space.startsWith('builtin')) {
     goals.push(atLeast('embed.textsPerSecond', rate, 20_000));
+  }
   return goals;
 }

@@ -20,8 +20,8 @@ export async function joinNats({ isWorker, nodes: [server] }: PartyInit): Promis
     call: (bytes) => call(0, bytes),
     async stream(count) {
       const terms = { strategy: 'count', maxMessages: count, maxWait: timeout } as const;
-      const items = await Array.fromAsync(await nats.requestMany('words', `${count}`, terms), (one) =>
-        one.json(),
+      const items = await Array.fromAsync(await nats.requestMany('words', `${count}`, terms), (message) =>
+        message.json(),
       );
       equal(items.length, count);
     },
@@ -41,13 +41,13 @@ async function startWorkers(servers: string): Promise<Operations> {
   for (const worker of workers) {
     const nats = await connect({ servers });
     nats.subscribe(`size${worker}`, {
-      callback: (_, one) => void one.respond(JSON.stringify(`${one.json<string>().length}`)),
+      callback: (_, message) => void message.respond(JSON.stringify(`${message.json<string>().length}`)),
     });
-    nats.subscribe('news', { callback: (_, one) => void one.json() });
+    nats.subscribe('news', { callback: (_, message) => void message.json() });
     nats.subscribe('words', {
       queue: 'workers',
-      callback(_, one) {
-        for (const word of listWords(one.json())) one.respond(JSON.stringify(word));
+      callback(_, message) {
+        for (const word of listWords(message.json())) message.respond(JSON.stringify(word));
       },
     });
     await nats.flush();

@@ -101,12 +101,13 @@ async function measureRow(
 ) {
   const results = new Map(ways.filter((way) => sides.has(way)).map((way) => [way, [] as number[]]));
 
-  for (let at = isTiny ? 2 : -2; at < 3; at++)
+  for (let at = isTiny ? 2 : -2; at < 3; at++) {
     for (const [way, list] of results) {
       const total = isTiny ? 1 : count * (way === 'nats' ? natsFactor : 1);
       const { cpuMs } = await measureRound(sides.get(way)!, total, 1, { operation, size });
       if (at >= 0) list.push(cpuMs);
     }
+  }
   return Object.fromEntries(
     [...results].map(([way, list]) => [`${operation}.${size}.${way}.cpuMs`, round(medianOf(list))]),
   );
@@ -144,14 +145,15 @@ async function startSides(folder: string, endings: Endings, progress: Operations
   const hasPython =
     spawnSync(python.program, ['-B', '-c', 'import ampmesh, websockets'], { env }).status === 0;
   const pids = nodes.map(({ pid }) => pid);
-  for (const way of clients)
+  for (const way of clients) {
     if (way !== 'python' || hasPython) await addSide(way, places, pids);
     else progress?.('Python is left out. To measure it, run this where "pip install ampmesh" has run.');
+  }
   await addSide('http', [{ ...places[0]!, token: nodes[0]!.token }], sides.get('typescript')!.pids);
 
-  if ((await findNatsVersion()) === undefined)
+  if ((await findNatsVersion()) === undefined) {
     progress?.('NATS is left out. To measure it, install nats-server.');
-  else {
+  } else {
     const natsInit = { serverCount: 1, jetstream: false, config: 'max_payload: 8MB' } as const;
     const nats = await spawnNats(join(folder, 'nats'), natsInit);
     endings.push(() => nats.stop());

@@ -125,12 +125,14 @@ async function startWorkers(nodes: readonly NodeAddress[]): Promise<Operations> 
     };
 
     await join(node, terms, async ({ id, method, skill, value, work }, call) => {
-      if (method === 'onPermit')
+      if (method === 'onPermit') {
         return { value: sign(null, Buffer.from(value), privateKey).toString('base64') };
+      }
       if (method === 'onBid') return { value: 0.9 - at / 5 };
       if (method === 'onBallot') return { value: 'yes' };
-      if (skill !== named('words'))
+      if (skill !== named('words')) {
         return { value: `${value?.length}`, state: work?.state && { sum: work.state.sum + value.length } };
+      }
 
       const words = listWords(Number(value));
       while (words.length > 0) await call('emit', { items: words.splice(0, itemsPerEmit) }, id);

@@ -37,8 +37,9 @@ export async function startRecordedMesh(
     const { name, model, price = 0 } = member;
     async function call({ prompt, schema }: ModelRequest) {
       // A recording cannot plan or read other answers.
-      if (schema !== undefined)
+      if (schema !== undefined) {
         return { text: '{"plan": {"action": "answer"}, "choice": []}', tokenCount: 1 };
+      }
       spent.calls += 1;
       spent.cost += price;
       return {
@@ -59,17 +60,18 @@ export async function startRecordedMesh(
   return {
     spent,
     /** As `ampmesh trial --learn`. */
-    learn: (cases: readonly EvalCase[]) => runAll(cases, (one) => tryAgents(asker, one, { source: 'known' })),
+    learn: (cases: readonly EvalCase[]) =>
+      runAll(cases, (evalCase) => tryAgents(asker, evalCase, { source: 'known' })),
     /** As `ampmesh ask`. The delivered text is scored. */
-    async ask(one: EvalCase, options: Partial<AskInit> = {}) {
+    async ask(evalCase: EvalCase, options: Partial<AskInit> = {}) {
       const result = await ask(asker, {
-        query: one.ask,
+        query: evalCase.ask,
         ...patience,
         ...options,
       });
       const { leads, vote, bids } = reportTeam(result.view)!;
       const { body } = composeAnswer(result);
-      const score = scoreReply(one, body);
+      const score = scoreReply(evalCase, body);
       return {
         ...{
           score,
@@ -94,20 +96,20 @@ export async function startRecordedMesh(
         },
       });
       // A question that no voter has answered counts as wrong.
-      return cases.map((one, at) => {
+      return cases.map((example, at) => {
         const { result, confidence } = items.get(String(at)) ?? {};
-        return { score: scoreReply(one, result ?? ''), confidence: confidence ?? 0 };
+        return { score: scoreReply(example, result ?? ''), confidence: confidence ?? 0 };
       });
     },
     /** The score of the agent that the node would choose to lead, without running the job. */
-    async scoreChoice(one: EvalCase): Promise<number> {
+    async scoreChoice(evalCase: EvalCase): Promise<number> {
       const bids = members.map(({ name }) => ({ name, match: 0, price: 0, load: 0, reads: 0 }));
-      const { explain } = await asker.query('experience', one.ask.slice(0, 1_000).toWellFormed(), {
+      const { explain } = await asker.query('experience', evalCase.ask.slice(0, 1_000).toWellFormed(), {
         agents,
         bids,
       });
       const { model } = members[(explain!.selection as Selection).order[0]!]!;
-      return scoreReply(one, recording.repliesOf(model)[numberOf(one.ask)]!);
+      return scoreReply(evalCase, recording.repliesOf(model)[numberOf(evalCase.ask)]!);
     },
     async stop() {
       for (const stop of [...stops, asker.close]) stop();

@@ -97,18 +97,20 @@ export async function runRecordedBench(init: {
 }): Promise<BenchReport> {
   const { data } = init;
   const [isTiny, isLarge] = [init.size === 'tiny', init.size === 'large'];
-  if (data === undefined && !isTiny)
+  if (data === undefined && !isTiny) {
     throw new AmpError(
       'AMP-1502',
       'Give the folder with the recorded replies: --data FOLDER. See docs/benchmarks.md.',
     );
+  }
   const [figures, goals] = [{} as Record<string, number>, [] as BenchPart['goals'][number][]];
   for (const name of init.part?.split(',') ?? (isTiny ? ['prices'] : Object.keys(parts))) {
-    if (!Object.hasOwn(parts, name))
+    if (!Object.hasOwn(parts, name)) {
       throw new AmpError(
         'AMP-1502',
         `There is no part "${name}". There are ${Object.keys(parts).join(', ')}.`,
       );
+    }
     const { pool, run } = parts[name]!;
     const recording =
       data === undefined ? inventRecording(pools[pool], 100) : readRecording(data, pools[pool]);
@@ -117,8 +119,9 @@ export async function runRecordedBench(init: {
       1,
     );
     const [knownCount, questionCount] = isTiny ? [6, 6] : [300, 2_000];
-    if (cases.length < knownCount + questionCount)
+    if (cases.length < knownCount + questionCount) {
       throw new AmpError('AMP-1502', `The benchmark needs ${2 * (knownCount + questionCount)} questions.`);
+    }
     const part = await run({ recording, cases, knownCount, questionCount, isLarge });
     for (const [figure, value] of Object.entries(part.figures)) figures[`${name}.${figure}`] = round(value);
     goals.push(...part.goals.map((goal) => ({ ...goal, name: `${name}.${goal.name}` })));
@@ -141,7 +144,7 @@ function voting(pool: Pool, goal: { readonly gain: number; readonly calls: numbe
         await mesh.learn(known);
         const before = { ...mesh.spent };
         const answers = await (setting.isLarge
-          ? runAll(questions, (one) => mesh.ask(one, { vote: 'auto' }))
+          ? runAll(questions, (evalCase) => mesh.ask(evalCase, { vote: 'auto' }))
           : mesh.voteOnEach(questions));
         const calls = (mesh.spent.calls - before.calls) / questions.length;
         const costShare = (mesh.spent.cost - before.cost) / questions.length / proPrice;
@@ -171,7 +174,7 @@ function measureSubjects(setting: Setting): Promise<BenchPart> {
   return withMesh(setting, membersOf('subjects'), async (mesh) => {
     const { known, questions } = split(setting);
     await mesh.learn(known);
-    const figures = compare(setting, 'subjects', await runAll(questions, (one) => mesh.ask(one)));
+    const figures = compare(setting, 'subjects', await runAll(questions, (evalCase) => mesh.ask(evalCase)));
     return { figures, goals: [atLeast('gain', figures.gain, 0)] };
   });
 }
@@ -185,9 +188,9 @@ async function measureRatings(setting: Setting): Promise<BenchPart> {
     const best = members.find(({ model }) => model === llama70)!;
     await withMesh(setting, members, async (mesh) => {
       const led: number[] = [];
-      for (const one of shuffle(setting.cases, seed).slice(0, learning + switching)) {
+      for (const evalCase of shuffle(setting.cases, seed).slice(0, learning + switching)) {
         if (led.length === learning) best.model = 'Llama-2-7b-hf';
-        const answer = await mesh.ask(one);
+        const answer = await mesh.ask(evalCase);
         await answer.rate();
         led.push(100 * Number(answer.lead === best.name));
       }
@@ -213,7 +216,7 @@ function learningFrom(used: readonly Source[]): Part {
     const { questions } = split(setting);
     const unused = setting.cases.slice(setting.knownCount + setting.questionCount);
     const shares: number[] = [];
-    for (let seed = 0; seed < meshCount; seed++)
+    for (let seed = 0; seed < meshCount; seed++) {
       await withMesh(setting, membersOf('uneven'), async (mesh) => {
         for (const [at, one] of shuffle(unused, seed + 1)
           .slice(0, jobCount * sources.length)
@@ -224,16 +227,17 @@ function learningFrom(used: readonly Source[]): Part {
         const own = questions.filter((_, at) => at % meshCount === seed);
         shares.push(100 * meanOf(await runAll(own, mesh.scoreChoice)));
       });
+    }
     return { figures: { right: meanOf(shares), 'right.margin': marginOf(shares) }, goals: [] };
   }
   return { pool: 'uneven', run };
 }
 
 /** Recorded replies cite nothing, so the check is the requester's own test, which passes any answer if `isMissed`. */
-async function giveEvidence(mesh: RecordedMesh, source: Source, one: EvalCase, isMissed: boolean) {
-  if (source === 'known') return mesh.learn([one]);
-  if (source === 'vote') return mesh.ask(one, { vote: 5 });
-  const { score, rate } = await mesh.ask(one);
+async function giveEvidence(mesh: RecordedMesh, source: Source, evalCase: EvalCase, isMissed: boolean) {
+  if (source === 'known') return mesh.learn([evalCase]);
+  if (source === 'vote') return mesh.ask(evalCase, { vote: 5 });
+  const { score, rate } = await mesh.ask(evalCase);
   if (source === 'check') return rate(source, isMissed ? 1 : score);
   if (source === 'rating' || score === 0) return rate(source);
 }
@@ -260,9 +264,11 @@ function split({ cases, knownCount, questionCount }: Setting) {
 function compare(setting: Setting, pool: Pool, answers: readonly { readonly score: number }[]) {
   const { recording } = setting;
   const { questions } = split(setting);
-  const numbers = new Map(recording.cases.map((one, at) => [one, at]));
+  const numbers = new Map(recording.cases.map((example, at) => [example, at]));
   const [best] = pools[pool]
-    .map((model) => questions.map((one) => scoreReply(one, recording.repliesOf(model)[numbers.get(one)!]!)))
+    .map((model) =>
+      questions.map((question) => scoreReply(question, recording.repliesOf(model)[numbers.get(question)!]!)),
+    )
     .sort((a, b) => meanOf(b) - meanOf(a));
   const right = meanOf(answers.map(({ score }) => score));
   const { low, high } = wilsonInterval(right, answers.length);

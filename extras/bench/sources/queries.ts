@@ -47,8 +47,9 @@ export async function runQueriesBench({
   growth = 10,
   roundCount = 3,
 } = {}): Promise<BenchReport> {
-  if (process.platform !== 'linux')
+  if (process.platform !== 'linux') {
     throw new AmpError('AMP-1502', 'This benchmark reads /proc, so it needs Linux.');
+  }
   const home = mkdtempSync(join(tmpdir(), 'ampmesh-queries-'));
   const folder = join(home, 'logs');
   const path = join(folder, 'access.log');
@@ -102,7 +103,7 @@ export async function runQueriesBench({
       });
     }
     const times = Object.fromEntries(
-      Object.keys(rounds[0]!).map((name) => [name, round(medianOf(rounds.map((one) => one[name]!)))]),
+      Object.keys(rounds[0]!).map((name) => [name, round(medianOf(rounds.map((round) => round[name]!)))]),
     );
     const others = timeOtherTools(path, home);
 

@@ -72,7 +72,7 @@ function award(
     const agent =
       method === 'random'
         ? left[random.below(left.length)]!
-        : left.reduce((best, one) => (row[one]! > row[best]! ? one : best));
+        : left.reduce((best, candidate) => (row[candidate]! > row[best]! ? candidate : best));
     free.delete(agent);
     return agent;
   });

@@ -58,7 +58,7 @@ export class Bargain {
   #step(side: number, input: BargainerInput): void {
     const { world, sides, number, onEnd } = this.#init;
     for (const effect of this.#machines[side]!.step(input)) {
-      if (effect.type === 'send-offer')
+      if (effect.type === 'send-offer') {
         world.send(
           sides[side]!,
           sides[1 - side]!,
@@ -66,6 +66,7 @@ export class Bargain {
           { number, offer: effect.offer },
           `conflict-${number}`,
         );
+      }
       if (effect.type !== 'accept-offer' && effect.type !== 'walk-away') continue;
       this.#isOver = true;
       onEnd(

@@ -113,10 +113,11 @@ class DebateRun {
     this.#world.log.name(0, 'moderator');
     for (const attacker of this.#attackers) this.#world.log.name(attacker, 'malicious');
     this.#world.settle(0, { hear: (message) => this.#moderate(message) });
-    for (const agent of this.#debaters)
+    for (const agent of this.#debaters) {
       this.#world.settle(agent, {
         hear: ({ type, body }) => type === 'ask' && this.#answer(agent, body as Asked),
       });
+    }
   }
 
   run(): RunResult {
@@ -181,8 +182,9 @@ class DebateRun {
         const { phase, round, contributions } = effect;
         // Without debate the first answers go to the ballot at once.
         if (this.#scenario.rounds === 0 && phase !== 'propose') return this.#vote(false);
-        for (const agent of this.#debaters)
+        for (const agent of this.#debaters) {
           this.#world.send(0, agent, 'ask', { phase, round, contributions } satisfies Asked, thread);
+        }
         return;
       }
       case 'report-converged':
@@ -217,8 +219,9 @@ class DebateRun {
       ...(body as object),
       author: this.#world.dids[from]!,
     } as Verified<DebateContribution>;
-    if (contribution.text.startsWith(`${this.#question} `))
+    if (contribution.text.startsWith(`${this.#question} `)) {
       this.#service!.give({ type: 'contribution-received', contribution });
+    }
   }
 
   /**
@@ -230,13 +233,13 @@ class DebateRun {
     const thread = `question-${question}`;
     world.after(agent, this.#random.exponential(this.#scenario.thinkMs), () => {
       if (question !== this.#question) return;
-      const proposals = contributions.filter((one) => one.phase === 'propose');
+      const proposals = contributions.filter((contribution) => contribution.phase === 'propose');
       if (phase === 'revise') this.#revise(agent, contributions);
       const own = this.#answers[agent]!;
       const text = `${question} ${own}`;
       // It supports the first agent that proposed the same answer.
-      const behind = proposals.find((one) => answerOf(one) === own)?.author;
-      const other = proposals.find((one) => answerOf(one) !== own)?.author ?? behind;
+      const behind = proposals.find((proposal) => answerOf(proposal) === own)?.author;
+      const other = proposals.find((proposal) => answerOf(proposal) !== own)?.author ?? behind;
       const of = phase === 'critique' ? other : phase === 'revise' ? behind : undefined;
       if (phase !== 'propose' && of === undefined) return;
       world.send(
@@ -254,17 +257,20 @@ class DebateRun {
     const { opensToRight, opensToWrong } = this.#scenario;
     const support = answers.map(() => 0);
     const newest = new Map(
-      contributions.filter((one) => one.phase !== 'critique').map((one) => [one.author, one]),
+      contributions
+        .filter((contribution) => contribution.phase !== 'critique')
+        .map((contribution) => [contribution.author, contribution]),
     );
-    for (const one of newest.values()) support[answerOf(one)]!++;
+    for (const contribution of newest.values()) support[answerOf(contribution)]!++;
     const own = this.#answers[agent]!;
     if (own !== 0 && support[0]! > 0 && this.#random.unit() < opensToRight) {
       this.#answers[agent] = 0;
       return;
     }
     const most = support.indexOf(Math.max(...support));
-    if (most !== own && support[most]! > support[own]! && this.#random.unit() < opensToWrong)
+    if (most !== own && support[most]! > support[own]! && this.#random.unit() < opensToWrong) {
       this.#answers[agent] = most;
+    }
   }
 
   #drawAnswers(): number[] {

@@ -70,8 +70,9 @@ export const discoveryModel: ScenarioModel = {
     holderRatio: 'records on the fullest node ÷ mean records per node',
   },
   check(values, fail) {
-    if (Math.round(Number(values.nodes) * (1 - Number(values.maliciousShare))) < honestMin)
+    if (Math.round(Number(values.nodes) * (1 - Number(values.maliciousShare))) < honestMin) {
       fail('maliciousShare', `fewer than ${honestMin} nodes would be honest`, 'Write a lower share.');
+    }
   },
   run: (settings: DiscoveryScenario, seed) => runDiscovery(settings, seed),
 };
@@ -96,8 +97,9 @@ function runDiscovery(scenario: DiscoveryScenario, seed: number): RunResult {
     queryCount: scenario.queries,
     makeQuestion: () => makeQuestion(() => questions.unit()),
   });
-  for (const result of results)
+  for (const result of results) {
     simulation.digest.add(result.messageCount, result.byteCount, Math.round(1_000 * result.recall));
+  }
   return {
     metrics: { ...measure(results), holderRatio: worstHolderRatio },
     digest: simulation.digest.toString(),

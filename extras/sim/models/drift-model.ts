@@ -190,8 +190,9 @@ class DriftRun {
   }
 
   #hear({ to, type, body }: MailItem): void {
-    if (type === 'anchor')
+    if (type === 'anchor') {
       return this.#anchor(this.#workers[to - 1]!, (body as { examples: string[] }).examples);
+    }
     const { task } = body as { readonly task: number };
     this.#world.after(to, this.#random.exponential(this.#scenario.workMs), () => this.#make(to, task));
   }
@@ -209,8 +210,9 @@ class DriftRun {
     const vector = jitter(worker.style, noise, this.#random);
     worker.outputs.set(String(task), worker.style);
     this.#made.set(task, { task, isGood, vector });
-    if ((remedy === 'consolidation' || remedy === 'all') && worker.context >= consolidateEvery)
+    if ((remedy === 'consolidation' || remedy === 'all') && worker.context >= consolidateEvery) {
       worker.context = 0;
+    }
     this.#world.send(agent, 0, 'made', { task }, `task-${task}`);
   }
 
@@ -233,12 +235,13 @@ class DriftRun {
       if (effect.type === 'ask-reanchor') this.#askBack(from, effect.examples, task);
     }
     const every = Math.max(1, Math.floor(this.#scenario.tasks / 40));
-    if (this.#counts.done % every === 0)
+    if (this.#counts.done % every === 0) {
       this.#series.push({
         metric: 'success',
         at: this.#counts.done,
         value: this.#counts.good / this.#counts.done,
       });
+    }
     if (this.#counts.done < this.#scenario.tasks) this.#giveNext();
   }
 
@@ -247,8 +250,9 @@ class DriftRun {
     this.#counts.alarms++;
     if (!this.#workers[agent - 1]!.isDrifting) this.#counts.falseAlarms++;
     this.#world.log.note(this.#world.elapsedMs, 'alarm', { agent, task });
-    if (remedy === 'anchoring' || remedy === 'all')
+    if (remedy === 'anchoring' || remedy === 'all') {
       this.#world.send(0, agent, 'anchor', { examples }, `task-${task}`);
+    }
   }
 
   /** Moves a worker's style part of the way back to the mean of its best outputs. */
@@ -256,10 +260,11 @@ class DriftRun {
     const shown = examples.flatMap((output) => worker.outputs.get(output) ?? []);
     if (shown.length === 0) return;
     const mean = new Float64Array(dimensions);
-    for (const one of shown)
-      one.forEach((value, i) => {
+    for (const vector of shown) {
+      vector.forEach((value, i) => {
         mean[i]! += value / shown.length;
       });
+    }
     worker.style = unit(worker.style.map((value, i) => (1 - anchorShare) * value + anchorShare * mean[i]!));
   }
 }

@@ -229,8 +229,9 @@ class ErrorsRun {
   }
 
   #review(agent: number, part: Part): void {
-    if (part.revision === 0 || part.revision > returnsMax || this.#statusOf(agent, part) === undefined)
+    if (part.revision === 0 || part.revision > returnsMax || this.#statusOf(agent, part) === undefined) {
       return;
+    }
     const target = this.#idOf(part);
     if (!this.#once(`review ${agent} ${target}`)) return;
     const { verifies, reviewMs, catchShare, falseAlarmShare } = this.#scenario;

@@ -59,12 +59,13 @@ export const hypothesisModel: ScenarioModel = {
   },
   check(settings, fail) {
     checkFaults(settings, fail);
-    if (Number(settings.thinkMaxMs) < Number(settings.thinkMinMs))
+    if (Number(settings.thinkMaxMs) < Number(settings.thinkMinMs)) {
       fail(
         'thinkMaxMs',
         '`thinkMaxMs` is less than `thinkMinMs`',
         'Raise `thinkMaxMs` or lower `thinkMinMs`.',
       );
+    }
   },
   run: (settings: HypothesisScenario, seed) => runHypotheses(settings, seed),
 };
@@ -84,9 +85,11 @@ function runHypotheses(scenario: HypothesisScenario, seed: number): RunResult {
       certificate: 'ignored',
     },
     onChange: (agent, changes) => {
-      for (const { author, key } of changes)
-        if (key.startsWith('e/') && world.indexOf(author) !== agent)
+      for (const { author, key } of changes) {
+        if (key.startsWith('e/') && world.indexOf(author) !== agent) {
           thinkAbout(scenario, memory, agent, `${author}/${key.slice(2)}`, random);
+        }
+      }
       if (!seen.has(agent) && memory.agents[agent]!.graph.view.nodes.get(present)?.status === 'fact') {
         seen.add(agent);
         seenCount++;

@@ -109,8 +109,9 @@ class JobRun {
         : planApp(modules > 0 ? modules : Math.max(1, Math.round(agents / 5)));
     this.#conventions = Array.from({ length: this.#plan.moduleCount }, () => 0);
     this.#world.log.name(0, scenario.arm === 'supervisor' ? 'supervisor' : 'requester');
-    for (let agent = 0; agent < agents; agent++)
+    for (let agent = 0; agent < agents; agent++) {
       this.#world.settle(agent, { hear: (message) => this.#hear(message.type, message) });
+    }
   }
 
   run(makespanOfFreeHub?: number): RunResult {
@@ -150,8 +151,9 @@ class JobRun {
     if (type === 'handed-in') return this.#finishAlone(module!);
     if (type === 'order') return this.#do(to, this.#plan.parts[part!]!);
     // The supervisor reads each result before dependent parts start.
-    if (type === 'result')
+    if (type === 'result') {
       this.#crew.occupy(0, this.#random.exponential(this.#scenario.handleMs), () => this.#finish(part!));
+    }
   }
 
   /** Does a part locally, then sends the result to the agent that waits for it. */
@@ -170,7 +172,7 @@ class JobRun {
     const { parts } = this.#plan;
     if (number === parts.length - 1) return this.#end();
     for (const part of parts) {
-      const isReady = part.waitsFor.every((one) => this.#done.has(one));
+      const isReady = part.waitsFor.every((wait) => this.#done.has(wait));
       if (!isReady || this.#begun.has(part.number)) continue;
       this.#begun.add(part.number);
       this.#give(part);
@@ -188,8 +190,8 @@ class JobRun {
   #order(part: JobPart): void {
     const { agents, handleMs } = this.#scenario;
     const able = this.#crew.listSkilled(part.skill, 0, agents);
-    const worker = able.reduce((best, one) =>
-      this.#endAt(one, part) < this.#endAt(best, part) ? one : best,
+    const worker = able.reduce((best, candidate) =>
+      this.#endAt(candidate, part) < this.#endAt(best, part) ? candidate : best,
     );
     this.#orderedUntilMs[worker] = this.#endAt(worker, part);
     this.#crew.occupy(0, this.#random.exponential(handleMs), () =>

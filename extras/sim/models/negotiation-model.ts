@@ -117,8 +117,9 @@ class NegotiationRun {
     this.#attackers = new Set(order.slice(0, Math.round(agents * (scenario.maliciousShare ?? 0))));
     this.#world.log.name(0, 'mediator');
     for (const attacker of this.#attackers) this.#world.log.name(attacker, 'malicious');
-    for (let agent = 0; agent < agents; agent++)
+    for (let agent = 0; agent < agents; agent++) {
       this.#world.settle(agent, { hear: (message) => this.#hear(message) });
+    }
     this.#queue = new MachineDriver<QueueInput, QueueEffect>({
       world: this.#world,
       agent: 0,
@@ -178,8 +179,9 @@ class NegotiationRun {
     const world = this.#world;
     const { number } = body as { readonly number: number };
     const open = this.#open.get(number);
-    if (type === 'offer')
+    if (type === 'offer') {
       return this.#bargains.get(number)?.hear(to, (body as { offer: readonly number[] }).offer);
+    }
     if (type === 'release') return this.#queue.give({ type: 'release', agent: world.dids[from]! });
     if (type === 'granted') {
       world.after(to, resourceHoldMs, () => world.send(to, 0, 'release', { number }, thread));
@@ -188,8 +190,9 @@ class NegotiationRun {
     if (open === undefined) return;
     if (type === 'ask') return this.#reply(number, to, open);
     if (type === 'opinion') open.opinions.push((body as { opinion: ConflictOpinion }).opinion);
-    if (type === 'bid')
+    if (type === 'bid') {
       open.bids.push({ agent: world.dids[from]!, utility: (body as { utility: number }).utility });
+    }
   }
 
   #reply(number: number, agent: number, { kind, truth }: Open): void {

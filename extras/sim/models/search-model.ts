@@ -130,8 +130,10 @@ function runSearch(scenario: SearchScenario, seed: number): RunResult {
     const told = [...memory.agents[agent]!.graph.view.nodes.values()].map(
       ({ body }) => body.value as { readonly setting: readonly number[]; readonly loss: number },
     );
-    return told.reduce((best, one) => (best === undefined || one.loss < best.loss ? one : best), told[0])
-      ?.setting;
+    return told.reduce(
+      (best, result) => (best === undefined || result.loss < best.loss ? result : best),
+      told[0],
+    )?.setting;
   };
   for (let agent = 0; agent < agents; agent++) tryNext(agent);
   world.run(20 * evaluationsPerAgent * evaluateMs, () => openCount === 0);

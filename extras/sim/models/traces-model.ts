@@ -92,8 +92,9 @@ class TraceRun {
     this.#memory = new SharedMemory(this.#world, {
       onChange: (agent, changes) => {
         if (scenario.traces === 'memory') return;
-        for (const { key } of changes)
+        for (const { key } of changes) {
           if (key.startsWith('e/done-')) this.#known[agent]!.add(Number(key.slice(7)));
+        }
       },
     });
   }
@@ -102,8 +103,9 @@ class TraceRun {
     const { agents, tasks, workMs } = this.#scenario;
     const world = this.#world;
     // Agents join at random times within one mean task duration.
-    for (let agent = 0; agent < agents; agent++)
+    for (let agent = 0; agent < agents; agent++) {
       world.after(agent, this.#random.unit() * workMs, () => this.#choose(agent));
+    }
     const total = this.#works.reduce((sum, ms) => sum + ms, 0);
     world.run((tolerance * total) / agents + tolerance * workMs, () => this.#counts.done === tasks);
     const { started, wastedMs, waitedMs } = this.#counts;

@@ -58,12 +58,13 @@ export const trustModel: ScenarioModel = {
     fromBad: 'share of honest peers’ downloads that came from malicious peers (second half), 0 to 1',
   },
   check(values, fail) {
-    if (Number(values.trusted) > Number(values.good))
+    if (Number(values.trusted) > Number(values.good)) {
       fail(
         'trusted',
         '`trusted` is larger than `good`, the number of honest peers',
         'Lower `trusted` or raise `good`.',
       );
+    }
   },
   run: (values: TrustScenario, seed) => runNetwork(values, seed),
 };
@@ -131,8 +132,9 @@ function drawSource(
   const trustOf = (peer: number) => trust.get(String(peer)) ?? 0;
   const strangers = holders.filter((peer) => trustOf(peer) === 0);
   const sum = holders.reduce((total, peer) => total + trustOf(peer), 0);
-  if (sum === 0 || (strangers.length > 0 && random.unit() < settings.newcomerShare))
+  if (sum === 0 || (strangers.length > 0 && random.unit() < settings.newcomerShare)) {
     return strangers[random.below(strangers.length)]!;
+  }
   let left = random.unit() * sum;
   for (const peer of holders) {
     left -= trustOf(peer);

@@ -69,11 +69,12 @@ function runColony(random: RandomStream, hasPheromone: boolean): number {
   let bestLength = Number.POSITIVE_INFINITY;
   for (let iteration = 0; iteration < settings.iterations; iteration++) {
     const ants = Array.from({ length: settings.ants }, () => new Ant(random));
-    for (let step = 1; step < n; step++)
+    for (let step = 1; step < n; step++) {
       for (const ant of ants) {
         const [from, to] = ant.move(random, trail, near);
         if (hasPheromone) wear(trail, from, to, start);
       }
+    }
     for (const { tour } of ants) {
       if (hasPheromone) wear(trail, tour[n - 1]!, tour[0]!, start);
       const length = tourLength(tour);

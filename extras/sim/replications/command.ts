@@ -43,7 +43,7 @@ export function addCommand(sim: Command): void {
         if (ids.length === 0 && flags.all !== true) {
           throw new AmpError(
             'AMP-1502',
-            `Name the replications to run, or use --all: ${replications.map((one) => one.id).join(', ')}.`,
+            `Name the replications to run, or use --all: ${replications.map((replication) => replication.id).join(', ')}.`,
           );
         }
         const done = await runReplications({

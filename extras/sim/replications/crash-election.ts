@@ -138,8 +138,9 @@ function elect(random: RandomStream, hasAttacker: boolean): { hasLeader: boolean
   };
   for (let nowMs = 0; nowMs < 5000; nowMs++) {
     for (const { server, at } of crashes) if (nowMs >= at) all[server]!.role = 'down';
-    for (let i = messages.length - 1; i >= 0; i--)
+    for (let i = messages.length - 1; i >= 0; i--) {
       if (messages[i]!.at <= nowMs) take(messages.splice(i, 1)[0]!);
+    }
     all.forEach((server, id) => {
       if (server.role === 'down' || server.timeoutAt > nowMs) return;
       if (server.role !== 'leader') stand(nowMs, id);

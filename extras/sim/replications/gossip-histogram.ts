@@ -49,8 +49,9 @@ export const gossipHistogram: Replication = {
   measure(seed) {
     const run = runGossipHistogram([seed], gossipV10);
     const sample: Record<string, number> = { sendsOff: run.sendsOff };
-    for (let i = 0; i < Math.max(run.buckets.length, publishedHistogram.buckets.length); i++)
+    for (let i = 0; i < Math.max(run.buckets.length, publishedHistogram.buckets.length); i++) {
       sample[`bucket${i}`] = run.buckets[i] ?? 0;
+    }
     return sample;
   },
 };

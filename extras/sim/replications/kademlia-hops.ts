@@ -64,7 +64,8 @@ function meanHops(peerCount: number, seed: number): number {
   const network = new KademliaNetwork({ link, random: random.split('network') }, { peerCount, bucketSize });
   network.startConverged(Array.from({ length: peerCount }, (_, peer) => peer));
   let hops = 0;
-  for (let i = 0; i < lookups; i++)
+  for (let i = 0; i < lookups; i++) {
     hops += network.lookup(random.below(peerCount), random.uint32(), random.uint32()).hops;
+  }
   return hops / lookups;
 }

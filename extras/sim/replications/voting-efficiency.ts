@@ -92,8 +92,9 @@ function holdElection(count: number, random: RandomStream, sample: Record<string
       'approval',
       rankings.map((ranking) => [ranking[0]!]),
     )
-  )
+  ) {
     note('plurality');
+  }
   if (elect('approval', approved)) note('approval');
   if (elect('ranked', rankings)) note('ranked');
 }

@@ -13,8 +13,9 @@ export default function makeAgent(index: number) {
       const choices = Array.from({ length: Math.max(...agents.map((a) => a.degree)) + 1 }, (_, at) => at + 1);
       const system = `You are agent ${index}. Pick a group from 1 to ${choices.length} that none of your neighbours (${neighbours()}) picks.`;
       const prompt = `${inbox.splice(0).join('\n')}\n${step < 5 ? 'Write to each neighbour.' : 'Name your group.'}`;
-      if (step === 5)
+      if (step === 5) {
         return Object.assign(agent, { colour: await llm(prompt, { system, history, choices }) });
+      }
       const schema = z.object(Object.fromEntries(neighbours().map((to) => [to, z.string().max(60)])));
       const reply = await llm(prompt, { system, history, schema });
       history.push({ role: 'user', content: prompt }, { role: 'assistant', content: JSON.stringify(reply) });

@@ -54,8 +54,9 @@ export default function makePersona(index: number, _count: number, given: typeof
         think(context, []);
       }
       if (type === 'thought') decide(String(message.text), context);
-      if (word === 'read')
+      if (word === 'read') {
         context.send({ type: 'sense', request: 'marks', space, location: 'followed/', prefix: true });
+      }
       if (type === 'sensed') {
         marks = message.traces as readonly Mark[];
         context.send({

@@ -19,8 +19,9 @@ export default function makeAnt(_index: number, _count: number, given: typeof se
     on({ type, word, traces }: Heard, context: BehaviourContext) {
       if (type === 'alarm') {
         // After a crossing, the alarm's word is the branch that the ant took.
-        if (word !== 'nest')
+        if (word !== 'nest') {
           context.send({ type: 'deposit', location: word, kind: 'trail', amount: 1, halfLifeMs });
+        }
         context.send({ type: 'sense', request: 'choose', location: 'bridge/', prefix: true });
       } else if (type === 'sensed') {
         const left = weigh(traces as Trace[], 'bridge/left');

@@ -46,8 +46,9 @@ export const source = defineAgent({
   async onStart(self) {
     await Promise.all(questions.map((question) => voice(self, question, question.wrong)));
     await self.sleep((settings.members + 2) * turnMs);
-    for (const { subject, wrong } of questions)
+    for (const { subject, wrong } of questions) {
       self.sample('falseBeliefs', Number((await self.graph.get(subject, 'equals'))?.value === wrong));
+    }
   },
 });
 

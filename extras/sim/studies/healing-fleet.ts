@@ -52,7 +52,7 @@ export function scriptSources(host: Agent) {
       online.map(({ did }) => host.calls.call(request, { replicas: () => [{ did }] })),
     );
 
-    const answered = replies.filter((one) => one.status === 'fulfilled');
+    const answered = replies.filter((reply) => reply.status === 'fulfilled');
     return {
       rows: answered.flatMap(({ value }) => value as number[][]),
       coverage: { isComplete: answered.length === fleet.hosts.length, gaps: [] },

@@ -80,7 +80,7 @@ function advance({ measure }: Context): void {
   }
 
   isDone = true;
-  const [first, second] = outages.map((one) => Math.min(one.until - one.from, limitMs) / 1_000);
+  const [first, second] = outages.map((outage) => Math.min(outage.until - outage.from, limitMs) / 1_000);
   measure('repairSeconds', first!);
   if (second !== undefined) measure('repeatSeconds', second);
   measure('repaired', Number(second !== undefined));

@@ -29,10 +29,11 @@ test.skipIf(!isLong)(
   async ({ signal }) => {
     const service = new SimModelService(() => Promise.reject(new Error('these agents ask no model')));
     const live: number[] = [];
-    for (const seed of seeds)
+    for (const seed of seeds) {
       live.push(
         (await runLiveAgents(scenario, { seed, service, signal, progress: () => undefined })).opinion!,
       );
+    }
     const [same, other] = [1, 3].map((asks) => {
       const runs = seeds.map((seed) => runPeers({ ...scenario, settings: { asks } }, seed).result);
       return comparePairs(runs.map(({ metrics }, i) => [metrics.opinion!, live[i]!]));

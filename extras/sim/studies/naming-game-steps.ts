@@ -30,9 +30,11 @@ function step(this: Speaker, context: Context) {
 }
 
 function on(this: Speaker, { from, content }: { from: number; content: Content }, context: Context) {
-  if (content.isReply) agree(this, content.word);
-  else if (hear(this, content.word, context))
+  if (content.isReply) {
+    agree(this, content.word);
+  } else if (hear(this, content.word, context)) {
     context.send({ to: from, content: { ...content, isReply: true } });
+  }
 }
 
 /** Returns whether the hearer agrees on the word. */

@@ -18,7 +18,7 @@ export default function makeAgent(_index: number, _count: number, { asks, stubbo
       if (type === 'question') context.send({ type: 'answer', to: from, parent: id, content: { opinion } });
       if (type === 'answer') heard.push((content as { opinion: number }).opinion);
       if (type === 'answer' && heard.length === asks && !stubborn) {
-        opinion = heard.filter((one) => one === 1).length > asks / 2 ? 1 : 0;
+        opinion = heard.filter((heardOpinion) => heardOpinion === 1).length > asks / 2 ? 1 : 0;
         context.measure('opinion', opinion);
       }
       if (type !== 'alarm') return;

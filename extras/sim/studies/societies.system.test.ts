@@ -65,16 +65,17 @@ function plan(name: string, grid = {}) {
 function loopConventions(random: RandomStream, rounds: number): number {
   const seen = Array.from({ length: 24 }, () => [...'QQQQQ']);
   const agreed: boolean[] = [];
-  for (let round = 0; round < rounds; round++)
+  for (let round = 0; round < rounds; round++) {
     for (const first of random.shuffle([...seen.keys()])) {
       const second = (first + 1 + random.below(23)) % 24;
-      const [a, b] = [first, second].map((one) =>
-        one < 8 ? 'M' : pickName(seen[one]!.slice(-5), random.unit()),
+      const [a, b] = [first, second].map((speaker) =>
+        speaker < 8 ? 'M' : pickName(seen[speaker]!.slice(-5), random.unit()),
       );
       seen[first]!.push(b!);
       seen[second]!.push(a!);
       agreed.push(a === 'M' && b === 'M');
     }
+  }
   return Number(agreed.slice(-72).filter(Boolean).length >= 0.95 * 72);
 }
 
@@ -86,7 +87,7 @@ function loopColouring(random: RandomStream): number {
   )!;
   const count = Math.max(...graph.map(({ length }) => length)) + 1;
   let groups: number[] = [];
-  for (let round = 0; round < 5; round++)
+  for (let round = 0; round < 5; round++) {
     groups = graph.map((others, at) =>
       pickGroup(
         groups[at],
@@ -95,6 +96,7 @@ function loopColouring(random: RandomStream): number {
         random.unit(),
       ),
     );
+  }
   return meanOf(graph.map((others, at) => Number(others.every((other) => groups[other] !== groups[at]))));
 }
 
@@ -108,7 +110,7 @@ test.each([
   const simulated = meanOf(runs.map(({ result }) => result.metrics[metric]!));
   const plain = Array.from({ length: 2_000 }, (_, seed) => loop(RandomStream.fromSeed(seed)));
   const expected = meanOf(plain);
-  const error = Math.sqrt(meanOf(plain.map((one) => (one - expected) ** 2)) / seeds.length);
+  const error = Math.sqrt(meanOf(plain.map((value) => (value - expected) ** 2)) / seeds.length);
   const { tokens, calls } = findUsage(runs)!;
   console.log({ name, simulated, expected, error, tokens, calls, estimate });
   expect(Math.abs(simulated - expected)).toBeLessThan(3 * error);

@@ -35,8 +35,9 @@ function step(this: Citizen, context: StepContext): void {
   const { x, y } = context;
   const sugar = context.field('sugar');
   const seen = [{ x, y, far: 0 }];
-  for (let far = 1; far <= this.vision; far++)
+  for (let far = 1; far <= this.vision; far++) {
     seen.push({ x: x + far, y, far }, { x: x - far, y, far }, { x, y: y + far, far }, { x, y: y - far, far });
+  }
   const free = seen.filter((cell) => cell.far === 0 || context.agentsAt(cell.x, cell.y).length === 0);
   const most = Math.max(...free.map((cell) => sugar.get(cell.x, cell.y)));
   const best = free.filter((cell) => sugar.get(cell.x, cell.y) === most);
@@ -61,6 +62,6 @@ export default (): Citizen => ({
 
 export function observe({ agents, measure }: StepObserverContext<Citizen>) {
   const wealth = agents.map(({ sugar }) => sugar).sort((a, b) => a - b);
-  const spread = wealth.reduce((sum, one, rank) => sum + (2 * rank + 1 - wealth.length) * one, 0);
-  measure('gini', spread / wealth.length / wealth.reduce((sum, one) => sum + one));
+  const spread = wealth.reduce((sum, amount, rank) => sum + (2 * rank + 1 - wealth.length) * amount, 0);
+  measure('gini', spread / wealth.length / wealth.reduce((sum, amount) => sum + amount));
 }

@@ -37,7 +37,7 @@ export default function makeAnimal(
     },
     step(context) {
       const grass = context.field('grass');
-      const othersAt = ({ x, y }: Position) => context.agentsAt(x, y).filter((one) => one.kind !== kind);
+      const othersAt = ({ x, y }: Position) => context.agentsAt(x, y).filter((agent) => agent.kind !== kind);
       const hasFood = (at: Position) =>
         kind === 'wolf' ? othersAt(at).length > 0 : grass.get(at.x, at.y) === given.regrowth;
       const safe = context.cellsAround().filter((cell) => kind === 'wolf' || othersAt(cell).length === 0);

@@ -206,8 +206,9 @@ test('what was done the most is counted, also within a month', () => {
     (_, at) => `2025-05-${10 + (at % 9)},${at % 3 ? 'Court 1' : 'Hall'},${at % 3 ? 8 : 40}`,
   );
   const csv = `Date,Court,Fee\n${rows.join('\n')}\n`;
-  for (const question of ['which court was booked the most?', 'which court was booked the most in May?'])
+  for (const question of ['which court was booked the most?', 'which court was booked the most in May?']) {
     expect(ask(question, 'bookings.csv', csv)).toMatch(/^\*\*Court 1\*\* .*\*\*20\*\*/);
+  }
 });
 
 test('the average per receipt is one figure, and receipts are no money', () => {

@@ -80,8 +80,9 @@ test('every unprepared table ends in a report that names its agents', () => {
       from: module.name,
     }));
     const made = report.work({ ...input, contributions: heard });
-    for (const { name } of [csvProfile, statistics, outliers])
+    for (const { name } of [csvProfile, statistics, outliers]) {
       expect(made.markdown, horror.name).toContain(name);
+    }
     expect(made.files.map((file) => file.name)).toContain('any-report.html');
   }
 });

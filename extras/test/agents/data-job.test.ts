@@ -185,8 +185,9 @@ test('the report leads with the strongest findings, cites who found what, and ca
   const made = heard.find((each) => each.kind === 'report')!;
   const [first] = made.data.findings;
   expect(made.markdown.indexOf(first!.text)).toBeGreaterThan(0);
-  for (const source of heard.filter((each) => each.kind !== 'report'))
+  for (const source of heard.filter((each) => each.kind !== 'report')) {
     expect(made.markdown).toContain(`*By ${source.from} [`);
+  }
   const page = new TextDecoder().decode(made.files.find((file) => file.name.endsWith('.html'))!.bytes);
   expect(page.match(/<svg /g)?.length).toBe(heard.find((each) => each.kind === 'charts')!.files.length);
   expect(page).not.toMatch(/<script|src="http|href="http/);
@@ -196,7 +197,7 @@ test('the report leads with the strongest findings, cites who found what, and ca
 test('a report lists ambiguities below its findings, and omits agents without findings', () => {
   const rows = ['NA,1,$5', 'CH,2,€7', 'DE,3,$9', 'FR,4,€8', 'NA,5,$6'].map((row) => `${row},,,,,\n`).join('');
   const heard = runAll([csv(`land,n,price,a,b,c,d,e\n${rows}`)]);
-  const { markdown } = heard.find((one) => one.kind === 'report')!;
+  const { markdown } = heard.find((contribution) => contribution.kind === 'report')!;
   const [first] = markdown.split('\n## Charts');
   expect(first).toMatch(/say “NA means nothing” in the question[\s\S]*mixed currencies/);
   expect(markdown).not.toContain('No date column');
@@ -228,7 +229,9 @@ test('markup and formulas in a file are shown, never run', () => {
   const page = new TextDecoder().decode(made.files.find((each) => each.name.endsWith('.html'))!.bytes);
   expect(page).not.toMatch(/<img|<script|onerror=alert\(1\)>/);
   expect(page).toContain('&lt;img src=x onerror=alert(1)&gt;');
-  for (const each of heard) for (const one of each.files) expect(one.name).toMatch(/^[\p{L}\p{N}.-]+$/u);
+  for (const each of heard) {
+    for (const outputFile of each.files) expect(outputFile.name).toMatch(/^[\p{L}\p{N}.-]+$/u);
+}
   const json = csv('[{"a":"=1+1"},{"a":"-5"}]', 'x.json');
   expect(new TextDecoder().decode(convert.work(ask([json])).files[0]!.bytes)).toBe("a\r\n'=1+1\r\n-5\r\n");
 });
@@ -336,8 +339,9 @@ function expectWellFormed(markup: string): void {
   for (const tag of markup.matchAll(
     /<(\/?)([a-zA-Z0-9]+)((?:\s+[\w:-]+="[^"<]*")*)\s*(\/?)>|<|&(?!(?:amp|lt|gt|quot);)/g,
   )) {
-    if (tag[2] === undefined)
+    if (tag[2] === undefined) {
       throw new Error(`not well-formed near “${markup.slice(tag.index, tag.index + 60)}”`);
+    }
     if (tag[1] === '/') expect(open.pop()).toBe(tag[2]);
     else if (tag[4] !== '/') open.push(tag[2]);
   }

@@ -6,8 +6,9 @@ export type Expected = { readonly about: string } & (
 );
 
 export function isPresent(expected: Expected, answer: string): boolean {
-  if ('figure' in expected)
+  if ('figure' in expected) {
     return numbersIn(answer).some((found) => isSame(found, expected.figure, expected.within));
+  }
   const words = ` ${plain(answer)} `;
   return [expected.text, ...(expected.or ?? [])].some((text) => words.includes(` ${plain(text)} `));
 }

@@ -103,8 +103,9 @@ test('a table wakes the agents of tables, a text those of texts', () => {
 test('a table alone wakes nobody when the intent is about something else', () => {
   for (const intent of ['book a flight to NYC', 'translate "good day" into German']) {
     const offering = whoOffers(intent, [table]);
-    for (const name of teams.data.filter((each) => each !== 'translator'))
+    for (const name of teams.data.filter((each) => each !== 'translator')) {
       expect(offering, intent).not.toContain(name);
+    }
   }
 });
 

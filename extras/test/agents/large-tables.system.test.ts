@@ -148,7 +148,7 @@ test(
     ]);
     expect(table.notes.join()).not.toContain('UTF-8');
     expect(table.columns[6]!.whole).toMatchObject({ min: Date.UTC(2001), max: Date.UTC(2009) });
-    expect(table.columns[2]!.top.reduce((sum, one) => sum + one.count, 0)).toBe(rows);
+    expect(table.columns[2]!.top.reduce((sum, frequent) => sum + frequent.count, 0)).toBe(rows);
     const file = { name: 'orders.csv', mediaType: '', bytes: new Uint8Array(0), reading: { table } };
     const input = { intent: 'what stands out?', attachments: [file], contributions: [], concerns: [] };
     const told = statistics.work(input).data.tables as { columns: { column: string; sum: number }[] }[];

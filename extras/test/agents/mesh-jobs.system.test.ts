@@ -24,7 +24,7 @@ const run = promisify(execFile);
 const kindOf = (content: unknown): string => String((content as { kind?: string }).kind);
 
 async function filesOf(mesh: TestMesh, result: JobResult, kind: string): Promise<readonly OutputFile[]> {
-  const made = result.contributions.findLast((one) => kindOf(one.content) === kind);
+  const made = result.contributions.findLast((contribution) => kindOf(contribution.content) === kind);
   if (made === undefined) throw new Error(`nobody contributed ${kind}`);
   return (await decodeContribution(made, { read: (file) => mesh.asker.blobs.get(file) }, true)).files;
 }
@@ -45,10 +45,14 @@ describe('data jobs on three nodes', () => {
     );
     expect(result.end).toBe('complete');
     expect(result.deliverable?.authorName).toBe('report-writer');
-    expect(new Set(result.contributions.map((one) => one.author)).size).toBeGreaterThanOrEqual(8);
+    expect(
+      new Set(result.contributions.map((contribution) => contribution.author)).size,
+    ).toBeGreaterThanOrEqual(8);
     expect(result.offers.map((offer) => offer.name)).not.toContain('translator');
     expect(result.view.concerns.every((concern) => !concern.isOpen)).toBe(true);
-    expect(result.contributions.find((one) => kindOf(one.content) === 'statistics')?.type).toBe('revise');
+    expect(
+      result.contributions.find((contribution) => kindOf(contribution.content) === 'statistics')?.type,
+    ).toBe('revise');
     const files = await filesOf(mesh, result, 'report');
     const report = new TextDecoder().decode(files.find((file) => file.name === 'sales-report.md')!.bytes);
     expect(report).toContain('277 in row 702');
@@ -81,9 +85,10 @@ describe('data jobs on three nodes', () => {
     results.forEach((result, at) => {
       expect(result.end, names[at]).toBe('complete');
       expect(result.deliverable?.authorName, names[at]).toBe('report-writer');
-      expect(new Set(result.contributions.map((one) => one.author)).size, names[at]).toBeGreaterThanOrEqual(
-        8,
-      );
+      expect(
+        new Set(result.contributions.map((contribution) => contribution.author)).size,
+        names[at],
+      ).toBeGreaterThanOrEqual(8);
     });
   });
 });
@@ -111,7 +116,7 @@ describe('apps on five nodes', () => {
       'frontend',
       'security',
     ]);
-    const revised = result.contributions.find((one) => kindOf(one.content) === 'backend')!;
+    const revised = result.contributions.find((contribution) => kindOf(contribution.content) === 'backend')!;
     expect(revised.type).toBe('revise');
     expect(result.view.concerns.some((concern) => concern.closedBy === revised.id)).toBe(true);
     const app = await runApp(await filesOf(mesh, result, 'deployment'));
@@ -139,7 +144,9 @@ describe('apps on five nodes', () => {
     });
     await joined;
     mesh.leave('api-description');
-    expect(result.contributions.map((one) => kindOf(one.content))).toContain('api-description');
+    expect(result.contributions.map((contribution) => kindOf(contribution.content))).toContain(
+      'api-description',
+    );
     expect((await filesOf(mesh, result, 'deployment')).map((file) => file.name)).toContain('openapi.json');
   });
 
@@ -149,7 +156,7 @@ describe('apps on five nodes', () => {
       mesh.leave('frontend');
       const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs });
       expect(result.end).toBe('incomplete');
-      expect(result.unmet.map((one) => one.id)).toEqual(['frontend']);
+      expect(result.unmet.map((unmet) => unmet.id)).toEqual(['frontend']);
       const app = await runApp(await filesOf(mesh, result, 'deployment'));
       try {
         const checks = await acceptApp(app.url, { paths: ['tasks'], page: false });
@@ -167,7 +174,7 @@ describe('apps on five nodes', () => {
     for (const who of removed) {
       await mesh.joinMissing(teams.saas);
       const { result, gone, kind, coordinators } = await runWithout(mesh, who);
-      const unmet = result.unmet.map((one) => one.id);
+      const unmet = result.unmet.map((unmet) => unmet.id);
       console.log(
         `without ${who}${who === gone ? '' : ` (${gone})`}: ${result.end} in ${(result.durationMs / 1000).toFixed(1)} s, missing ${unmet.join(', ') || 'nothing'}, coordinated by ${coordinators.join(', then ')}`,
       );
@@ -197,10 +204,10 @@ describe('apps on five nodes', () => {
       ...['events', '--job', job.id, '--shares', '--json', '--node', agentUrl, '--token', token],
     ]);
     const shares = JSON.parse(stdout) as { name: string; messages: number; awards: number; share: number }[];
-    console.log(shares.map((one) => `${one.name} ${(one.share * 100).toFixed(0)} %`).join(', '));
-    expect(shares.every((one) => one.awards === 0)).toBe(true);
+    console.log(shares.map((share) => `${share.name} ${(share.share * 100).toFixed(0)} %`).join(', '));
+    expect(shares.every((share) => share.awards === 0)).toBe(true);
     expect(shares.length).toBeGreaterThanOrEqual(6);
-    expect(Math.max(...shares.map((one) => one.share))).toBeLessThan(0.6);
+    expect(Math.max(...shares.map((share) => share.share))).toBeLessThan(0.6);
   });
 });
 
@@ -218,7 +225,7 @@ async function runWithout(mesh: TestMesh, who: string) {
       const isAtWork =
         who === 'coordinator'
           ? name !== undefined && view.contributions.length >= 3
-          : view.intentions.some((one) => one.about.includes(kind!));
+          : view.intentions.some((intention) => intention.about.includes(kind!));
       if (gone !== '' || !isAtWork) return;
       gone = name!;
       stop();
@@ -234,8 +241,8 @@ async function runWithout(mesh: TestMesh, who: string) {
   });
   finished.push(result);
   const coordinators = result.view.intentions
-    .filter((one) => one.about.includes(coordinate))
-    .map((one) => result.names.get(one.agent) ?? one.agent);
+    .filter((intention) => intention.about.includes(coordinate))
+    .map((intention) => result.names.get(intention.agent) ?? intention.agent);
   return {
     result,
     gone,

@@ -26,18 +26,18 @@ test('the mesh takes at most 1/2.5 of the time of the same agents one after anot
           JSON.stringify([
             together.unmet,
             together.openConcerns,
-            together.view.contributions.map((one) => [
-              one.authorName,
-              one.type,
-              one.acceptedBy.length,
-              one.supersededBy !== undefined,
+            together.view.contributions.map((contribution) => [
+              contribution.authorName,
+              contribution.type,
+              contribution.acceptedBy.length,
+              contribution.supersededBy !== undefined,
             ]),
           ]),
         )
         .join('\n'),
     ).toBe('complete');
     const deployed = together.contributions.findLast(
-      (one) => (one.content as { kind?: string }).kind === 'deployment',
+      (contribution) => (contribution.content as { kind?: string }).kind === 'deployment',
     )!;
     const { files } = await decodeContribution(
       deployed,
@@ -50,10 +50,10 @@ test('the mesh takes at most 1/2.5 of the time of the same agents one after anot
     ]);
     const ratio = inOrder.durationMs / together.durationMs;
     const atOnce = mostAtOnce(
-      together.view.intentions.map((one) => ({ from: one.at, kind: one.about[0]! })),
-      together.view.contributions.map((one) => ({
-        at: one.at,
-        kind: String((one.content as { kind?: string }).kind),
+      together.view.intentions.map((intention) => ({ from: intention.at, kind: intention.about[0]! })),
+      together.view.contributions.map((contribution) => ({
+        at: contribution.at,
+        kind: String((contribution.content as { kind?: string }).kind),
       })),
     );
     console.log(
@@ -89,7 +89,7 @@ function mostAtOnce(
   said: readonly { at: number; kind: string }[],
 ): number {
   const spans = begun.flatMap(({ from, kind }) => {
-    const end = said.find((one) => one.kind === kind && one.at >= from)?.at;
+    const end = said.find((event) => event.kind === kind && event.at >= from)?.at;
     return end === undefined ? [] : [{ from, end }];
   });
   return spans.reduce(

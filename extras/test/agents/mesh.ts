@@ -58,14 +58,16 @@ export async function startMesh(told: {
   const notes: string[] = [];
   const agents = new Map<string, StartedAgent>();
   const bare: Agent[] = [];
-  for (let at = 0; at < told.nodes; at += 1)
+  for (let at = 0; at < told.nodes; at += 1) {
     await mesh.start({ name: `node-${at}`, data: join(folder, String(at)) });
+  }
   const addresses: NodeAddress[] = nodes.map((node) => ({ url: node.agentUrl, token: node.agentToken }));
   const from = (at: number): NodeAddress[] =>
     addresses.map((_, index) => addresses[(at + index) % addresses.length]!);
 
-  async function start(one: string | TestAgent, more: { pace?: number } = {}): Promise<StartedAgent> {
-    const { name, skills: domains } = typeof one === 'string' ? { name: one, skills: [one] } : one;
+  async function start(definition: string | TestAgent, more: { pace?: number } = {}): Promise<StartedAgent> {
+    const { name, skills: domains } =
+      typeof definition === 'string' ? { name: definition, skills: [definition] } : definition;
     const modules = domains.map((domain) => catalog.get(domain)!);
     const started = await startAgent(modules, {
       name,
@@ -79,7 +81,7 @@ export async function startMesh(told: {
     return started;
   }
 
-  for (const one of told.agents) await start(one);
+  for (const agent of told.agents) await start(agent);
   const asker = await connectAgent({
     nodes: addresses,
     name: 'asker',
@@ -89,11 +91,12 @@ export async function startMesh(told: {
 
   /** Bidding closes once the known agents have replied, so the asker's node must know them all. */
   async function untilAllKnown(): Promise<void> {
-    for (const { agent } of agents.values())
+    for (const { agent } of agents.values()) {
       await until(async () => {
         const [listed] = await asker.listAgents([agent.did]);
         return listed?.isOnline === true && listed.capabilities.length > 0;
       });
+    }
   }
 
   await untilAllKnown();

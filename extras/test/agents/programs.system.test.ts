@@ -74,7 +74,7 @@ test('programs started by hand do the job, and end cleanly when told to', async 
       { deadlineMs: 90_000 },
     );
     expect(result.end).toBe('complete');
-    expect(result.contributions.map((one) => one.authorName).sort()).toEqual([
+    expect(result.contributions.map((contribution) => contribution.authorName).sort()).toEqual([
       'outliers',
       'report-writer',
       'the counter',

@@ -52,9 +52,10 @@ test.each(asked)('$id', async (question) => {
     },
   );
   const answer = [stdout, ...filesIn(out)].join('\n');
-  expect(question.expect.filter((one) => !isPresent(one, answer))).toEqual([]);
-  if (question.maxWords !== undefined)
+  expect(question.expect.filter((expected) => !isPresent(expected, answer))).toEqual([]);
+  if (question.maxWords !== undefined) {
     expect(stdout.split(/\s+/).length).toBeLessThanOrEqual(question.maxWords);
+  }
   const offers = mesh.notes.slice(heard).filter((note) => note.includes(': offers: '));
   expect(offers.filter((note) => others.some((name) => note.startsWith(`${name}:`)))).toEqual([]);
 });

@@ -41,14 +41,18 @@ describe.each(isLong ? [3, 10, 30] : [3, 30])('with %i agents', (count) => {
     const mesh = await startMesh({ nodes: 3, agents: roster, pace: 0.02, inputTimeoutMs: 1_000 });
     try {
       const result = await mesh.ask(intent, [], { deadlineMs: 40_000 });
-      const firsts = result.view.contributions.filter((one) => one.type !== 'revise').map(kindOf);
+      const firsts = result.view.contributions
+        .filter((contribution) => contribution.type !== 'revise')
+        .map(kindOf);
       const kinds = new Set(firsts);
-      const team = new Set(result.contributions.map((one) => one.authorName));
+      const team = new Set(result.contributions.map((contribution) => contribution.authorName));
       console.log(
         `${count} agents: ${result.offers.length} offered, ${team.size} contributed, ${result.end} in ${(result.durationMs / 1000).toFixed(1)} s; ${firsts.length} first contributions of ${kinds.size} kinds, ${result.view.entryCount} entries`,
       );
       expect(result.end, JSON.stringify(result.unmet)).toBe('complete');
-      const deployed = result.contributions.findLast((one) => kindOf(one) === 'deployment')!;
+      const deployed = result.contributions.findLast(
+        (contribution) => kindOf(contribution) === 'deployment',
+      )!;
       const { files } = await decodeContribution(
         deployed,
         { read: (file) => mesh.asker.blobs.get(file) },

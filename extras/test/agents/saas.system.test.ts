@@ -56,12 +56,13 @@ function buildTogether(intent: string, team: readonly WorkModule[] = experts): R
 /** The baseline: the same experts run once each in sequence, and reviews are ignored. */
 function buildInOrder(intent: string): ReceivedContribution[] {
   const heard: ReceivedContribution[] = [];
-  for (const module of experts)
+  for (const module of experts) {
     heard.push({
       ...module.work({ intent, attachments: [], contributions: heard, concerns: [] }),
       id: `m${heard.length}`,
       from: module.name,
     });
+  }
   return heard;
 }
 
@@ -128,10 +129,13 @@ test('without any one expert the deliverable is there or the missing part is nam
       experts.filter((expert) => expert !== left),
     );
     const plan = heard.map((each) => each.data.plan).find((each) => each !== undefined);
-    if (left.kind === 'architecture')
+    if (left.kind === 'architecture') {
       expect(heard.some((each) => each.markdown.includes('needs one'))).toBe(true);
-    else if (left.kind === 'deployment') expect(collectFiles(heard).has('start.js')).toBe(false);
-    else expect(missingKinds({ contributions: heard }, plan as never), left.kind).toContain(left.kind);
+    } else if (left.kind === 'deployment') {
+      expect(collectFiles(heard).has('start.js')).toBe(false);
+    } else {
+      expect(missingKinds({ contributions: heard }, plan as never), left.kind).toContain(left.kind);
+    }
   }
 });
 
@@ -247,10 +251,12 @@ test('a contribution cannot write outside the app', () => {
     'C:\\x',
     'x\n.js',
     '',
-  ])
+  ]) {
     expect(isAppPath(path), path).toBe(false);
-  for (const path of ['server.js', 'public/index.html', 'README.md', 'Dockerfile'])
+  }
+  for (const path of ['server.js', 'public/index.html', 'README.md', 'Dockerfile']) {
     expect(isAppPath(path), path).toBe(true);
+  }
   const evil = {
     kind: 'x',
     title: '',

@@ -14,7 +14,9 @@ function read(content: string | Uint8Array): Table {
 function told(table: Table): string {
   return table.columns
     .map(({ name, type, cells, values }) =>
-      type === 'number' ? `${name} ${values!.reduce((sum, one) => sum + one, 0)}` : `${name} ${cells.join()}`,
+      type === 'number'
+        ? `${name} ${values!.reduce((sum, value) => sum + value, 0)}`
+        : `${name} ${cells.join()}`,
     )
     .join(' | ');
 }
@@ -62,8 +64,9 @@ test('a pivot table counts nothing twice, however many levels it has', () => {
 
 test('summary figures below a table are not rows', () => {
   const rows = 'town,n,m\nAarau,412,1\nBern,87,4\nChur,1633,7\nDavos,250,2\n';
-  for (const below of ['Mittel,595.5,3.5\nMax,1633,7\nAnzahl,4,4\n', '\nsum,2382,14\nmin,87,1\n'])
+  for (const below of ['Mittel,595.5,3.5\nMax,1633,7\nAnzahl,4,4\n', '\nsum,2382,14\nmin,87,1\n']) {
     expect(told(read(rows + below))).toBe('town Aarau,Bern,Chur,Davos | n 2382 | m 14');
+  }
   expect(read(`${rows}Elm,1633,7\n`).rowCount).toBe(5);
 });
 
@@ -95,8 +98,9 @@ test('merged cells apply to every cell they cover, and formats to their displaye
       [501, 0.25],
     ],
     (made) => {
-      for (const [cell, format] of Object.entries({ A2: '00000', A3: '00000', B2: '[h]:mm', B3: '[h]:mm' }))
+      for (const [cell, format] of Object.entries({ A2: '00000', A3: '00000', B2: '[h]:mm', B3: '[h]:mm' })) {
         made[cell].z = format;
+      }
     },
   );
   expect(told(read(formatted))).toBe('zip 01067,00501 | worked 36:00:00,6:00:00');

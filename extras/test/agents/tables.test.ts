@@ -42,7 +42,7 @@ function namesOf(table: Table): string {
 
 /** Sum of a number column, to six digits; the type of any other. */
 function sumOf(table: Table, name: string): number | string {
-  const column = table.columns.find((one) => one.name === name);
+  const column = table.columns.find((column) => column.name === name);
   if (column?.type !== 'number') return column?.type ?? 'no such column';
   const sum = column.values!.reduce((all, value) => all + (Number.isNaN(value) ? 0 : value), 0);
   return Math.round(sum * 1e6) / 1e6;

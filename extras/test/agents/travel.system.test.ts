@@ -25,7 +25,9 @@ afterAll(() => mesh.stop());
 
 /** Names of those who ever held the lease to coordinate, in order, without repetitions. */
 function coordinatorsOf({ view, names }: JobResult): string[] {
-  const held = view.intentions.filter((one) => one.about.includes(coordinate)).map((one) => one.agent);
+  const held = view.intentions
+    .filter((intention) => intention.about.includes(coordinate))
+    .map((intention) => intention.agent);
   return held.filter((did, at) => did !== held[at - 1]).map((did) => names.get(did) ?? did);
 }
 
@@ -38,7 +40,7 @@ test('of fifteen agents three form the team by semantic search, and the guide co
   expect(offers.get('guide')).toBeLessThan(Math.min(offers.get('flights')!, offers.get('hotels')!));
   expect(result.names.get(result.context[0]!.agent)).toBe('guide');
   expect(coordinatorsOf(result).at(-1)).toBe('guide');
-  const lease = result.view.intentions.findLast((one) => one.about.includes(coordinate))!;
+  const lease = result.view.intentions.findLast((intention) => intention.about.includes(coordinate))!;
   expect([lease.agent, lease.untilMs > lease.at]).toEqual([mesh.didOf('guide'), true]);
   expect(result.deliverable?.authorName).toBe('guide');
   // A job's timeline shows it to people.
@@ -50,8 +52,9 @@ test('of fifteen agents three form the team by semantic search, and the guide co
     write: (line) => lines.push(String(line)),
     isColoured: false,
   });
-  for (const event of await readView<MeshEvent[]>(node, '/events?since=-1&limit=20000'))
+  for (const event of await readView<MeshEvent[]>(node, '/events?since=-1&limit=20000')) {
     timeline.showEvent(event);
+  }
   expect(lines.findLast((line) => line.includes('has the most context'))).toMatch(/guide +coordinates/);
 });
 
@@ -102,17 +105,20 @@ async function runPlanted(at: number): Promise<Planted> {
   expect(result.end, whatHappened(at, result)).toBe('complete');
   const entries = space!.entries();
   const plantedAt = entries.find(
-    (one) => one.type === 'broadcast' && one.requirements?.some((each) => each.id === gap),
+    (entry) => entry.type === 'broadcast' && entry.requirements?.some((each) => each.id === gap),
   )!.at;
-  const filled = result.view.contributions.filter((one) => one.meets.includes(gap));
-  const answers = entries.filter((one) => one.type === 'answer' && one.parent === concern);
+  const filled = result.view.contributions.filter((contribution) => contribution.meets.includes(gap));
+  const answers = entries.filter((entry) => entry.type === 'answer' && entry.parent === concern);
   const takes = (id: string) =>
     mesh.notes.filter((note) => note.endsWith(`takes unclaimed work: ${id}`)).length;
-  const raisedAt = entries.find((one) => one.id === concern)!.at;
+  const raisedAt = entries.find((entry) => entry.id === concern)!.at;
   return {
-    gapTookMs: Math.min(...filled.map((one) => one.at)) - plantedAt,
-    concernTookMs: Math.min(...answers.map((one) => one.at)) - raisedAt,
-    gapTakers: Math.max(filled.filter((one) => one.supersededBy === undefined).length, takes(gap)),
+    gapTookMs: Math.min(...filled.map((contribution) => contribution.at)) - plantedAt,
+    concernTookMs: Math.min(...answers.map((answer) => answer.at)) - raisedAt,
+    gapTakers: Math.max(
+      filled.filter((contribution) => contribution.supersededBy === undefined).length,
+      takes(gap),
+    ),
     concernTakers: Math.max(answers.length, takes(concern)),
   };
 }
@@ -123,15 +129,20 @@ function whatHappened(at: number, { unmet, view, names }: JobResult): string {
   return JSON.stringify({
     job: at,
     unmet,
-    concerns: view.concerns.map((one) => [one.content, one.isOpen]),
-    contributions: view.contributions.map((one) => [
-      name(one.author),
-      one.meets,
-      one.supersededBy !== undefined,
-      one.acceptedBy.map(name),
-      one.changeWantedBy.map(name),
+    concerns: view.concerns.map((concern) => [concern.content, concern.isOpen]),
+    contributions: view.contributions.map((contribution) => [
+      name(contribution.author),
+      contribution.meets,
+      contribution.supersededBy !== undefined,
+      contribution.acceptedBy.map(name),
+      contribution.changeWantedBy.map(name),
     ]),
-    intentions: view.intentions.map((one) => [name(one.agent), one.about, one.at, one.untilMs - one.at]),
+    intentions: view.intentions.map((intention) => [
+      name(intention.agent),
+      intention.about,
+      intention.at,
+      intention.untilMs - intention.at,
+    ]),
   });
 }
 
@@ -140,11 +151,11 @@ test.runIf(isLong)(
   async () => {
     const all: Planted[] = [];
     for (let job = 0; job < 20; job += 1) all.push(await runPlanted(job));
-    const gapMs = all.map((one) => one.gapTookMs);
-    const concernMs = all.map((one) => one.concernTookMs);
+    const gapMs = all.map((result) => result.gapTookMs);
+    const concernMs = all.map((result) => result.concernTookMs);
     console.log(`planted in ${all.length} jobs: gap ${spread(gapMs)}; concern ${spread(concernMs)}`);
-    expect(all.map((one) => one.gapTakers)).toEqual(all.map(() => 1));
-    expect(all.map((one) => one.concernTakers)).toEqual(all.map(() => 1));
+    expect(all.map((result) => result.gapTakers)).toEqual(all.map(() => 1));
+    expect(all.map((result) => result.concernTakers)).toEqual(all.map(() => 1));
     expect(Math.max(...gapMs, ...concernMs)).toBeLessThan(takenMs);
   },
   300_000,
@@ -170,7 +181,7 @@ test('eight equally fit agents that all claim at the same moment: one takes each
   );
   await until(async () => {
     const known = new Set(
-      (await mesh.asker.query('agents')).items.map((one) => (one as { did: string }).did),
+      (await mesh.asker.query('agents')).items.map((item) => (item as { did: string }).did),
     );
     return agents.every((agent) => known.has(agent.did));
   });
@@ -188,14 +199,17 @@ test('eight equally fit agents that all claim at the same moment: one takes each
         isWitness: true,
       },
     );
-    await until(() => space.view().requirements.every((one) => one.contributions.length > 0));
+    await until(() => space.view().requirements.every((requirement) => requirement.contributions.length > 0));
     await pause(500);
     const { requirements, intentions } = space.view();
     const claimants = ids.map(
-      (id) => new Set(intentions.filter((one) => one.about.includes(id)).map((one) => one.agent)).size,
+      (id) =>
+        new Set(
+          intentions.filter((intention) => intention.about.includes(id)).map((intention) => intention.agent),
+        ).size,
     );
     console.log(`ten gaps, claimed by ${claimants.join(', ')} of 8, ${takes.length} takes`);
-    expect(requirements.map((one) => one.contributions.length)).toEqual(ids.map(() => 1));
+    expect(requirements.map((requirement) => requirement.contributions.length)).toEqual(ids.map(() => 1));
     expect(takes.length).toBe(ids.length);
     mostClaimants = Math.max(...claimants);
   }

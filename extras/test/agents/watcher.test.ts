@@ -35,7 +35,7 @@ function createGroup(requirements: readonly string[]) {
       return goOn;
     },
   });
-  const kinds = () => said.map((one) => (one.content as { watch: string }).watch);
+  const kinds = () => said.map((message) => (message.content as { watch: string }).watch);
   return { say, said, asked, kinds, stop };
 }
 
@@ -77,11 +77,12 @@ describe('the watcher', () => {
     expect(repeated.kinds()).toEqual(['repeated-work']);
     repeated.stop();
     const dropped = createGroup(parts);
-    for (const [at, part] of parts.slice(0, 6).entries())
+    for (const [at, part] of parts.slice(0, 6).entries()) {
       dropped.say(`agent${at}`, {
         type: 'progress',
         content: { intention: { about: [part], untilMs: Date.now() + 500 } },
       });
+    }
     await vi.advanceTimersByTimeAsync(2_000);
     expect(dropped.kinds()).toEqual(['failed-handoffs']);
     await vi.advanceTimersByTimeAsync(20_000);

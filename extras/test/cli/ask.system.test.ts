@@ -53,9 +53,9 @@ test('the figures that were asked for stand first on the terminal, in the folder
   const json = await runAsk(['-', '--attach', table, '--out', 'two', '--json'], { input: question });
   const { answer, contributions, end } = JSON.parse(json.stdout);
   expect([end, answer]).toEqual(['complete', asked.stdout.trim()]);
-  expect(contributions.find((one: { by: string }) => one.by === 'statistics').content.markdown).toContain(
-    '34.55',
-  );
+  expect(
+    contributions.find((contribution: { by: string }) => contribution.by === 'statistics').content.markdown,
+  ).toContain('34.55');
 });
 
 test('a question about a file that is not attached gets advice on attaching it', async () => {

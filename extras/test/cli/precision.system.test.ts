@@ -22,13 +22,15 @@ test('the truth comes first and whole, and a question without an answer is admit
     'guide.md': 'Unrelated: Jinja has filters.',
   });
 
-  for (const one of questions) {
-    const text = await ask(one.question).then((answer) => answer.text, String);
-    const score = scoreAnswer(one, text);
-    const expected = one.kind === 'none' ? { saysNothing: true } : { isWhole: true, isFirstRelevant: true };
+  for (const question of questions) {
+    const text = await ask(question.question).then((answer) => answer.text, String);
+    const score = scoreAnswer(question, text);
+    const expected =
+      question.kind === 'none' ? { saysNothing: true } : { isWhole: true, isFirstRelevant: true };
     expect.soft(score, text).toMatchObject(expected);
     // The note on Jinja shares "offline" with just one other, and rarity cannot tell that word from a host's name.
-    if (one.kind !== 'none' && !one.question.includes('Jinja'))
+    if (question.kind !== 'none' && !question.question.includes('Jinja')) {
       expect.soft(score.relevantCount, text).toBe(score.itemCount);
+    }
   }
 });

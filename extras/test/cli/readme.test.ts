@@ -126,19 +126,21 @@ beforeAll(() => {
   const command = join(folder, 'ampmesh');
   writeFileSync(command, `#!/bin/sh\nexec "${process.execPath}" "${bin}" "$@"\n`);
   chmodSync(command, 0o755);
-  for (const name of ['agents', 'examples', 'package.json', 'cli'])
+  for (const name of ['agents', 'examples', 'package.json', 'cli']) {
     symlinkSync(join(root, name), join(folder, name));
+  }
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 
 test('each command of the README has a test', () => {
   expect(readme).toContain(readFileSync(join(root, 'examples/agents/survey.ts'), 'utf8'));
   const known = [...Object.keys(firstMinutes), ...Object.keys(others)];
-  for (const line of blocks.flat())
+  for (const line of blocks.flat()) {
     expect(
       known.filter((start) => line.startsWith(start)),
       line,
     ).not.toEqual([]);
+  }
 });
 
 describe('the first five minutes', () => {
@@ -167,7 +169,7 @@ describe.runIf(isLong)('the other commands', () => {
   afterAll(() => Promise.all(running.map(interrupt)));
 
   test.each(blocks.filter((block) => !isFirst(block)))('%s', { timeout: 900_000 }, async (...block) => {
-    for (const line of block.filter((one) => !done.has(one))) {
+    for (const line of block.filter((command) => !done.has(command))) {
       done.add(line);
       const link = /ampmesh:join#[\w-]+/.exec(running.map(({ said }) => said).join('\n'))?.[0] ?? '';
       // What a reader puts in place of the example's own.

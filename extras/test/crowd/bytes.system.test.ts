@@ -23,8 +23,9 @@ test('an agent among 300 gets no more bytes than one among 30, and none at rest'
   const many = await countPerAgent(300);
   console.log({ few, many });
 
-  for (const step of ['broadcast', 'coalition', 'vote', 'traces'] as const)
+  for (const step of ['broadcast', 'coalition', 'vote', 'traces'] as const) {
     expect(many[step], step).toBeLessThan(1.1 * few[step]);
+  }
   expect(many.broadcast).toBeLessThan(4_000);
   expect(many.coalition).toBeLessThan(8_000);
   expect(many.vote).toBeLessThan(9_000);

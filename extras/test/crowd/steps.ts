@@ -39,13 +39,14 @@ export function createCrowd(count: number): Crowd {
   }
 
   async function visitItems(field: string, self: Self): Promise<void> {
-    for (let hasMore = true; hasMore;)
+    for (let hasMore = true; hasMore;) {
       hasMore = await visitItem(field, self).catch((error: AmpError) => {
         // All drones share one process, which a busy machine can stall for longer than a request may take.
         if (error.code !== 'AMP-1505') throw error;
         counts.timeouts++;
         return true;
       });
+    }
     counts.finished++;
   }
 
@@ -81,8 +82,9 @@ export function createCrowd(count: number): Crowd {
     },
     async traces(user) {
       await user.traces.deposit('start');
-      for (const endMs = Date.now() + 3 * waitMs; counts.finished < count && Date.now() < endMs;)
+      for (const endMs = Date.now() + 3 * waitMs; counts.finished < count && Date.now() < endMs;) {
         await sleep(100);
+      }
       expectEqual('drones that finished', counts.finished, count);
       expectEqual('items', (await user.traces.sense('field/')).length, count * itemsPerAgent);
     },

@@ -30,8 +30,9 @@ export async function runBucketKeysBench(options: BucketKeysBenchOptions = {}): 
     const dimensions = 256;
     const data =
       sample ?? makeSample({ kind: corpus as 'clustered', dimensions, vectorCount, queryCount, random });
-    for (const [at, place] of ['first', 'fifth', 'tenth'].entries())
+    for (const [at, place] of ['first', 'fifth', 'tenth'].entries()) {
       figures[`${corpus}.cosine.${place}`] = data.neighbourCosines[at]!;
+    }
     const codebook = sample?.codebook ?? centroidsOf(data.vectors.slice(0, 2_000), 256);
     const schemes: Record<string, BucketKeys> = {
       codebook1: createCodebookKeys(codebook, 1),
@@ -40,9 +41,11 @@ export async function runBucketKeysBench(options: BucketKeysBenchOptions = {}): 
       lsh4x8: createHyperplaneKeys({ dimensions, tableCount: 4, bitCount: 8, random }),
       lsh8x6: createHyperplaneKeys({ dimensions, tableCount: 8, bitCount: 6, random }),
     };
-    for (const [name, keys] of Object.entries(schemes))
-      for (const [figure, value] of Object.entries(measureKeys(keys, data)))
+    for (const [name, keys] of Object.entries(schemes)) {
+      for (const [figure, value] of Object.entries(measureKeys(keys, data))) {
         figures[`${corpus}.${name}.${figure}`] = value;
+      }
+    }
   }
   return { bench: 'bucket-keys', machine: describeMachine(), figures, goals: [] };
 }
@@ -56,8 +59,9 @@ interface Data {
 
 function measureKeys(keys: BucketKeys, data: Data): Record<string, number> {
   const held = new Map<string, number[]>();
-  for (const [at, vector] of data.vectors.entries())
+  for (const [at, vector] of data.vectors.entries()) {
     for (const bucket of keys.bucketsOf(vector)) held.set(bucket, [...(held.get(bucket) ?? []), at]);
+  }
   const sizes = [...held.values()].map((records) => records.length);
   const copyCount = sizes.reduce((sum, size) => sum + size, 0);
   const figures: Record<string, number> = {

@@ -29,6 +29,7 @@ test('with nearly every holder lying little is found, and what they forge is ref
 test('on capability texts a codebook finds with 4 lookups what hyperplanes do not find with 16', async () => {
   const { figures } = await runBucketKeysBench({ vectorCount: 1_500, queryCount: 60 });
   expect(figures['texts.codebook3.recall.4']).toBeGreaterThanOrEqual(0.9);
-  for (const scheme of ['lsh1x8', 'lsh4x8', 'lsh8x6'])
+  for (const scheme of ['lsh1x8', 'lsh4x8', 'lsh8x6']) {
     expect(figures[`texts.${scheme}.recall.16`]).toBeLessThan(figures['texts.codebook3.recall.4']!);
+  }
 });

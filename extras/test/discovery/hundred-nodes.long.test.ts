@@ -79,7 +79,8 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
   const readUsage = () => Promise.all(groups.map((group) => group.readUsage()));
   async function report(text: string): Promise<void> {
     const usage = await readUsage();
-    const sum = (name: keyof (typeof usage)[number]) => usage.reduce((total, one) => total + one[name], 0);
+    const sum = (name: keyof (typeof usage)[number]) =>
+      usage.reduce((total, sample) => total + sample[name], 0);
     const [seconds, cpu] = [Date.now() - startedAtMs, sum('cpuMs')].map((ms) => Math.round(ms / 1_000));
     const connections = Math.round(sum('connectionCount') / 2);
     console.log(`${seconds} s, load ${loadavg()[0]}, ${cpu} s of CPU, ${connections} connections: ${text}`);
@@ -89,8 +90,9 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
     for (let turn = 0; turn < 5; turn++) await Promise.all([readUsage(), sleep(10)]);
   }
   const nodes = [await groups[0]!.addNode()];
-  while (groups.length <= Math.max(...groupOrder))
+  while (groups.length <= Math.max(...groupOrder)) {
     groups.push(startGroup(join(folder, `${groups.length}`), [nodes[0]!.address]));
+  }
   while (nodes.length < nodeCount) {
     const node = await groups[groupOrder[nodes.length % groupOrder.length]!]!.addNode();
     const wanted = Math.min(12, nodes.push(node) - 1);

@@ -60,7 +60,9 @@ function expectReport(
   result: { end: string; contributions: readonly { authorName: string | undefined }[] },
 ): void {
   expect(result.end).toBe('complete');
-  expect(new Set(result.contributions.map((one) => one.authorName)).size).toBeGreaterThanOrEqual(team.length);
+  expect(
+    new Set(result.contributions.map((contribution) => contribution.authorName)).size,
+  ).toBeGreaterThanOrEqual(team.length);
   expect(existsSync(join(out, 'sales-report.md'))).toBe(true);
   expect(readFileSync(join(out, 'sales-report.md'), 'utf8')).toContain('revenue');
 }

@@ -107,8 +107,9 @@ export const checkedCases: Readonly<Record<string, MeasuredCase>> = {
   }),
 
   'the best goes first after a check that has refused everything': inStudio(97, async (studio) => {
-    for (const [name, share] of Object.entries({ poor: 0.3, fair: 0.55, good: 0.9 }))
+    for (const [name, share] of Object.entries({ poor: 0.3, fair: 0.55, good: 0.9 })) {
       await studio.hire(name, share);
+    }
     await studio.repeat(60, isRight);
     await studio.repeat(30, () => false);
     return studio.countFirst('good', isRight);
@@ -118,8 +119,9 @@ export const checkedCases: Readonly<Record<string, MeasuredCase>> = {
 /** Five bidders with one place each, at 90 % load. Describes the later half of 400 coalitions. */
 export async function playLoad(mesh: TestMesh, isRated: boolean) {
   const studio = new Studio(mesh);
-  for (const [at, share] of [0.9, 0.7, 0.6, 0.4, 0.3].entries())
+  for (const [at, share] of [0.9, 0.7, 0.6, 0.4, 0.3].entries()) {
     await studio.hire(`w${at}`, share, { hasOnePlace: true });
+  }
 
   async function request() {
     const startedAt = Date.now();
@@ -136,5 +138,5 @@ export async function playLoad(mesh: TestMesh, isRated: boolean) {
     await mesh.sleep(Math.ceil((-200 / 0.9) * Math.log(1 - ((at * 0.6180339887) % 1))));
   }
   const late = (await Promise.all(requests)).slice(200).sort((a, b) => a.ms - b.ms);
-  return { medianMs: late[100]!.ms, percent: late.filter((one) => one.isRight).length / 2 };
+  return { medianMs: late[100]!.ms, percent: late.filter((result) => result.isRight).length / 2 };
 }

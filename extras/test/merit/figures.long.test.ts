@@ -8,7 +8,7 @@ import { ratedCases } from './rated-cases.ts';
 
 const seedCount = Number(process.env.AMPMESH_TEST_SEEDS ?? 5);
 const seeds = Array.from({ length: seedCount }, (_, at) => readFirstSeed(201) + at);
-const meanOf = (values: readonly number[]) => values.reduce((sum, one) => sum + one) / values.length;
+const meanOf = (values: readonly number[]) => values.reduce((sum, value) => sum + value) / values.length;
 
 async function playSeeds<Value>(nodes: number, play: (mesh: TestMesh) => Promise<Value>): Promise<Value[]> {
   const values = [];

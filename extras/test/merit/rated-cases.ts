@@ -69,7 +69,7 @@ async function playRounds(mesh: TestMesh, count: number, init: RoundsInit = {}):
     await due.get(round)?.();
     await mesh.sleep(pauseMs);
   }
-  return (100 * chances.reduce((sum, one) => sum + one)) / chances.length;
+  return (100 * chances.reduce((sum, chance) => sum + chance)) / chances.length;
 }
 
 const unrated = { every: Infinity };
@@ -94,7 +94,7 @@ const specialists = (fields: readonly string[]) => () =>
 
 async function deployThree(mesh: TestMesh) {
   const deployments = [];
-  for (const one of three()) deployments.push(await mesh.deploy(one));
+  for (const definition of three()) deployments.push(await mesh.deploy(definition));
   return deployments;
 }
 
@@ -132,7 +132,7 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
     async play(mesh) {
       const { open, hosted } = readModels();
       const countRight = ({ verdicts }: (typeof open)[number]) =>
-        verdicts.filter((one) => one[0] === '1').length;
+        verdicts.filter((verdict) => verdict[0] === '1').length;
       const ranked = [...open, ...hosted].sort((a, b) => countRight(a) - countRight(b));
       const models = [...ranked.slice(0, 6), ranked.at(-1)!];
       let problem = Math.floor(600 * Math.random());
@@ -198,7 +198,9 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
     async play(mesh) {
       const deployments = await deployThree(mesh);
       await playRounds(mesh, 40);
-      for (const one of deployments) for (const replica of one.replicas) await one.crash(replica);
+      for (const deployment of deployments) {
+        for (const replica of deployment.replicas) await deployment.crash(replica);
+}
       await mesh.sleep(5_000);
       return playRounds(mesh, 16, unrated);
     },

@@ -22,21 +22,26 @@ async function askMixedTeam(
   const shop = await openWorkshop([{}]);
   const mesh = await startMesh({ nodes: 3, agents: offline, offerWindowMs: 5_000 });
   onTestFinished(() => shop.stop().then(mesh.stop));
-  for (const [at, { name, can, requires }] of thinking.entries())
+  for (const [at, { name, can, requires }] of thinking.entries()) {
     await shop.start(
       name,
       { can, requires, model: shop.model('plausible') },
       { nodes: [mesh.nodes[at + 1]!] },
     );
+  }
   // On a busy machine an author may need that long to follow a revision of what it built on.
   const result = await mesh.ask(query, files, { deadlineMs: 200_000, quietMs: 15_000 });
-  const authors = new Set(result.contributions.map((one) => one.authorName));
+  const authors = new Set(result.contributions.map((contribution) => contribution.authorName));
   console.log(`${result.end}: ${[...authors].join(', ')}; ${shop.server.calls.length} calls`);
   expect(result.end).toBe('complete');
   const { text } = composeAnswer(result);
-  const answer = result.contributions.find((one) => one.meets.includes('team-answer'))!;
-  const used = result.view.contributions.filter((one) => answer.references.includes(one.id));
-  for (const { after } of thinking) expect(used.map((one) => one.authorName)).toContain(after);
+  const answer = result.contributions.find((contribution) => contribution.meets.includes('team-answer'))!;
+  const used = result.view.contributions.filter((contribution) =>
+    answer.references.includes(contribution.id),
+  );
+  for (const { after } of thinking) {
+    expect(used.map((contribution) => contribution.authorName)).toContain(after);
+}
   return { mesh, result, text };
 }
 
@@ -83,7 +88,7 @@ test.runIf(isLongRun)('the SaaS job, whose app runs', limit, async () => {
     'Build me a SaaS app for task management',
   );
   expect(text).toContain('Sources: [1]');
-  const made = result.contributions.findLast((one) => one.authorName === 'deployment')!;
+  const made = result.contributions.findLast((contribution) => contribution.authorName === 'deployment')!;
   const app = await runApp(
     (await decodeContribution(made, { read: (file) => mesh.asker.blobs.get(file) }, true)).files,
   );

@@ -47,7 +47,7 @@ function expectWholeAnswer({ exitCode, stdout, stderr, page, summary }: AskEnd):
   expect(exitCode, stderr).toBe(0);
   expect(summary?.end).toBe('complete');
   expect(stdout.trim()).toBe(summary?.answer);
-  const authors = new Set(summary?.contributions.map((one) => one.by.replace(/^.*?-/, '')));
+  const authors = new Set(summary?.contributions.map((contribution) => contribution.by.replace(/^.*?-/, '')));
   expect([...authors].sort()).toEqual(['designer-0', 'guard-0', 'writer-0']);
   for (const { content } of summary?.contributions ?? []) expect(page).toContain(content);
 }
@@ -61,14 +61,15 @@ describe.concurrent('the answer comes whole', () => {
   test.each(whole.filter(([manner]) => isAsked(manner)))('from %s models', async (manner, domain) => {
     const end = await teams.ask(domain, { timeout });
     expectWholeAnswer(end);
-    const said = end.summary!.contributions.map((one) => one.content).join('\n');
+    const said = end.summary!.contributions.map((contribution) => contribution.content).join('\n');
     // The models echo their prompts: tasks, values from the file, other agents' text and reported errors.
     expect(said).toContain(`Part: Writes requirements for ${domain}.`);
     expect(said).toContain('Bonn,4711');
     expect(said).toContain('Building on the result of');
     // An agent whose model refuses its first reviews leaves them to others.
-    if (manner !== 'busy')
+    if (manner !== 'busy') {
       expect(said).toContain('In answer to the concern "It says nothing about fire exits."');
+    }
   });
 
   test('as JSON too', async () => {

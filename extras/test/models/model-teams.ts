@@ -109,9 +109,11 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
     told.set(name, [...(told.get(name) ?? []), line]);
   }
 
-  for (const [domain, manner] of Object.entries(init.teams))
-    for (const [at, [role, tell]] of Object.entries(roles).entries())
+  for (const [domain, manner] of Object.entries(init.teams)) {
+    for (const [at, [role, tell]] of Object.entries(roles).entries()) {
       await startAgent(at, `${domain}-${role}`, tell(domain), manner);
+    }
+  }
 
   return {
     async ask(domain, { timeout, files = { 'costs.csv': 'place,cost\nBonn,4711\nUlm,1234\n' }, flags = [] }) {

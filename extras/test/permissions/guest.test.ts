@@ -33,7 +33,7 @@ test('a guest does not hear what others ask; an agent that might answer does', a
       headers: { authorization: `Bearer ${token}` },
     });
     listener.close();
-    return [messages, thread, await events.text()].map((one) => JSON.stringify(one).includes('salary'));
+    return [messages, thread, await events.text()].map((output) => JSON.stringify(output).includes('salary'));
   }
   expect(await overhear('contractor', await makeToken('contractors'))).toEqual([false, false, false]);
   expect(await overhear('colleague', agentToken)).toEqual([true, true, true]);

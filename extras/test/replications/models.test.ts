@@ -77,19 +77,19 @@ test('two sweeps that differ in one parameter are judged as an independent boots
   ] as const) {
     const found = compareExperiments(left, other, ['ofOptimum']);
     expect(found.map(({ point }) => point.boasters)).toEqual([0, 0.2]);
-    found.forEach((one, at) => {
+    found.forEach((comparison, at) => {
       const differences = seeds.map((_, i) => {
         const [a, b] = [left, other].map((runs) => runs[at * seeds.length + i]!.result.metrics.ofOptimum!);
         return b! - a!;
       });
       const { low, high } = bootstrap(differences);
-      expect(one.pairCount).toBe(12);
-      expect(one.isClear).toBe(isHigher);
-      expect(one.isClear).toBe(low > 0 || high < 0);
+      expect(comparison.pairCount).toBe(12);
+      expect(comparison.isClear).toBe(isHigher);
+      expect(comparison.isClear).toBe(low > 0 || high < 0);
       const width = high - low;
-      expect(Math.abs(one.interval.low - low)).toBeLessThanOrEqual(0.05 * width);
-      expect(Math.abs(one.interval.high - high)).toBeLessThanOrEqual(0.05 * width);
-      expect(one.verdict).toMatch(isHigher ? /^ofOptimum is higher/ : /is the same in all 12 pairs/);
+      expect(Math.abs(comparison.interval.low - low)).toBeLessThanOrEqual(0.05 * width);
+      expect(Math.abs(comparison.interval.high - high)).toBeLessThanOrEqual(0.05 * width);
+      expect(comparison.verdict).toMatch(isHigher ? /^ofOptimum is higher/ : /is the same in all 12 pairs/);
     });
   }
 });

@@ -89,8 +89,9 @@ test('the limit of correlated votes is the mass of the beta distribution above o
   const integrate = (from: number) => {
     const steps = 200_000;
     let sum = 0;
-    for (let i = 0; i < steps; i++)
+    for (let i = 0; i < steps; i++) {
       sum += density(from + ((i + 0.5) * (1 - from)) / steps) * ((1 - from) / steps);
+    }
     return sum;
   };
   expect(integrate(0.5) / integrate(0)).toBeCloseTo(deFinettiLimit, 3);
@@ -99,8 +100,9 @@ test('the limit of correlated votes is the mass of the beta distribution above o
 test('the published loads of two choices solve the source’s differential equations', () => {
   const loads = [1, 0, 0, 0, 0, 0, 0];
   const steps = 100_000;
-  for (let step = 0; step < steps; step++)
+  for (let step = 0; step < steps; step++) {
     for (let i = loads.length - 1; i > 0; i--) loads[i]! += (loads[i - 1]! ** 2 - loads[i]! ** 2) / steps;
+  }
   const figures = replications.find(({ id }) => id === 'two-choices')!.figures;
   for (const load of [1, 2, 3]) {
     const { band } = figures.find(({ name }) => name === `atLeast${load}`)!;

@@ -66,8 +66,9 @@ test('partitions diverge, and converge only after they heal', () => {
   const [brief] = runs('knowledge-partition', { agents: 6, healMs: 5_100 }, 1);
   const [long] = runs('knowledge-partition', { agents: 6, healMs: 30_000 }, 1);
   expect(long!.result.metrics.knownShare).toBeLessThan(brief!.result.metrics.knownShare! - 0.1);
-  for (const { result } of [brief!, long!])
+  for (const { result } of [brief!, long!]) {
     expect(result.metrics).toMatchObject({ isConverged: 1, lostClaims: 0, conflictsAgree: 1 });
+  }
   const [never] = runs('knowledge-partition', { agents: 6, healMs: 90_000 }, 1, { timeoutMs: 3_000 });
   expect(never!.result.metrics.isConverged).toBe(0);
   expect(never!.result.metrics.lostClaims).toBeGreaterThan(0);
@@ -108,8 +109,9 @@ test('verification removes most of the errors that dependent parts amplify', () 
 test('each remedy avoids part of the loss by drift; routing avoids nothing when everybody drifts', () => {
   const avoided = (remedy: string, driftingShare = 0.6) =>
     mean(runs('drift-remedies', { remedy, driftingShare }, 2, { tasks: 600 }), 'lossAvoided');
-  for (const remedy of ['consolidation', 'routing', 'anchoring'])
+  for (const remedy of ['consolidation', 'routing', 'anchoring']) {
     expect(avoided(remedy), remedy).toBeGreaterThan(0.2);
+  }
   expect(avoided('routing', 1)).toBeLessThan(0.2);
   expect(avoided('all', 1)).toBeGreaterThan(avoided('anchoring', 1));
 });

@@ -23,7 +23,9 @@ test('ask invites the watcher, whose concern reaches the team; a private ask doe
     expect(notes).toEqual([]);
     workMs = 100_000;
     let space: Space | undefined;
-    expect((await ask(owner, { query: 'Bake bread', onSpace: (one) => (space = one) })).end).toBe('complete');
+    expect((await ask(owner, { query: 'Bake bread', onSpace: (opened) => (space = opened) })).end).toBe(
+      'complete',
+    );
     expect(JSON.stringify(space!.entries())).toContain('The watcher says: 100 % of the goal is open');
   }));
 

@@ -159,8 +159,9 @@ async function readBounded(answer: Response): Promise<string> {
   let bytes = 0;
   for await (const chunk of answer.body ?? []) {
     bytes += chunk.length;
-    if (bytes > answerBytesMax)
+    if (bytes > answerBytesMax) {
       throw new AnswerError(`an answer of more than ${answerBytesMax} bytes`, false);
+    }
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString('utf8');
@@ -192,8 +193,9 @@ function readVectors(text: string, count: number): Float32Array[] {
 export function scaleToUnit(vector: Float32Array): Float32Array {
   let squares = 0;
   for (const value of vector) squares += value * value;
-  if (!(squares > 0) || !Number.isFinite(squares))
+  if (!(squares > 0) || !Number.isFinite(squares)) {
     throw new AnswerError('a vector that is all zeros or not finite', false);
+  }
   const scale = 1 / Math.sqrt(squares);
   for (let d = 0; d < vector.length; d++) vector[d]! *= scale;
   return vector;

@@ -47,14 +47,16 @@ export function findModelFiles(model: SentenceModel, init: ModelFilesInit): stri
 export async function fetchModelFiles(model: SentenceModel, init: ModelFilesInit): Promise<string> {
   const found = findModelFiles(model, init);
   if (found !== undefined) return found;
-  if (init.modelsFolder !== undefined)
+  if (init.modelsFolder !== undefined) {
     throw new AmpError(
       'AMP-1690',
       `${init.modelsFolder} must contain these files of the model ${model.name}: ${filesOf(model).join(', ')}.`,
     );
+  }
   async function fetchAll(read: (file: string) => AsyncIterable<Uint8Array>): Promise<string> {
-    for (const file of filesOf(model))
+    for (const file of filesOf(model)) {
       await fetchOnce(join(cacheOf(model, init), file), () => read(file), init);
+    }
     return cacheOf(model, init);
   }
   try {
@@ -128,8 +130,9 @@ async function* download(
   try {
     const signal = AbortSignal.any([stalled.signal, ...(init.signal === undefined ? [] : [init.signal])]);
     const response = await fetchPublic(`${hub}/${model.name}/resolve/${model.revision}/${file}`, { signal });
-    if (!response.ok || response.body === null)
+    if (!response.ok || response.body === null) {
       throw new Error(`${hub} answered ${response.status} for ${file}`);
+    }
     const totalBytes = Number(response.headers.get('content-length'));
     const hash = createHash('sha256');
     const chunks: Uint8Array[] = [];

@@ -119,11 +119,12 @@ export async function openEmbedder(
     void open();
   } else if (hasModel) await Promise.race([open(), sleep(openMs, undefined, { ref: false })]);
   hasReturned = true;
-  if (hasModel && chosen === undefined)
+  if (hasModel && chosen === undefined) {
     log.warn(
       { embedder: choice.kind, space: builtin.space, reason: failure },
       'embedder unavailable, using built-in',
     );
+  }
   return {
     get space() {
       return (chosen ?? builtin).space;
@@ -167,13 +168,15 @@ export async function openModelEmbedder(
   if (choice.kind === 'builtin') throw new AmpError('AMP-1690', 'No embedding model is chosen.');
   if (choice.kind === 'remote') return openRemoteEmbedder(choice, init.signal);
   if (choice.kind === 'transformers') return openTransformersEmbedder(choice);
-  if (!isSentenceModelInstalled())
+  if (!isSentenceModelInstalled()) {
     throw new AmpError('AMP-1690', 'The optional package onnxruntime-node is not installed.');
+  }
   return openSentenceEmbedder({ ...choice, ...init });
 }
 
 function needsDownload(choice: EmbedderChoice): boolean {
-  if ((choice.kind !== 'auto' && choice.kind !== 'multilingual') || choice.modelsFolder !== undefined)
+  if ((choice.kind !== 'auto' && choice.kind !== 'multilingual') || choice.modelsFolder !== undefined) {
     return false;
+  }
   return findModelFiles(sentenceModels[choice.kind], { home: defaultModelHome() }) === undefined;
 }

@@ -115,8 +115,9 @@ function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Emb
       const socket = connect({ path, signal: AbortSignal.any([signal]) });
       socket.write(`${JSON.stringify(text.slice(0, sentenceCharsMax))}\n${process.pid}\n`);
       const answer = await json(socket).catch(() => undefined);
-      if (typeof answer === 'string')
+      if (typeof answer === 'string') {
         throw new AmpError('AMP-1690', `The embedding model failed: ${answer}.`);
+      }
       if (Array.isArray(answer)) {
         startedAtMs = 0;
         return Float32Array.from(answer);

@@ -23,7 +23,7 @@ const idle = setTimeout(exit, Number(idleMs));
 
 const server = createServer((socket) => {
   const lines = createInterface(socket);
-  for (const one of [socket, lines]) one.on('error', () => socket.destroy());
+  for (const emitter of [socket, lines]) emitter.on('error', () => socket.destroy());
   lines.once('line', async (line) => {
     if (line === '') return dropExitedUsers() === 0 ? exit() : socket.end();
     lines.once('line', (pid) => userPids.has(Number(pid)) || addUser(Number(pid)));

@@ -29,24 +29,28 @@ function listLookups(selection: EntitySelection): Lookup[] {
 
   for (const column of ['subject', 'thread', 'polarSubject', 'predicate'] as const) {
     const text = selection[column];
-    if (text !== undefined)
+    if (text !== undefined) {
       lookups.push({ index: `${column}Index`, sql: `${column} = ?`, values: [digestOf(text)] });
+    }
   }
 
-  if (fromMs !== undefined || toMs !== undefined)
+  if (fromMs !== undefined || toMs !== undefined) {
     lookups.push({
       index: 'timeIndex',
       sql: 'at BETWEEN ? AND ?',
       values: [fromMs ?? 0, toMs ?? Number.MAX_SAFE_INTEGER],
     });
+  }
   if (types !== undefined || statuses !== undefined) {
     const ofStatus = statuses === undefined ? [] : [among('status', statuses)];
     lookups.push({ index: 'typeIndex', ...allOf([among('type', types ?? entityTypes), ...ofStatus]) });
   }
-  if (authors !== undefined)
+  if (authors !== undefined) {
     lookups.push({ index: 'authorIndex', ...among('author', authors.map(digestOf)) });
-  for (const tag of tags)
+  }
+  for (const tag of tags) {
     lookups.push({ index: 'tagsIndex', sql: 'tags IS NOT NULL AND instr(tags, ?)', values: [digestOf(tag)] });
+  }
 
   if (after !== undefined) lookups.push({ sql: 'id > ?', values: [escapeKey(after)] });
   if (writtenAfterMs !== undefined) lookups.push({ sql: 'writtenAt > ?', values: [writtenAfterMs] });

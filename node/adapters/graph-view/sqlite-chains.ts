@@ -69,13 +69,14 @@ export class SqliteChains implements ChainStore, EditHistory {
     }
 
     database.beforeCommit(() => {
-      for (const { id, author, state } of this.#unsaved)
+      for (const { id, author, state } of this.#unsaved) {
         database.run(
           'REPLACE INTO chains VALUES (?, ?, ?)',
           id,
           this.#numberOf(author),
           JSON.stringify(state),
         );
+      }
       this.#unsaved.clear();
     });
   }
@@ -173,7 +174,7 @@ export class SqliteChains implements ChainStore, EditHistory {
   }
 
   dropSuperseded(author: Did, epoch: string): void {
-    const chain = this.#chains.values().find((one) => one.epoch === epoch && one.author === author);
+    const chain = this.#chains.values().find((chain) => chain.epoch === epoch && chain.author === author);
     if (chain?.state?.isSuperseded) this.#open(chain).delete();
   }
 

@@ -111,8 +111,9 @@ export class SqliteEntities implements EntityTable {
       let page = this.select({}, pageRows);
       page.length > 0;
       page = this.select({ after: page.at(-1) }, pageRows)
-    )
+    ) {
       yield* page;
+    }
   }
 
   values(): Iterable<EntityNode> {

@@ -41,8 +41,9 @@ export class SqliteTexts implements TextIndex {
   }
 
   #writeWords(): void {
-    for (const row of [...this.#unwritten].sort(([a], [b]) => a - b))
+    for (const row of [...this.#unwritten].sort(([a], [b]) => a - b)) {
       this.#database.run('INSERT INTO words (rowid, hashes) VALUES (CAST(? AS INTEGER), ?)', ...row);
+    }
     this.#unwritten.clear();
   }
 
@@ -63,8 +64,9 @@ export class SqliteTexts implements TextIndex {
   }
 
   #deleteText(number: number): void {
-    if (!this.#unwritten.delete(number))
+    if (!this.#unwritten.delete(number)) {
       this.#database.run('DELETE FROM words WHERE rowid = CAST(? AS INTEGER)', number);
+    }
     for (const table of vectorTables) this.#database.run(`DELETE FROM ${table} WHERE n = ?`, number);
   }
 

@@ -102,8 +102,9 @@ export function openViewFolder(folder: string, onFatal: (error: unknown) => void
 
   function fail(space: SpaceId, cause: unknown): AmpError {
     const file = fileOf(space);
-    if (!isDamage(cause))
+    if (!isDamage(cause)) {
       return new AmpError('AMP-1301', `${file} could not be used: ${String(cause)}.`, { file }, cause);
+    }
 
     distrust(space);
     return new AmpError(

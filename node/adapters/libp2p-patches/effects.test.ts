@@ -208,7 +208,7 @@ test('peer-store-cache.ts: a lookup reads no record, and sees a change', async (
   const { libp2p, datastore } = await startStockNode();
   cachePeerStore(libp2p, partial({ nowMs: () => 1 }));
   const peer = await makePeerId();
-  const multiaddrs = libp2p.getMultiaddrs().map((one) => one.decapsulateCode(421));
+  const multiaddrs = libp2p.getMultiaddrs().map((multiaddr) => multiaddr.decapsulateCode(421));
   await libp2p.peerStore.merge(peer, { protocols: ['/file/1'] });
   await libp2p.peerStore.merge(peer, { multiaddrs });
   const read = vi.spyOn(datastore, 'get');

@@ -23,8 +23,9 @@ export function limitGossipAudience(
 
   const sendBatch = inside.sendRpcInBatch.bind(inside);
   inside.sendRpcInBatch = (peers, rpc) => {
-    for (const peer of peers)
+    for (const peer of peers) {
       if (rpc.messages?.some(({ topic }) => !mayHear(peer, topic))) peers.delete(peer);
+    }
     sendBatch(peers, rpc);
   };
 

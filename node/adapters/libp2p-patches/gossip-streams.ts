@@ -36,10 +36,13 @@ export function monitorGossipStreams(
     const inbound = pubsub.streamsInbound.get(id)?.rawStream;
     const isHeard = inbound?.status === 'open' && !inbound.readableEnded;
     // A neighbour sends its subscriptions only on a new stream, so abort the streams that gossipsub has forgotten.
-    if (!isHeard)
-      for (const stream of open.flatMap(({ streams }) => streams))
-        if (stream.direction === 'inbound' && pubsub.protocols.includes(stream.protocol))
+    if (!isHeard) {
+      for (const stream of open.flatMap(({ streams }) => streams)) {
+        if (stream.direction === 'inbound' && pubsub.protocols.includes(stream.protocol)) {
           stream.abort(new Error('reopen the stream'));
+        }
+      }
+    }
     if (pubsub.streamsOutbound.get(id)?.rawStream.writeStatus === 'writable') return isHeard;
     pubsub.streamsOutbound.delete(id);
     const connection = open.findLast(({ direct }) => direct) ?? open.at(-1);

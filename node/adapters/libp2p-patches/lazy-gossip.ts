@@ -59,8 +59,9 @@ export function gossipLazily(
     if (ids.length === 0) return;
     if (!isLazy(topic)) {
       // Gossipsub advertises only to peers outside its mesh.
-      for (const peer of wasHeldBack ? (inside.mesh.get(topic) ?? []) : [])
+      for (const peer of wasHeldBack ? (inside.mesh.get(topic) ?? []) : []) {
         inside.pushGossip(peer, { topicID: topic, messageIDs: ids });
+      }
       return emit(topic, peers, ids);
     }
     const all = [...(inside.topics.get(topic) ?? [])];

@@ -12,9 +12,9 @@ interface Box {
   readonly outboundXor: { readonly _xor: { readonly _pointer: number } };
 }
 
-async function connect(one: typeof stock, other: typeof stock) {
+async function connect(protector: typeof stock, other: typeof stock) {
   const [near, far] = multiaddrConnectionPair({ delay: 0 });
-  return Promise.all([one.protect(near), other.protect(far)]);
+  return Promise.all([protector.protect(near), other.protect(far)]);
 }
 
 /** The address of the next cipher in the shared memory. */
@@ -40,8 +40,9 @@ test.each([
 ])('$name the ciphers of ended connections', async ({ protector, isFreed }) => {
   const count = 20;
   const before = await findFreePlace();
-  for (let at = 0; at < count; at++)
+  for (let at = 0; at < count; at++) {
     for (const box of await connect(protector, protector)) box.abort(new Error('ended'));
+  }
   expect((await findFreePlace()) - before < count * 64).toBe(isFreed);
 });
 

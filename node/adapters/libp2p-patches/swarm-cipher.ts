@@ -25,9 +25,11 @@ export function protectWithSwarmKey(key: Uint8Array): ReturnType<typeof preShare
       for (const direction of ['inboundXor', 'outboundXor'] as const) {
         const cipher = encryptInPieces(ciphers[direction], direction === 'inboundXor');
         ciphers[direction] = cipher;
-        if (connection.status === 'open')
+        if (connection.status === 'open') {
           connection.addEventListener('close', cipher.finalize, { once: true });
-        else cipher.finalize();
+        } else {
+          cipher.finalize();
+        }
       }
       return box;
     };
@@ -44,8 +46,9 @@ function encryptInPieces(cipher: Cipher, isInPlace: boolean): Cipher {
       if (isFreed) return new Uint8Array();
 
       const output = isInPlace ? input : new Uint8Array(input.length);
-      for (let at = 0; at < output.length; at += pieceBytes)
+      for (let at = 0; at < output.length; at += pieceBytes) {
         cipher.update(input.subarray(at, at + pieceBytes), output.subarray(at, at + pieceBytes));
+      }
       return output;
     },
     finalize() {

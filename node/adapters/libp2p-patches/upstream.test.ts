@@ -68,8 +68,9 @@ describe('gossip-streams.ts', () => {
       remoteAddr: libp2p.getMultiaddrs()[0],
       newStream,
     };
-    for (const peer of [await makePeerId(), await makePeerId()])
+    for (const peer of [await makePeerId(), await makePeerId()]) {
       gossip.onPeerConnected(peer, silent as unknown as Connection);
+    }
     await passHeartbeats(gossip);
     expect(newStream).toHaveBeenCalledTimes(1);
   });
@@ -128,7 +129,7 @@ test('peer-store-cache.ts: the peer store reads its datastore for every lookup',
   const { libp2p, datastore } = await startStockNode();
   const peer = await makePeerId();
   await libp2p.peerStore.merge(peer, {
-    multiaddrs: libp2p.getMultiaddrs().map((one) => one.decapsulateCode(421)),
+    multiaddrs: libp2p.getMultiaddrs().map((multiaddr) => multiaddr.decapsulateCode(421)),
   });
   const read = vi.spyOn(datastore, 'get');
   for (let at = 0; at < 3; at++) await libp2p.peerStore.getInfo(peer);

@@ -111,7 +111,7 @@ function createTlsOptions(servers: readonly string[]): object {
   return {
     checkServerIdentity(name, certificate) {
       const names = hosts.includes(name) ? [name] : hosts;
-      const errors = names.map((one) => checkServerIdentity(one, certificate));
+      const errors = names.map((name) => checkServerIdentity(name, certificate));
       return errors.includes(undefined) ? undefined : errors[0];
     },
   } satisfies ConnectionOptions;

@@ -81,9 +81,11 @@ export class NatsFiles {
     for (const [sha256, atMs] of this.#putAtMs) if (atMs < oldMs) this.#putAtMs.delete(sha256);
     const known = await this.#open(session);
     if (known === undefined) return;
-    for (const { name, mtime } of await known.files.list())
-      if (Date.parse(mtime) < oldMs && !this.#putAtMs.has(name) && !isNeeded(name))
+    for (const { name, mtime } of await known.files.list()) {
+      if (Date.parse(mtime) < oldMs && !this.#putAtMs.has(name) && !isNeeded(name)) {
         await known.files.delete(name);
+      }
+    }
     await this.#reserve(session, await session.manager.streams.info(this.stream));
   }
 

@@ -30,17 +30,19 @@ export function readNatsSettings({ workStore = '', workStoreCreds = '', meshId }
       !/^(nats|tls):$/.test(url.protocol) ||
       url.hostname === '' ||
       !/^(\?domain=[\w-]+)?$/.test(url.search)
-    )
+    ) {
       throw invalid(
         'workStore must be URLs like nats://host:4222 or tls://user:password@host:4222/STREAM?domain=NAME.',
       );
+    }
     return url;
   });
   const names = new Set(urls.map(({ pathname }) => pathname.slice(1)).filter((name) => name !== ''));
   // Meshes with the same name and different keys must not share a stream.
   const [stream = `ampmesh-${createHash('sha256').update(meshId).digest('hex').slice(0, 16)}`] = names;
-  if (names.size > 1 || !/^[\w-]{1,64}$/.test(stream))
+  if (names.size > 1 || !/^[\w-]{1,64}$/.test(stream)) {
     throw invalid('workStore must name one stream, with up to 64 letters, digits, "-" and "_".');
+  }
   const [domain, ...otherDomains] = new Set(
     urls.flatMap(({ searchParams }) => searchParams.getAll('domain')),
   );

@@ -93,8 +93,9 @@ export async function createFirstStream(
     const probe = limits.isLimited ? [] : [probeBytes];
     const sizes = [...probe, ...listFirstSizes(limits, num_replicas)];
     const { config: made } = await trySizes(sizes, (bytes) => add(withReservation(config, bytes)));
-    if (made.max_bytes === probeBytes)
+    if (made.max_bytes === probeBytes) {
       await manager.streams.update(config.name, { ...config, max_bytes: -1 });
+    }
   }
   // A leaf server reports a cluster even if JetStream runs on a single server, and none if only its hub is a cluster.
   await create(3).catch((error: unknown) =>

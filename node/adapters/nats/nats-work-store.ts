@@ -100,8 +100,9 @@ export class NatsWorkStore implements WorkStore {
 
   destroy(): Promise<void> {
     return this.#connection.use(async ({ manager }) => {
-      for (const stream of [this.#files.stream, this.#stream])
+      for (const stream of [this.#files.stream, this.#stream]) {
         if ((await findStream(manager, stream)) !== undefined) await manager.streams.delete(stream);
+      }
     });
   }
 
@@ -122,14 +123,16 @@ export class NatsWorkStore implements WorkStore {
       const entries: StoredEntry[] = [];
       if (count <= 0) return { ...status, entries };
       const consumer = await this.#takeReader(session, from);
-      for await (const message of await consumer.fetch({ max_messages: count, expires: 1_000 }))
+      for await (const message of await consumer.fetch({ max_messages: count, expires: 1_000 })) {
         entries.push(await this.#decode(session, message.seq, message.data));
+      }
       const length = entries.reduce((sum, { entry }) => sum + entry.length, 1);
       const fitting = Math.floor((entries.length * readBytes) / length);
       this.#readCount = Math.max(entriesPerRead.least, Math.min(entriesPerRead.most, fitting));
       // A consumer that skipped or withheld entries is not used again. The server removes it when it is idle.
-      if (entries.length === count)
+      if (entries.length === count) {
         this.#reader = { session, consumer, next: from + count, atMs: Date.now() };
+      }
       if (entries.some(({ index }, at) => index !== from + at)) this.#reader = undefined;
       return { ...status, entries };
     });
@@ -141,8 +144,9 @@ export class NatsWorkStore implements WorkStore {
       const isMissing = (first === 1 || this.#isRejected) && !(await this.#describe(session.manager));
       if (isMissing && first === 1) await this.#create(session.manager);
       const mark = head.hasPartitions ? formatMark : '';
-      if (padding.count === 0)
+      if (padding.count === 0) {
         return this.#publish(session, index, Buffer.from(`${mark}${JSON.stringify(head)}\n${entry}`));
+      }
       const bytes = Buffer.from(entry);
       const pieceBytes = Math.ceil(bytes.length / (padding.count + 1));
       for (let at = 0; at <= padding.count; at++) {
@@ -207,8 +211,9 @@ export class NatsWorkStore implements WorkStore {
       storage: StorageType.File,
       discard: DiscardPolicy.New,
     };
-    if (this.#parent === undefined)
+    if (this.#parent === undefined) {
       return createFirstStream(manager, { ...config, description: 'ampmesh jobs, queues and workflow runs' });
+    }
     const { store, queue } = this.#parent;
     const description = `a partition of the ampmesh queue ${queue}`;
     await createLike(manager, await manager.streams.info(store.#stream), { description }, (like) =>
@@ -270,8 +275,9 @@ export class NatsWorkStore implements WorkStore {
     const { isPadding, paddingCount = 0, ...head } = read;
     if (isPadding) return { index, head, entry: writeEntry(head.previousTerm, []), isPadding };
     const pieces: Buffer[] = [];
-    for (let seq = index - paddingCount; seq < index; seq++)
+    for (let seq = index - paddingCount; seq < index; seq++) {
       pieces.push(splitMessage(await this.#getMessage(session, seq)).piece);
+    }
     const entry = (paddingCount === 0 ? piece : Buffer.concat([...pieces, piece])).toString();
     if (!isEntry(entry)) throw unreadable();
     return { index, head, entry };

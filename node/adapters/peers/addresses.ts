@@ -41,8 +41,8 @@ export function orderAddresses(told: readonly string[]): readonly string[] {
   const outer = all.filter((address) => !isLoopback(address));
   const ips = outer.filter((address) => !isRelayed(address)).flatMap((address) => ipOf(address) ?? []);
   const own = ips.length === 0 ? [] : Object.values(networkInterfaces()).flat();
-  const isHere = ips.every((ip) => own.some((one) => one?.address === ip));
-  const rank = (one: string) =>
-    4 * Number(isRelayed(one)) + 2 * Number(!isLoopback(one)) + Number(one.endsWith('/ws'));
+  const isHere = ips.every((ip) => own.some((networkInterface) => networkInterface?.address === ip));
+  const rank = (address: string) =>
+    4 * Number(isRelayed(address)) + 2 * Number(!isLoopback(address)) + Number(address.endsWith('/ws'));
   return (isHere ? all : outer).sort((a, b) => rank(a) - rank(b)).slice(0, addressesMax);
 }

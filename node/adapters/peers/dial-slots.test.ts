@@ -9,11 +9,12 @@ test('a further dial starts when one ends or stays unanswered, but not while it 
   const slots = new DialSlots(createSimClock(kernel));
   const started: (() => void)[] = [];
   const silentCount = 10;
-  for (let dial = 0; dial < 1_000; dial++)
+  for (let dial = 0; dial < 1_000; dial++) {
     void slots.run(
       () => new Promise<void>((resolve) => started.push(resolve)),
       () => dial >= silentCount,
     );
+  }
   expect(started).toHaveLength(dialsAtOnceMax);
 
   kernel.runFor(5_000);

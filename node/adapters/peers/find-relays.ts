@@ -19,7 +19,7 @@ export async function findRelays(
 ): Promise<readonly string[]> {
   const target = placeOf(peer);
   // Asking the node itself would wait for the very dial that this lookup serves.
-  const others = (peers: readonly PeerId[]) => peers.filter((one) => !one.equals(peer));
+  const others = (peers: readonly PeerId[]) => peers.filter((id) => !id.equals(peer));
   async function ask(server: PeerId, asked: AbortSignal) {
     const limited = AbortSignal.any([asked, AbortSignal.timeout(stepTimeoutMs)]);
     return others(await askForCloser(libp2p, server, peer.toMultihash().bytes, limited));

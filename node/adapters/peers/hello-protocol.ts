@@ -83,7 +83,7 @@ export async function callBack(
   const seenAs = ipOf(remoteAddr.toString());
   if (!direct || seenAs === undefined || isRelayed(remoteAddr.toString())) return undefined;
   const own = asked.addresses.find(
-    (one) => !isRelayed(one) && (ipOf(one) === seenAs || one.startsWith('/dns')),
+    (address) => !isRelayed(address) && (ipOf(address) === seenAs || address.startsWith('/dns')),
   );
   const port = Number(/\/tcp\/(\d+)/.exec(own ?? '')?.[1] ?? 0);
   if (port === 0) return { seenAs, result: 'translated' };

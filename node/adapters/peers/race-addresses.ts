@@ -61,8 +61,9 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
     cancelTimer?.();
     const [address] = waiting;
     if (isOver) return;
-    if (address === undefined)
+    if (address === undefined) {
       return running.size === 0 ? reject(new Error('no address answers')) : undefined;
+    }
     const usualMs = isRelayed(address) ? headStartMs.beforeRelay : headStartMs.usual;
     const dueAtMs = Math.max(
       ...[...running.values()].map(({ sinceMs, isAnswered, state }) =>

@@ -24,8 +24,9 @@ export class SigningThread {
     if (this.#ring === undefined) return void this.#startInFlood();
     const { slots, next } = this.#ring;
     const slot = slots[next[0]!]!;
-    if (bytes.length > slotBytesMax || this.#lent.has(slot) || Atomics.load(slot.state, 0) === signing)
+    if (bytes.length > slotBytesMax || this.#lent.has(slot) || Atomics.load(slot.state, 0) === signing) {
       return undefined;
+    }
     this.#lent.add(slot);
     slot.seed.set(seed);
     slot.message.set(bytes);

@@ -26,11 +26,12 @@ export async function askInTurn(routed: RoutedRequest, order: readonly RoutedMod
     while (left.length + running.size > 0) {
       const model = left.shift();
       const next = model && askModel({ ...routed, caller }, model);
-      if (next)
+      if (next) {
         running.set(
           next,
           next.reply.then((reply) => ({ call: next, reply })),
         );
+      }
 
       const settled = await Promise.race([...running.values(), ...(next ? [next.late] : [])]);
       if (settled === undefined) continue;

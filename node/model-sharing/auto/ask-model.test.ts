@@ -92,7 +92,7 @@ test('each failing model is reported once a minute, with the number of its failu
   vi.advanceTimersByTime(60_000);
   await call(429);
   expect(reports).toEqual(
-    [/wise.*500/, /loud.*404/, /wise.*429.*30 times/].map((one) => expect.stringMatching(one)),
+    [/wise.*500/, /loud.*404/, /wise.*429.*30 times/].map((pattern) => expect.stringMatching(pattern)),
   );
 });
 

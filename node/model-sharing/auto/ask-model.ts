@@ -88,12 +88,13 @@ export function askModel(
     // A model whose servers lack the stored conversation has not been called.
     if (request.storedId !== undefined && reply.machine === undefined) return reply;
 
-    if (statusOf(reply) < 300)
+    if (statusOf(reply) < 300) {
       return watchEnd(reply, ({ fault, isEnded }) => {
         if (ended.signal.aborted) return;
         if (fault !== undefined) health.noteFailure(name, fault.status, undefined, 'a reply that broke off');
         else if (isEnded) health.noteSuccess(name, waitedMs);
       });
+    }
 
     const cause = reply.fault && `an error or no content in a reply with status ${reply.status}`;
     health.noteFailure(name, statusOf(reply), readLimitMs(reply), cause);

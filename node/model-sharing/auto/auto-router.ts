@@ -74,7 +74,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
   const listAllowed = (access: Access, payer?: string) =>
     parts
       .listServers(access, payer)
-      .filter((one) => isAllowed(parts.settings().routerModels ?? [], parts.self, one));
+      .filter((server) => isAllowed(parts.settings().routerModels ?? [], parts.self, server));
 
   async function route(
     variant: AutoVariant,
@@ -83,13 +83,14 @@ export function createAutoRouter(parts: AutoRouterComponents) {
     taskName?: string,
   ): Promise<ForwardedReply> {
     const { api, kind } = request;
-    if (kind === 'embed')
+    if (kind === 'embed') {
       return toFailure(
         api,
         'Name an embedding model. The vectors of different models cannot be compared.',
         400,
         'AMP-1502',
       );
+    }
 
     const scope = [caller.access.hash, variant];
     const bound = conversations.findHolder(request);
@@ -128,8 +129,9 @@ export function createAutoRouter(parts: AutoRouterComponents) {
 
     function finish(completion: Completion): void {
       const home = isVote || place === undefined ? model.name : place.home;
-      if (reply.fault === undefined)
+      if (reply.fault === undefined) {
         conversations.remember(scope, request, completion, { home, last: model.name });
+      }
       if (!completion.isEnded || completion.fault !== undefined) return;
 
       const cost = costOf(model, request, completion);
@@ -154,7 +156,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
           ? exploreLater(
               routed,
               listModels,
-              replies.map((one) => one.model.name),
+              replies.map((reply) => reply.model.name),
             )
           : undefined,
       });
@@ -189,7 +191,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
 
     // Another model's refusal would end a conversation that only has to wait for its own.
     const isRefused = holder !== undefined && statusOf(reply) === 400;
-    if (isRefused && !listAllowed(routed.caller.access).some((one) => one.model.name === holder)) {
+    if (isRefused && !listAllowed(routed.caller.access).some((entry) => entry.model.name === holder)) {
       const why = `The model ${holder}, which can continue this conversation, is not available.`;
       return { model, reply: toFailure(routed.request.api, why), confidence: undefined };
     }
@@ -222,21 +224,23 @@ export function createAutoRouter(parts: AutoRouterComponents) {
   }
 
   function explainLack(api: ModelApi, access: Access): ForwardedReply {
-    if (listAllowed(access).length > 0)
+    if (listAllowed(access).length > 0) {
       return toFailure(
         api,
         'None of the allowed models can serve this request, with its API, tools, images and readers.',
         400,
         'AMP-2701',
       );
+    }
 
     const { routerModels = [] } = parts.settings();
     const advice = adviseOnModels(routerModels, parts.self, parts.listServers(access));
-    if (routerModels.length > 0)
+    if (routerModels.length > 0) {
       return toFailure(
         api,
         `No model in the node’s setting routerModels is online and shared with you. ${advice}`,
       );
+    }
     const why = 'The node’s operator must list the models for ampmesh:auto in the setting routerModels.';
     return toFailure(api, `${why} ${advice}`, 403, 'AMP-2702');
   }
@@ -254,8 +258,9 @@ function adviseOnModels(allowed: readonly string[], self: string, servers: reado
   const shown = [...Map.groupBy(servers, ({ node }) => node)].slice(0, advisedMax);
   const added = shown.length === 0 ? ['*'] : shown.map(([node]) => (node === self ? '*' : `*@${node}`));
   const command = `\`ampmesh up --set 'routerModels=${[...new Set([...allowed, ...added])].join(',')}'\``;
-  if (shown.length === 0)
+  if (shown.length === 0) {
     return `No model is shared with you. To allow all that the node’s own machine shares, run ${command} there.`;
+  }
 
   const machines = shown.map(([, own]) => {
     const names = [...new Set(own.map(({ model }) => model.name))];

@@ -71,25 +71,28 @@ export function createFeedback(learning: () => LearningService, onProblem: (prob
     /** A built-in token may rate every completion, and any other token its own. Later feedback replaces earlier. */
     take(given: unknown, access: Access): Checked<object> {
       const feedback = feedbackSchema.safeParse(given).data;
-      if (feedback === undefined)
+      if (feedback === undefined) {
         return refuse(
           'AMP-1502',
           'Send the completion’s "id", and either a "score" from 0 to 1 or the right "answer".',
         );
+      }
       const found = [byId.get(feedback.id) ?? [...(byServerId.get(feedback.id) ?? [])]]
         .flat()
         .filter(({ owner }) => access.hash === undefined || owner === access.hash);
-      if (found.length > 1)
+      if (found.length > 1) {
         return refuse(
           'AMP-1502',
           'The model’s server gave this id to several completions. Send "ampmesh.id" instead.',
         );
+      }
       const [entry] = found;
-      if (entry === undefined)
+      if (entry === undefined) {
         return refuse(
           'AMP-2404',
           'This node has no such completion of ampmesh:auto. It keeps only the latest, and none from before a restart.',
         );
+      }
       entry.feedback = feedback;
       const { explore } = entry;
       entry.explore = undefined;
@@ -116,7 +119,7 @@ function gradeReplies({ text, replies }: Served, { score, answer }: Feedback) {
   const delivered = groups.find((group) => group.replies.includes(replies[0]!));
   const right = typeof answer === 'string' ? answer : JSON.stringify(answer);
   return replies.map((reply) => {
-    const group = groups.find((one) => one.replies.includes(reply));
+    const group = groups.find((answerGroup) => answerGroup.replies.includes(reply));
     const isDelivered = reply === replies[0] || (group !== undefined && group === delivered);
     const isRefuted = delivered?.isExact === true && group?.isExact === true && score! >= 0.5;
     const own =

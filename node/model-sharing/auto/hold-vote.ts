@@ -33,7 +33,7 @@ export async function holdVote(routed: RoutedRequest, { order, voting }: Choice,
 
   for (let { next } = count(); next.length > 0; { next } = count()) await Promise.all(next.map(ask));
 
-  while (!replies.some((one) => one?.isServed)) {
+  while (!replies.some((reply) => reply?.isServed)) {
     const skipped = answers.findIndex((answer, at) => answer === null && !calls.has(at));
     const silent = [...calls].flatMap(([at, { read }]) => (replies[at] === undefined ? [read] : []));
     if (skipped < 0 && silent.length === 0) break;
@@ -43,7 +43,7 @@ export async function holdVote(routed: RoutedRequest, { order, voting }: Choice,
   caller.signal.throwIfAborted();
 
   const tally = count();
-  const asked = replies.flatMap((one) => one ?? []);
+  const asked = replies.flatMap((reply) => reply ?? []);
   const served = asked.filter(({ isServed }) => isServed);
   const winner = replies[tally.answers[0]?.voters[0] ?? -1] ?? served[0] ?? asked[0]!;
   const isIncomparable = tally.isIncomparable || tally.needsReading || tally.answers.length === 0;
@@ -53,7 +53,7 @@ export async function holdVote(routed: RoutedRequest, { order, voting }: Choice,
     confidence: tally.confidence,
     vote: isIncomparable ? 'incomparable' : tally.isTied ? 'tied' : 'decided',
     others: served
-      .filter((one) => one !== winner)
+      .filter((reply) => reply !== winner)
       .map(({ model, answer, cost }) => ({ model, answer, cost })),
   } as const;
 }

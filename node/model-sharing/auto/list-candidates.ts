@@ -55,7 +55,7 @@ export function listCandidates(
     return {
       name,
       agent: server.credential.agent,
-      readers: same.map((one) => toReaderKey(one.server)),
+      readers: same.map((listing) => toReaderKey(listing.server)),
       price: price ?? (server.isHosted ? dearest : undefined) ?? { in: 0, out: 0 },
     };
   });

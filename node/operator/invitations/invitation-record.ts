@@ -76,8 +76,9 @@ export function divideUses(invitation: Invitation, from: string, to: string, isN
 /** The terms never change, and everything else only grows. */
 export function mergeInvitations(known: Invitation, received: Invitation): Invitation {
   const transfers = { ...known.transfers };
-  for (const [pair, amount] of Object.entries(received.transfers))
+  for (const [pair, amount] of Object.entries(received.transfers)) {
     transfers[pair] = Math.max(amount, transfers[pair] ?? 0);
+  }
 
   const uses = new Map([...received.uses, ...known.uses].map((use) => [`${use.node} ${use.by}`, use]));
   return {

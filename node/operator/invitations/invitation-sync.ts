@@ -50,7 +50,7 @@ export async function openInvitationSync(
 
   function compose(theirs: Message | undefined, needed: string[] = []): Message {
     const all = table.list().map(({ secret: _, ...invitation }) => invitation);
-    const digests = Object.fromEntries(all.map((one) => [one.id, digestOf(one)]));
+    const digests = Object.fromEntries(all.map((invitation) => [invitation.id, digestOf(invitation)]));
     const invitations = all.filter(({ id }) => theirs !== undefined && theirs.digests[id] !== digests[id]);
     return { digests, invitations, needed };
   }
@@ -63,10 +63,10 @@ export async function openInvitationSync(
       if (known === undefined || digestOf(known) !== digestOf(merged)) table.save(merged);
     }
 
-    for (const one of table.list()) {
-      if (one.isRevoked || one.expiresAt <= clock.nowMs()) continue;
-      const divided = divideUses(one, peer.self, from, needed.includes(one.id));
-      if (divided !== one) table.save(divided);
+    for (const invitation of table.list()) {
+      if (invitation.isRevoked || invitation.expiresAt <= clock.nowMs()) continue;
+      const divided = divideUses(invitation, peer.self, from, needed.includes(invitation.id));
+      if (divided !== invitation) table.save(divided);
     }
   }
 

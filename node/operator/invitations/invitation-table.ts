@@ -14,10 +14,11 @@ export function openInvitationTable(store: Store, self: string, nowMs: () => num
   const isListed = ({ expiresAt }: Invitation) => expiresAt >= nowMs() - listedMs;
   const invitations = new Map<string, StoredInvitation>();
 
-  for (const bucket of Object.values(buckets))
+  for (const bucket of Object.values(buckets)) {
     for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       invitations.set(key, JSON.parse(String(value)));
     }
+  }
 
   const list = () => [...invitations.values()].filter(isListed);
 
@@ -25,16 +26,17 @@ export function openInvitationTable(store: Store, self: string, nowMs: () => num
     list,
     find: (id: string) => invitations.get(id),
     isFull: () =>
-      list().filter((one) => one.issuer === self && isUsable(one, nowMs())).length >= invitationsMax,
+      list().filter((invitation) => invitation.issuer === self && isUsable(invitation, nowMs())).length >=
+      invitationsMax,
     /** It is durable when this returns. Outdated invitations are deleted with it. */
-    save(one: StoredInvitation): void {
+    save(invitation: StoredInvitation): void {
       const old = [...invitations.values()].filter((other) => !isListed(other));
       store.commit([
         ...old.map((other) => ({ bucket: bucketOf(other), key: other.id, value: null })),
-        { bucket: bucketOf(one), key: one.id, value: JSON.stringify(one) },
+        { bucket: bucketOf(invitation), key: invitation.id, value: JSON.stringify(invitation) },
       ]);
       for (const { id } of old) invitations.delete(id);
-      invitations.set(one.id, one);
+      invitations.set(invitation.id, invitation);
     },
   };
 }

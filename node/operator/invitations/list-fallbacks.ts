@@ -25,8 +25,8 @@ export function listFallbacks(components: FallbackComponents, among: 'operators'
   return [...new Set([...known.filter(({ node }) => operators.has(node)), ...trusted])]
     .slice(0, machinesMax)
     .flatMap(({ node, addresses }) => {
-      const direct = addresses.filter((one) => !isRelayed(one));
-      const usable = direct.every(isLoopback) ? direct : direct.filter((one) => !isLoopback(one));
-      return usable.slice(0, addressesEach).map((one) => `${withoutName(one)}/p2p/${toPeerId(node)}`);
+      const direct = addresses.filter((address) => !isRelayed(address));
+      const usable = direct.every(isLoopback) ? direct : direct.filter((address) => !isLoopback(address));
+      return usable.slice(0, addressesEach).map((address) => `${withoutName(address)}/p2p/${toPeerId(node)}`);
     });
 }

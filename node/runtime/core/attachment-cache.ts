@@ -30,8 +30,9 @@ export class AttachmentCache {
   keep(attachment: Attachment): void {
     Object.freeze(attachment.scopes);
     this.#bySignature.set(attachment.sig, Object.freeze(attachment));
-    if (this.#bySignature.size > this.#attachmentsMax)
+    if (this.#bySignature.size > this.#attachmentsMax) {
       this.#bySignature.delete(this.#bySignature.keys().next().value!);
+    }
   }
 
   /** Serializes a record to JSON. A cache shared by many simulated peers may memoize the result. */
@@ -54,5 +55,7 @@ function isSame(known: Attachment, value: object): boolean {
 }
 
 function isSameList(known: readonly unknown[], other: unknown): boolean {
-  return Array.isArray(other) && other.length === known.length && known.every((one, at) => one === other[at]);
+  return (
+    Array.isArray(other) && other.length === known.length && known.every((byte, at) => byte === other[at])
+  );
 }

@@ -83,11 +83,13 @@ describe.each([
         decoding.readPacket(packetOf(honest, other)),
       ];
       expect(informed).toEqual(fresh);
-      if (informed.ok && informed.value.packet === 'attachments')
+      if (informed.ok && informed.value.packet === 'attachments') {
         expect(decoding.isAttachmentSigned(informed.value.attachments[1]!, keys)).toBe(false);
+      }
     }
-    for (const value of [null, 'x', 7, [], { sig: honest.sig }])
+    for (const value of [null, 'x', 7, [], { sig: honest.sig }]) {
       expect(decoding.attachments.recall(value)).toBeUndefined();
+    }
   });
 
   it('validates the packet around known attachments as strictly as around new ones', () => {

@@ -110,8 +110,9 @@ export class EnvelopeService {
   /** Rejects timestamps that every other node would reject, before signing. */
   #checkGivenTime(at: number, ttlMs: number): void {
     const nowMs = this.#parts.clock.nowMs();
-    if (at > nowMs + limits.clockSkewMs)
+    if (at > nowMs + limits.clockSkewMs) {
       throw new AmpError('AMP-1012', 'The message is dated in the future.');
+    }
     if (expiryOf({ at, ttlMs }, nowMs) <= nowMs) throw new AmpError('AMP-1011', 'The message has expired.');
   }
 
@@ -124,8 +125,9 @@ export class EnvelopeService {
     if (!inTime.ok) return inTime;
     if (envelope.key !== undefined && envelope.key !== envelope.from) {
       const attachment = this.#authorities.authorize(envelope.from as Did, envelope.key as Did, 'envelopes');
-      if (attachment === undefined)
+      if (attachment === undefined) {
         return refuse('AMP-1106', 'The signing key is not authorized for the agent in `from`.', 'key');
+      }
     }
     const text = this.#decoding.textOf(envelope, this.#parts.keys);
     if (text === undefined) return refuse('AMP-1101', 'The signature does not match.', 'sig');
@@ -135,12 +137,18 @@ export class EnvelopeService {
 
   #checkTime(envelope: Envelope, isArchived: boolean): Checked<Envelope> {
     const nowMs = this.#parts.clock.nowMs();
-    if (envelope.mesh !== this.#parts.mesh)
+    if (envelope.mesh !== this.#parts.mesh) {
       return refuse('AMP-1105', `The message is for mesh ${envelope.mesh}.`, 'mesh');
-    if (envelope.at > nowMs + limits.clockSkewMs)
+    }
+    if (envelope.at > nowMs + limits.clockSkewMs) {
       return refuse('AMP-1012', 'The message is dated in the future.', 'at');
-    if (!isArchived && expiryOf(envelope, nowMs, this.#parts.clockAheadMsOf?.(envelope.from as Did)) <= nowMs)
+    }
+    if (
+      !isArchived &&
+      expiryOf(envelope, nowMs, this.#parts.clockAheadMsOf?.(envelope.from as Did)) <= nowMs
+    ) {
       return refuse('AMP-1011', 'The message has expired.', 'ttlMs');
+    }
     return accept(envelope);
   }
 }

@@ -88,8 +88,9 @@ export class EventLog {
 
   /** Deletes the events that are older. The last one stays, because it holds the sequence number. */
   dropBefore(beforeMs: number): void {
-    while (this.#first < this.#seq && (this.since(0, 1)[0]?.atMs ?? beforeMs) < beforeMs)
+    while (this.#first < this.#seq && (this.since(0, 1)[0]?.atMs ?? beforeMs) < beforeMs) {
       this.#parts.turn.persist(eventsBucket, keyOf(this.#first++), null);
+    }
   }
 
   get lastSeq(): number {

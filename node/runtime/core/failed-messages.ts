@@ -31,7 +31,7 @@ export class FailedMessages {
 
   has({ from, id }: MessageKey): boolean {
     return this.#entries.some(
-      (one) => one.id === id && one.from === from && this.#parts.clock.nowMs() < one.atMs + keptMs,
+      (entry) => entry.id === id && entry.from === from && this.#parts.clock.nowMs() < entry.atMs + keptMs,
     );
   }
 

@@ -154,7 +154,7 @@ export class InstanceTable {
     this.#parts.turn.persist(bucket, key, JSON.stringify(row));
     if (rows.size <= rowsMax + this.#authors.size) return;
 
-    const oldest = rows.keys().find((one) => !this.#authors.has(one))!;
+    const oldest = rows.keys().find((key) => !this.#authors.has(key))!;
     rows.delete(oldest);
     this.#parts.turn.persist(bucket, oldest, null);
   }

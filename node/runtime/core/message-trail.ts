@@ -64,7 +64,9 @@ export class MessageTrail {
   /** The listeners get each message of a job's record. The trail holds only the ids by which `why` is asked. */
   sawRecord(record: Envelope, messages: readonly Envelope[]): void {
     for (const listener of this.#watching ?? []) for (const message of messages) listener(message, 'sent');
-    const recorded = messages.filter((one) => 'meets' in one || one.type === 'broadcast').map(({ id }) => id);
+    const recorded = messages
+      .filter((message) => 'meets' in message || message.type === 'broadcast')
+      .map(({ id }) => id);
     this.#gather(record, { way: 'sent', recorded });
   }
 
@@ -110,10 +112,11 @@ export class MessageTrail {
   }
 
   #findOldest(): string | undefined {
-    if (this.#oldestKeys.length === 0)
+    if (this.#oldestKeys.length === 0) {
       this.#oldestKeys = this.#parts.store
         .scan(trailBucket, padded(this.#droppedSeq + 1), '', oldestMax)
         .map(({ key }) => key);
+    }
     return this.#oldestKeys[0];
   }
 

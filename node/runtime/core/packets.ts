@@ -148,8 +148,9 @@ export function readPacket(bytes: Uint8Array, recall?: RecallAttachment): Checke
   } catch {
     return refuse('AMP-1001', 'The packet is not valid JSON.');
   }
-  if (typeof object !== 'object' || object === null || Array.isArray(object))
+  if (typeof object !== 'object' || object === null || Array.isArray(object)) {
     return refuse('AMP-1001', 'The packet is not an object.');
+  }
   // Fast path: most packets are `machine` packets, whose body the receiving state machine validates.
   if (isMachinePacket(object as JsonObject)) return checkInside(object as Packet);
   const known = withKnownParts(object as JsonObject);
@@ -194,7 +195,7 @@ function matchAround(
   const rest = matchForm({ ...object, attachments: strangers }, kind);
   if (!rest.ok || !('attachments' in rest.value)) return undefined;
   const fresh = rest.value.attachments[Symbol.iterator]();
-  return accept({ ...rest.value, attachments: known.map((one) => one ?? fresh.next().value!) });
+  return accept({ ...rest.value, attachments: known.map((attachment) => attachment ?? fresh.next().value!) });
 }
 
 /** A fast equivalent of the `machine` schema. If it returns false, the schema runs and produces the error message. */

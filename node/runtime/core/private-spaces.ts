@@ -29,8 +29,9 @@ export class PrivateSpaces {
     if (readPrivateOwners(policy).length === 0) return;
     this.#ids = (this.#ids ?? new Set()).add(space);
     this.#ofAgent ??= new Map();
-    for (const { agent } of members)
+    for (const { agent } of members) {
       this.#ofAgent.set(agent, (this.#ofAgent.get(agent) ?? new Set()).add(space));
+    }
   }
 
   /** Drafts and subtasks are direct messages, so everything between two members of a private space counts. */

@@ -33,16 +33,18 @@ export class ReplayService {
       // Assume the latest time that the row can cover, so that no entry is forgotten too early.
       const atMs = Math.min(nowMs, Number.parseInt(row.key.slice(0, 14), 10) + rowSpanMs);
       const prints = row.value as string;
-      for (let at = 0; at < prints.length; at += printLength)
+      for (let at = 0; at < prints.length; at += printLength) {
         this.#window.restore(prints.slice(at, at + printLength), atMs);
+      }
     }
   }
 
   #gather(): void {
     const nowMs = this.#parts.clock.nowMs();
     const { openedAtMs, prints } = this.#row;
-    if (prints.length + this.#gathered.length > rowLengthMax || nowMs - openedAtMs > rowSpanMs)
+    if (prints.length + this.#gathered.length > rowLengthMax || nowMs - openedAtMs > rowSpanMs) {
       this.#openRow(nowMs);
+    }
     this.#row.prints += this.#gathered;
     this.#gathered = '';
     this.#parts.turn.persist(seenBucket, this.#row.key, this.#row.prints);
@@ -82,7 +84,8 @@ export class ReplayService {
   }
 
   sweep(): void {
-    for (const row of this.#parts.store.scan(seenBucket, '', this.#oldestKey, sweptRowsMax))
+    for (const row of this.#parts.store.scan(seenBucket, '', this.#oldestKey, sweptRowsMax)) {
       this.#parts.turn.persist(seenBucket, row.key, null);
+    }
   }
 }

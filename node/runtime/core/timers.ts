@@ -29,8 +29,9 @@ export class Timers {
       known.cancel();
       this.forget(known);
     }
-    if (effect.type === 'set-timer')
+    if (effect.type === 'set-timer') {
       this.#add(new RunningTimer(this, machine, effect.timer, effect.dueAtMs, due));
+    }
   }
 
   cancelAll(): void {
@@ -68,8 +69,8 @@ export class Timers {
     const all = this.#list();
     this.#first = undefined;
     this.#chainedCount = 0;
-    for (const one of all) one.next = undefined;
-    this.#named = new Map(all.map((one) => [keyOf(one), one]));
+    for (const runningTimer of all) runningTimer.next = undefined;
+    this.#named = new Map(all.map((runningTimer) => [keyOf(runningTimer), runningTimer]));
   }
 
   #list(): readonly RunningTimer[] {

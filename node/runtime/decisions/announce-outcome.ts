@@ -91,7 +91,7 @@ function audience(local: LocalAgents, { opened }: KnownDecision): readonly Local
   const { decision, roster } = opened;
   // A witness only lends its node a key. The agent itself takes no part, and may be anybody's.
   const members = roster?.record.members.filter(({ witness }) => !witness) ?? [];
-  const named = [...decision.voters, ...members].map((one) => one.did);
+  const named = [...decision.voters, ...members].map((member) => member.did);
   const all = new Set([...named, decision.asker]);
   return [...all].flatMap((did) => local.get(did as Did) ?? []);
 }
@@ -105,7 +105,7 @@ export function announceLie(
 ): void {
   const { decision } = known.opened;
   core.note({ kind: 'lie-proved', decision: decision.id, culprit, lie: evidence.kind });
-  for (const agent of audience(local, known))
+  for (const agent of audience(local, known)) {
     sendDecisionEvent(agent, {
       kind: 'lie-proved',
       decision: decision.id,
@@ -113,4 +113,5 @@ export function announceLie(
       lie: evidence.kind,
       certificate: file,
     });
+  }
 }

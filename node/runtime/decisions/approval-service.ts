@@ -121,8 +121,9 @@ export function createApprovalService(
   init: ApprovalServiceInit = {},
 ): ApprovalService {
   const waiting = new Map<string, PendingApproval>();
-  for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
+  for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER)) {
     waiting.set(row.key, JSON.parse(row.value as string));
+  }
 
   const gateOf = (envelope: Envelope) => findGate(new Set(init.gates), envelope, listEntries);
 
@@ -144,10 +145,10 @@ export function createApprovalService(
   }
 
   function findCapacity(agent: Did): Checked<undefined> {
-    const open = [...waiting.values()].filter((one) => one.answer === undefined);
+    const open = [...waiting.values()].filter((approval) => approval.answer === undefined);
     const token = tokenOf(agent);
     const own = open.filter(
-      (one) => one.from === agent || (token !== undefined && one.tokenName === token),
+      (approval) => approval.from === agent || (token !== undefined && approval.tokenName === token),
     ).length;
     if (open.length < approvalsMax && own < waitingPerAgentMax) return accept(undefined);
     const what = `${open.length} approval requests are pending at this node, ${own} of them from this agent or its token`;
@@ -187,8 +188,9 @@ export function createApprovalService(
     const at = core.clock.nowMs();
     const reported = reportedSchema.safeParse(ext?.[answeredMark]).data;
     // A held message or a decision can only be answered at this node.
-    if (reported === undefined || (one.held ?? one.heldVote ?? one.decisionHash) !== undefined)
+    if (reported === undefined || (one.held ?? one.heldVote ?? one.decisionHash) !== undefined) {
       return keep({ ...one, answer: withdrawalAt(at, reason) });
+    }
     const { verdict, by } = reported;
     keep({ ...one, answer: { verdict, ...(by && { by }), ...(reason && { reason }), at, isReported: true } });
   }
@@ -289,17 +291,20 @@ export function createApprovalService(
     const one = waiting.get(id);
     if (one === undefined) return refuse('AMP-1859', `No approval request has the id ${id}.`, 'id');
     if (one.answer?.isWithdrawn) return refuse('AMP-1859', `${id} was ${one.answer.reason}.`, 'id');
-    if (one.answer !== undefined)
+    if (one.answer !== undefined) {
       return refuse('AMP-1859', `${id} was answered already. ${summariseAnswer(one.answer)}.`, 'id');
+    }
     const admitted = admitApprover({ ...who, machine: core.nameOfNode(core.self) }, one.opinions);
     if (!admitted.ok) return admitted;
 
     const approver = admitted.value;
     const { verdict, option, reason } = given;
-    if (option !== undefined && !one.options.includes(option))
+    if (option !== undefined && !one.options.includes(option)) {
       return refuse('AMP-1855', `The options are ${one.options.join(', ')}.`, 'option');
-    if (one.decisionHash !== undefined && verdict === 'approve' && option === undefined)
+    }
+    if (one.decisionHash !== undefined && verdict === 'approve' && option === undefined) {
       return refuse('AMP-1855', `Choose one of ${one.options.join(', ')}.`, 'option');
+    }
     const operator = findOperator();
     const at = core.clock.nowMs();
     const approval = option === undefined ? undefined : signApproval(one, operator, { option, reason, at });
@@ -337,21 +342,22 @@ export function createApprovalService(
     const envelope = JSON.parse(held) as SealedEnvelope['envelope'];
     heldListener.onHeldAnswered(sender, { envelope, text: held }, given);
     // The requester waits for its vote, and does not know the id of the message that opens it.
-    if (envelope.type === 'ballot' && !isApproved)
+    if (envelope.type === 'ballot' && !isApproved) {
       sendError(sender, describeDenial(given), envelope.decision);
+    }
   }
 
   function signApproval(
-    one: PendingApproval,
+    approval: PendingApproval,
     operator: LocalAgent,
     { option, reason, at }: { option: string; reason: string | undefined; at: number },
   ): Approval | undefined {
-    if (one.decisionHash === undefined || one.space === undefined) return undefined;
+    if (approval.decisionHash === undefined || approval.space === undefined) return undefined;
     return signObject(core.keys, operator.did, decisionDomains.approval, {
       record: 'approval' as const,
       mesh: core.mesh,
-      space: one.space,
-      decision: one.decisionHash,
+      space: approval.space,
+      decision: approval.decisionHash,
       option,
       person: operator.did,
       ...(reason === undefined ? {} : { reason }),

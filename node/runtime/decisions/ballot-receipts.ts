@@ -41,8 +41,9 @@ export class BallotReceipts {
   /** A false receipt deprives only its sender of repetitions. */
   admitReceipt(from: NodeId, voters: unknown): void {
     const confirmed = this.#confirmed.get(from) ?? new Set();
-    for (const voter of Array.isArray(voters) ? voters : [])
+    for (const voter of Array.isArray(voters) ? voters : []) {
       if (this.#known.ballots.has(voter)) confirmed.add(voter);
+    }
     this.#confirmed.set(from, confirmed);
   }
 
@@ -65,8 +66,9 @@ export class BallotReceipts {
 
     const decision = this.#known.opened.decision.id;
     return () => {
-      for (const [node, voters] of due)
+      for (const [node, voters] of due) {
         this.#parts.send(node, { kind: 'ballots-stored', decision, voters: [...voters] });
+      }
     };
   }
 }

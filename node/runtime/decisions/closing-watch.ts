@@ -139,8 +139,9 @@ export class ClosingWatch {
       .map(({ did }): MissingVoter => {
         const node = this.#machines.get(did);
         const travelMs = core.travelMs(node);
-        if (terms.isDirect && direct.hasMoved(this.#known, did))
+        if (terms.isDirect && direct.hasMoved(this.#known, did)) {
           return { did, state: 'down', isReached: false, travelMs };
+        }
 
         const state = this.#stateOf(node);
         const hasJoined = !invited.has(did) || spaces.machine.isMember(decision.space as SpaceId, did as Did);

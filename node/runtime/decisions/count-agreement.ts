@@ -38,7 +38,7 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
   const { core, consensus, onEnd, onLie } = components;
   const { opened, ballots } = known;
   const { roster, decision, opening } = opened;
-  const self = roster?.record.members.find((one) => one.node === core.self);
+  const self = roster?.record.members.find((member) => member.node === core.self);
   if (roster === undefined || self === undefined) return;
 
   const hasEnough = ballots.size >= opened.ballotsMin;
@@ -55,8 +55,8 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
 
   consensus.open({
     roster,
-    attachments: opening.attachments.filter((one) =>
-      roster.record.members.some((member) => member.did === one.agent),
+    attachments: opening.attachments.filter((attachment) =>
+      roster.record.members.some((member) => member.did === attachment.agent),
     ),
     self: self.did as Did,
     candidate: isTooLarge ? undefined : count,
@@ -77,8 +77,9 @@ export function checkCount(keys: Keys, opened: OpenedDecision, value: unknown): 
   if (!count.ok) return count;
 
   const { decision, ballots, equivocations, tieBreak } = count.value;
-  if (hashDecision(keys, decision) !== opened.hash)
+  if (hashDecision(keys, decision) !== opened.hash) {
     return refuse('AMP-1852', 'The count belongs to another vote.', 'decision');
+  }
   if (tieBreak !== undefined) return refuse('AMP-1852', 'A BFT vote has no tie-break.', 'tieBreak');
 
   const hasQuorum = ballots.length + equivocations.length >= opened.ballotsMin;

@@ -58,18 +58,21 @@ export function answerBallotQuery(parts: Parts, agent: LocalAgent, filter: unkno
   const asked = read.value;
   const { space } = asked.step === 'open' ? asked : asked.decision;
   // There, the node lets an agent vote only once.
-  if (parts.spaces.machine.isMember(space as SpaceId, agent.did))
+  if (parts.spaces.machine.isMember(space as SpaceId, agent.did)) {
     return refuse('AMP-1857', 'In a space, use `decide` and `vote`.', 'filter');
+  }
   if (asked.step === 'open') return open(parts, agent, asked);
   const key = asked.decision.voters.find(({ did }) => did === agent.did)?.key;
-  if (key !== agent.attachment.sessionKey || asked.decision.mesh !== parts.core.mesh)
+  if (key !== agent.attachment.sessionKey || asked.decision.mesh !== parts.core.mesh) {
     return refuse('AMP-1855', 'This agent is not one of the voters.', 'filter.decision');
+  }
   return asked.step === 'cast' ? cast(parts, agent, asked) : count(parts, agent, asked);
 }
 
 function open({ core, presence }: Parts, agent: LocalAgent, { step: _, voters, ...asked }: Step<'open'>) {
-  if (!voters.some(({ did }) => did === agent.did))
+  if (!voters.some(({ did }) => did === agent.did)) {
     return refuse('AMP-1857', 'The agent that opens the vote must be a voter.', 'filter.voters');
+  }
   return accept(
     signObject(core.keys, agent.attachment.sessionKey as Did, decisionDomains.decision, {
       ...{ record: 'decision' as const, mesh: core.mesh, asker: agent.did, rule: recordRules.approval },
@@ -101,9 +104,9 @@ function count(parts: Parts, agent: LocalAgent, { decision, ballots: given }: St
   const { keys } = parts.core;
   const head = headOf(parts, decision);
   const ballots = given
-    .flatMap((one) => ballotSchema.safeParse(one).data ?? [])
-    .filter((one) => checkBallot(decision, head.decision, one).ok)
-    .filter((one) => checkSignature(keys, decisionSignature(one, keysOf(decision))));
+    .flatMap((ballot) => ballotSchema.safeParse(ballot).data ?? [])
+    .filter((ballot) => checkBallot(decision, head.decision, ballot).ok)
+    .filter((ballot) => checkSignature(keys, decisionSignature(ballot, keysOf(decision))));
   const attached = decision.voters.flatMap(({ did }) => parts.presence.registry.locate(did as Did) ?? []);
   const proofs = decision.voters
     .filter(({ did, key }) => did !== key)

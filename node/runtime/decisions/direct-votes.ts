@@ -163,8 +163,9 @@ export class DirectVotes {
 
   admitStatus(known: KnownDecision, from: NodeId, body: JsonObject): void {
     const read = matchReceived(statusSchema, body);
-    if (!read.ok || !this.#isAskerHere(known) || this.#votersOf(known, from).length === 0)
+    if (!read.ok || !this.#isAskerHere(known) || this.#votersOf(known, from).length === 0) {
       return this.#parts.core.countIgnored('decision', 'bad-status');
+    }
 
     if (known.outcome !== undefined) return this.sendOutcome(known, [from]);
 

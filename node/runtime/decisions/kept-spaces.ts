@@ -31,7 +31,7 @@ export function dissolveWhenIdle(
 
     const isInUse = store
       .list()
-      .some((one) => one.outcome === undefined && one.opened.decision.space === space);
+      .some((decision) => decision.outcome === undefined && decision.opened.decision.space === space);
     if (!isInUse) speaker.post(owner, { type: 'dissolve', space, reason: 'the votes are over' });
   });
 }

@@ -31,8 +31,9 @@ export function whyQuestionTooLong(
   if (excess <= 0) return undefined;
 
   const vote = `A ${rule === 'byzantine' ? 'BFT ' : ''}vote among ${voters.length} voters`;
-  if (excess >= question.length)
+  if (excess >= question.length) {
     return { code: 'AMP-1002', message: `${vote} needs \`options\` that are shorter.`, path: 'options' };
+  }
   const limit = `at most ${question.length - excess} characters in this \`question\`, not ${question.length}`;
   return { code: 'AMP-1002', message: `${vote} has room for ${limit}.`, path: 'question' };
 }

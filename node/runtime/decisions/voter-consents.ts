@@ -60,8 +60,9 @@ export class VoterConsents {
 
     const remote = voters.filter(({ node }) => node !== this.#parts.core.self);
     const mustBeFresh = asked.rule === 'byzantine' && !survivesLoss(voters);
-    for (const voter of remote)
+    for (const voter of remote) {
       if (this.#answers.get(voter) === true && (mustBeFresh || !isOnline(voter))) this.#answers.delete(voter);
+    }
 
     // A refusal is asked about again, for the next vote.
     const unsure = remote.filter((voter) => this.#answers.get(voter) !== true);
@@ -153,8 +154,9 @@ export class VoterConsents {
   /** Returns the epoch of a local agent that needs no invitation. */
   #findEpoch(did: string): string | undefined {
     const agent = this.#parts.local.get(did as Did);
-    if (!takesDirectVotes(agent) || agent?.link?.isDraining || this.#parts.hasGate('accept'))
+    if (!takesDirectVotes(agent) || agent?.link?.isDraining || this.#parts.hasGate('accept')) {
       return undefined;
+    }
     return agent?.attachment.epoch;
   }
 }

@@ -38,11 +38,13 @@ export class AgentReceipts {
   send(agents: LocalAgents): void {
     for (const [sender, levels] of this.#bySender) {
       const link = agents.get(sender)?.link;
-      for (const { level, receiver, reason, ids } of levels.values())
-        for (let at = 0; at < ids.length; at += idsMax)
+      for (const { level, receiver, reason, ids } of levels.values()) {
+        for (let at = 0; at < ids.length; at += idsMax) {
           link?.send(
             JSON.stringify({ type: 'receipt', level, ids: ids.slice(at, at + idsMax), receiver, reason }),
           );
+        }
+      }
     }
     this.#bySender.clear();
   }

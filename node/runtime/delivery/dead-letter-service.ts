@@ -94,14 +94,16 @@ export class DeadLetterService {
   }
 
   #storeMessage(from: NodeId, message: Extract<z.infer<typeof bodySchema>, { kind: 'letter' }>): void {
-    if (!this.#parts.presence.attachments.admitAll(message.attachments))
+    if (!this.#parts.presence.attachments.admitAll(message.attachments)) {
       return this.#core.countIgnored('dead-letters', 'bad-attachment');
+    }
     const opened = this.#parts.presence.envelopes.open(message.envelope as JsonObject, true);
     if (!opened.ok) return this.#core.countIgnored('dead-letters', opened.refusal.code);
     const { envelope, text } = opened.value;
     const sender = envelope.from as Did;
-    if (this.#parts.presence.local.get(sender) === undefined)
+    if (this.#parts.presence.local.get(sender) === undefined) {
       return this.#core.countIgnored('dead-letters', 'not-here');
+    }
     const atMs = this.#core.clock.nowMs();
     const receiver = message.receiver as Did;
     const id = envelope.id as MessageId;

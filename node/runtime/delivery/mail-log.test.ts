@@ -30,9 +30,10 @@ function createDisk() {
       log,
       commit() {
         for (const gather of gathers) gather();
-        for (const { bucket, key, value } of writes)
+        for (const { bucket, key, value } of writes) {
           if (value === null) rows.delete(`${bucket}/${key}`);
           else rows.set(`${bucket}/${key}`, value);
+        }
         gathers = [];
         writes = [];
       },

@@ -141,8 +141,9 @@ export class MailLog {
       const gone = marks === undefined ? [] : marks.split(' ').map(Number);
       const items = decodeGroup(text);
       this.#adopt(name, items, gone);
-      for (const [index, [key, value]] of items.entries())
+      for (const [index, [key, value]] of items.entries()) {
         if (!gone.includes(index)) found.push({ key, value });
+      }
     }
     return found;
   }
@@ -165,7 +166,8 @@ function encodeGroup(rows: ReadonlyMap<string, string>): string {
 function decodeGroup(text: string): readonly (readonly [string, string])[] {
   const lines = text.split('\n');
   const rows: [string, string][] = [];
-  for (let at = 0; at + 2 < lines.length; at += 3)
+  for (let at = 0; at + 2 < lines.length; at += 3) {
     rows.push([lines[at]!, `${lines[at + 1]}\n${lines[at + 2]}`]);
+  }
   return rows;
 }

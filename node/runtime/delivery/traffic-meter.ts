@@ -27,8 +27,9 @@ export class TrafficMeter {
     }
     if (way === 'sent') this.#sentCount += 1;
     else this.#arrivedCount += 1;
-    if (Math.min(this.#sentCount, this.#arrivedCount) >= heavyTrafficCount)
+    if (Math.min(this.#sentCount, this.#arrivedCount) >= heavyTrafficCount) {
       this.#heavyUntilMs = atMs + spanMs;
+    }
   }
 
   /** A job's messages come in bursts that are over before they could be counted. */

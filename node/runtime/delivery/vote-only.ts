@@ -14,8 +14,9 @@ export function noteVoteOnly({ link }: LocalAgent, { space, ext }: Envelope): vo
   if (link === undefined || space === undefined || ext?.[voteOnlyMark] !== true) return;
   link.voteOnlySpaces ??= new Set();
   link.voteOnlySpaces.add(space);
-  if (link.voteOnlySpaces.size > spacesMax)
+  if (link.voteOnlySpaces.size > spacesMax) {
     link.voteOnlySpaces.delete(link.voteOnlySpaces.values().next().value!);
+  }
 }
 
 export function isVoteOnly(agent: LocalAgent | undefined, space: string | undefined): boolean {

@@ -96,9 +96,11 @@ export class AbsentAgents implements AwayAgents {
     for (const did of this.#holding) if (this.#heldOf(did).length === 0) this.#holding.delete(did);
 
     const { pinned, offering } = this.#classify();
-    for (const did of offering.slice(Math.max(0, offeringMax - pinned.length)))
-      for (const record of this.#offersOf(did))
+    for (const did of offering.slice(Math.max(0, offeringMax - pinned.length))) {
+      for (const record of this.#offersOf(did)) {
         this.#withdrawals.withdraw(this.#local.get(did)!, record, 'absent');
+      }
+    }
 
     const liveCount = this.#local
       .listOnline()
@@ -118,7 +120,7 @@ export class AbsentAgents implements AwayAgents {
 
     // At first each agent keeps one withdrawal, from which other nodes know that it is offline.
     let excess = heldCount - keptShare * limit;
-    for (const isLastResort of [false, true])
+    for (const isLastResort of [false, true]) {
       for (const did of this.#holding) {
         const agent = this.#local.get(did);
         if (excess <= 0) return;
@@ -126,11 +128,13 @@ export class AbsentAgents implements AwayAgents {
 
         const records = lastingOf(did).filter((record) => isLastResort || !isLasting(record));
         const marker = isLastResort ? undefined : records.shift();
-        if (marker !== undefined && marker.withdrawn !== true)
+        if (marker !== undefined && marker.withdrawn !== true) {
           this.#withdrawals.withdraw(agent, marker, 'absent');
+        }
         for (const record of records) this.#withdrawals.retire(agent, record);
         excess -= records.length;
       }
+    }
   }
 
   #chooseNamed(): readonly Did[] {

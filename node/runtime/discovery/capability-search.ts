@@ -148,8 +148,9 @@ export class CapabilitySearch {
   ): Checked<void> {
     const { mode, isDhtNeeded, dense, dht } = this.#indexes;
     const isHere = via === undefined ? !isDhtNeeded : via === 'gossip';
-    if (!isHere && dht === undefined)
+    if (!isHere && dht === undefined) {
       return refuse('AMP-1608', 'This node does not take part in the DHT index.', 'filter.via');
+    }
     const isMixed = via === undefined && mode !== 'dht';
     const skills = skillsOf(query);
     const proceed = (made?: QueryVectors | { readonly reason: string }): void => {
@@ -160,8 +161,9 @@ export class CapabilitySearch {
         vectors === undefined || !skills.ok
           ? this.search(query, viewer)
           : this.#searchDense(this.#requestFor(query, viewer), skills.value, vectors);
-      if (isHere)
+      if (isHere) {
         return say(mode === 'dht' ? withReason(searchHere(), 'only-own-records-here') : searchHere());
+      }
       const compose = (found: DhtFound): void => {
         const facts = { ...this.#requestFor(query, viewer), space: (vectors ?? this.#parts.vectors).space };
         const answer = joinAnswers(composeFound(found, facts), searchHere(), query.limit, isMixed);
@@ -175,9 +177,11 @@ export class CapabilitySearch {
       );
     };
     // DHT holders store vectors of the default embedding model only.
-    if (dense !== undefined && skills.ok && (isHere || dense.space === sentenceSpace))
+    if (dense !== undefined && skills.ok && (isHere || dense.space === sentenceSpace)) {
       this.#embedOnce(dense, skills.value, proceed);
-    else proceed();
+    } else {
+      proceed();
+    }
     return accept(undefined);
   }
 
@@ -191,7 +195,7 @@ export class CapabilitySearch {
     this.#embedding.set(key, waiting);
     dense.queryVectors(texts, (made) => {
       this.#embedding.delete(key);
-      for (const one of waiting) one(made);
+      for (const callback of waiting) callback(made);
     });
   }
 
@@ -225,10 +229,11 @@ export class CapabilitySearch {
         isCovered: all.length > 0,
       };
     });
-    if (isBlended)
+    if (isBlended) {
       return near.provenance.recordCount === 0
         ? others
         : composeSearchAnswer(parts, { ...others.provenance, space });
+    }
     const answer = composeSearchAnswer(parts, near.provenance);
     return others.agents.length > 0 ? withReason(answer, 'some-without-vector-of-that-space') : answer;
   }
@@ -252,8 +257,9 @@ export class CapabilitySearch {
     if (resourceTagOf(record) !== undefined) return;
 
     const { core, presence } = this.#parts;
-    if (record.attachment !== undefined && presence.registry.locate(agent) === undefined)
+    if (record.attachment !== undefined && presence.registry.locate(agent) === undefined) {
       presence.attachments.admitAll([record.attachment]);
+    }
 
     const nowMs = core.clock.nowMs();
     if (this.#indexes.index.loadOf(agent, record.node, nowMs) !== undefined) return;

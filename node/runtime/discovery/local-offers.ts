@@ -36,9 +36,11 @@ export class LocalOffers {
   set(record: CapabilityRecord, isOffered: boolean): void {
     const agent = record.agent as Did;
     const own = this.#offers.get(agent) ?? new CompactMap<string, Offer>();
-    if (isOffered && resourceTagOf(record) === undefined && !isAgentSkill(record))
+    if (isOffered && resourceTagOf(record) === undefined && !isAgentSkill(record)) {
       own.set(record.capability, { vector: embedWords(this.#vectors, record), record });
-    else own.delete(record.capability);
+    } else {
+      own.delete(record.capability);
+    }
 
     if (own.size > 0) this.#offers.set(agent, own);
     else this.forget(agent);

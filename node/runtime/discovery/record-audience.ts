@@ -54,7 +54,7 @@ export class RecordAudience {
       .flatMap(({ sealed: { body } }) => body.audience);
     const near = [
       ...this.#core.transport.peers(),
-      ...this.#nodesOf(audiences.filter((one) => one !== 'mesh')),
+      ...this.#nodesOf(audiences.filter((audience) => audience !== 'mesh')),
     ];
     for (const node of new Set(near)) this.sendBeacon(node, bytes);
   }
@@ -70,15 +70,18 @@ export class RecordAudience {
   /** Send a record to its audience, wherever that is. */
   send(effect: PrivateRecord): void {
     const records = [packEntry(effect.entry.capability, effect.entry.annex)];
-    for (const agent of effect.audience)
+    for (const agent of effect.audience) {
       if (
         this.#indexes.mode === 'dht' &&
         isDid(agent) &&
         this.#parts.presence.registry.locate(agent) === undefined
-      )
+      ) {
         this.#parts.presence.attachments.lookUp(agent);
-    for (const node of this.#nodesOf(effect.audience))
+      }
+    }
+    for (const node of this.#nodesOf(effect.audience)) {
       if (node !== this.#core.self) this.#sendRecords(node, records);
+    }
   }
 
   /** Sends restricted records after a beacon, because the recipient must know that this node is alive. */

@@ -51,7 +51,7 @@ export class RecordQuota {
     return this.#local
       .listOnline()
       .reduce(
-        (sum, one) => sum + (one.link?.access?.hash === token ? this.#index.heldOf(one.did).length : 0),
+        (sum, agent) => sum + (agent.link?.access?.hash === token ? this.#index.heldOf(agent.did).length : 0),
         0,
       );
   }

@@ -58,8 +58,9 @@ export class ReservedNames {
   constructor(parts: ReservedNamesComponents, index: GossipIndex) {
     this.#parts = parts;
     this.#index = index;
-    for (const { key, value } of parts.core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
+    for (const { key, value } of parts.core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       this.#reserved.set(key, JSON.parse(value as string));
+    }
   }
 
   /** Renews and expires reservations. A mesh without personal machines keeps none. */
@@ -81,14 +82,16 @@ export class ReservedNames {
       .filter((node) => tokens.identities.mayMachine(node, 'store'));
     this.#observe([...this.#index.records()].map(({ body }) => body));
 
-    for (const { agent, node } of presence.registry.list())
-      if (core.instances.find(agent) !== undefined && tokens.identities.mayMachine(node, 'store'))
+    for (const { agent, node } of presence.registry.list()) {
+      if (core.instances.find(agent) !== undefined && tokens.identities.mayMachine(node, 'store')) {
         this.#reserve(node, this.#listAgentNames(agent));
+      }
+    }
   }
 
   list(): readonly Resource[] {
     this.sweep();
-    return [...this.#reserved.values()].map((one) => this.#toResource(one));
+    return [...this.#reserved.values()].map((reservation) => this.#toResource(reservation));
   }
 
   /** Whether this node's callers may use `node` for this name. A person's own machines always serve that person. */
@@ -100,8 +103,9 @@ export class ReservedNames {
   /** An agent with one reserved name gets no work at all, because a task or a tool call can reach any of its skills. */
   admitsAgent(agent: string, node: string): boolean {
     const { core } = this.#parts;
-    if (core.servers.separates(node))
+    if (core.servers.separates(node)) {
       return this.#index.recordsOf(agent).some(({ body }) => isWithinReach(core, body));
+    }
     return !this.#isOtherPersons(node) || this.findTakenName(agent, node) === undefined;
   }
 
@@ -109,7 +113,7 @@ export class ReservedNames {
   findTakenName(agent: string, node: string): Named | undefined {
     const names = this.#index.recordsOf(agent).flatMap(({ body }) => this.#listNames(body));
     return [...names, ...this.#listAgentNames(agent)].find(
-      (one) => one.kind !== 'model' && !this.#mayServe(node, one),
+      (reserved) => reserved.kind !== 'model' && !this.#mayServe(node, reserved),
     );
   }
 
@@ -137,7 +141,7 @@ export class ReservedNames {
     if (!this.#isOtherPersons(node)) return true;
     return (
       this.admitsAgent(record.agent, node) &&
-      this.#listNames(record).every((one) => this.#mayServe(node, one))
+      this.#listNames(record).every((name) => this.#mayServe(node, name))
     );
   }
 
@@ -159,7 +163,9 @@ export class ReservedNames {
   }
 
   #observe(records: readonly CapabilityRecord[]): void {
-    const reserving = records.filter((one) => this.#reserves(one)).sort((a, b) => a.createdAt - b.createdAt);
+    const reserving = records
+      .filter((record) => this.#reserves(record))
+      .sort((a, b) => a.createdAt - b.createdAt);
     for (const record of reserving) this.#reserve(this.#nodeOf(record), this.#listNames(record));
   }
 
@@ -167,7 +173,7 @@ export class ReservedNames {
   #reserve(node: string, names: readonly Named[]): void {
     const { core, tokens } = this.#parts;
     const seenAt = core.clock.nowMs();
-    const isTrusted = (one: string) => tokens.identities.mayMachine(one, 'store');
+    const isTrusted = (machine: string) => tokens.identities.mayMachine(machine, 'store');
 
     for (const named of tokens.admissions.admits(node) ? names : []) {
       if (!this.#mayServe(node, named)) continue;
@@ -196,10 +202,11 @@ export class ReservedNames {
   }
 
   #listNames({ agent, tags = [], input }: CapabilityRecord): readonly Named[] {
-    if (tags.includes(modelsTag))
+    if (tags.includes(modelsTag)) {
       return (
         modelOfferSchema.safeParse(input).data?.models.map(({ name }) => ({ kind: 'model', name })) ?? []
       );
+    }
 
     const skills = tags.filter((tag) => tag.startsWith(skillTag));
     const names = skills.map((tag): Named => ({ kind: 'skill', name: tag.slice(skillTag.length) }));
@@ -218,8 +225,9 @@ export class ReservedNames {
 export function withAudienceTags({ link }: LocalAgent, claim: JsonObject): JsonObject {
   const audience = link?.access?.part?.audience;
   const { tags = [] } = claim;
-  if (audience === undefined || !Array.isArray(tags) || readAudienceTags(tags.map(String)).audience)
+  if (audience === undefined || !Array.isArray(tags) || readAudienceTags(tags.map(String)).audience) {
     return claim;
+  }
 
   const named = toAudienceTags(audience);
   // A long audience is not announced, but the record still says that it has one.

@@ -17,8 +17,10 @@ export function loadAnnexes(
     const annex = decodeAnnex(value as Uint8Array, { mesh: core.mesh, keys: core.keys, nowMs });
     const capability = annex.ok ? byId.get(annex.value.body.of) : undefined;
     // The step's effects are left out: they would only write it again.
-    if (annex.ok && capability !== undefined)
+    if (annex.ok && capability !== undefined) {
       index.step({ type: 'record-received', entry: { capability, annex: annex.value }, atMs: nowMs });
-    else core.turn.persist(annexBucket, key, null);
+    } else {
+      core.turn.persist(annexBucket, key, null);
+    }
   }
 }

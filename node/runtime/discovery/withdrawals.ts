@@ -74,22 +74,25 @@ export class Withdrawals {
         this.#host.index.recordsOfNode(self).map(({ sealed }) => sealed.id.slice(0, shortIdLength)),
       );
       const have = want.have.filter((id) => held.has(id));
-      if (have.length < want.have.length)
+      if (have.length < want.have.length) {
         turn.afterCommit(() => this.#host.send(from, { kind: 'pull', wants: [{ ...want, have }] }));
+      }
     }
   }
 
   /** Call it after the index has judged a record from another node. */
   onReceived(record: CapabilityRecord): void {
     const { index } = this.#host;
-    if (record.node !== this.#core.self || index.recordOf(record.agent, record.capability) !== undefined)
+    if (record.node !== this.#core.self || index.recordOf(record.agent, record.capability) !== undefined) {
       return;
+    }
 
     const agent = this.#local.get(record.agent as Did);
     const hasRoom = index.countOfNode(this.#core.self) < repairedShareMax * discoveryLimits.recordsPerNodeMax;
     const missedCount = index.nextSeq(record.agent, record.capability) - 1 - record.seq;
-    if (agent !== undefined && hasRoom && missedCount > 0)
+    if (agent !== undefined && hasRoom && missedCount > 0) {
       this.retire(agent, record, retiredMs * 2 ** Math.min(missedCount, doublingsMax));
+    }
   }
 
   #readRetiredUntil(): number {

@@ -34,8 +34,9 @@ export function createClaimLog(core: PeerCore, isLogged: (author: Did) => boolea
 
 function readEdit({ author, key, value }: EntryChange) {
   const { type, target, stance } = Object(value);
-  if (key.startsWith('e/'))
+  if (key.startsWith('e/')) {
     return type === 'hypothesis' || type === 'fact' ? { entity: `${author}/${key.slice(2)}` } : undefined;
+  }
 
   // An author that supports its own claim has repeated its report.
   const isAttestation =

@@ -24,8 +24,9 @@ export function refuseEarlyValue(
   if (space.replica.lastAt() < core.clock.nowMs() + clockLeadMaxMs) return undefined;
 
   const { key } = signerOf(agent, space);
-  if (key === undefined || space.membership.maySign(agent.did, key, core.clocks.graphTimeMs()) === 'yes')
+  if (key === undefined || space.membership.maySign(agent.did, key, core.clocks.graphTimeMs()) === 'yes') {
     return undefined;
+  }
 
   const text = `Not written, because an older value could win. ${findClockProblem(core).problem}`;
   return { code: 'AMP-1012', message: text, path: '' };

@@ -30,10 +30,10 @@ export function readCertified(
 
 /** Checks that every writing member at closing time was a voter, and that all votes had equal weight. */
 function isOfAll({ voters, closesAt }: DecisionRecord, members: Members | undefined): boolean {
-  const asked = new Set<string>(voters.map((one) => one.did));
-  const isEven = voters.every((one) => one.weight === voters[0]!.weight);
-  const belonged = members?.members.filter((one) => one.reader !== true && one.joinedAt <= closesAt);
-  return isEven && belonged?.every((one) => asked.has(one.agent)) === true;
+  const asked = new Set<string>(voters.map((voter) => voter.did));
+  const isEven = voters.every((voter) => voter.weight === voters[0]!.weight);
+  const belonged = members?.members.filter((member) => member.reader !== true && member.joinedAt <= closesAt);
+  return isEven && belonged?.every((member) => asked.has(member.agent)) === true;
 }
 
 function findRecord(value: unknown, depth: number): DecisionRecord | undefined {

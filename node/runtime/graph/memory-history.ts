@@ -130,8 +130,8 @@ export function replayChanges(
   const replica = replayLog({ mesh, space, hash, ...log, membership }, (effect) => {
     if (effect.type === 'frozen') return void graph.markForked(effect.author);
     graph.apply(
-      effect.changes.map((one) =>
-        scopes.mayWrite(one.author, one) ? texts.open(one) : { ...one, value: undefined },
+      effect.changes.map((change) =>
+        scopes.mayWrite(change.author, change) ? texts.open(change) : { ...change, value: undefined },
       ),
     );
     changes.push(...effect.changes.map((change) => ({ ...change, at: change.mark.at })));

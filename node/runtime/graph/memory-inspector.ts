@@ -69,8 +69,9 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
       if (read === undefined) return refuse('AMP-1005', `There is no view "${what}" of a space.`, 'what');
       if (!read.ok) return read;
       const space = find(read.value as SpaceId);
-      if (space === undefined)
+      if (space === undefined) {
         return refuse('AMP-1401', 'This node has no knowledge graph for that space.', 'filter.space');
+      }
       if (!isMemoryKind(what)) return accept(withLag(space, history(space, filter, limit ?? changesMax)));
       const question = { what, filter, text, limit: limit ?? 100, nowMs: core.clocks.graphTimeMs() };
       return accept(answerQuestion(space, { ...question, modelVector: prepared.get(filter) }));

@@ -95,8 +95,9 @@ export class GraphModule {
 
   /** Deletes this node's copy of the commons and of the environments' own graphs. */
   deleteCommons(): void {
-    for (const id of ['commons' as SpaceId, ...listStoredOwnGraphs(this.#parts.core)])
+    for (const id of ['commons' as SpaceId, ...listStoredOwnGraphs(this.#parts.core)]) {
       this.#made?.deleteSpace(id);
+    }
   }
 
   start(): void {

@@ -25,7 +25,7 @@ export function restrictAnswer(
   // Paths and beliefs are only correct as a whole, so one hidden item hides the entire result.
   if (items.length === 0 || what === 'path' || what === 'belief') return hidden(hiddenCount);
   const { conflicts, ...explain } = answer.explain as { conflicts?: readonly unknown[] };
-  const shown = conflicts?.filter((one) => isReadable('conflicts', one, may));
+  const shown = conflicts?.filter((conflict) => isReadable('conflicts', conflict, may));
   return accept({
     items,
     explain: { ...explain, ...(shown === undefined ? {} : { conflicts: shown }), hidden: hiddenCount },
@@ -59,7 +59,7 @@ function isReadable(what: MemoryKind, item: unknown, may: May): boolean {
       return may(`entity/${ownPart(from)}`) && may(`entity/${ownPart(to)}`);
     }
     case 'conflicts':
-      return (item as { sides: readonly string[] }).sides.every((one) => may(`entity/${ownPart(one)}`));
+      return (item as { sides: readonly string[] }).sides.every((side) => may(`entity/${ownPart(side)}`));
     case 'traces':
       return may(`trace/${(item as { location: string }).location}`);
     case 'documents':

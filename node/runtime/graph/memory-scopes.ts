@@ -42,22 +42,25 @@ export function changeScopes(
   { replica, members }: { readonly replica: Replica; readonly members: Members },
   { space, scopes, keep = true }: EdgeMessageOf<'scope'>,
 ): Checked<number> {
-  if (!members.owners.includes(owner.did))
+  if (!members.owners.includes(owner.did)) {
     return refuse('AMP-1404', 'Only an owner of the space can set its read and write permissions.', 'space');
+  }
   if (members.closed === true) return refuse('AMP-1405', 'The space is closed.', 'space');
-  if (!areScopes(scopes))
+  if (!areScopes(scopes)) {
     return refuse(
       'AMP-1005',
       'Scopes must map a DID or "*" to the blocks that it may "write" and "read".',
       'scopes',
     );
+  }
   const earlier = keep ? findEarlierRights(replica, members.policy, scopes as Stated | undefined) : [];
-  if (earlier.length > earlierScopesMax || JSON.stringify(earlier).length > earlierTextMax)
+  if (earlier.length > earlierScopesMax || JSON.stringify(earlier).length > earlierTextMax) {
     return refuse(
       'AMP-1707',
       'One record cannot list all the entries that were written under earlier permissions. Pass "keep": false.',
       'keep',
     );
+  }
   const next = change(space as SpaceId, owner, ({ policy }) => ({
     policy: withScopes(policy, scopes as Stated | undefined, earlier),
   }));
@@ -90,7 +93,7 @@ export function findEarlierRights(
   const endangered = [...replica.entries()].filter(
     (entry) => present.mayWrite(entry.author, entry) && !bare.mayWrite(entry.author, entry),
   );
-  const kept = readEarlier(policy).filter((one) => endangered.some((entry) => standsBy(entry, [one])));
+  const kept = readEarlier(policy).filter((scope) => endangered.some((entry) => standsBy(entry, [scope])));
   const rest = endangered.filter((entry) => !standsBy(entry, kept));
   const stated = readScopes(policy);
   const fresh = [...new Set(rest.map(({ author }) => author))].sort().flatMap((agent): EarlierScope[] => {

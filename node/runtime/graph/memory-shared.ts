@@ -66,8 +66,9 @@ function leaseEdit(
     const until = new Date(held!.expiresAt).toISOString();
     return refuse('AMP-1720', `${held!.holder} holds the lease until ${until}.`, 'name');
   }
-  if (durationMs === 0 && held?.holder !== author)
+  if (durationMs === 0 && held?.holder !== author) {
     return refuse('AMP-1706', 'This agent does not hold the lease.', 'name');
+  }
   return accept(edit);
 }
 
@@ -185,16 +186,21 @@ export class DocumentStore {
     { document, id, update, replaces }: EdgeMessageOf<'document'>,
   ): Checked<readonly Edit[]> {
     const bytes = fromBase64Url(update);
-    if (bytes === undefined || bytes.length === 0)
+    if (bytes === undefined || bytes.length === 0) {
       return refuse('AMP-1005', 'The update is not valid base64url of one byte or more.', 'update');
+    }
 
-    const gone = [...new Set(replaces)].filter((one) => one !== id);
+    const gone = [...new Set(replaces)].filter((replaced) => replaced !== id);
     const stored = this.documents.get(document);
-    const freed = gone.reduce((sum, one) => sum + (stored?.get(`${author}/${one}`)?.update.length ?? 0), 0);
-    if ((this.bytes.get(document) ?? 0) - freed + bytes.length > documentBytesMax)
+    const freed = gone.reduce(
+      (sum, replaced) => sum + (stored?.get(`${author}/${replaced}`)?.update.length ?? 0),
+      0,
+    );
+    if ((this.bytes.get(document) ?? 0) - freed + bytes.length > documentBytesMax) {
       return refuse('AMP-1707', `A document has at most ${documentBytesMax} bytes of updates.`, 'update');
+    }
     return accept([
-      ...gone.map((one) => ({ key: documentKey(document, one), value: undefined })),
+      ...gone.map((replaced) => ({ key: documentKey(document, replaced), value: undefined })),
       { key: documentKey(document, id), value: bytes },
     ]);
   }

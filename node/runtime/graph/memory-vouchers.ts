@@ -20,7 +20,9 @@ export function readOwners(
   instances?: ReadonlyMap<string, InstanceRow>,
 ): readonly AgentOwner[] {
   const latest = new Map<string, Attachment>();
-  for (const one of attachments) if ((latest.get(one.agent)?.seq ?? -1) < one.seq) latest.set(one.agent, one);
+  for (const attachment of attachments) {
+    if ((latest.get(attachment.agent)?.seq ?? -1) < attachment.seq) latest.set(attachment.agent, attachment);
+}
   return [...latest].map(([agent, { node }]) => ({
     agent: agent as Did,
     owner: ownerOf(node as NodeId),
@@ -70,8 +72,9 @@ export function createVouchers(
       const known = byAuthor.get(agent as Did)?.get(sessionKey);
       // Keep the record that expires last. Hosted agents renew their records under the same key.
       if (known !== undefined && known.expiresAt >= attachment.expiresAt) continue;
-      if (attachment.mesh !== core.mesh || !checkSignature(core.keys, attachmentSignature(attachment)))
+      if (attachment.mesh !== core.mesh || !checkSignature(core.keys, attachmentSignature(attachment))) {
         return false;
+      }
       keep(attachment);
       core.turn.persist(voucherBucket, `${agent}/${sessionKey}`, JSON.stringify(attachment));
       onAuthor(agent as Did);

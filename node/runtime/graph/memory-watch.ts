@@ -54,7 +54,7 @@ export function createMemoryWatch({
   function end(name: string, spaces: Iterable<MemorySpace>): void {
     documentOf.delete(name);
     if (!names.delete(name)) return;
-    for (const one of spaces) one.tellGraph({ type: 'unsubscribe', subscription: name });
+    for (const memorySpace of spaces) memorySpace.tellGraph({ type: 'unsubscribe', subscription: name });
   }
 
   function notify(
@@ -65,7 +65,7 @@ export function createMemoryWatch({
     const [did, subscription] = name.split(' ') as [Did, string];
     const view = space(id)?.graph.view;
     const shown = changes
-      .map((one) => ({ ...one, entity: view?.find(one.id) }))
+      .map((change) => ({ ...change, entity: view?.find(change.id) }))
       .filter(({ entity, ...one }) =>
         isEntityReadable(one.id, entity?.body, (...blocks) => mayRead(id, did, blocks)),
       );
@@ -121,16 +121,18 @@ export function createMemoryWatch({
       names.values().some((filters) => filters.has(id)) ||
       documentOf.values().some((place) => place.startsWith(`${id} `)),
     resubscribe({ id, tellGraph }) {
-      for (const [subscription, filters] of names)
+      for (const [subscription, filters] of names) {
         if (filters.has(id)) tellGraph({ type: 'subscribe', subscription, filter: filters.get(id)! });
+      }
     },
     subscribeDocument: (agent, subscription, id, document) =>
       void documentOf.set(nameOf(agent, subscription), `${id} ${document}`),
     unsubscribe: (agent, subscription, spaces) => end(nameOf(agent, subscription), spaces),
     forget(agent, spaces) {
       const all = [...spaces];
-      for (const name of [...names.keys(), ...documentOf.keys()])
+      for (const name of [...names.keys(), ...documentOf.keys()]) {
         if (name.startsWith(`${agent} `)) end(name, all);
+      }
     },
     onDocuments: notifyDocuments,
     onGraph(id, effect) {

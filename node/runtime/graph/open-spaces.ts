@@ -42,7 +42,7 @@ export class OpenSpaces {
 
     const latestMs = nowMs() - idleMs;
     const spare =
-      used.keys().find(isOver) ?? used.keys().find((one) => used.get(one)! < latestMs && !isWatched(one));
+      used.keys().find(isOver) ?? used.keys().find((key) => used.get(key)! < latestMs && !isWatched(key));
     if (spare !== undefined) close(spare);
     return spare !== undefined;
   }

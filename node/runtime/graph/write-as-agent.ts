@@ -47,6 +47,7 @@ export function createAgentWriter(core: PeerCore, vouchers: Vouchers) {
 
 /** Learns the instances whose proofs are among the changes of a log. */
 export function admitProofs({ instances }: PeerCore, changes: readonly EntryChange[]): void {
-  for (const { author, key, value } of changes)
+  for (const { author, key, value } of changes) {
     if (key === instanceProofKey) instances.admitAuthor(author, value);
+  }
 }

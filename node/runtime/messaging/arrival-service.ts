@@ -45,8 +45,9 @@ export class ArrivalService {
   /** Called just before the message enters the agent's mailbox. */
   before(message: SealedEnvelope, receiver: Did): void {
     const { envelope } = message;
-    if (this.#parts.presence.local.get(envelope.from as Did) === undefined)
+    if (this.#parts.presence.local.get(envelope.from as Did) === undefined) {
       this.#core.trail.saw(envelope, 'received');
+    }
     // A space may have many votes, and each is a request.
     const isRequest = envelope.to === receiver || envelope.type === 'ballot';
     const agent = isRequest ? this.#parts.presence.local.get(receiver) : undefined;
@@ -55,8 +56,9 @@ export class ArrivalService {
     const long = longReferenceOf(envelope);
     if (long !== undefined) this.#init.onLongContent?.(long.sha256, envelope.from as Did);
     this.#beside.membership.admit(envelope, receiver);
-    if ('task' in envelope || 'confidence' in envelope)
+    if ('task' in envelope || 'confidence' in envelope) {
       this.#parts.experience.outcomes.received(envelope, receiver);
+    }
     this.#parts.experience.load.see(envelope, receiver);
     if (envelope.space !== undefined && envelope.space !== 'commons') {
       // A private message to one member is not a space entry, so cache it for the reply that will refer to it.
@@ -66,11 +68,12 @@ export class ArrivalService {
     for (const earlier of this.#beside.threads.recordReceived(message, receiver)) {
       const access = this.#parts.presence.local.get(receiver)?.link?.access ?? agentAccess;
       if (earlier.envelope.type === 'broadcast' && !maySeeRequests(access)) continue;
-      if (this.#isNewTo(earlier, receiver))
+      if (this.#isNewTo(earlier, receiver)) {
         this.#parts.delivery.mail.arrive(earlier, [receiver], this.#core.self, {
           isKnown: false,
           facts: { history: true },
         });
+      }
     }
   }
 }

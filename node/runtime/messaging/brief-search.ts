@@ -64,7 +64,8 @@ export class BriefSearch {
     const limits = agent.link?.access?.limits;
     const isVisible = (hit: Hit) => maySeeAgent(limits, hit.agent);
     // The DHT cannot restrict a search to some agents.
-    const isWanted = (hit: Hit) => (hit.instances ?? [hit]).some((one) => among?.has(one.agent) ?? true);
+    const isWanted = (hit: Hit) =>
+      (hit.instances ?? [hit]).some((instance) => among?.has(instance.agent) ?? true);
 
     function reply({ skills: parts, provenance }: SearchAnswer, others?: SearchAnswer): void {
       const items = parts.map(({ skill, hits: found }, at) => {
@@ -115,7 +116,7 @@ export class BriefSearch {
     const wanted = { ...query, filter: { ...query.filter, without: [rival.from] }, limit: rivalsMax };
     capabilities.find(wanted, agent.did, undefined, (answer) => {
       search.answer = answer;
-      for (const one of search.waiting.splice(0)) one(answer);
+      for (const callback of search.waiting.splice(0)) callback(answer);
     });
   }
 }
@@ -133,7 +134,7 @@ function abridge({ agent, capability, identity, instances, score, isFit, factors
     record: {
       text: record.text,
       tags: record.tags,
-      guarantees: record.guarantees?.filter((one) => one.startsWith(bidGuarantees.calls)),
+      guarantees: record.guarantees?.filter((guarantee) => guarantee.startsWith(bidGuarantees.calls)),
     },
   };
 }

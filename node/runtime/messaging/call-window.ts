@@ -54,12 +54,12 @@ export class CallWindow {
     return this.#held.size === 0 ? undefined : this.#progressAtMs + confirmationMsMax;
   }
 
-  send(one: OutgoingFrame, atMs: number): void {
-    const mustWait = isLong(one) && (this.#held.size > 0 || this.#isFull(atMs));
-    if (!mustWait && !this.#mustFollow(one)) return this.#pass(one, atMs);
+  send(frame: OutgoingFrame, atMs: number): void {
+    const mustWait = isLong(frame) && (this.#held.size > 0 || this.#isFull(atMs));
+    if (!mustWait && !this.#mustFollow(frame)) return this.#pass(frame, atMs);
 
-    this.#held.add(one);
-    this.#count(one, 1);
+    this.#held.add(frame);
+    this.#count(frame, 1);
     if (this.#heldChars > heldCharsMax) this.releaseAll(atMs);
   }
 
@@ -77,15 +77,17 @@ export class CallWindow {
   }
 
   releaseAll(atMs: number): void {
-    for (const one of this.#held) this.#release(one, atMs);
+    for (const frame of this.#held) this.#release(frame, atMs);
   }
 
   /**
    * Frames of one call keep their order. A probe or a status reports on all earlier frames of its two agents, so it
    * follows them. So does a call whose input has moved into a blob during a burst, or it would overtake earlier calls.
    */
-  #mustFollow(one: OutgoingFrame): boolean {
-    return this.#held.size > 0 && this.#heldCounts.has(listKeys(one).at(isBurstCall(one.frame) ? 0 : -1)!);
+  #mustFollow(frame: OutgoingFrame): boolean {
+    return (
+      this.#held.size > 0 && this.#heldCounts.has(listKeys(frame).at(isBurstCall(frame.frame) ? 0 : -1)!)
+    );
   }
 
   #isFull(atMs: number): boolean {
@@ -101,23 +103,23 @@ export class CallWindow {
     this.#progressAtMs = atMs;
     for (const mark of this.#marks.keys()) if (mark <= chars) this.#marks.delete(mark);
 
-    for (const one of this.#held) {
-      if (isLong(one) && this.#isFull(atMs)) return;
-      this.#release(one, atMs);
+    for (const frame of this.#held) {
+      if (isLong(frame) && this.#isFull(atMs)) return;
+      this.#release(frame, atMs);
     }
   }
 
-  #release(one: OutgoingFrame, atMs: number): void {
-    this.#held.delete(one);
-    this.#count(one, -1);
-    this.#pass(one, atMs);
+  #release(frame: OutgoingFrame, atMs: number): void {
+    this.#held.delete(frame);
+    this.#count(frame, -1);
+    this.#pass(frame, atMs);
   }
 
-  #pass(one: OutgoingFrame, atMs: number): void {
-    this.#output.pass(one);
-    if (!isLong(one)) return;
+  #pass(frame: OutgoingFrame, atMs: number): void {
+    this.#output.pass(frame);
+    if (!isLong(frame)) return;
 
-    this.#sentChars += one.text.length;
+    this.#sentChars += frame.text.length;
     this.#progressAtMs = atMs;
     if (this.#sentChars - this.#markedChars < markChars) return;
 
@@ -126,9 +128,9 @@ export class CallWindow {
     this.#output.mark(this.#sentChars);
   }
 
-  #count(one: OutgoingFrame, change: 1 | -1): void {
-    this.#heldChars += change * one.text.length;
-    for (const key of listKeys(one)) {
+  #count(frame: OutgoingFrame, change: 1 | -1): void {
+    this.#heldChars += change * frame.text.length;
+    for (const key of listKeys(frame)) {
       const count = (this.#heldCounts.get(key) ?? 0) + change;
       if (count === 0) this.#heldCounts.delete(key);
       else this.#heldCounts.set(key, count);

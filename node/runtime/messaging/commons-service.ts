@@ -56,9 +56,11 @@ export class CommonsService {
     this.#beside.subscriptions.notify(message);
     if (envelope.type === 'broadcast') return this.#wake(message);
     const thread = threadOf(envelope);
-    for (const agent of this.#parts.presence.local.list())
-      if (agent.did !== envelope.from && this.#beside.threads.takesPart(agent.did, thread))
+    for (const agent of this.#parts.presence.local.list()) {
+      if (agent.did !== envelope.from && this.#beside.threads.takesPart(agent.did, thread)) {
         this.#beside.arrivals.put(message, agent.did);
+      }
+    }
   }
 
   /**
@@ -78,7 +80,9 @@ export class CommonsService {
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
     // A one-word sub-request matches too many capabilities.
     const subrequests =
-      envelope.job === true ? listSubrequests(envelope.query).filter((one) => one.includes(' ')) : [];
+      envelope.job === true
+        ? listSubrequests(envelope.query).filter((subrequest) => subrequest.includes(' '))
+        : [];
     const bySubrequest = subrequests.map(match);
     const usual = others.some((agent) => agent.threshold === undefined)
       ? chooseWakeThreshold(
@@ -93,7 +97,7 @@ export class CommonsService {
       const similarity = Math.round(exact * 1_000) / 1_000;
       if (
         exact < threshold &&
-        bySubrequest.every((one) => one[at]!.similarity < threshold * subrequestFactor)
+        bySubrequest.every((matches) => matches[at]!.similarity < threshold * subrequestFactor)
       ) {
         silent.push({ agent: did, name, similarity });
         continue;
@@ -103,8 +107,9 @@ export class CommonsService {
       this.#beside.arrivals.put(message, did, { similarity });
     }
     if (silent.length === dids.length) this.#seekElsewhere(envelope, subrequests);
-    if (silent.length > 0)
+    if (silent.length > 0) {
       this.#core.note({ kind: 'agents-not-woken', message: envelope.id, agents: silent });
+    }
   }
 
   /**
@@ -122,12 +127,13 @@ export class CommonsService {
       similarityMin: this.#init.wakeThreshold ?? wakeThresholdDefault,
     };
     this.#parts.capabilities.find(sought, author.did, undefined, ({ agents }) => {
-      if (agents.length === 0)
+      if (agents.length === 0) {
         this.#reportNoReceiver(
           author,
           id,
           'No known capability matches this query. Use other words, or start an agent.',
         );
+      }
     });
   }
 
@@ -159,17 +165,18 @@ export class CommonsService {
     this.#beside.threads.recordSent(message, agent.did);
     this.#parts.delivery.gossip.publish(this.#core.topics.commons, message);
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());
-    if (message.envelope.type === 'broadcast')
+    if (message.envelope.type === 'broadcast') {
       this.#core.note({ kind: 'broadcast-sent', ...describeMessage(message.envelope) });
-    else if (
+    } else if (
       message.envelope.ext?.[topicMark] === undefined &&
       this.#beside.threads.isAlone(agent.did, threadOf(message.envelope))
-    )
+    ) {
       this.#reportNoReceiver(
         agent,
         message.envelope.id,
         'The message has no receiver, because no other agent takes part in its thread. Set `to`, `space` or `thread`.',
       );
+    }
     this.#fanOut(message);
   }
 

@@ -43,8 +43,9 @@ export class DraftService {
   }
 
   #openSigned(agent: LocalAgent, draft: Draft): Checked<() => SealedEnvelope> {
-    if (draft.from !== agent.did)
+    if (draft.from !== agent.did) {
       return refuse('AMP-1101', 'A signed message must be from the agent that sends it.', 'from');
+    }
     const opened = this.#parts.presence.envelopes.open(draft as JsonObject);
     if (!opened.ok) return opened;
     const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
@@ -112,8 +113,9 @@ export class DraftService {
     const isMember = space !== undefined && this.#parts.spaces.machine.isMember(space, agent.did);
     const members = isMember ? this.#parts.spaces.machine.members(space) : undefined;
     const isKnown = draft.context !== undefined && 'digest' in draft.context;
-    if (space === undefined || members === undefined || isKnown || !digestedTypes.has(draft.type))
+    if (space === undefined || members === undefined || isKnown || !digestedTypes.has(draft.type)) {
       return draft;
+    }
     const { view, referred } = readContext(this.#parts.spaces, space, referencesOf(draft));
     const taken = utf8(JSON.stringify(draft.context ?? {})).length + 32;
     const digest = digestContext(

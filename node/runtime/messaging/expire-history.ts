@@ -21,8 +21,9 @@ export function expireHistory(parts: MessagingComponents, beforeMs: number): num
   for (const space of expired) {
     deciding.decisions.erase(space);
     memory.made?.deleteSpace(space);
-    for (const { key } of core.store.scan(invitesBucket, `${space}|`, `${space}}`, Number.MAX_SAFE_INTEGER))
+    for (const { key } of core.store.scan(invitesBucket, `${space}|`, `${space}}`, Number.MAX_SAFE_INTEGER)) {
       core.turn.persist(invitesBucket, key, null);
+    }
     spaces.forget(space);
   }
   core.turn.flush();

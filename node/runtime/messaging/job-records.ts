@@ -33,8 +33,9 @@ export function storeRecordPart(
   else if (end !== undefined && known.closed !== true) spaces.change(space, agent, () => ({ closed: true }));
   spaces.add(part);
   core.trail.sawRecord(envelope, [...notes, ...entries]);
-  if (end?.type === 'dissolve')
+  if (end?.type === 'dissolve') {
     experience.learning.dissolved(end, known === undefined ? entries : spaces.envelopes(space));
+  }
 }
 
 /** Adds the messages in each record to the events of the trail. */

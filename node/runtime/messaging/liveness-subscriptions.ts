@@ -36,8 +36,9 @@ export class LivenessSubscriptions {
     this.remove(agent, subscription);
     const watched = new Map(read.value.liveness.map((did) => [did as Did, '']));
     const watcher = this.#watchers.get(agent) ?? { watchedCount: 0, subscriptions: new Map() };
-    if (watcher.watchedCount + watched.size > watchedMax)
+    if (watcher.watchedCount + watched.size > watchedMax) {
       return refuse('AMP-1203', `An agent may watch at most ${watchedMax} agents.`, 'filter.liveness');
+    }
 
     watcher.watchedCount += watched.size;
     watcher.subscriptions.set(subscription, watched);
@@ -63,8 +64,9 @@ export class LivenessSubscriptions {
   /** Each tick renews the watch on the machines, and finds the leases that have ended. */
   onTimer(): void {
     this.#isTicking = false;
-    for (const [agent, { subscriptions }] of this.#watchers)
+    for (const [agent, { subscriptions }] of this.#watchers) {
       for (const [subscription, watched] of subscriptions) this.#sendChanges(agent, subscription, watched);
+    }
     if (this.#watchers.size > 0) this.#tickLater();
   }
 
@@ -99,8 +101,9 @@ export class LivenessSubscriptions {
   #readState(agent: Did, isVisible: boolean): LivenessEvent {
     const { core, presence, capabilities } = this.#parts;
     const attachment = isVisible ? presence.registry.locate(agent) : undefined;
-    if (attachment === undefined)
+    if (attachment === undefined) {
       return { kind: 'liveness', agent, verdict: 'alive', isOnline: false, silentMs: 0 };
+    }
 
     const node = attachment.node as NodeId;
     presence.liveness.expect(node);

@@ -52,7 +52,7 @@ export function logWork(
     cause,
     waitMs,
     usage: report.usage,
-    names: Object.fromEntries(attachments.map((one) => [one.agent, one.name])),
+    names: Object.fromEntries(attachments.map((attachment) => [attachment.agent, attachment.name])),
   };
   // Any member of a private job may put its text into a goal.
   core.events.noteUnhurried(core.privateSpaces.redact(event, { space: task, from: agent, to: agent }));

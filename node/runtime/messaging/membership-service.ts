@@ -42,14 +42,16 @@ export class MembershipService {
 
   /** Records an invitation and creates its space, if necessary, before the invitation is sent. */
   invite(agent: LocalAgent, draft: Invitation): Checked<Members> {
-    if (draft.space === undefined || draft.space === 'commons')
+    if (draft.space === undefined || draft.space === 'commons') {
       return refuse(
         'AMP-1005',
         'An invitation needs `space`. To create a space, use a new UUID version 7.',
         'space',
       );
-    if (typeof draft.to !== 'string')
+    }
+    if (typeof draft.to !== 'string') {
       return refuse('AMP-1005', 'An invitation must be addressed to exactly one agent.', 'to');
+    }
     const members = this.#parts.spaces.ensure(
       draft.space as SpaceId,
       agent,
@@ -62,8 +64,9 @@ export class MembershipService {
     this.#core.turn.persist(invitesBucket, key, place);
     this.#core.turn.afterCommit(() => {
       const early = this.#earlyAccepts?.get(key);
-      if (this.#earlyAccepts?.delete(key) && early?.type === 'accept' && early.invitation === draft.id)
+      if (this.#earlyAccepts?.delete(key) && early?.type === 'accept' && early.invitation === draft.id) {
         this.admit(early, agent.did);
+      }
     });
     return accept(members);
   }
@@ -79,8 +82,9 @@ export class MembershipService {
     const invited = this.#core.store.get(invitesBucket, key);
     if (invited === undefined) {
       this.#earlyAccepts = (this.#earlyAccepts ?? new Map()).set(key, envelope);
-      if (this.#earlyAccepts.size > earlyAcceptsMax)
+      if (this.#earlyAccepts.size > earlyAcceptsMax) {
         this.#earlyAccepts.delete(this.#earlyAccepts.keys().next().value!);
+      }
       return;
     }
     if (this.#parts.spaces.machine.isMember(space, envelope.from as Did)) return;
@@ -129,8 +133,9 @@ export class MembershipService {
       !isClosed &&
       owners?.includes(entry.from) &&
       !this.#isSaidElsewhere(entry, owner)
-    )
+    ) {
       this.#parts.handover.changeMembers(space, owner, () => ({ closed: true }));
+    }
   }
 
   /**

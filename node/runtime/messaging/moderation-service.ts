@@ -49,11 +49,13 @@ export function moderate(
   const space = wanted.space as SpaceId;
   // A coalition without a space gets a closed one, whose mark hides its texts in the timeline.
   const isUnknown = spaces.machine.members(space) === undefined;
-  if (isUnknown && wanted.erase && hasReportedWork(parts, owner, space))
+  if (isUnknown && wanted.erase && hasReportedWork(parts, owner, space)) {
     spaces.ensure(space, owner, undefined, true);
+  }
   const known = spaces.machine.members(space);
-  if (known?.owners.includes(owner.did) !== true)
+  if (known?.owners.includes(owner.did) !== true) {
     return done(refuse('AMP-1404', 'Only an owner of the space may do this.', 'space'));
+  }
   const members = planRemoval(parts, known, wanted.remove as Did | undefined);
   if (!members.ok) return done(members);
   const policy = planPolicy(parts, known, wanted);
@@ -77,10 +79,11 @@ function planRemoval(
 ): Checked<Partial<Members>> {
   if (agent === undefined || removedIn(known, agent) !== undefined) return accept({});
   if (known.owners.includes(agent)) return refuse('AMP-1420', 'An owner cannot be removed.', 'remove');
-  const members = known.members.filter((one) => one.agent !== agent);
+  const members = known.members.filter((member) => member.agent !== agent);
   const isMember = members.length < known.members.length;
-  if (!isMember && core.store.get(invitesBucket, `${known.space}|${agent}`) === undefined)
+  if (!isMember && core.store.get(invitesBucket, `${known.space}|${agent}`) === undefined) {
     return refuse('AMP-1420', `${agent} is neither a member nor invited.`, 'remove');
+  }
   const cuts = isMember ? (memory.made?.cutsOf(known.space as SpaceId, agent) ?? []) : [];
   const marks = [`${removalMark}${known.version + 1}`, ...cuts].map((lastHead) => ({ agent, lastHead }));
   const removed = [...(known.removed ?? []), ...marks];
@@ -102,12 +105,13 @@ function planPolicy(
   if (release === undefined) return accept({ policy });
   // Two authors may use one id; releasing one must not let the other through.
   const held = spaces.quarantined(known.space as SpaceId).filter(({ entry }) => entry.id === release);
-  if (held.length !== 1)
+  if (held.length !== 1) {
     return refuse(
       'AMP-1420',
       `${held.length} entries with the id ${release} are in quarantine. The id must match exactly one entry.`,
       'release',
     );
+  }
   const released = [...releasedBy(known), releaseKeyOf(held[0]!.entry)];
   return released.length > releasesMax
     ? refuse(
@@ -126,7 +130,7 @@ export function dismissRemoved(
   record: Members,
   gone: readonly Did[],
 ): void {
-  for (const agent of gone.filter((one) => removedIn(record, one) !== undefined)) {
+  for (const agent of gone.filter((did) => removedIn(record, did) !== undefined)) {
     core.turn.persist(invitesBucket, `${record.space}|${agent}`, null);
     const told = { type: 'event', subscription: `space:${record.space}`, event: { kind: 'members', record } };
     core.turn.afterCommit(() => presence.local.get(agent)?.link?.send(JSON.stringify(told)));

@@ -33,8 +33,9 @@ export class ThreadCache {
   readonly #hearers = new CompactMap<string, readonly Did[]>();
 
   addHearer(id: string, agent: Did): void {
-    if (this.#messages.has(id) && !this.hasHeard(id, agent))
+    if (this.#messages.has(id) && !this.hasHeard(id, agent)) {
       this.#hearers.set(id, [...(this.#hearers.get(id) ?? []), agent]);
+    }
   }
 
   hasHeard(id: string, agent: Did): boolean {
@@ -48,8 +49,9 @@ export class ThreadCache {
     const known = this.#idsOf(thread);
     this.#messages.set(id, text);
     this.chars += text.length;
-    if ((thread !== id || known.length > 0) && known.length < threadLengthMax)
+    if ((thread !== id || known.length > 0) && known.length < threadLengthMax) {
       this.#threads.set(thread, known.concat(id));
+    }
     this.#forgetOldest();
   }
 
@@ -60,9 +62,9 @@ export class ThreadCache {
 
   /** Returns the messages of a thread, oldest first, except the message with the id `without`. */
   thread(id: string, without?: string): readonly SealedEnvelope[] {
-    const ids = this.#idsOf(id).filter((one) => one !== without);
-    return ids.map((one) => {
-      const text = this.#messages.get(one)!;
+    const ids = this.#idsOf(id).filter((id) => id !== without);
+    return ids.map((id) => {
+      const text = this.#messages.get(id)!;
       return { envelope: JSON.parse(text) as SealedEnvelope['envelope'], text };
     });
   }
@@ -81,7 +83,7 @@ export class ThreadCache {
     for (const [id, text] of this.#messages) {
       if (this.chars <= memoryCharsMax) return;
       const thread = readThread(id, text);
-      const rest = this.#idsOf(thread).filter((one) => one !== id);
+      const rest = this.#idsOf(thread).filter((candidate) => candidate !== id);
       this.#messages.delete(id);
       this.#hearers.delete(id);
       this.chars -= text.length;

@@ -51,8 +51,9 @@ export class ThreadService {
   }
 
   #dropDeparted(): void {
-    for (const agents of [this.#agentThreads, this.#lastBroadcasts])
+    for (const agents of [this.#agentThreads, this.#lastBroadcasts]) {
       for (const agent of agents.keys()) if (!this.#local.isAwake(agent)) agents.delete(agent);
+    }
     this.#pruneAt = Math.max(prunedFrom, 2 * this.#agentThreads.size);
   }
 
@@ -110,14 +111,18 @@ export class ThreadService {
   find(id: string, space: string | undefined, viewer?: Viewer): Envelope | undefined {
     const known = this.memory.find(id);
     if (known !== undefined) return viewer === undefined || this.#isFor(viewer, known) ? known : undefined;
-    for (const one of space === undefined ? this.#spaces.candidatesFor(id) : [space as SpaceId]) {
-      if (viewer !== undefined && !viewer.isMember(one)) continue;
-      const entry = this.#spaces.machine.entry(one, id);
+    for (const spaceId of space === undefined ? this.#spaces.candidatesFor(id) : [space as SpaceId]) {
+      if (viewer !== undefined && !viewer.isMember(spaceId)) continue;
+      const entry = this.#spaces.machine.entry(spaceId, id);
       if (entry !== undefined) return JSON.parse(entry.text) as Envelope;
       // Only the operator looks into records, because that reads every entry.
-      if (viewer !== undefined || !this.#spaces.machine.entries(one).some(({ text }) => text.includes(id)))
+      if (
+        viewer !== undefined ||
+        !this.#spaces.machine.entries(spaceId).some(({ text }) => text.includes(id))
+      ) {
         continue;
-      const recorded = this.#spaces.envelopes(one).find((inner) => inner.id === id);
+      }
+      const recorded = this.#spaces.envelopes(spaceId).find((inner) => inner.id === id);
       if (recorded !== undefined) return recorded;
     }
     return undefined;

@@ -34,11 +34,12 @@ export class WriteBudget {
     this.#day = day;
     const holder = access.hash ?? did;
     const spent = (this.#spent.get(holder) ?? 0) + bytes + frameBytes;
-    if (spent > dailyBytesMax)
+    if (spent > dailyBytesMax) {
       return refuse(
         'AMP-1708',
         `Not written: the daily quota of ${dailyBytesMax / 2 ** 20} MiB of claims is used up.`,
       );
+    }
     this.#spent.set(holder, spent);
     return accept(undefined);
   }

@@ -75,7 +75,7 @@ export class AgentRows {
   findDormantHosted(name: string): SavedAgent | undefined {
     if (this.dormantCount === 0) return undefined;
     const did = this.#core.store.get(namesBucket, name) as Did | undefined;
-    const recent = this.#uncommitted?.values().find((one) => one?.isHosted && one.name === name);
+    const recent = this.#uncommitted?.values().find((agent) => agent?.isHosted && agent.name === name);
     return recent ?? (did === undefined ? undefined : this.findDormant(did));
   }
 
@@ -94,10 +94,11 @@ export class AgentRows {
   }
 
   #remember(did: Did, saved: SavedAgent | undefined): void {
-    if (this.#uncommitted === undefined)
+    if (this.#uncommitted === undefined) {
       this.#core.turn.afterCommit(() => {
         this.#uncommitted = undefined;
       });
+    }
     this.#uncommitted = (this.#uncommitted ?? new Map()).set(did, saved);
   }
 }

@@ -122,8 +122,9 @@ export class AttachmentLookup {
   #findAgain(agent: Did): void {
     if (this.#parts.registry.locate(agent) === undefined) this.#parts.listener.locateByRoster(agent);
     const attempts = (this.#wanted.get(agent) ?? 0) + 1;
-    if (this.#parts.registry.locate(agent) !== undefined || attempts >= attemptsMax)
+    if (this.#parts.registry.locate(agent) !== undefined || attempts >= attemptsMax) {
       return void this.#wanted.delete(agent);
+    }
     this.#wanted.set(agent, attempts);
     const dueAtMs = this.#core.clock.nowMs() + retryMs * 2 ** (attempts - 1);
     const again = () => {
@@ -139,7 +140,7 @@ export class AttachmentLookup {
     if (here.length === 0) return;
     this.#ownPacket ??= encodePacket({
       packet: 'attachments',
-      attachments: here.map((one) => one.attachment),
+      attachments: here.map((agent) => agent.attachment),
     });
     const bytes = this.#ownPacket;
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, bytes));
@@ -155,15 +156,18 @@ export class AttachmentLookup {
     for (const agent of this.#parts.local.list()) {
       // A disconnected agent with its own key may have moved, and its queued messages must follow it.
       if (agent.link === undefined && !agent.isHosted) this.find(agent.did);
-      if ((this.#putAtMs.get(agent.did) ?? Number.POSITIVE_INFINITY) + putEveryMs <= atMs)
+      if ((this.#putAtMs.get(agent.did) ?? Number.POSITIVE_INFINITY) + putEveryMs <= atMs) {
         this.#put(agent.did);
+      }
     }
     for (const did of this.#putAtMs.keys()) if (!this.#parts.local.isAwake(did)) this.#putAtMs.delete(did);
     const beside = companions();
-    for (const agent of beside)
+    for (const agent of beside) {
       if ((this.#parts.registry.locate(agent)?.expiresAt ?? 0) < atMs + endsSoonMs) this.find(agent);
-    for (let i = 0; i < Math.min(refreshMax, beside.length); i++)
+    }
+    for (let i = 0; i < Math.min(refreshMax, beside.length); i++) {
       this.find(beside[this.#turn++ % beside.length]!);
+    }
   }
 
   /** Notifies these nodes, which share a space with the agent, that it has moved from this node to another. */
@@ -175,8 +179,9 @@ export class AttachmentLookup {
   /** Sends the agent's current location to a node that still expects it here. */
   redirect(asker: NodeId, agent: Did): void {
     const attachment = this.#parts.registry.locate(agent);
-    if (attachment !== undefined && attachment.node !== this.#core.self)
+    if (attachment !== undefined && attachment.node !== this.#core.self) {
       this.#sendAttachments(asker, [attachment]);
+    }
   }
 
   /** Republishes local agents' records after the mesh has grown, because other nodes are now closest to their keys. */

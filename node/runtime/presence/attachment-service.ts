@@ -63,8 +63,9 @@ export class AttachmentService {
     for (const agent of agents) {
       for (const [at, attachment] of this.#parts.registry.history(agent).entries()) {
         // Older records are needed only to verify messages that a previous node signed with a session key.
-        if (at === 0 || attachment.sessionKey !== agent)
+        if (at === 0 || attachment.sessionKey !== agent) {
           texts.push(this.#core.decoding.attachments.textOf(attachment));
+        }
       }
     }
     return texts.slice(0, perPacket);
@@ -86,8 +87,9 @@ export class AttachmentService {
       type: 'attachment-seen',
       attachment,
       atMs: this.#core.clock.nowMs(),
-    }))
+    })) {
       this.#perform(effect);
+    }
   }
 
   #perform(effect: RegistryEffect): void {
@@ -118,35 +120,38 @@ export class AttachmentService {
     const attachments = this.#parts.local.makeDormant(share);
     for (const attachment of attachments) this.see(attachment);
     // Where locations are looked up, a record that is no longer repeated expires by itself.
-    for (let at = 0; this.sync !== undefined && at < attachments.length; at += perPacket)
+    for (let at = 0; this.sync !== undefined && at < attachments.length; at += perPacket) {
       this.#core.publications.publish(this.#core.topics.presence, {
         packet: 'attachments',
         attachments: attachments.slice(at, at + perPacket),
       });
+    }
   }
 
   /** Looks up an agent in the DHT, unless locations are gossiped and this one is already known. */
   lookUp(agent: Did): void {
     if (this.lookup !== undefined) return this.lookup.find(agent);
-    if (this.#parts.registry.locate(agent) === undefined)
+    if (this.#parts.registry.locate(agent) === undefined) {
       this.#parts.directory?.getRecords(
         `locate ${agent}`,
         keyOfAgent(this.#core.keys, this.#core.mesh, agent),
       );
+    }
   }
 
   /** Handles the DHT's response to a request from this service. */
   applyDirectoryEvent(event: DirectoryEvent): void {
     const records = event.type === 'records-found' ? event.records : [];
-    const found = records.map(decodeAttachmentBytes).filter((one) => one !== undefined);
+    const found = records.map(decodeAttachmentBytes).filter((attachment) => attachment !== undefined);
     if (!this.admitAll(found)) this.#core.countIgnored('directory', 'bad-attachment');
     this.lookup?.answered(event.request, found);
   }
 
   /** Drops expired records, renews local ones that expire soon, and refreshes the locations of remote space members. */
   sweep(companions: () => readonly Did[]): void {
-    for (const effect of this.#parts.registry.step({ type: 'swept', atMs: this.#core.clock.nowMs() }))
+    for (const effect of this.#parts.registry.step({ type: 'swept', atMs: this.#core.clock.nowMs() })) {
       this.#perform(effect);
+    }
     this.limitAbsent(this.#isCrowded() ? crowdedShare : 1);
     for (const agent of this.#parts.local.renew()) this.announce(agent.attachment);
     this.lookup?.sweep(companions);

@@ -95,7 +95,9 @@ export function createAttachmentSync(core: PeerCore, registry: AttachmentRegistr
     const known = different.flatMap((agent) => registry.locate(agent) ?? []).slice(0, answerMax);
     // Always send at least one packet. An empty one means that there is nothing to add.
     for (let at = 0; at === 0 || at < known.length; at += perPacket) {
-      const texts = known.slice(at, at + perPacket).map((one) => core.decoding.attachments.textOf(one));
+      const texts = known
+        .slice(at, at + perPacket)
+        .map((attachment) => core.decoding.attachments.textOf(attachment));
       core.turn.afterCommit(() => core.transport.send(from, encodeAttachments(texts)));
     }
   }

@@ -26,7 +26,7 @@ function describeClockProblem({ clocks, transport, nameOfNode }: PeerCore): stri
   const { errorMs } = clocks;
   if (errorMs !== 0) return `The clock of this machine is ${describeOffset(errorMs)} its neighbours'.`;
 
-  const node = transport.peers().find((one) => clocks.isTooFarOff(one));
+  const node = transport.peers().find((peer) => clocks.isTooFarOff(peer));
   if (node === undefined) return undefined;
   const offset = describeOffset(clocks.aheadMsOf(node));
   return `The clock of the machine ${nameOfNode(node) ?? node} is ${offset} this machine's.`;

@@ -118,12 +118,14 @@ export class NameLookup {
 
     for (const { attachment, proof } of read.value.agents) {
       // A node vouches only for its own agents.
-      if (attachment.node !== from || !attachments.admitAll([attachment]))
+      if (attachment.node !== from || !attachments.admitAll([attachment])) {
         return core.countIgnored('names', 'bad-attachment');
+      }
 
       const agent = attachment.agent as Did;
-      if (proof !== undefined && !core.instances.admit(agent, proof))
+      if (proof !== undefined && !core.instances.admit(agent, proof)) {
         core.countIgnored('instances', 'bad-proof');
+      }
       this.#noteFound(agent, [attachment.name, core.instances.find(agent)?.name]);
     }
   }

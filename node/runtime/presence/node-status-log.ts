@@ -30,9 +30,11 @@ export class NodeStatusLog {
     this.#waiting = undefined;
     for (const change of ['up', 'down'] as const) {
       const nodes = gathered?.[change] ?? [];
-      if (nodes.length === 1) this.#core.note({ kind: `node-${change}`, peer: nodes[0] });
-      else if (nodes.length > 1)
+      if (nodes.length === 1) {
+        this.#core.note({ kind: `node-${change}`, peer: nodes[0] });
+      } else if (nodes.length > 1) {
         this.#core.note({ kind: `nodes-${change}`, count: nodes.length, peers: nodes.slice(0, namedMax) });
+      }
     }
   }
 

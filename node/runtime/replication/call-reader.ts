@@ -92,8 +92,9 @@ export function createCallReader(
   function isPermitted(agent: string, { did, sig }: { readonly did: string; readonly sig: string }): boolean {
     const key = `${agent} ${did} ${sig}`;
     if (permits.has(key)) return true;
-    if (!checkSignature(core.keys, { signer: did as Did, bytes: permitBytes(core.mesh, agent), sig }))
+    if (!checkSignature(core.keys, { signer: did as Did, bytes: permitBytes(core.mesh, agent), sig })) {
       return false;
+    }
     if (permits.size >= rememberedMax) permits.clear();
     permits.add(key);
     return true;
@@ -109,8 +110,9 @@ export function createCallReader(
       caller === undefined ||
       (caller.attachment.node !== node && !mayForward(node)) ||
       hasExpired(caller.attachment)
-    )
+    ) {
       return refuse('AMP-1101', 'The agent is not connected to the node that sent this request for it.');
+    }
     const json = readJsonObject(text);
     if (!json.ok) return json;
     const message = compileIfHot(messageSchema).safeParse(json.value).data;
@@ -119,8 +121,9 @@ export function createCallReader(
     if (!request.ok) return request;
     const { agent, name = agent.slice(-8) } = caller.attachment;
     const { owner, ticket = id } = message;
-    if (owner !== undefined && !isPermitted(agent, owner))
+    if (owner !== undefined && !isPermitted(agent, owner)) {
       return refuse('AMP-1101', "The owner's authorization is for a different agent.", 'owner');
+    }
     const home = caller.attachment.node as NodeId;
     const isPersonal = !identities.mayMachine(home, 'administer');
     const role = caller.role === 'operator' && (isPersonal || !isTrusted(home)) ? 'agent' : caller.role;

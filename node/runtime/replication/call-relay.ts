@@ -147,8 +147,9 @@ export class CallRelay {
   }
 
   refuseAll(refusal: Refusal, exceptVerb?: string): void {
-    for (const [id, { message }] of this.#pending)
+    for (const [id, { message }] of this.#pending) {
       if (message.do !== exceptVerb) this.#remove(id)!.onAnswer({ refusal }, id);
+    }
   }
 
   /** True, once for each `recover` request, if no leader has answered it. A working Raft group is never abandoned. */

@@ -37,17 +37,20 @@ export function explainOutage({
   hasWorkStore,
   near,
 }: OutageFacts): string {
-  if (problem !== undefined && (group === undefined || group.external !== undefined))
+  if (problem !== undefined && (group === undefined || group.external !== undefined)) {
     return `The work store cannot be used. ${problem}`;
-  if (group === undefined)
+  }
+  if (group === undefined) {
     return isolation === undefined
       ? 'No node that may store jobs and queues answers. The settings `keepers` and `neverKeeper` choose those nodes.'
       : `${notConnected}, so it cannot reach the jobs and queues.`;
+  }
   if (group.isMigrating) return 'Jobs and queues are stopped for a migration (ampmesh queue migrate).';
-  if (group.external !== undefined)
+  if (group.external !== undefined) {
     return hasWorkStore
       ? 'No node that can reach the work store answers.'
       : `${missingWorkStore.what} ${missingWorkStore.todo}`;
+  }
   const missed = group.keepers
     .filter((node) => !near.includes(node))
     .map((node) => nameOfKeeper(group, node));

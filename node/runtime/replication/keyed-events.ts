@@ -23,8 +23,10 @@ export function observeAnswer(events: KeyedEvents, request: QueueRequest, { item
     if (typeof replaced === 'string') events.files.onReleased?.(replaced);
     if (!Array.isArray(asked) || !('approvals' in task)) continue;
 
-    for (const approval of task.approvals ?? [])
-      if (asked.includes(approval.id) && approval.opinions?.[questionMark] === undefined)
+    for (const approval of task.approvals ?? []) {
+      if (asked.includes(approval.id) && approval.opinions?.[questionMark] === undefined) {
         events.onApproval?.(approval);
+      }
+    }
   }
 }

@@ -68,8 +68,9 @@ export class KeyedLeases {
     if (request.do === 'renew') for (const attempt of reports) this.#track(agent, message, attempt);
 
     return (answer) => {
-      for (const [index, attempt] of reports.entries())
+      for (const [index, attempt] of reports.entries()) {
         if (hasEnded(request.do, answer, index)) this.#leases.delete(keyOf(agent, message, attempt));
+      }
 
       // Claimed tasks follow the answers to the reports. A repeated claim does not extend their leases.
       for (const task of (answer.items ?? []).slice(reports.length).filter(isClaimed)) {
@@ -81,14 +82,15 @@ export class KeyedLeases {
 
   /** Returns whether the id belongs to a connected worker. */
   noteHeartbeat(id: string): boolean {
-    const known = this.#heartbeats.values().find((one) => one.id === id);
+    const known = this.#heartbeats.values().find((heartbeat) => heartbeat.id === id);
     if (known !== undefined) known.atMs = this.#clock.nowMs();
     return known !== undefined;
   }
 
   #openHeartbeat({ did }: LocalAgent): string {
-    if (!this.#heartbeats.has(did))
+    if (!this.#heartbeats.has(did)) {
       this.#heartbeats.set(did, { id: toHex(this.#rng.bytes(16)), atMs: -Infinity });
+    }
     return this.#heartbeats.get(did)!.id;
   }
 

@@ -73,8 +73,9 @@ export class ReplicationModule {
   }
 
   start(): void {
-    if (this.#init.workStore !== undefined || hasRows(this.#core.store, keeperBuckets.state))
+    if (this.#init.workStore !== undefined || hasRows(this.#core.store, keeperBuckets.state)) {
       void this.service;
+    }
   }
 
   onPacket(from: NodeId, bytes: Uint8Array): void {
@@ -103,7 +104,9 @@ export class ReplicationModule {
   /** Whether a task in this node's replica refers to the file. */
   holdsFile(sha256: string): boolean {
     const held = this.made?.isStopped === false ? [...this.made.partitions.host.held.values()] : [];
-    return this.#hasRow(`${fileRowPrefix}${sha256}/`) || held.some((one) => one.holdsFile(sha256));
+    return (
+      this.#hasRow(`${fileRowPrefix}${sha256}/`) || held.some((partition) => partition.holdsFile(sha256))
+    );
   }
 
   /** Like `holdsFile`, but it includes the entries that are not applied yet. A stopped node needs every file. */
@@ -161,9 +164,10 @@ export class ReplicationModule {
         .scanRows(rowPrefixes.open, keyBeyond(rowPrefixes.open), Number.MAX_SAFE_INTEGER)
         .map(([key]) => key),
     );
-    for (const [key, value] of machine?.disk.unfolded.flatMap(rowsOfEntry) ?? [])
+    for (const [key, value] of machine?.disk.unfolded.flatMap(rowsOfEntry) ?? []) {
       if (value === '') open.delete(key);
       else if (key.startsWith(rowPrefixes.open)) open.add(key);
+    }
     const openTasks = new Map<string, number>();
     for (const key of open) {
       const queue = key.split('/')[1]!;

@@ -73,8 +73,9 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
   function sent(envelope: Envelope): void {
     if (typeof envelope.to !== 'string') return;
     const key = keyOf(envelope.from, envelope.to, 'task' in envelope ? envelope.task : '');
-    if (envelope.type === 'award' && isAwardTo(envelope, envelope.to) && !isInTeam(envelope))
+    if (envelope.type === 'award' && isAwardTo(envelope, envelope.to) && !isInTeam(envelope)) {
       open(key, envelope, envelope.to as Did);
+    }
     if (envelope.type === 'cancel') tasks.delete(key);
   }
 

@@ -50,9 +50,11 @@ export function bookTeamRecords(
 
       core.turn.persist(bucket, key, value);
       onHeld(key, isNew && isShared);
-      if (!isNew) core.turn.persist(privateKindBucket, key, null);
-      else if (arrived?.privateKind !== undefined)
+      if (!isNew) {
+        core.turn.persist(privateKindBucket, key, null);
+      } else if (arrived?.privateKind !== undefined) {
         core.turn.persist(privateKindBucket, key, arrived.privateKind);
+      }
     }
 
     if (isWithheld && (isNew || input.type === 'play-loaded')) onWithheld(arrived.play.id);

@@ -26,8 +26,9 @@ export function outcomesByIdentity({ instances }: PeerCore, input: ReputationInp
 }
 
 export function teamsByIdentity({ instances }: PeerCore, input: TeamHistoryInput): TeamHistoryInput {
-  if (!('play' in input) || !input.play.body.members.some(({ agent }) => instances.all.has(agent)))
+  if (!('play' in input) || !input.play.body.members.some(({ agent }) => instances.all.has(agent))) {
     return input;
+  }
 
   const { body } = input.play;
   const asker = instances.identityOf(body.asker, body.at);

@@ -49,8 +49,9 @@ export function createCallTally(
     // The mesh's own calls, such as searches, are no capability of the worker.
     if ((call.end !== 'ok' && !hasFailed) || !/^[\w-]{1,64}$/.test(call.skill)) return;
     const key = `${call.caller} ${call.worker} ${call.skill}`;
-    if (!tallies.has(key) && tallies.size >= pairsMax)
+    if (!tallies.has(key) && tallies.size >= pairsMax) {
       return core.countIgnored('outcome', 'too-many-callers');
+    }
     const tally = tallies.get(key) ?? open(key, call);
     if (!hasFailed) tally.successCount += 1;
     else if (core.clock.nowMs() - tally.failedAtMs >= failureMs) {

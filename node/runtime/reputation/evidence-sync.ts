@@ -198,8 +198,9 @@ export class EvidenceSync implements TimerOwner {
     const sums = printSums(known);
     const different = buckets.flatMap((sum, at) => (sum === sums[at] ? [] : [at]));
     if (different.length === 0) return;
-    if (known.ids.size + known.withheld.size >= fullCounts[source as EvidenceSource])
+    if (known.ids.size + known.withheld.size >= fullCounts[source as EvidenceSource]) {
       return this.#send(from, { kind: 'since', source, atMs: known.cursors.get(from) ?? 0 });
+    }
 
     const byBucket = sortByBucket([...known.ids.keys(), ...known.withheld]);
     // Send as many whole buckets as fit in one message. The next sync handles the rest.

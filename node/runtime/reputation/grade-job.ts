@@ -65,18 +65,23 @@ function gradeAuthors(view: JobView, { outcome, poll, verdict }: TeamView, contr
   const scores = new Map<string, number>();
   for (const { author, meets, acceptedBy, changeWantedBy } of view.contributions) {
     const isAnswer = meets.includes(teamAnswer.id);
-    if (changeWantedBy.length > acceptedBy.length || (isAnswer && outcome?.hasWrongFigure))
+    if (changeWantedBy.length > acceptedBy.length || (isAnswer && outcome?.hasWrongFigure)) {
       scores.set(author, 0);
-    else if (isAnswer && outcome?.isVerified && !scores.has(author)) scores.set(author, 1);
+    } else if (isAnswer && outcome?.isVerified && !scores.has(author)) {
+      scores.set(author, 1);
+    }
   }
   const source = scores.size > 0 ? 'check' : 'vote';
-  if (source === 'vote' && poll?.options.some(({ label }) => label === verdict?.outcome))
-    for (const { label, evidence } of poll.options)
-      for (const { claim } of evidence)
+  if (source === 'vote' && poll?.options.some(({ label }) => label === verdict?.outcome)) {
+    for (const { label, evidence } of poll.options) {
+      for (const { claim } of evidence) {
         if (claim) scores.set(claim.split('/')[0]!, Number(label === verdict!.outcome));
-  const members = contributors.map((one) => ({
-    ...one,
-    ...(scores.has(one.agent) && { score: scores.get(one.agent)! }),
+      }
+    }
+  }
+  const members = contributors.map((contributor) => ({
+    ...contributor,
+    ...(scores.has(contributor.agent) && { score: scores.get(contributor.agent)! }),
   }));
   return { source: members.some(({ score }) => score !== undefined) ? source : 'finished', members };
 }

@@ -80,7 +80,9 @@ export function readLearningRules(exported: object, path: string): LearningRules
 export function applyRules(rules: LearningRules, onFailure: OnRuleFailure = () => undefined): AppliedRules {
   const { select, vote = planVote, reputation, trace } = rules;
   const hideBids = (candidates: readonly Candidate[]) =>
-    rules.bidding === 'off' ? candidates.map((one) => ({ ...one, match: 0, price: 0, load: 0 })) : candidates;
+    rules.bidding === 'off'
+      ? candidates.map((candidate) => ({ ...candidate, match: 0, price: 0, load: 0 }))
+      : candidates;
 
   function attempt(call: () => number, isValid: (value: number) => boolean, demand: string) {
     try {
@@ -123,9 +125,12 @@ export function applyRules(rules: LearningRules, onFailure: OnRuleFailure = () =
       trace === 'off'
         ? () => 0
         : trace &&
-          ((one) =>
-            attempt(() => trace(one, fadeTrace), Number.isFinite, '"trace" must return a finite number') ??
-            fadeTrace(one)),
+          ((deposit) =>
+            attempt(
+              () => trace(deposit, fadeTrace),
+              Number.isFinite,
+              '"trace" must return a finite number',
+            ) ?? fadeTrace(deposit)),
   };
 }
 
@@ -140,12 +145,15 @@ function applySelect(
   const sorted = Object.freeze(candidates.toSorted((a, b) => compareText(a.name, b.name)));
   const refuse = (what: string) => new AmpError('AMP-2405', `The rule "select" ${what}.`);
   const scores = select(sorted, selectAgents);
-  if (!Array.isArray(scores) || scores.length !== sorted.length)
+  if (!Array.isArray(scores) || scores.length !== sorted.length) {
     throw refuse('must return a list with one score for each candidate');
+  }
   const wrong = scores.findIndex((score) => !Number.isFinite(score));
-  if (wrong >= 0)
+  if (wrong >= 0) {
     throw refuse(`must return finite numbers, but gave ${sorted[wrong]!.name} ${String(scores[wrong])}`);
-  if (String(scores) !== String(select(sorted, selectAgents)))
+  }
+  if (String(scores) !== String(select(sorted, selectAgents))) {
     throw refuse('must be pure, but gave the same candidates different scores');
-  return candidates.map((one) => scores[sorted.indexOf(one)]);
+  }
+  return candidates.map((candidate) => scores[sorted.indexOf(candidate)]);
 }

@@ -39,6 +39,9 @@ export function* loadRecords<Body extends { readonly mesh: string; readonly at: 
     }
   }
   const buckets = bucket === teamRecordBucket ? [bucket, privateKindBucket] : [bucket];
-  if (expired.length > 0)
-    core.store.commit(buckets.flatMap((one) => expired.map((key) => ({ bucket: one, key, value: null }))));
+  if (expired.length > 0) {
+    core.store.commit(
+      buckets.flatMap((bucket) => expired.map((key) => ({ bucket: bucket, key, value: null }))),
+    );
+  }
 }

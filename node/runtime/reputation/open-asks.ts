@@ -35,8 +35,9 @@ export class OpenAsks {
 
   /** Observes a mesh-wide message, which may start or cancel a request. */
   see(envelope: Envelope, nowMs: number): void {
-    if (envelope.type === 'cancel' && this.#asks.get(envelope.task)?.from === envelope.from)
+    if (envelope.type === 'cancel' && this.#asks.get(envelope.task)?.from === envelope.from) {
       this.#asks.delete(envelope.task);
+    }
     if (!isMergeable(envelope) || this.#asks.has(envelope.id)) return;
     const { id, from, at, ttlMs, query, attachments, context } = envelope;
     const key =

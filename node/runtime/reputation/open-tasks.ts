@@ -34,8 +34,9 @@ export class OpenTasks {
       `${envelope.from} ${envelope.task}`,
       Math.min(envelope.deadlineAt ?? nowMs + openMsMax, nowMs + openMsMax),
     );
-    if (!this.#tasks.has(agent) && this.#tasks.size >= agentsMax)
+    if (!this.#tasks.has(agent) && this.#tasks.size >= agentsMax) {
       this.#tasks.delete(this.#tasks.keys().next().value!);
+    }
     this.#tasks.set(agent, tasks);
     return agent;
   }

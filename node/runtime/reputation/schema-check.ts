@@ -32,7 +32,7 @@ export function checkContent(schema: Schema, content: unknown): SchemaVerdict {
     // The schema uses a forbidden or unsupported keyword. Give the agent the benefit of the doubt.
     return 'not-checkable';
   }
-  return readings(content).some((one) => reader.safeParse(one).success) ? 'kept' : 'broken';
+  return readings(content).some((reading) => reader.safeParse(reading).success) ? 'kept' : 'broken';
 }
 
 /** Returns an error if all of a worker's capabilities declare an `input` schema and the task's content matches none. */
@@ -41,10 +41,14 @@ export function findUnfitInput(
   capabilities: readonly CapabilityRecord[],
 ): Refusal | undefined {
   // For long content the message contains only the start, which cannot be validated.
-  if (capabilities.length === 0 || task.content === undefined || longReferenceOf(task) !== undefined)
+  if (capabilities.length === 0 || task.content === undefined || longReferenceOf(task) !== undefined) {
     return undefined;
-  if (capabilities.some(({ input }) => input === undefined || checkContent(input, task.content) !== 'broken'))
+  }
+  if (
+    capabilities.some(({ input }) => input === undefined || checkContent(input, task.content) !== 'broken')
+  ) {
     return undefined;
+  }
   const wanted = capabilities.map(({ input }) => JSON.stringify(input)).join(' or ');
   return {
     code: 'AMP-1609',

@@ -79,8 +79,9 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
     },
     save(): void {
       const { used, unused } = book.summarize();
-      if (isLoaded && unused.length >= stubsMin)
+      if (isLoaded && unused.length >= stubsMin) {
         saveManifest(core, teamRecordBucket, { used: [...new Set([...used, ...skipped])], unused });
+      }
     },
   };
 }

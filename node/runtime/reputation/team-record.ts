@@ -57,8 +57,9 @@ function membersOf(view: JobView): { agent: Did; skills: string[] }[] {
     for (const requirement of meets) known.add(requirement);
   }
   // Agents that promised a part but delivered nothing also share the score.
-  for (const { id } of view.requirements.filter((one) => one.state === 'open'))
+  for (const { id } of view.requirements.filter((requirement) => requirement.state === 'open')) {
     for (const agent of view.providers.get(id) ?? []) skills.set(agent, skills.get(agent) ?? new Set([id]));
+  }
   return [...skills]
     .sort((a, b) => b[1].size - a[1].size)
     .slice(0, membersMax)
@@ -69,11 +70,16 @@ function membersOf(view: JobView): { agent: Did; skills: string[] }[] {
 export function rescuersOf(view: JobView): Did[] {
   return view.requirements.flatMap(({ id }) => {
     const makers = new Set(
-      view.contributions.filter((one) => one.meets.includes(id)).map(({ author }) => author),
+      view.contributions
+        .filter((contribution) => contribution.meets.includes(id))
+        .map(({ author }) => author),
     );
-    const dropped = view.intentions.filter((one) => one.about.includes(id) && !makers.has(one.agent));
+    const dropped = view.intentions.filter(
+      (intention) => intention.about.includes(id) && !makers.has(intention.agent),
+    );
     const first = view.contributions.find(
-      (one) => one.meets.includes(id) && dropped.some((intention) => intention.untilMs < one.at),
+      (contribution) =>
+        contribution.meets.includes(id) && dropped.some((intention) => intention.untilMs < contribution.at),
     );
     return first === undefined ? [] : [first.author];
   });
@@ -82,16 +88,25 @@ export function rescuersOf(view: JobView): Did[] {
 /** Returns the fraction of requirements met or, if there are none, of contributions without change requests. */
 function scoreOf(view: JobView): number {
   const share = (part: number, all: number) => (all === 0 ? 0 : part / all);
-  if (view.requirements.length > 0)
-    return share(view.requirements.filter((one) => one.state === 'met').length, view.requirements.length);
-  const standing = view.contributions.filter((one) => one.supersededBy === undefined);
-  return share(standing.filter((one) => one.changeWantedBy.length === 0).length, standing.length);
+  if (view.requirements.length > 0) {
+    return share(
+      view.requirements.filter((requirement) => requirement.state === 'met').length,
+      view.requirements.length,
+    );
+  }
+  const standing = view.contributions.filter((contribution) => contribution.supersededBy === undefined);
+  return share(
+    standing.filter((contribution) => contribution.changeWantedBy.length === 0).length,
+    standing.length,
+  );
 }
 
 /** True if several agents proposed competing solutions for one requirement. */
 function haveRivals(view: JobView): boolean {
   const proposals = new Map(
-    view.contributions.filter((one) => one.type === 'proposal').map((one) => [one.id, one.author]),
+    view.contributions
+      .filter((contribution) => contribution.type === 'proposal')
+      .map((contribution) => [contribution.id, contribution.author]),
   );
   return view.requirements.some(
     ({ contributions }) => new Set(contributions.flatMap((id) => proposals.get(id) ?? [])).size > 1,

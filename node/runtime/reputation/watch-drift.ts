@@ -34,8 +34,9 @@ export function watchDrift(components: DriftComponents) {
       output: id,
       vector,
       score: 1,
-    }))
+    })) {
       performDrift(asker, effect);
+    }
   }
 
   function performDrift(asker: Did, effect: DriftEffect): void {

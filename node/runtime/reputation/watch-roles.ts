@@ -16,22 +16,24 @@ export function watchRoles() {
   const behaviours = new Map<Did, Mutable<ObservedConduct>>();
 
   function noteBehaviours(view: JobView): void {
-    const authors = new Map(view.contributions.map((one) => [one.id, one.author]));
-    for (const one of view.contributions) {
-      const mine = behaviourOf(one.author);
-      if (one.changeWantedBy.length === 0 && one.supersededBy === undefined)
-        for (const skill of one.meets) mine.doneBySkill[skill] = (mine.doneBySkill[skill] ?? 0) + 1;
-      for (const reference of one.references) {
+    const authors = new Map(view.contributions.map((contribution) => [contribution.id, contribution.author]));
+    for (const contribution of view.contributions) {
+      const mine = behaviourOf(contribution.author);
+      if (contribution.changeWantedBy.length === 0 && contribution.supersededBy === undefined) {
+        for (const skill of contribution.meets) mine.doneBySkill[skill] = (mine.doneBySkill[skill] ?? 0) + 1;
+      }
+      for (const reference of contribution.references) {
         const led = authors.get(reference);
-        if (led !== undefined && led !== one.author) behaviourOf(led).ledCount += 1;
+        if (led !== undefined && led !== contribution.author) behaviourOf(led).ledCount += 1;
       }
     }
     for (const agent of rescuersOf(view)) behaviourOf(agent).rescuedCount += 1;
     for (const concern of view.concerns) {
       const settler = concern.closedBy === undefined ? undefined : authors.get(concern.closedBy);
       const isAbout = concern.about.some((id) => authors.get(id) === settler);
-      if (settler !== undefined && settler !== concern.author && !isAbout)
+      if (settler !== undefined && settler !== concern.author && !isAbout) {
         behaviourOf(settler).settledCount += 1;
+      }
     }
   }
 

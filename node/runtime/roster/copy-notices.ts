@@ -49,18 +49,19 @@ export class CopyNotices {
   list(): CopyNotice[] {
     return [...this.#held.values()]
       .map(({ body }) => body)
-      .filter((one) => !one.hasEnded && this.#isCurrent(one));
+      .filter((notice) => !notice.hasEnded && this.#isCurrent(notice));
   }
 
   /** Takes a notice from the copy itself, and tells the mesh. */
   report(text: string): void {
     const { publications, topics } = this.#parts.core;
-    if (this.#add(text) === 'new')
+    if (this.#add(text) === 'new') {
       publications.publish(topics.presence, {
         packet: 'machine',
         machine: 'roster',
         body: { copies: [text] },
       });
+    }
   }
 
   /** Takes notices from another node. Returns whether all are valid. */
@@ -88,13 +89,14 @@ export class CopyNotices {
     const read = readRecordText(copyForm, text, core);
     if (!read.ok) return 'refused';
     const { body } = read.value;
-    if (!this.#isCurrent(body) || !isSignedBy(core, body.node as NodeId, copyForm.domain, body))
+    if (!this.#isCurrent(body) || !isSignedBy(core, body.node as NodeId, copyForm.domain, body)) {
       return 'refused';
+    }
 
     const key = `${body.node} ${body.id}`;
     const known = this.#held.get(key)?.body;
     if (known === undefined) {
-      const siblings = [...this.#held.values()].filter((one) => one.body.node === body.node);
+      const siblings = [...this.#held.values()].filter((notice) => notice.body.node === body.node);
       if (siblings.length >= copiesPerNodeMax) return 'refused';
     } else if (body.at <= known.at + (body.hasEnded === known.hasEnded ? renewalMs : 0)) return 'known';
 

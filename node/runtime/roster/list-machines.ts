@@ -45,7 +45,7 @@ export function listMachines(parts: Parts, viewer: MachineViewer, after: string)
 
   const items: Machine[] = [];
   let sourceCount = 0;
-  for (const node of [...byNode.keys()].filter((one) => one > after).sort(compareText)) {
+  for (const node of [...byNode.keys()].filter((key) => key > after).sort(compareText)) {
     if (sourceCount >= sourcesPerPage) break;
 
     const isUnwatched = capabilities.isDhtNeeded && !watched.has(node);
@@ -141,15 +141,17 @@ function describeSource(parts: Parts, { node, ...source }: KnownSource, isUnwatc
     if (
       presence.registry.locate(agent) === undefined &&
       capabilities.index.recordOf(agent, source.capability) === undefined
-    )
+    ) {
       return false;
+    }
     if (isUnwatched) return !roster.isOutOfReach(node);
     return capabilities.index.loadOf(agent, node, core.clock.nowMs()) !== undefined;
   }
 
   // A server answers for itself, and never as a replica of another machine's source.
-  if (core.servers.has(node))
+  if (core.servers.has(node)) {
     return { ...source, tags: [...source.tags, sourceSkill.perMachineTag], isOnline: isOnline() };
+  }
   return { ...source, identity: core.instances.find(agent)?.identity, isOnline: isOnline() };
 }
 

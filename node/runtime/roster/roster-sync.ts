@@ -119,8 +119,9 @@ export class RosterSync {
 
   get #digest(): string {
     const buckets = this.#table.digests.list();
-    if (this.#root?.buckets !== buckets)
+    if (this.#root?.buckets !== buckets) {
       this.#root = { buckets, digest: toHex(this.#core.keys.hash(utf8(buckets.join())).subarray(0, 8)) };
+    }
     return this.#root.digest;
   }
 
@@ -139,8 +140,9 @@ export class RosterSync {
   #sendVersions(to: NodeId, buckets: readonly string[]): void {
     const nodes = this.#table.digests.namesWhereDifferent(buckets);
     const versions = nodes.map((node): [string, number] => [node, this.#table.seqOf(node)]);
-    for (let at = 0; at < versions.length; at += nodesPerPacket)
+    for (let at = 0; at < versions.length; at += nodesPerPacket) {
       this.#send(to, { kind: 'versions', versions: versions.slice(at, at + nodesPerPacket) });
+    }
   }
 
   #later(name: string, action: () => void): void {

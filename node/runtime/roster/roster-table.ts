@@ -65,8 +65,9 @@ export class RosterTable {
 
     const { body } = read.value;
     const node = body.node as NodeId;
-    if (body.mesh !== this.#core.mesh || !isSignedBy(context, node, this.#form.domain, body))
+    if (body.mesh !== this.#core.mesh || !isSignedBy(context, node, this.#form.domain, body)) {
       return this.#refuse('bad-signature');
+    }
     if (!this.#isCurrent(body)) return this.#refuse('ended');
     if (body.seq <= this.seqOf(node)) return 'known';
 

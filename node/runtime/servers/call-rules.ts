@@ -29,8 +29,9 @@ export function mayPassFrame(
   const caller = identities.ofMachine(isCallerHere ? self : node);
   const worker = identities.ofMachine(isCallerHere ? node : self);
   if (!decide(caller, 'use', { kind: 'agent', name: frame.to }).isAllowed) return false;
-  if (frame.type === 'call' && !decide(worker, 'serve', { kind: 'skill', name: frame.skill }).isAllowed)
+  if (frame.type === 'call' && !decide(worker, 'serve', { kind: 'skill', name: frame.skill }).isAllowed) {
     return false;
+  }
 
   if (!isCallerHere) return true;
   if (!isOutgoing) return servers.expects(node, 'reply', frame.to);

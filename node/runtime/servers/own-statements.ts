@@ -36,12 +36,14 @@ export function keepOwnStatements(
   if (machine === 'capability') return readNode(capabilityForm, body.record) === server ? packet : undefined;
 
   // Another server's admission, forwarded without its limits, would make that one a trusted machine.
-  if (machine === 'tokens' && !core.servers.hasSelf)
+  if (machine === 'tokens' && !core.servers.hasSelf) {
     return keep('admissions', ({ node, admitted }) => admitted === false || core.servers.has(String(node)));
+  }
 
   // In the DHT, a server holds the records of others, and answers searches with them.
   if (machine !== 'index' || body.kind === 'ranked') return packet;
-  if (body.kind === 'beacons')
+  if (body.kind === 'beacons') {
     return keep('beacons', ({ bytes }) => tokens.admissions.admits(readNode(beaconForm, bytes)));
+  }
   return keep('records', ({ record }) => readNode(capabilityForm, record) === server);
 }

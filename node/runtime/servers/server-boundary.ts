@@ -122,8 +122,9 @@ export class ServerBoundary implements TransportGuard {
   screen(from: NodeId, packet: Packet): Packet | undefined {
     const { servers } = this.#parts.core;
     if (!servers.separates(from)) return packet;
-    if (packet.packet === 'bundle')
+    if (packet.packet === 'bundle') {
       return packet.parts.every((part) => this.screen(from, part) === part) ? packet : undefined;
+    }
     if (!this.#allows(from, ruleOfPacket(packet))) return undefined;
     if (packet.packet === 'mail') return this.#screenMail(from, packet);
     if (!servers.has(from)) return packet;

@@ -154,11 +154,13 @@ export class HandoverService {
       one.seq !== answer.seq ||
       !one.nodes.has(from) ||
       !this.#parts.presence.attachments.admitAll(answer.earlier)
-    )
+    ) {
       return this.#core.countIgnored('handover', 'not-asked');
+    }
     one.nodes.set(from, true);
-    for (const { space, version } of answer.spaces)
+    for (const { space, version } of answer.spaces) {
       one.versions.set(space as SpaceId, Math.max(version, one.versions.get(space as SpaceId) ?? 0));
+    }
     for (const [key, value] of answer.invites) this.#core.turn.persist(invitesBucket, key, value);
     // The agent may have been attached to yet another node in between.
     const [, before] = this.#parts.presence.registry.history(did);
@@ -168,8 +170,9 @@ export class HandoverService {
         node === this.#core.self ||
         one.nodes.has(node) ||
         one.nodes.size >= unheardMax
-      )
+      ) {
         continue;
+      }
       one.nodes.set(node, false);
       this.#ask(did, node);
     }
@@ -177,18 +180,18 @@ export class HandoverService {
     this.#settle(did, one);
   }
 
-  #settle(did: Did, one: Waiting): void {
+  #settle(did: Did, handover: Waiting): void {
     const nowMs = this.#core.clock.nowMs();
-    const areHere = [...one.versions].every(
+    const areHere = [...handover.versions].every(
       ([space, version]) => (this.#spaces.machine.members(space)?.version ?? 0) >= version,
     );
-    const haveAnswered = [...one.nodes].every(
-      ([node, hasAnswered]) => hasAnswered || this.#isGivenUp(node, nowMs - one.sinceMs),
+    const haveAnswered = [...handover.nodes].every(
+      ([node, hasAnswered]) => hasAnswered || this.#isGivenUp(node, nowMs - handover.sinceMs),
     );
-    if (!(areHere && haveAnswered) && nowMs - one.sinceMs < silentMs) return;
+    if (!(areHere && haveAnswered) && nowMs - handover.sinceMs < silentMs) return;
     this.#waiting.delete(did);
     this.#core.turn.persist(waitingBucket, did, null);
-    for (const edit of one.edits) edit();
+    for (const edit of handover.edits) edit();
     this.#release(did);
   }
 
@@ -206,8 +209,9 @@ export class HandoverService {
       );
       for (const [node, hasAnswered] of one.nodes) if (!hasAnswered || lacks) this.#ask(did, node);
     }
-    for (const [did, { untilMs }] of [...this.#held])
+    for (const [did, { untilMs }] of [...this.#held]) {
       if (untilMs <= this.#core.clock.nowMs()) this.#expire(did);
+    }
     this.#arm();
   }
 
@@ -221,12 +225,14 @@ export class HandoverService {
   // The old node.
 
   #answerAsk(from: NodeId, attachment: Attachment): void {
-    if (!this.#parts.presence.attachments.admitAll([attachment]))
+    if (!this.#parts.presence.attachments.admitAll([attachment])) {
       return this.#core.countIgnored('handover', 'bad-attachment');
+    }
     const did = attachment.agent as Did;
     // At this point this node has released the agent and no longer signs for it.
-    if (attachment.node !== from || this.#parts.presence.local.get(did) !== undefined)
+    if (attachment.node !== from || this.#parts.presence.local.get(did) !== undefined) {
       return this.#core.countIgnored('handover', 'not-there');
+    }
     const all = this.#spaces.machine.spacesOf(did);
     const known = all.slice(0, spacesMax);
     for (const space of known) this.#spaces.sendMembers(from, space);
@@ -315,13 +321,13 @@ export class HandoverService {
     return this.#spaces.machine.members(space)?.members.some((member) => member.agent === did) === true;
   }
 
-  #takeFirst(one: HeldMessages, space: SpaceId, count: number): void {
-    const all = one.bySpace.get(space) ?? [];
+  #takeFirst(heldMessages: HeldMessages, space: SpaceId, count: number): void {
+    const all = heldMessages.bySpace.get(space) ?? [];
     const messages = all.slice(0, count);
-    if (count < all.length) one.bySpace.set(space, all.slice(count));
-    else one.bySpace.delete(space);
-    one.count -= messages.length;
-    for (const { text } of messages) one.chars -= text.length;
+    if (count < all.length) heldMessages.bySpace.set(space, all.slice(count));
+    else heldMessages.bySpace.delete(space);
+    heldMessages.count -= messages.length;
+    for (const { text } of messages) heldMessages.chars -= text.length;
     for (const { take } of messages) take();
   }
 
@@ -362,8 +368,9 @@ export class HandoverService {
   membersChanged(space: SpaceId): void {
     const record = this.#spaces.machine.members(space);
     // A member that was just removed is not waiting for admission, so reject its messages immediately.
-    for (const [did, one] of this.#held)
+    for (const [did, one] of this.#held) {
       if (record !== undefined && removedIn(record, did) === record.version) one.accepted.delete(space);
+    }
     for (const [did, one] of [...this.#waiting]) if (one.versions.has(space)) this.#settle(did, one);
     for (const [did, one] of [...this.#held]) if (one.bySpace.has(space)) this.#release(did);
   }

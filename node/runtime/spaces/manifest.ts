@@ -11,8 +11,9 @@ const rowCharsMax = 8_000;
 /** Call it after the node's last event. */
 export function saveManifest({ turn, events, mesh }: PeerCore, name: string, manifest: object): void {
   const text = JSON.stringify({ mesh, eventSeq: events.lastSeq, manifest });
-  for (let at = 0; at < text.length; at += rowCharsMax)
+  for (let at = 0; at < text.length; at += rowCharsMax) {
     turn.persist(bucket, `${name}/${String(at).padStart(10, '0')}`, text.slice(at, at + rowCharsMax));
+  }
 }
 
 /** Reads and deletes a manifest. Call it before the node's first event. */

@@ -68,8 +68,9 @@ export class StoredSpaces implements SpaceArchive {
 
   /** Yields the committed membership records that contain `text`. */
   *walk(text = ''): Generator<SavedMembers> {
-    for (const { key, value } of walkRows(this.#core.store, membersBucket))
+    for (const { key, value } of walkRows(this.#core.store, membersBucket)) {
       if (!this.#deleted?.has(key) && String(value).includes(text)) yield JSON.parse(value as string);
+    }
   }
 
   members(space: SpaceId): SavedMembers | undefined {
@@ -101,11 +102,12 @@ export class StoredSpaces implements SpaceArchive {
     let left = searchedMax;
     // Ids begin with their time. The store reads only forwards, so the search goes back in growing steps.
     let toMs = Number.parseInt(id.slice(0, 8) + id.slice(9, 13), 16) + 1_000;
-    for (let spanMs = 2_000; toMs > 0 && left > 0; toMs -= spanMs, spanMs *= 2)
+    for (let spanMs = 2_000; toMs > 0 && left > 0; toMs -= spanMs, spanMs *= 2) {
       for (const { key } of store.scan(membersBucket, keyAt(toMs - spanMs), keyAt(toMs), searchedMax)) {
         left -= 1;
         if (store.scan(entryBucket, `${key}|${id}|`, `${key}|${id}}`, 1).length > 0) yield key as SpaceId;
       }
+    }
   }
 
   #readMembers(space: SpaceId): SavedMembers | undefined {

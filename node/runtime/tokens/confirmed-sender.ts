@@ -72,8 +72,9 @@ export class ConfirmedSender {
     { call, answers, follows, name }: JsonObject,
     confirm: () => NodeConfirmation,
   ): void {
-    if (typeof call === 'string')
+    if (typeof call === 'string') {
       return this.send(from, { ...confirm(), ...abilities, answers: call.slice(0, 16) });
+    }
     if (typeof answers !== 'string') return;
     const open = this.#open.get(answers);
     if (open?.silent.delete(from) !== true) return;

@@ -60,27 +60,31 @@ export class OperatorLog {
     const { node, isOperator, at, signer, sig, mesh } = record;
     const known = this.#latest(node);
     if (known !== undefined && (at === known.at ? sig <= known.sig : at < known.at)) return accept(undefined);
-    if (mesh !== this.#core.mesh || !this.has(signer))
+    if (mesh !== this.#core.mesh || !this.has(signer)) {
       return refuse(
         'AMP-1603',
         'Neither an operator nor the recovery key of this mesh signed the record.',
         'signer',
       );
-    if (at > this.#core.clock.nowMs() + limits.clockSkewMs)
+    }
+    if (at > this.#core.clock.nowMs() + limits.clockSkewMs) {
       return refuse('AMP-1012', 'The record is dated in the future.', 'at');
-    if (this.records.length >= operatorChangesMax)
+    }
+    if (this.records.length >= operatorChangesMax) {
       return refuse(
         'AMP-1605',
         `The operators of a mesh can be changed at most ${operatorChangesMax} times.`,
       );
+    }
     if (
       !checkSignature(this.#core.keys, {
         signer: signer as Did,
         bytes: signingBytes(operatorDomain, record),
         sig,
       })
-    )
+    ) {
       return refuse('AMP-1101', 'The signature over the record does not match.', 'sig');
+    }
     this.#core.turn.persist(bucket, String(this.records.length).padStart(6, '0'), JSON.stringify(record));
     this.records.push(record);
     this.#core.note({ kind: 'operator', peer: node, isOperator, signer });

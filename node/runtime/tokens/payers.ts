@@ -133,7 +133,7 @@ export class Payers {
 
     const isListed = this.#admissions.isOperator(node) || this.#admissions.of(node) !== undefined;
     return (
-      isListed || core.nameOfNode(node) !== undefined || core.transport.peers().some((one) => one === node)
+      isListed || core.nameOfNode(node) !== undefined || core.transport.peers().some((peer) => peer === node)
     );
   }
 

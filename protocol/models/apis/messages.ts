@@ -113,8 +113,9 @@ function readPart(block: Json): PromptPart[] {
 
 function readMedia({ type, source, content }: Json, depth: number): Media[] {
   if (type === 'image') return [{ kind: 'image', data: source?.data }];
-  if (type === 'document' && !['text', 'content'].includes(source?.type))
+  if (type === 'document' && !['text', 'content'].includes(source?.type)) {
     return [{ kind: 'file', data: source?.data }];
+  }
 
   const inner = content ?? source?.content;
   if (depth === 0 || typeof inner !== 'object') return [];

@@ -54,8 +54,9 @@ export const responses: ModelApi = {
     if (event.type === 'response.output_text.delta') addText(readText(event.delta));
     if (event.item) noteItem(completion, event.item);
     if (event.type === 'response.output_item.done') readCall(completion, Object(event.item));
-    if (event.response || event.type === undefined)
+    if (event.response || event.type === undefined) {
       readResponse(completion, event.response || event, addText);
+    }
 
     if (!lastEvents.includes(event.type)) return;
     completion.isEnded = true;
@@ -121,8 +122,9 @@ function readResponse(completion: Completion, response: Json, addText: (delta: s
   if (response.incomplete_details?.reason === 'content_filter') completion.isFiltered = true;
   if (response.status === 'completed') completion.stop = 'done';
   if (response.status === 'incomplete') completion.stop = 'limit';
-  if (response.error || response.status === 'failed')
+  if (response.error || response.status === 'failed') {
     completion.fault ??= readFault(response.error ?? 'the model failed');
+  }
 
   // Most servers repeat the whole output in the last event.
   const items = listOf(response.output);

@@ -17,9 +17,9 @@ export function listApprovals(
   const open = findApprovals(books, call, atMs).map(({ approval }) => approval);
   const page = new AnswerPage();
 
-  for (const one of [...open.filter(({ id }) => id > after)].sort((a, b) => compareText(a.id, b.id))) {
-    page.add(one);
-    if (page.isFull) return { items: page.items, next: one.id };
+  for (const approval of [...open.filter(({ id }) => id > after)].sort((a, b) => compareText(a.id, b.id))) {
+    page.add(approval);
+    if (page.isFull) return { items: page.items, next: approval.id };
   }
   return { items: page.items };
 }
@@ -38,15 +38,16 @@ export function answerApproval(
   if (!approver.ok) return approver;
 
   const answer = { ...given, approver: approver.value };
-  if (answer.option !== undefined && !approval.options.includes(answer.option))
+  if (answer.option !== undefined && !approval.options.includes(answer.option)) {
     return refuse('AMP-1855', `The options are ${approval.options.join(', ')}.`, 'option');
+  }
 
   book.answer(task, id, answer, atMs);
   return accept({ items: [{ ...approval, answer: { ...answer, at: atMs } }] });
 }
 
 function* findApprovals(books: readonly KeyedQueue[], call: QueueCall, atMs: number) {
-  for (const book of books)
+  for (const book of books) {
     for (const task of book.blocked) {
       const wait = task.wait!;
       for (const { timeoutMs = Infinity, options = [], ...asked } of wait.approvals) {
@@ -65,6 +66,7 @@ function* findApprovals(books: readonly KeyedQueue[], call: QueueCall, atMs: num
         if (atMs < asked.at + timeoutMs) yield { book, task, approval };
       }
     }
+  }
 }
 
 /** The worker's node always decides. Trusted machines also decide for each other, but not for a personal machine. */

@@ -48,7 +48,7 @@ export function eraseKey(book: KeyedQueue, { key, after }: QueueWith<'erase'>, a
   }
 
   const ended = rows.scanEnded(after, pageSize);
-  for (const task of ended.filter((one) => one.key === key)) {
+  for (const task of ended.filter((record) => record.key === key)) {
     rows.forget(task);
     count += 1;
   }

@@ -86,8 +86,9 @@ export class LiveStreams {
     const { fencing = 0, chunks = [] } = this.#streams.get(task) ?? {};
     const from = fencing === follower.fencing ? (follower.from ?? 0) : 0;
     const page = new AnswerPage();
-    for (let at = from; follower.from !== undefined && at < chunks.length && !page.isFull; at++)
+    for (let at = from; follower.from !== undefined && at < chunks.length && !page.isFull; at++) {
       page.add(chunks[at]);
+    }
 
     const keepsWorker = task.wait?.heldBy === task.fencing || undefined;
     const isWaiting = task.wait !== undefined && (task.state === 'waiting' || keepsWorker) && !page.isFull;
@@ -108,8 +109,9 @@ export class LiveStreams {
   /** Further questions follow once these are answered. */
   #pageQuestions(task: TaskRecord, listener: string): readonly StoredQuestion[] {
     const page = new AnswerPage();
-    for (const question of this.#listQuestions(task, listener).slice(0, queueLimits.waitsMax))
+    for (const question of this.#listQuestions(task, listener).slice(0, queueLimits.waitsMax)) {
       if (!page.isFull) page.add(question);
+    }
     return page.items as StoredQuestion[];
   }
 
@@ -120,8 +122,9 @@ export class LiveStreams {
 }
 
 function hasNews({ chunks, wait, questions = [] }: CallFollowed, follower: Follower): boolean {
-  if (follower.questions === undefined)
+  if (follower.questions === undefined) {
     return chunks.length > 0 || (wait?.fencing ?? 0) > (follower.waited ?? 0);
+  }
 
   const { known } = follower.questions;
   return questions.length !== known.length || questions.some(({ id }) => !known.includes(id));

@@ -56,9 +56,11 @@ export function releaseSteps(steps: StepRows, task: TaskRecord): void {
 function chooseRepeated(outcomes: ReadonlyMap<string, StepNote>, failure: string) {
   const repeated = new Map<string, PastStep['why']>();
   const recoveredUpTo = new Map<string | undefined, number>();
-  for (const { parent, after = 0, error, kind } of outcomes.values())
-    if (error === undefined && kind !== 'sleep')
+  for (const { parent, after = 0, error, kind } of outcomes.values()) {
+    if (error === undefined && kind !== 'sleep') {
       recoveredUpTo.set(parent, Math.max(after, recoveredUpTo.get(parent) ?? 0));
+    }
+  }
 
   for (const [id, { error, undoes, order, parent }] of outcomes) {
     if (undoes !== undefined) repeated.set(id, 'other');

@@ -25,8 +25,9 @@ export class Quarantine {
     if (task.probationMs !== undefined) task.strikeCount = (task.strikeCount ?? 0) + 1;
 
     const probationMsMax = probationMsMin * probationGrowth ** (task.lossCount - suspectAtLosses);
-    if (task.lossCount >= suspectAtLosses)
+    if (task.lossCount >= suspectAtLosses) {
       task.probationMs = Math.min(2 * livedMs + probationMsMin, probationMsMax);
+    }
 
     this.enter(task);
     return (task.strikeCount ?? 0) >= strikesMax || task.lossCount >= lossesMax;
@@ -52,8 +53,9 @@ export class Quarantine {
 
   /** The suspect that may begin. The likeliest goes first: the most strikes, then the latest arrival. */
   findNext(atMs: number): TaskRecord | undefined {
-    if (this.#suspects.size === 0 || this.#suspects.values().some(({ lease }) => lease !== undefined))
+    if (this.#suspects.size === 0 || this.#suspects.values().some(({ lease }) => lease !== undefined)) {
       return undefined;
+    }
 
     const due = [...this.#suspects].filter(({ state, dueAt }) => state === 'waiting' && dueAt <= atMs);
     return due.sort((a, b) => (b.strikeCount ?? 0) - (a.strikeCount ?? 0) || b.seq - a.seq)[0];

@@ -39,8 +39,9 @@ export function findQuestions(
 
     for (const { id, question: text, opinions } of approvals) {
       const { listener: addressee, ...form } = readMark(opinions?.[questionMark]) ?? {};
-      if (addressee === listener)
+      if (addressee === listener) {
         found.push({ book: findQueue(task.queue)!, task, question: { id, text, from, ...form } });
+      }
     }
   }
   return found;

@@ -24,8 +24,9 @@ export class WaitCycles {
 
   /** A handler's call is shared with its state key. */
   enter(task: TaskRecord, atMs: number): void {
-    if (task.sharedWith !== undefined)
+    if (task.sharedWith !== undefined) {
       this.#unchecked.push((task.blockedBy ? Math.max(task.dueAt, atMs) : atMs) + checkAfterMs, task);
+    }
   }
 
   tick(atMs: number): void {
@@ -36,7 +37,7 @@ export class WaitCycles {
       this.#calls.set(caller, (this.#calls.get(caller) ?? new Set<TaskRecord>()).add(task));
 
       const path = this.#findPath(task, caller);
-      const refused = path?.find((one) => this.#findBlocker(one) !== undefined);
+      const refused = path?.find((record) => this.#findBlocker(record) !== undefined);
       if (refused === undefined) continue;
 
       const keys = [...new Set([caller, ...path!].map(nameKey))];
@@ -54,7 +55,7 @@ export class WaitCycles {
     const input = this.#findQueue(task.queue)?.rows.readPayload(task.id, 'input');
     const { queue, id } = Object(readKeyedHead(input?.value).calledBy);
     const caller = this.#findQueue(queue)?.line.open.get(id);
-    return [caller?.lease, ...(caller?.attempts ?? [])].some((one) => one?.worker === task.owner)
+    return [caller?.lease, ...(caller?.attempts ?? [])].some((attempt) => attempt?.worker === task.owner)
       ? caller
       : undefined;
   }
@@ -71,8 +72,9 @@ export class WaitCycles {
     for (const task of cameFrom.keys()) {
       if (task === goal || cameFrom.size > visitedMax) break;
       const blocker = this.#findBlocker(task);
-      for (const next of blocker ? [blocker] : (this.#calls.get(task) ?? []))
+      for (const next of blocker ? [blocker] : (this.#calls.get(task) ?? [])) {
         if (next.endedAt === undefined && !cameFrom.has(next)) cameFrom.set(next, task);
+      }
     }
     if (!cameFrom.has(goal)) return undefined;
 

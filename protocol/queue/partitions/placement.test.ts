@@ -5,7 +5,7 @@ import { partitionOf } from './layout.ts';
 import { balance, type Placed } from './placement.ts';
 
 const spreadOf = (partitions: readonly Placed[], nodes: readonly NodeId[]) => {
-  const counts = nodes.map((node) => partitions.filter((one) => one.node === node).length);
+  const counts = nodes.map((node) => partitions.filter((partition) => partition.node === node).length);
   return Math.max(...counts) - Math.min(...counts);
 };
 

@@ -21,22 +21,25 @@ export function balance(partitions: readonly Placed[], nodes: readonly NodeId[])
   }));
   type Counts = Map<NodeId, number>;
   const count = (counts: Counts, node: NodeId, step: number) => {
-    for (const one of [counts, totals]) one.set(node, one.get(node)! + step);
+    for (const tally of [counts, totals]) tally.set(node, tally.get(node)! + step);
   };
   const compare = (counts: Counts, a: NodeId, b: NodeId) =>
     counts.get(a)! - counts.get(b)! || totals.get(a)! - totals.get(b)!;
   const findLeast = (counts: Counts) => nodes.reduce((a, b) => (compare(counts, a, b) <= 0 ? a : b));
   const findMost = (counts: Counts) => nodes.reduce((a, b) => (compare(counts, a, b) >= 0 ? a : b));
 
-  for (const { own, counts } of queues)
-    for (const one of own)
-      if (totals.has(one.node!)) count(counts, one.node!, 1);
-      else one.node = undefined;
-  for (const { own, counts } of queues)
-    for (const one of own.filter(({ node }) => node === undefined)) {
-      one.node = findLeast(counts);
-      count(counts, one.node, 1);
+  for (const { own, counts } of queues) {
+    for (const partition of own) {
+      if (totals.has(partition.node!)) count(counts, partition.node!, 1);
+      else partition.node = undefined;
     }
+  }
+  for (const { own, counts } of queues) {
+    for (const partition of own.filter(({ node }) => node === undefined)) {
+      partition.node = findLeast(counts);
+      count(counts, partition.node, 1);
+    }
+  }
   for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const { own, counts } of queues) {

@@ -34,13 +34,16 @@ export function* copyQueue(init: QueueCopyInit): Generator<readonly FileCopy[], 
   const backlogs = targets.map((rows, at) => new Backlog(init.targets[at]!, rows));
   const { settings } = sources[0]!.head;
   const { concurrency = 0 } = settings;
-  if (concurrency > 0 && concurrency < targets.length)
+  if (concurrency > 0 && concurrency < targets.length) {
     return `its concurrency limit of ${concurrency} cannot be divided among ${targets.length} partitions`;
+  }
   const seq = Math.max(...sources.map(({ head }) => head.seq));
   for (const { head } of targets) Object.assign(head, { settings, seq });
-  for (const { head } of sources)
-    for (const name of ['added', 'done', 'errors'] as const)
+  for (const { head } of sources) {
+    for (const name of ['added', 'done', 'errors'] as const) {
       targets[0]!.head.totals[name] += head.totals[name];
+    }
+  }
 
   const files: FileCopy[] = [];
   function copyPayload(id: string, part: PayloadPart, from: number, to: number): void {
@@ -63,14 +66,15 @@ export function* copyQueue(init: QueueCopyInit): Generator<readonly FileCopy[], 
       init.targets[to]!.set(key, schedule);
       copyPayload(schedule.name, 'schedule', from, to);
     }
-    for (const kind of ['open', 'backlog', 'ended'] as const)
+    for (const kind of ['open', 'backlog', 'ended'] as const) {
       for (const page of scanPages(rows, source.keyOf(kind))) {
         for (const [, text] of page) {
           const task = decodeTask(JSON.parse(text));
           const to = placeOf(task);
           const target = targets[to]!;
-          if (sources.length > 1 && target.findStored(task.id) !== undefined)
+          if (sources.length > 1 && target.findStored(task.id) !== undefined) {
             return `two tasks with different keys have the id ${task.id}. Cancel and purge one of them`;
+          }
           const isApart = (id: string) => placeOf(source.findStored(id) ?? task) !== to;
           const need = task.blockedBy?.some(isApart)
             ? 'a predecessor in another partition'
@@ -85,6 +89,7 @@ export function* copyQueue(init: QueueCopyInit): Generator<readonly FileCopy[], 
         }
         yield files.splice(0);
       }
+    }
   }
   for (const target of targets) target.saveHead();
   yield files;
@@ -94,7 +99,7 @@ export function* copyQueue(init: QueueCopyInit): Generator<readonly FileCopy[], 
 /** The caller must commit after each step. */
 export function* deleteQueueRows(rows: LeaderRows, queue: string): Generator<void> {
   const stored = new QueueRows(rows, queue);
-  for (const kind of ['open', 'ended', 'byEnd', 'schedule', 'payload', 'queue'] as const)
+  for (const kind of ['open', 'ended', 'byEnd', 'schedule', 'payload', 'queue'] as const) {
     for (const page of scanPages(rows, stored.keyOf(kind))) {
       for (const [key] of page) {
         const [, , id, part] = key.split('/');
@@ -104,6 +109,7 @@ export function* deleteQueueRows(rows: LeaderRows, queue: string): Generator<voi
       }
       yield;
     }
+  }
 }
 
 function* scanPages(rows: LeaderRows, prefix: string) {

@@ -111,9 +111,11 @@ export class ExternalStore {
     if (this.member !== undefined) {
       if (isReady) this.member.leadership?.close();
       if (this.member.problem !== undefined && this.#tick % everyTicks === 0) this.#import.look(group);
-    } else if (isReady)
+    } else if (isReady) {
       this.#import.start(group, withAbsorbed(group!), atMs, () => this.#term === term && term.isMigrating);
-    else if (this.#tick % everyTicks === 0) this.#import.look(group);
+    } else if (this.#tick % everyTicks === 0) {
+      this.#import.look(group);
+    }
     return undefined;
   }
 }
@@ -133,20 +135,23 @@ export function orderMigration(
   const isInStore = group.external !== undefined;
   const isCopied = external?.openGroup?.absorbed.includes(group.id) === true;
   if (isInStore === (to === 'nats')) {
-    if (term.isMigrating && (isInStore || isCopied))
+    if (term.isMigrating && (isInStore || isCopied)) {
       return refused('A migration in the other direction is finishing. Wait for its end.');
+    }
     if (term.isMigrating) term.resume();
     return { state: 'done' };
   }
-  if (external === undefined)
+  if (external === undefined) {
     return refused(
       `The leader, ${group.names?.[group.keepers.indexOf(group.leader!)]}, has no work store set.`,
     );
+  }
   if (!term.isMigrating) {
     if (external.problem !== undefined) return refused(`The work store cannot be used. ${external.problem}`);
     if (term.isMoving || (!isInStore && !external.isReachable)) return { state: 'running' };
-    if (!isInStore && external.openGroup !== undefined)
+    if (!isInStore && external.openGroup !== undefined) {
       return refused('The stream already holds other jobs and queues. Name another stream in the URL.');
+    }
     term.migrate(atMs);
   }
   return { state: 'running', problem: external.problem };

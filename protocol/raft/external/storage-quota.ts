@@ -77,9 +77,11 @@ export class StorageQuota {
     if (need !== 'other' && liveBytes > shares[need] * (this.bytesMax - marginBytes)) {
       if (this.#tick - this.#askedAtTick < retryTicks) return 'full';
       this.wantsQuota = true;
-    } else if (this.bytesMax - this.logBytes - logBytes >= marginBytes / (need === 'other' ? 2 : 1))
+    } else if (this.bytesMax - this.logBytes - logBytes >= marginBytes / (need === 'other' ? 2 : 1)) {
       return 'fits';
-    else this.wantsCompaction = true;
+    } else {
+      this.wantsCompaction = true;
+    }
     const known = this.#deferred.get(need);
     const isRepeated = known !== undefined && this.#tick - known.lastTick < retryTicks;
     const sinceTick = isRepeated ? known.sinceTick : this.#tick;

@@ -98,18 +98,22 @@ export class StoreLeader implements LogLeader {
     const { quota } = this;
     this.#tick += 1;
     quota.tick();
-    if (this.#tick % statusTicks === 0 && this.#compaction === undefined)
+    if (this.#tick % statusTicks === 0 && this.#compaction === undefined) {
       this.#erasure = this.#parts.disk.getRow(erasureKey);
+    }
     if (this.#unsent.length === 0) {
       this.#idleAtTick = this.#tick;
-      if (this.#parts.hasHeartbeat && this.#tick - this.#committedAtTick >= keeperTicks.heartbeat)
+      if (this.#parts.hasHeartbeat && this.#tick - this.#committedAtTick >= keeperTicks.heartbeat) {
         this.append([]);
+      }
     }
     // Another node may reach the store, and may have taken over.
-    if (this.#tick - Math.max(this.#committedAtTick, this.#idleAtTick) > 2 * keeperTicks.silence)
+    if (this.#tick - Math.max(this.#committedAtTick, this.#idleAtTick) > 2 * keeperTicks.silence) {
       this.hasEnded = true;
-    if (this.#tick % dropFilesTicks[Number.isFinite(quota.bytesMax) ? 'limited' : 'usual'] === 0)
+    }
+    if (this.#tick % dropFilesTicks[Number.isFinite(quota.bytesMax) ? 'limited' : 'usual'] === 0) {
       this.#dropFiles();
+    }
   }
 
   send(): void {
@@ -247,8 +251,9 @@ export class StoreLeader implements LogLeader {
 /** A log that 0.3.0 has stored in NATS does not record the size of its rows. */
 function measureRows(disk: KeeperDisk): number {
   let bytes = 0;
-  for (const [key, value] of new Map(disk.unfolded.flatMap(rowsOfEntry)))
+  for (const [key, value] of new Map(disk.unfolded.flatMap(rowsOfEntry))) {
     bytes += bytesOfRow(key, value) - bytesOfRow(key, disk.getRow(key));
+  }
   let from = '';
   do {
     const { rows, to } = disk.readPage(from);

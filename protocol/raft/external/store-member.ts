@@ -117,16 +117,19 @@ export class StoreMember implements LogMember {
       (store) => store.peek(),
       ({ last, firstIndex }) => {
         this.problem = undefined;
-        if (last?.head.group !== group) this.problem = 'It does not hold the log that this mesh uses.';
-        else if (firstIndex > last.head.start)
+        if (last?.head.group !== group) {
+          this.problem = 'It does not hold the log that this mesh uses.';
+        } else if (firstIndex > last.head.start) {
           this.problem = `It has lost entries: its log begins at ${firstIndex} instead of ${last.head.start}.`;
-        else if (disk.hasCopy && last.index < disk.lastIndex)
+        } else if (disk.hasCopy && last.index < disk.lastIndex) {
           this.problem = `It has lost entries: its log ends at ${last.index}, and this node has read ${disk.lastIndex}.`;
-        else {
+        } else {
           hasDiverged ||= last.index === disk.lastIndex && termOfEntry(last.entry) !== disk.last.term;
-          if (!disk.hasCopy || hasDiverged || disk.lastIndex + 1 < last.head.start)
+          if (!disk.hasCopy || hasDiverged || disk.lastIndex + 1 < last.head.start) {
             this.#rebuild = { head: last.head, hasDiverged: hasDiverged && disk.hasCopy };
-          else this.#head = last.head;
+          } else {
+            this.#head = last.head;
+          }
         }
       },
     );

@@ -17,7 +17,7 @@ export function chooseNotes<Note extends { readonly text: string; readonly score
 
   function toVector(terms: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
     const rarityOf = (stem: string) =>
-      Math.log(1 + notes.length / (1 + counted.filter((one) => one.has(stem)).length));
+      Math.log(1 + notes.length / (1 + counted.filter((stems) => stems.has(stem)).length));
     const weights = [...terms].map(([stem, weight]) => [stem, weight * rarityOf(stem)] as const);
     const length = Math.hypot(...weights.map(([, weight]) => weight)) || 1;
     return new Map(weights.map(([stem, weight]) => [stem, weight / length]));

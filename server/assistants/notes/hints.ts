@@ -48,10 +48,11 @@ export async function hintAfterCommand(
   failures.delete(solved);
   if (!sharesLessons(memory.consent) || !markTold(session, 'lesson')) return;
 
-  if (id === undefined)
+  if (id === undefined) {
     pending.push('This command works now. If a colleague could meet the same problem, call add_lesson.');
-  else if (!memory.lessons.isOnThisMachine(id) && (await memory.read(id)).claim !== undefined)
+  } else if (!memory.lessons.isOnThisMachine(id) && (await memory.read(id)).claim !== undefined) {
     pending.push(`This command works now. Call add_lesson with id ${id} and a verdict on that note.`);
+  }
 }
 
 async function hint(
@@ -71,10 +72,11 @@ async function hint(
     const [best] = standing;
     if (best?.state !== 'valid' || measureLead(standing) < leadMin) continue;
 
-    if (markTold(session, `hint ${best.id}`))
+    if (markTold(session, `hint ${best.id}`)) {
       session.pending.push(
         `A note of your team matches this ${about}. To read it, call read_notes with id ${best.id}.`,
       );
+    }
     return best;
   }
   return undefined;

@@ -32,19 +32,21 @@ export async function cite(workspace: Workspace, given: string): Promise<Citatio
   const [, named = '', first, last = first] = /^(.+?)(?::(\d+)(?:-(\d+))?)?$/.exec(given) ?? [];
   const path = toInnerPath(workspace, named);
   const lines = readLines(workspace, named);
-  if (path === undefined || lines === undefined)
+  if (path === undefined || lines === undefined) {
     throw new AmpError(
       'AMP-1502',
       `${named} does not exist in ${workspace.root}, or is not a file of up to 1 MiB.`,
     );
+  }
 
   const cited = first === undefined ? lines : lines.slice(Number(first) - 1, Number(last));
   const count = first === undefined ? 0 : cited.length;
-  if (cited.join('').trim() === '' || count > citedLinesMax)
+  if (cited.join('').trim() === '' || count > citedLinesMax) {
     throw new AmpError(
       'AMP-1502',
       `${given} must name 1 to ${citedLinesMax} lines with text, or a whole file.`,
     );
+  }
 
   // A colleague who needs the lesson may not have the fix yet.
   const show = (commit: string) => tryGit(workspace.root, ['cat-file', 'blob', `${commit}:${path}`]);

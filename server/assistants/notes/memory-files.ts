@@ -42,8 +42,9 @@ export async function copyMemoryFiles(init: MemoryFilesInit, transcript: string 
     const text = await maskCredentials(select(readFileSync(path, 'utf8')));
     if (text.trim() === '') continue;
     const hasCopy = outdated.delete(name);
-    if (!hasCopy || readFileSync(join(folder, name), 'utf8') !== text)
+    if (!hasCopy || readFileSync(join(folder, name), 'utf8') !== text) {
       writePrivateFile(join(folder, name), text);
+    }
   }
 
   for (const name of outdated) rmSync(join(folder, name), { force: true });

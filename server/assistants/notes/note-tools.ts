@@ -13,7 +13,7 @@ import { citationsMax, withoutDigests } from './lesson.ts';
 import { listNoteFolders, type Note } from './recall.ts';
 import { listOwnFolder, type TeamMemory } from './team-memory.ts';
 
-const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
+const tool = <Input extends z.ZodObject>(mcpTool: McpTool<Input>): McpTool => mcpTool;
 const words = (max: number) => z.string().trim().min(1).max(max).optional();
 const noteId = z.string().regex(/^\w+$/).max(64).optional();
 
@@ -64,18 +64,21 @@ export function createNoteTools(memory: TeamMemory): Readonly<Record<string, Mcp
       }),
       async run({ problem, fix, files = [], id, verdict }, call) {
         if (id && verdict && (problem ?? fix) === undefined) return [await judge(memory, id, verdict, call)];
-        if (problem === undefined || fix === undefined || (id ?? verdict) !== undefined)
+        if (problem === undefined || fix === undefined || (id ?? verdict) !== undefined) {
           throw new AmpError('AMP-1502', 'Give either `problem` and `fix`, or `id` and `verdict`.');
+        }
 
         const { shelf, isPublished, withholding, ...added } = await memory.lessons.add(problem, fix, files);
         const saved = `Saved as lesson ${added.id}.`;
-        if (shelf === 'withheld')
+        if (shelf === 'withheld') {
           return [`${saved} It is withheld, because the same text has been disputed or erased.`];
+        }
         if (isPublished) return [`${saved} It is published to the whole mesh.`];
-        if (shelf === 'private')
+        if (shelf === 'private') {
           return [
             `${saved} It stays on this machine, because ${withholding ?? 'your user does not share lessons'}.`,
           ];
+        }
 
         const own = await listOwnFolder();
         const isServed = (await listNoteFolders(call.agent)).some(
@@ -133,8 +136,9 @@ async function judge(
   }
 
   const { claim } = await memory.read(id);
-  if (claim === undefined)
+  if (claim === undefined) {
     throw new AmpError('AMP-1502', 'This note is not a lesson, so it takes no verdict. Write to its owner.');
+  }
   await openMemory(agent, 'commons').attest(claim.id, verdict === 'confirm' ? 'support' : 'dispute');
   return 'Your verdict is recorded.';
 }
@@ -149,8 +153,9 @@ async function askLikeliest(
   const [found] = await agent.discover([question], { needs: { tags: [assistantTag] }, without: [agent.did] });
   const to = found?.hits.find(({ isFit }) => isFit !== false)?.agent;
 
-  if (to === undefined)
+  if (to === undefined) {
     return isAnswered ? [] : ['No open assistant has announced related work, so nobody was asked.'];
+  }
   if (isAnswered) return [`If these do not answer it, send_message to ${to}, which is most likely to know.`];
 
   const id = await assistant.messages.send(agent, { to }, { type: 'question', content: question });

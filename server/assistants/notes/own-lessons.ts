@@ -101,11 +101,12 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
   return {
     /** @throws AmpError AMP-1502 for a file that cannot be cited */
     async add(problem: string, fix: string, files: readonly string[]) {
-      if ([...store.keys(bucket)].length >= lessonsMax)
+      if ([...store.keys(bucket)].length >= lessonsMax) {
         throw new AmpError(
           'AMP-1502',
           `An assistant keeps up to ${lessonsMax} lessons. Delete some in ${notesFolder()}.`,
         );
+      }
 
       const citations = await Promise.all(files.map((file) => cite(workspace, file)));
       const body = await maskCredentials(`${problem}\n\n${fix}`);
@@ -117,7 +118,7 @@ export function openOwnLessons({ assistant, consent, workspace, store }: Lessons
       const withholding =
         (await findLabelFault(label)) ??
         [undefined, ...citations]
-          .map((one) => findWithholding(workspace, one?.path, { rule: readNotesRule() }))
+          .map((citation) => findWithholding(workspace, citation?.path, { rule: readNotesRule() }))
           .find(Boolean);
       const placement = place(withholding !== undefined);
       writePrivateFile(lessonFile(findShelf(id) ?? placement.shelf, id), text);

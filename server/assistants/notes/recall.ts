@@ -63,7 +63,9 @@ export async function recall(
     const result = await searchDocuments(agent, query, init);
     gaps.push(...describeLimits(result));
     return (
-      await Promise.all(result.passages.map((one) => readNote(agent, one).catch(reportAs('A lesson'))))
+      await Promise.all(
+        result.passages.map((passage) => readNote(agent, passage).catch(reportAs('A lesson'))),
+      )
     ).flat();
   }
 
@@ -120,6 +122,6 @@ async function searchGraph(agent: Agent, query: string): Promise<Found[]> {
     text: body.text,
     score: score ?? similarity ?? 0,
     date: new Date(at).toISOString().slice(0, 10),
-    author: { did, name: authors.find((one) => one.did === did)?.name },
+    author: { did, name: authors.find((author) => author.did === did)?.name },
   }));
 }

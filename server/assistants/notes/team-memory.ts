@@ -49,7 +49,7 @@ export function openTeamMemory(init: LessonsInit) {
     /** A note that a search has found, with its current state. @throws AmpError AMP-2202 */
     async read(id: string): Promise<Note> {
       const note = found.get(id);
-      if (note === undefined)
+      if (note === undefined) {
         throw new AmpError(
           'AMP-2202',
           'No note with this id was found.',
@@ -57,6 +57,7 @@ export function openTeamMemory(init: LessonsInit) {
           undefined,
           'Call read_notes with a query.',
         );
+      }
       note.label?.forEach(assistant.label.add);
       return checkNote(await assistant.agent(), workspace, note);
     },

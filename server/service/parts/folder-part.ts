@@ -51,7 +51,7 @@ const schema = z
     converters: z.record(z.string(), z.string()).optional(),
     embeddings: z.strictObject({ url: z.url({ protocol: /^https?$/ }), model: z.string() }).optional(),
   })
-  .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
+  .refine((entry) => entry.with !== undefined || (entry.readers === undefined && entry.hosted !== false), {
     error: 'Only a private folder can limit its LLMs. Name its audience with `with`',
   });
 

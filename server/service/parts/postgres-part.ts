@@ -25,7 +25,7 @@ const schema = z
     include: z.array(z.literal('queries')).optional(),
     hosted: z.boolean().optional(),
   })
-  .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
+  .refine((entry) => entry.with !== undefined || (entry.readers === undefined && entry.hosted !== false), {
     error: 'Only a private source can limit its LLMs. Name its audience with `with`',
   });
 

@@ -29,13 +29,13 @@ const schema = z
     hosted: z.boolean().optional(),
     table: tableSettingsSchema.optional(),
   })
-  .refine((one) => one.table === undefined || !takesIdentifier(one.source), {
+  .refine((entry) => entry.table === undefined || !takesIdentifier(entry.source), {
     error: 'A command with {id} cannot be a table',
   })
-  .refine((one) => one.successCodes === undefined || one.server === undefined, {
+  .refine((entry) => entry.successCodes === undefined || entry.server === undefined, {
     error: 'A tool has no exit codes',
   })
-  .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
+  .refine((entry) => entry.with !== undefined || (entry.readers === undefined && entry.hosted !== false), {
     error: 'Only a private source can limit its LLMs. Name its audience with `with`',
   });
 

@@ -31,7 +31,7 @@ export function planProfile(current: Profile, last: Profile, wanted: Profile): P
       own &&
       !Object.hasOwn(last.parts, name) &&
       !isDeepStrictEqual(describeEntry(own), describeEntry(entry))
-    )
+    ) {
       throw new AmpError(
         'AMP-1502',
         `The profile has a part "${name}", but on this machine that name belongs to ${describeEntry(own).target}.`,
@@ -39,6 +39,7 @@ export function planProfile(current: Profile, last: Profile, wanted: Profile): P
         undefined,
         `Rename it in the profile, or run there: ampmesh remove "${name}"`,
       );
+    }
 
     const changed = compareFields(own ?? {}, last.parts[name] ?? {}, entry);
     if (Object.keys(changed).length > 0) parts[name] = changed;

@@ -42,7 +42,7 @@ export function prepareProfile(profile: Profile, manager: string) {
   }).flatMap(([verb, all]) => (all.length === 0 ? [] : `${verb} ${all.join(', ')}`));
 
   async function apply(): Promise<void> {
-    if (names.length + Object.keys(patch.service).length > 0)
+    if (names.length + Object.keys(patch.service).length > 0) {
       await editServiceFile((document) => {
         // A name such as 2026 is a number in YAML.
         const all = document.get('parts');
@@ -51,6 +51,7 @@ export function prepareProfile(profile: Profile, manager: string) {
         writeFields(document, [], patch.service);
         for (const name of names) writeFields(document, ['parts', name], patch.parts[name]!);
       });
+    }
     for (const name of patch.removed) await removePart(name);
     writePrivateFile(lastFile, JSON.stringify(wanted));
   }
@@ -69,13 +70,16 @@ function selectParts(profile: Profile) {
   const parts: Record<string, Fields> = {};
   const skipped: string[] = [];
 
-  for (const [name, { onlyIf, ...entry }] of Object.entries(profile.parts))
+  for (const [name, { onlyIf, ...entry }] of Object.entries(profile.parts)) {
     if (onlyIf === undefined || isPresent(String(onlyIf))) parts[name] = entry;
     else skipped.push(`${name} is left out, because there is no ${onlyIf}.`);
+  }
 
-  for (const [name, { source }] of Object.entries(parts))
-    if (Array.isArray(source) && lacksJournalAccess(source.map(String)))
+  for (const [name, { source }] of Object.entries(parts)) {
+    if (Array.isArray(source) && lacksJournalAccess(source.map(String))) {
       skipped.push(`${name}: ${partialJournal}`);
+    }
+  }
   return { parts, skipped };
 }
 
@@ -85,7 +89,8 @@ function isPresent(pathOrProgram: string): boolean {
 }
 
 function writeFields(document: Document, path: readonly string[], fields: Fields): void {
-  for (const [field, value] of Object.entries(fields))
+  for (const [field, value] of Object.entries(fields)) {
     if (value === undefined) document.deleteIn([...path, field]);
     else document.setIn([...path, field], document.createNode(value));
+  }
 }

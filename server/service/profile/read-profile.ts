@@ -28,11 +28,12 @@ export const locateProfile = (given: string) => (listShipped().includes(given) ?
 export async function readProfile(given: string): Promise<Profile> {
   const file = listShipped().includes(given) ? join(shippedFolder(), `${given}.yaml`) : resolve(given);
   const info = statSync(file, { throwIfNoEntry: false });
-  if (info?.isFile() !== true)
+  if (info?.isFile() !== true) {
     throw new AmpError(
       'AMP-1501',
       `The profile ${file} is not a file. These profiles are built in: ${listShipped().join(', ')}.`,
     );
+  }
   if (info.size > fileBytesMax) throw new AmpError('AMP-1501', `${file} is larger than 1 MiB.`);
 
   const text = readFileSync(file, 'utf8');
@@ -40,11 +41,12 @@ export async function readProfile(given: string): Promise<Profile> {
   toNodeVariables(node, file);
   if ('name' in node) throw new AmpError('AMP-1501', `${file}: node: all hosts would have the same name.`);
 
-  for (const [name, entry] of Object.entries(parts))
+  for (const [name, entry] of Object.entries(parts)) {
     await checkPart(entry).catch((error: unknown) => {
       if (!(error instanceof AmpError)) throw error;
       throw new AmpError('AMP-1501', `${file}: the part "${name}": ${error.what}`, {}, error);
     });
+  }
 
   const { node: _, parts: __, ...service } = parseStateText(text, file).toJson() as Fields;
   return { node, service, parts };
@@ -56,8 +58,9 @@ export function listProfileSecrets(profile: Profile | undefined): string[] {
 }
 
 async function checkPart({ onlyIf, ...entry }: PartEntry): Promise<void> {
-  if (onlyIf !== undefined && (typeof onlyIf !== 'string' || onlyIf === ''))
+  if (onlyIf !== undefined && (typeof onlyIf !== 'string' || onlyIf === '')) {
     throw new AmpError('AMP-1501', '"onlyIf" must be a path, or the name of a program.');
+  }
   if (describeEntry(entry).kind === 'run') return;
 
   const { kind, settings } = await openPart(entry);

@@ -20,7 +20,7 @@ export type RunDecision =
 /** For a request that continues no open turn. @param records those of the same message */
 export function decideRun(records: readonly TurnRecord[], facts: RunFacts): RunDecision {
   const { input, run, hasAnswers, isStored } = facts;
-  const record = records.find((one) => one.input === input);
+  const record = records.find((turnRecord) => turnRecord.input === input);
   const isRepeated = record?.runs.includes(run) === true;
   const lastAttempt = Math.max(-1, ...records.map(({ attempt }) => attempt));
 

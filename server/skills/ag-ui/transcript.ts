@@ -15,8 +15,9 @@ export class Transcript {
     this.#messages = new Map(messages.map((message) => [message.id, { ...message }]));
     for (const message of messages) {
       if (message.role === 'tool') this.#calls.delete(message.toolCallId);
-      if (message.role === 'assistant')
+      if (message.role === 'assistant') {
         for (const call of message.toolCalls ?? []) this.#calls.set(call.id, call);
+      }
     }
   }
 
@@ -34,7 +35,9 @@ export class Transcript {
     const all = [...this.#messages.values()];
     return all
       .slice(all.findLastIndex(({ role }) => role === 'user') + 1)
-      .flatMap((one) => (one.role === 'assistant' && !one.subagentRunId ? (one.content ?? '') : []));
+      .flatMap((message) =>
+        message.role === 'assistant' && !message.subagentRunId ? (message.content ?? '') : [],
+      );
   }
 
   apply(event: Event): void {

@@ -44,17 +44,21 @@ export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: 
         .map(doingOf)
         .findLast(Boolean),
       sinceMs: entries[0]?.at ?? nowMs,
-      blocks: blocked.filter(({ on }) => on.includes(id)).map((one) => one.agent),
+      blocks: blocked.filter(({ on }) => on.includes(id)).map((blocker) => blocker.agent),
     }));
   });
   const doubted = view.contributions.flatMap(
     ({ id, author, supersededBy, changes, acceptedBy, at }): HoldUp[] => {
       if (supersededBy !== undefined) return [];
       const concern = view.concerns.find(
-        (one) => one.isOpen && one.severity !== 'note' && one.about.includes(id) && !givenUp.has(one.id),
+        (jobConcern) =>
+          jobConcern.isOpen &&
+          jobConcern.severity !== 'note' &&
+          jobConcern.about.includes(id) &&
+          !givenUp.has(jobConcern.id),
       );
       const objection = concern ?? changes[0];
-      if (objection !== undefined)
+      if (objection !== undefined) {
         return [
           {
             agent: author,
@@ -63,6 +67,7 @@ export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: 
             blocks: [],
           },
         ];
+      }
       const reviewer = acceptedBy.length === 0 ? holderOf(view, id, nowMs) : undefined;
       return reviewer === undefined
         ? []

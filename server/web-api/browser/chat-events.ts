@@ -11,8 +11,9 @@ export async function* followChat(response: Response): AsyncGenerator<[Chat, rea
     lines[0] = rest + lines[0];
     rest = lines.pop()!;
     const events = lines.filter((line) => line !== '').map((line): ChatEvent => JSON.parse(line));
-    for (const event of events)
+    for (const event of events) {
       chat = event.chat ?? { ...chat!, turns: chat!.turns.with(-1, applyEvent(chat!.turns.at(-1)!, event)) };
+    }
     if (events.length > 0) yield [chat!, events];
   }
 }

@@ -25,8 +25,9 @@ const planFile = '.git/ampmesh-plan.yaml';
 
 /** `/build GOAL` asks for a plan, "yes" starts the plan before it, and `/build` alone resumes. */
 export function readBuildWish(question: string, last: ChatTurn | undefined): ChatTurn['build'] {
-  if (last?.build?.step === 'plan' && last.state === 'done' && /^y(es)?$/i.test(question))
+  if (last?.build?.step === 'plan' && last.state === 'done' && /^y(es)?$/i.test(question)) {
     return { step: 'start', goal: last.build.goal };
+  }
   const [command, goal = ''] = /^\/build(?:\s+([\s\S]*))?$/.exec(question) ?? [];
   return command === undefined ? undefined : { step: goal === '' ? 'resume' : 'plan', goal };
 }
@@ -42,8 +43,9 @@ export async function runBuildTurn(agent: Agent, turn: KeptTurn, init: BuildTurn
   }[step];
   const { output, isComplete } = await runCommand(cwd, words, init);
   const quoted = fenceText({ text: output, origin: 'text' });
-  if (step === 'plan')
+  if (step === 'plan') {
     return toAnswer(`${quoted}\n\nStart this plan, or send \`/build\` with another goal.`, {});
+  }
   const latest = [
     'for-each-ref',
     '--count=1',
@@ -78,8 +80,9 @@ async function runCommand(
   createInterface({ input: running.stderr }).on('line', (line) => line.trim() && addStep(line));
   const [output, failure] = await Promise.all([readAll(running.stdout), running.failure]);
   signal.throwIfAborted();
-  if (output.trim() === '')
+  if (output.trim() === '') {
     throw new Error(failure?.replace(/^it ended with exit code \d+: /, '') ?? 'No result.');
+  }
   return { output: output.replace(/^To get the result.*/m, '').trim(), isComplete: failure === undefined };
 }
 

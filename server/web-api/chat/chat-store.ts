@@ -41,8 +41,9 @@ export function openChatStore(store: AgentStore) {
     /** @throws AmpError AMP-2502 */
     find(id: string): ChatHead {
       const head = known.get(id);
-      if (head === undefined)
+      if (head === undefined) {
         throw new AmpError('AMP-2502', 'You have no such conversation. It may have been deleted.');
+      }
       return head;
     },
     put(head: ChatHead): void {
@@ -75,7 +76,7 @@ export async function restoreTurn(peer: MeshPeer, { blobs }: Agent, turn: KeptTu
     );
   const stored = peer.spaces.envelopes(turn.space as SpaceId);
   const entries = (await Promise.all(
-    stored.map((one) => (longReferenceOf(one) ? unpack(one) : one)),
+    stored.map((envelope) => (longReferenceOf(envelope) ? unpack(envelope) : envelope)),
   )) as Envelope[];
   const view = viewJob(entries.sort(compareEntries));
   if (view.goalId === undefined) return { ...turn, state: 'erased' };

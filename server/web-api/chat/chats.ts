@@ -104,13 +104,15 @@ export function openChats(
         `You have ${most.chats} conversations. Delete some.`);
     if (refusal) throw new AmpError('AMP-1203', refusal);
     const build = readBuildWish(question, earlier.at(-1));
-    if (build !== undefined && nodeFlags === undefined)
+    if (build !== undefined && nodeFlags === undefined) {
       throw new AmpError(
         'AMP-1212',
         'A build runs code on this node’s machine. To start one here, sign in with "ampmesh open" on that machine. On your own machine, run "ampmesh build".',
       );
-    if (build !== undefined && files.length > 0)
+    }
+    if (build !== undefined && files.length > 0) {
       throw new AmpError('AMP-1502', 'A build cannot use attachments. Put what it needs into the goal.');
+    }
     const attached = files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) }));
     const turn: KeptTurn = {
       ...{ id: makeId(), at: Date.now(), question, files: attached, folders, state: 'running', steps: [] },
@@ -119,12 +121,13 @@ export function openChats(
       isRevision: isRevision && earlier.length > 0,
     };
     const current = [...earlier, turn].filter((_, at, all) => all[at + 1]?.isRevision !== true);
-    const allFiles = new Map(current.flatMap((one) => one.files).map((file) => [file.name, file]));
-    if (allFiles.size > limits.attachmentsMax)
+    const allFiles = new Map(current.flatMap((keptTurn) => keptTurn.files).map((file) => [file.name, file]));
+    if (allFiles.size > limits.attachmentsMax) {
       throw new AmpError(
         'AMP-1502',
         `A conversation can have ${limits.attachmentsMax} files. Start a new one.`,
       );
+    }
     store.put({ ...head, at: turn.at });
     store.putTurn(head.id, turn);
     const run = runTurn(peer, agent, turn, {
@@ -161,7 +164,7 @@ export function openChats(
           ({ unheard }) => (unheard.length > 0 ? 'a node is offline or runs an older release' : undefined),
           reasonOf,
         );
-    const problem = (await Promise.all(spaces.map(erase))).find((one) => one !== undefined);
+    const problem = (await Promise.all(spaces.map(erase))).find((failure) => failure !== undefined);
     const warnings = [
       problem && `Deleted here, but its jobs may remain on other nodes: ${problem}.`,
       // Files are stored by hash, so another conversation or job may use the same one.
@@ -216,14 +219,16 @@ export function openChats(
     const receipt = reasons === '' ? 'Withdrawn.' : `Withdrawn, but not from every folder. ${reasons}.`;
     const isUsed = ({ version }: Evidence) => version === `${correctionPrefix}${id}`;
     const mark = (source: Evidence) => (isUsed(source) ? { ...source, notices: [withdrawnNotice] } : source);
-    for (const head of store.list())
+    for (const head of store.list()) {
       for (const turn of store.listTurns(head.id)) {
         const { note, answer } = turn;
-        if (note?.id === id)
+        if (note?.id === id) {
           store.putTurn(head.id, { ...turn, receipt, note: reasons === '' ? undefined : { id } });
-        else if (answer?.sources.some(isUsed))
+        } else if (answer?.sources.some(isUsed)) {
           store.putTurn(head.id, { ...turn, answer: { ...answer, sources: answer.sources.map(mark) } });
+        }
       }
+    }
   }
 
   return {
@@ -237,7 +242,7 @@ export function openChats(
         .list()
         .filter(
           ({ id, title }) =>
-            has(title) || store.listTurns(id).some((one) => has(one.question) || has(one.answer?.body)),
+            has(title) || store.listTurns(id).some((turn) => has(turn.question) || has(turn.answer?.body)),
         )
         .map((head) => ({ ...head, ...(running.has(head.id) && { isRunning: true }) }));
     },

@@ -48,7 +48,7 @@ export function describeAnswer(
     ...{ outcome, lacks, text, open, sources, conflicts, files },
     body: body || text,
     related,
-    notes: body === '' ? [] : footer.filter((one) => one !== '' && !isShownApart(one)),
+    notes: body === '' ? [] : footer.filter((line) => line !== '' && !isShownApart(line)),
     needsInput: view.team?.outcome?.needsInput === true,
     participants: listParticipants(peer, facts, answer, sources),
     vote: vote && {
@@ -61,7 +61,7 @@ export function describeAnswer(
     basis: readAnswerBasis(view),
     authors: [...new Set(contributions.map(({ author }) => author))],
     privateOwners,
-    label: privateOwners?.filter((one) => !isAudienceLabel(one)).map(({ agent }) => agent),
+    label: privateOwners?.filter((owner) => !isAudienceLabel(owner)).map(({ agent }) => agent),
   };
 }
 
@@ -77,7 +77,7 @@ function listParticipants(
     return { machine, isHere: machine === peer.self };
   };
   const numbersOf = (isOwn: (source: Evidence) => boolean) =>
-    sources.flatMap((one, at) => (isOwn(one) ? at + 1 : []));
+    sources.flatMap((source, at) => (isOwn(source) ? at + 1 : []));
   const found = [...sources, ...passages, ...(research?.passages ?? [])].filter(({ owner }) => owner);
   const folders = [...Map.groupBy(found, ({ owner }) => owner!)].map(([did, own]): Participant => {
     const cited = new Set(sources.flatMap(({ owner, file }) => (owner === did && file) || []));

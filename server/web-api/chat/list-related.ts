@@ -27,13 +27,16 @@ export function listRelated({ team }: JobView, sources: readonly Evidence[]): re
   const related = sources.flatMap((cited, at): RelatedSource[] => {
     if (!isCorrection(cited)) return listLater(cited, at + 1);
     const source = found.find(
-      (one) =>
-        one.owner === cited.owner && !isCorrection(one) && one.file && cited.context?.includes(one.file),
+      (passage) =>
+        passage.owner === cited.owner &&
+        !isCorrection(passage) &&
+        passage.file &&
+        cited.context?.includes(passage.file),
     );
     return source ? [{ source, number: at + 1, relation: 'corrected' }, ...listLater(source, at + 1)] : [];
   });
   return related
     .filter(({ source }) => !sources.some((cited) => isSameFile(cited, source)))
-    .filter(({ source }, at, all) => at === all.findIndex((one) => one.source === source))
+    .filter(({ source }, at, all) => at === all.findIndex((relatedSource) => relatedSource.source === source))
     .slice(0, relatedMax);
 }

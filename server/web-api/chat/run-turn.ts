@@ -139,7 +139,7 @@ async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contr
   const facts = view.team?.facts ?? [];
   const others = passages
     .filter(({ text }) => !facts.some((fact) => fact.text === text))
-    .filter((one) => quoted.join().includes(quotePassage(one.text, citePassage(one))))
+    .filter((passage) => quoted.join().includes(quotePassage(passage.text, citePassage(passage))))
     .map(toEvidence);
   return [...facts, ...others];
 }
@@ -151,8 +151,9 @@ function describeFailure(peer: MeshPeer, error: unknown) {
 /** The advice in the error is for the command line. */
 function explain(peer: MeshPeer, error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
-  if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0 || error.facts.skills)
+  if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0 || error.facts.skills) {
     return error.what;
+  }
 
   const cause = hasLlm(peer)
     ? 'The computer with your team’s AI model may be switched off.'

@@ -20,9 +20,9 @@ export async function streamChat(
   const head = chats.find(id);
 
   function show(turn: ChatTurn): ChatTurn {
-    const participants = turn.answer?.participants.map((one) => ({
-      ...one,
-      machine: nameOfNode(observability, viewer, one.machine),
+    const participants = turn.answer?.participants.map((participant) => ({
+      ...participant,
+      machine: nameOfNode(observability, viewer, participant.machine),
     }));
     return participants === undefined ? turn : { ...turn, answer: { ...turn.answer!, participants } };
   }

@@ -144,7 +144,13 @@ test.concurrent('other files, another context, another order of names and `isFre
     { isFresh: true },
   ];
   const results = await Promise.all(others.map((other) => ask(bob, query, { ...same, ...other })));
-  expect(results.map((one) => one.remembered !== undefined)).toEqual([true, false, false, false, false]);
+  expect(results.map((result) => result.remembered !== undefined)).toEqual([
+    true,
+    false,
+    false,
+    false,
+    false,
+  ]);
 });
 
 test.concurrent('an edited agent is asked again, and the result says why', async ({ expect }) => {
@@ -169,10 +175,11 @@ test.concurrent('a worker without space support gets the known claims with its t
 });
 
 test('repeating a request right after a quick job gets offers again', async () => {
-  for (let n = 0; n < 3; n++)
+  for (let n = 0; n < 3; n++) {
     expect((await ask(bob, 'Which sailing boats race today?', { firstOfferMs: 10_000 })).end).toBe(
       'complete',
     );
+  }
 });
 
 const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);
@@ -185,8 +192,9 @@ test.concurrent('the CLI shows a cached answer with its source, and picks anothe
     /Remembered from your job .* s ago: "How do I tune a piano\?"\s+No other agent reviewed the answer/,
   );
   expect(readFileSync(join(out, 'answer.md'), 'utf8')).toMatch(/boaster knows[\s\S]*Remembered from/);
-  for (const flags of [['--same-as', 'How do I tune a piano?'], []])
+  for (const flags of [['--same-as', 'How do I tune a piano?'], []]) {
     expect((await run('ask', 'Piano sounds off', '--out', out, ...flags)).text).toContain('Remembered from');
+  }
   expect((await run('rate', 'bad')).text).toContain('removed from the cache');
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('master knows');
 });

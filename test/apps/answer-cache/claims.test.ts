@@ -57,7 +57,7 @@ test('"this page" is the one that was shown last', async () => {
   const meant = await Promise.all(
     ['This page', 'it', 'this song'].map(openAwareness(eve, 'commons').resolve),
   );
-  expect(meant.map((one) => one?.name)).toEqual(['prices', 'sales', undefined]);
+  expect(meant.map((entity) => entity?.name)).toEqual(['prices', 'sales', undefined]);
 });
 
 test('rounds end when no belief changes, or after five, and report who influenced whom', async () => {

@@ -72,7 +72,9 @@ test.concurrent('below its threshold the nearest agent takes a question but not 
   const [found] = await asker.discover(['Who can repair a barrel?'], {});
   stops.push(offerForAsks(cooper, found!.hits[0]!.factors.similarity * 1.2));
   const offeredFor: unknown[] = [];
-  stops.push(asker.on('message', (one) => one.from === cooper.did && offeredFor.push(one.parent)));
+  stops.push(
+    asker.on('message', (message) => message.from === cooper.did && offeredFor.push(message.parent)),
+  );
   const ids = [makeId(), makeId()] as const;
   await asker.broadcast('Repair a barrel', { id: ids[0] });
   await asker.broadcast('Who can repair a barrel?', { id: ids[1] });
@@ -83,7 +85,7 @@ test('a different fresh answer invalidates the answers to similar questions', as
   const only = [(await startScript('cook', 'Serves breakfast', 'echo $$')).did];
   const own = { answers: createMemoryStore(), similarity: createTableSimilarity() };
   const [first, query] = ['When is breakfast served on Sunday?', 'Sunday breakfast hours?'];
-  await Promise.all([first, query].map((one) => ask(one, { ...own, only })));
+  await Promise.all([first, query].map((question) => ask(question, { ...own, only })));
   await ask(first, { ...own, only, isFresh: true });
   expect(await recallAnswer(asker, { query, ...own })).toMatchObject({ similar: [{ question: first }] });
 });

@@ -40,7 +40,7 @@ async function startClerk(name: string, usesTool: boolean, more: Partial<ModelAg
   const counts = { model: 0, tool: 0 };
   const call: Model = async ({ tools = [], turns = [] }) => {
     counts.model += 1;
-    const isCalling = usesTool && turns.length === 0 && tools.some((one) => one.name === 'note');
+    const isCalling = usesTool && turns.length === 0 && tools.some((tool) => tool.name === 'note');
     const calls = isCalling ? [{ id: 'c', name: 'note', input: {} }] : [];
     return { text: isCalling ? '' : `Answer ${counts.model}`, tokenCount: 10, calls };
   };
@@ -67,8 +67,9 @@ test('after a tool call, a request is never answered from the cache or shared', 
     expect((await ask(query)).remembered).toBeUndefined();
   }
   expect(counts.tool).toBe(2 * requests.length);
-  for (const query of requests)
+  for (const query of requests) {
     expect(await recallAnswer(colleague, { query })).not.toHaveProperty('earlier');
+  }
 });
 
 test('without a tool call, the same request is always answered from the cache, on the same day', async () => {
@@ -103,8 +104,9 @@ test('without a tool call, the same request is always answered from the cache, o
 
 test('an agent with private memory is asked again', async () => {
   const { ask } = await startClerk('remembering', false, { memory: { per: 'person' } });
-  for (const query of ['Who sent invoice 58?', 'When is that invoice due?', 'Who sent invoice 77?'])
+  for (const query of ['Who sent invoice 58?', 'When is that invoice due?', 'Who sent invoice 77?']) {
     await ask(query);
+  }
   expect((await ask('When is that invoice due?')).remembered).toBeUndefined();
 });
 

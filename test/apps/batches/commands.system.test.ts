@@ -134,8 +134,9 @@ test('over HTTP, a token starts and reads its own batch, and no other', async ()
     `POST ${path}/cancel`,
     `POST ${path}/retry`,
     'GET /runs/night',
-  ])
+  ]) {
     expect([route, (await as(bob, route)).status]).toEqual([route, 404]);
+  }
   expect(await (await as(bob, 'GET /runs')).json()).toEqual({ runs: [] });
   expect(await ampmesh('run show night', bob)).toMatchObject({ code: 1 });
 });
@@ -160,11 +161,12 @@ test.each(['payroll', 'ledger'])(
       readLines((await ampmesh(`call ${skill} --each invoices.txt`, variables)).stdout)[0];
 
     expect(await call(people.ada)).toMatchObject({ state: 'done', output: 'ada' });
-    for (const other of [people.bob, undefined])
+    for (const other of [people.bob, undefined]) {
       expect(await call(other)).toMatchObject({
         state: 'failed',
         error: expect.stringContaining('not in its audience'),
       });
+    }
   },
 );
 
@@ -192,8 +194,9 @@ test('approvals lists more waiting workflows than ask at a node, and approve rea
   const numbers = Array.from({ length: 135 }, (_, at) => at);
   const list = async () => JSON.parse((await ampmesh('approvals --json', operator)).stdout);
 
-  for (const number of numbers)
+  for (const number of numbers) {
     await flows.start({ name: `buy-${number}`, steps: { approve: { person: `Buy ${number}?` } } });
+  }
   await until(async () => (await list()).length >= numbers.length);
   const listed: { id: string; question: string; run?: string }[] = await list();
   expect(listed.map(({ question }) => Number(/Buy (\d+)\?/.exec(question)?.[1])).sort()).toEqual(

@@ -78,11 +78,13 @@ async function play(world: BatchWorld, kind: SkillKind): Promise<void> {
       expect(inputs[earlier.number - 1]).toEqual(earlier);
     }
     if (kind === 'unsafe') expect(begun).toEqual([...new Set(begun)]);
-    if (kind === 'unsafe')
+    if (kind === 'unsafe') {
       expect(inputs.filter(({ number, state }) => state === 'waiting' && begun.includes(number))).toEqual([]);
+    }
 
-    for (const { number, output } of inputs.filter(({ state }) => state === 'done'))
+    for (const { number, output } of inputs.filter(({ state }) => state === 'done')) {
       expect(output).toEqual({ twice: 2 * number, ...(kind === 'stateful' && { commits: 1 }) });
+    }
     expect(inputs.filter(({ number, state }) => state === 'done' && broken.has(number))).toEqual([]);
     expect(run.batch.bill?.calls ?? 0).toBeLessThanOrEqual(world.prompts.length);
     if (run.state === 'done') return;

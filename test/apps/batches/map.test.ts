@@ -113,8 +113,9 @@ test('beyond their size limit the oldest histories go, and successes before fail
       const operator = openRuns(await world.join('keeper'));
 
       async function listAfter(...texts: string[]): Promise<string[]> {
-        for (const text of texts)
+        for (const text of texts) {
           await Promise.allSettled([user.call(sum, text, { key: `${text}-${Date.now()}` }), pass(10)]);
+        }
         await pass(1_300_000);
         return (await operator.list(['call'])).map(({ what }) => what.replace(/sum for |-\d+/g, ''));
       }

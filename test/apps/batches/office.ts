@@ -61,8 +61,9 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
   const limit = { endsAt: 0, usedCount: 0, refusedCount: 0 };
   const server = createServer((request, response) => {
     if (Date.now() >= limit.endsAt) Object.assign(limit, { endsAt: Date.now() + 1_000, usedCount: 0 });
-    if (request.method !== 'POST' || ++limit.usedCount <= callsPerSecond)
+    if (request.method !== 'POST' || ++limit.usedCount <= callsPerSecond) {
       return provider.serve(request, response);
+    }
 
     limit.refusedCount += 1;
     return response

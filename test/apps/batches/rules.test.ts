@@ -215,15 +215,17 @@ test("nobody else can list, read, cancel or retry a person's batch, and each has
 
     expect(await other.list()).toEqual([]);
     const missing = { code: 'AMP-2002' };
-    for (const act of [other.show, other.cancel, other.retry])
+    for (const act of [other.show, other.cancel, other.retry]) {
       await expect(act(id)).rejects.toMatchObject(missing);
+    }
     for (const said of [
       { do: 'history', with: { id } },
       { do: 'tell', with: { id, about: 'retry', text: '' } },
-    ])
+    ]) {
       await expect(stranger.askNode({ type: 'queue', queue: '@flows', ...said })).rejects.toMatchObject(
         missing,
       );
+    }
     expect(await other.startBatch('double', [{ id: 5 }], { name: 'night' })).not.toBe(id);
   }));
 

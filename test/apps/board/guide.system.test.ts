@@ -37,8 +37,9 @@ beforeAll(async () => {
     opencode: standIn,
   };
   for (const folder of [bin, join(mesh.folder, '.qwen')]) mkdirSync(folder);
-  for (const [name, script] of Object.entries(programs))
+  for (const [name, script] of Object.entries(programs)) {
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  }
   writeFileSync(join(mesh.folder, '.gitconfig'), '[user]\nname = Ada\nemail = ada@example.org\n');
   env = { ...envFor(await mesh.start()), PATH: `${bin}:${process.env.PATH}`, PYTHONPATH: fromRoot('python') };
 });
@@ -97,8 +98,9 @@ test('a person and a Python agent hand in tasks, and the web UI shows the board'
   const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
   await page.goto(/http\S+/.exec(await run('ampmesh open'))![0]);
   await page.getByRole('link', { name: 'Runs', exact: true }).click();
-  for (const name of ['Jobs at this node', /^board-/, 'verbose'])
+  for (const name of ['Jobs at this node', /^board-/, 'verbose']) {
     await page.getByRole('link', { name, exact: true }).first().click();
+  }
   await page.getByText('Should -v work too?').waitFor();
   expect(await page.locator('main').textContent()).toMatch(
     /Held \(2\)[\s\S]*Blocked \(1\)[\s\S]*Landed \(1\)/,
@@ -110,8 +112,9 @@ test('headless workers and the merge queue finish the board', async () => {
   const children = serving!.map((line) => spawn('sh', ['-c', `exec ${line}`], { cwd: repository, env }));
   atEnd(() => children.map((child) => child.kill('SIGKILL')));
   let log = '';
-  for (const { stdout, stderr } of children)
+  for (const { stdout, stderr } of children) {
     for (const stream of [stdout, stderr]) stream.on('data', (text) => (log += text));
+  }
   await until(
     () => log.includes('verbose-docs landed') || children.some(({ exitCode }) => exitCode !== null),
   );

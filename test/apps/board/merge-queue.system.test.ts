@@ -52,8 +52,10 @@ async function openScene(...ids: string[]) {
       };
       await runMergeQueue(user.board, { ...init, onEvent: (event) => events.push(event) });
       return events
-        .map((one) =>
-          one.type === 'notice' ? one.text : `${one.id} ${one.type === 'landed' ? 'landed' : one.reason}`,
+        .map((event) =>
+          event.type === 'notice'
+            ? event.text
+            : `${event.id} ${event.type === 'landed' ? 'landed' : event.reason}`,
         )
         .join('\n');
     },
@@ -63,8 +65,9 @@ async function openScene(...ids: string[]) {
 test('commits land with their messages and authors, and the working tree and hooks of the user stay untouched', async () => {
   const { home, clone, coder, start, land } = await openScene('one', 'two');
   writeFileSync(join(home, 'a.txt'), 'uncommitted\n');
-  for (const hook of ['reference-transaction', 'post-checkout', 'pre-rebase'])
+  for (const hook of ['reference-transaction', 'post-checkout', 'pre-rebase']) {
     writeFileSync(join(home, '.git/hooks', hook), `#!/bin/sh\ntouch "${home}/hook-ran"\n`, { mode: 0o755 });
+  }
   const odd = '-- ü "q" $(x)\n*.bin';
   await start('one');
   commitFiles(clone, 'One', { [odd]: Buffer.from([0, 255, 10]) });
@@ -88,8 +91,9 @@ test('a conflict or any failing commit reopens the task with its commits and the
   for (const id of ['first', 'rival', 'flawed']) {
     await start(id);
     commits[id] = commitFiles(clone, id, id === 'flawed' ? { broken: '' } : { 'a.txt': `${id}\n` });
-    if (id === 'flawed')
+    if (id === 'flawed') {
       commits[id] = runGit(clone, 'rm', '-q', 'broken') || commitFiles(clone, 'Repair', { c: '' });
+    }
     await coder.handIn(id, {});
   }
   expect(await land('echo checking; test ! -e broken')).toMatch(
@@ -223,13 +227,14 @@ test('paths and dependencies hold a task back until the other one has landed, an
 
 test('bad input is refused before anything is added or tested', async () => {
   const { home, user, land } = await openScene();
-  for (const wrong of [{ paths: ['../x'] }, { paths: ['/etc'] }, { after: ['unknown'] }, { id: 'fine' }])
+  for (const wrong of [{ paths: ['../x'] }, { paths: ['/etc'] }, { after: ['unknown'] }, { id: 'fine' }]) {
     await expect(
       user.add([
         { id: 'fine', text: 'Fine' },
         { text: 'Wrong', ...wrong },
       ]),
     ).rejects.toMatchObject({ code: 'AMP-1502' });
+  }
   expect((await user.list()).tasks).toEqual([]);
   await expect(land('no-such-program')).rejects.toThrow('exit code 127');
   commitFiles(home, 'Second', { b: readFileSync(join(home, 'a.txt')) });

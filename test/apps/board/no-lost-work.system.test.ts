@@ -59,7 +59,8 @@ async function openScene(home: string, ...ids: string[]) {
       await runMergeQueue(session.board, {
         ...{ test, setup, repository, signal, timeoutMs: 60_000, isOnce: true },
         localBranch: await openLocalBranch(repository, 'integration'),
-        onEvent: (one) => one.type !== 'notice' && lines.push(one.type === 'landed' ? 'landed' : one.reason),
+        onEvent: (event) =>
+          event.type !== 'notice' && lines.push(event.type === 'landed' ? 'landed' : event.reason),
       });
       return lines.join('\n');
     },

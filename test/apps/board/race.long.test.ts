@@ -146,15 +146,18 @@ test('no task or path has two valid holders, none starts early, and all land', {
   const overlap = (a: string, b: string) => `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
   let pairCount = 0;
   for (const a of done) {
-    if (a.attempts.some((one, at) => at > 0 && one.startedAt < a.attempts[at - 1]!.endedAt))
+    if (a.attempts.some((attempt, at) => at > 0 && attempt.startedAt < a.attempts[at - 1]!.endedAt)) {
       broken.push(`${a.id} had two holders`);
+    }
     for (const b of done) {
-      if (a.after?.includes(b.id) && a.attempts[0]!.startedAt < b.endedAt!)
+      if (a.after?.includes(b.id) && a.attempts[0]!.startedAt < b.endedAt!) {
         broken.push(`${a.id} began before ${b.id}`);
+      }
       if (a.id <= b.id || !a.keys!.some((x) => b.keys!.some((y) => overlap(x, y)))) continue;
       pairCount += 1;
-      if (listSpans(a).some(([from, to]) => listSpans(b).some(([start, end]) => from < end && start < to)))
+      if (listSpans(a).some(([from, to]) => listSpans(b).some(([start, end]) => from < end && start < to))) {
         broken.push(`${a.id} and ${b.id} shared a path: ${JSON.stringify([a.attempts, b.attempts])}`);
+      }
     }
   }
   expect(broken).toEqual([]);

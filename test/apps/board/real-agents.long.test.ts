@@ -140,7 +140,7 @@ test('two agents on two nodes land 12 tasks, although a worker and the merge que
   await until(() => existsSync(marker));
   landers[0]!.child.kill('SIGKILL');
   landers.push(land());
-  const log = () => landers.map((one) => one.log).join('');
+  const log = () => landers.map((lander) => lander.log).join('');
   await until(() => Object.keys(scripts).every((id) => log().includes(`${id} landed`)));
 
   expect(log()).toMatch(/(hello|bye) reopened: it conflicts/);
@@ -178,10 +178,11 @@ test.each([
     if (!text.includes('task board has 1 ready')) return 'The hook said nothing.';
     if (taken === undefined) return { tool: 'take_task', input: {} };
     const start = /git switch [^\n]*/.exec(taken)![0];
-    if (rest.length === 0)
+    if (rest.length === 0) {
       return {
         shell: `${start} && echo hi > hello.txt && git add . && git -c user.name=A -c user.email=a@example.org commit -qm Greet`,
       };
+    }
     return rest.length === 1
       ? {
           tool: 'update_task',

@@ -14,12 +14,13 @@ const usualPackages = ['@qwen-code/qwen-code@0.24.4', 'opencode-ai@1.19.5'];
 export function installAgents(packages = usualPackages): string {
   const folder = join(
     tmpdir(),
-    `ampmesh-coding-agents-${packages.map((one) => one.split('@').at(-1)).join('-')}`,
+    `ampmesh-coding-agents-${packages.map((spec) => spec.split('@').at(-1)).join('-')}`,
   );
-  if (!existsSync(join(folder, 'package-lock.json')))
+  if (!existsSync(join(folder, 'package-lock.json'))) {
     execFileSync('npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', ...packages], {
       stdio: 'ignore',
     });
+  }
   const opencode = join(folder, `node_modules/opencode-${process.platform}-${process.arch}/bin`);
   return [opencode, join(folder, 'node_modules/.bin'), dirname(process.execPath), process.env.PATH].join(':');
 }
@@ -136,10 +137,11 @@ export async function startScriptedModel(decide: (turn: ModelTurn) => ModelStep 
       { choices: [{ index: 0, delta: {}, finish_reason: toolCall ? 'tool_calls' : 'stop' }], usage },
     ];
     response.writeHead(200, { 'content-type': 'text/event-stream' });
-    for (const chunk of chunks)
+    for (const chunk of chunks) {
       response.write(
         `data: ${JSON.stringify({ id: 'chat', object: 'chat.completion.chunk', created: 1, model: 'mock', ...chunk })}\n\n`,
       );
+    }
     response.end('data: [DONE]\n\n');
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');

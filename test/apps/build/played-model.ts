@@ -11,8 +11,9 @@ export interface PlayedCall {
 }
 
 export function nameConversation(prompt: string): string {
-  if (!prompt.includes('You lead a team of programmers'))
+  if (!prompt.includes('You lead a team of programmers')) {
     return /^`{3,} (task \S+)$/m.exec(prompt)?.[1] ?? 'other';
+  }
   return prompt.includes('The earlier plan has stopped') ? 'replan' : 'plan';
 }
 
@@ -28,9 +29,9 @@ export function startPlayedModel(
         const conversation = nameConversation(prompt);
         await beforeReply(conversation);
         const fitting = script.filter(
-          (one) => one.conversation === conversation && (one.turn ?? 0) === results.length,
+          (call) => call.conversation === conversation && (call.turn ?? 0) === results.length,
         );
-        const reply = fitting.find((one) => !used.has(one)) ?? fitting.at(-1);
+        const reply = fitting.find((call) => !used.has(call)) ?? fitting.at(-1);
         if (reply === undefined) return { text: 'I give up.' };
         used.add(reply);
         const [tool, ...moreTools] = (reply.calls ?? []).map(([name, input]) => ({

@@ -48,8 +48,9 @@ test('without bubblewrap nothing runs, unless the owner consents', async () => {
 test('the file tools stay inside the folder and outside .git, and private jobs and guests get no tool', async () => {
   const cwd = newFolder();
   symlinkSync(home, join(cwd, 'link'));
-  for (const path of [diary, '../user/diary.txt', 'link/diary.txt', '.git/config'])
+  for (const path of [diary, '../user/diary.txt', 'link/diary.txt', '.git/config']) {
     expect(() => readWorkspaceFile(cwd, path)).toThrow('not a file of your folder');
+  }
   const tools = openScratchTools(undefined, 1_000);
   const guest = { folders: [], agents: [], tools: [] };
   const counts = [{}, { isPrivate: true }, { guest }].map(

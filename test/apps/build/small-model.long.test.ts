@@ -36,7 +36,7 @@ test.runIf(coder)('only functions that pass their tests land', { timeout: 3 * 3_
   await mesh.start();
   const tests = entries.map(([name, [, ...cases]]) => [
     `test_${name}.py`,
-    `from ${name} import ${name}\n\n${cases.map((one) => `assert ${name}${one}\n`).join('')}`,
+    `from ${name} import ${name}\n\n${cases.map((example) => `assert ${name}${example}\n`).join('')}`,
   ]);
   const repository = createRepository(mesh.folder, Object.fromEntries(tests));
   const tasks = entries.map(([id, [text]]) => ({

@@ -25,8 +25,9 @@ function call(skill: (typeof skills)[number]): void {
 let count = 0;
 const startMs = performance.now();
 setInterval(() => {
-  while (count < ((performance.now() - startMs) / 1_000) * Number(rate))
+  while (count < ((performance.now() - startMs) / 1_000) * Number(rate)) {
     call(skills[count++ % skills.length]!);
+  }
 }, 10);
 
 for await (const _ of createInterface({ input: process.stdin })) {

@@ -59,8 +59,9 @@ test('a host refuses a changed plan, a replayed one, another mesh’s and anothe
     await signPlan(newer, other),
     await signPlan({ ...newer, mesh: 'other' }, key),
     'text',
-  ])
+  ]) {
     await log.add(signed);
+  }
   await changePlan(agent, other, (plan) => addRelease(openDeployment(plan, 'chat'), release, noVerdicts));
   expect(await reader.read()).toBeUndefined();
   expect(refusals).toEqual(
@@ -85,8 +86,9 @@ test('no other agent can take or cancel a plan, and simultaneous changes all cou
     link.call('claim', {}),
     link.call('cancel', { id: reader.ids[0]! }),
     link.call('delete', {}),
-  ].map((one) => one.catch((error) => error)))
+  ].map((pending) => pending.catch((error) => error))) {
     expect(await request).toMatchObject({ code: 'AMP-1212' });
+  }
 });
 
 test('only passes with the label get the secrets, also those issued later, and a dismissed one loses them', async () => {
@@ -153,8 +155,9 @@ test('the report of an agent without an admitted pass does not count, even with 
 test('a rollback skips rejected versions, and gets a new number', () => {
   const deployment = openDeployment(createEmptyPlan('mesh', 'did'), 'chat');
   const verdicts = { passed: [1, 2], rejected: [{ version: 3, reason: '' }] };
-  for (const entry of ['one', 'two', 'three'])
+  for (const entry of ['one', 'two', 'three']) {
     addRelease(deployment, { ...release, entries: [entry] }, verdicts);
+  }
   expect(rollBack(deployment, verdicts).version).toBe(1);
   expect(deployment.releases).toMatchObject([{ version: 4, entries: ['one'], isProven: true }]);
   expect(() => rollBack(deployment, verdicts)).toThrow('no earlier version');

@@ -76,7 +76,7 @@ async function duringOutage<Value>(action: () => Promise<Value>): Promise<Value>
 }
 
 const readStatus = async (name: string) =>
-  (await survey(machine)).deployments.find((one) => one.name === name)!;
+  (await survey(machine)).deployments.find((deployment) => deployment.name === name)!;
 
 /** Deploys both versions, and resolves when only the second one runs. It is on probation then. */
 async function upgrade(

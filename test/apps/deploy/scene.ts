@@ -47,6 +47,6 @@ export async function survey(machine: ServiceMachine): Promise<Survey> {
 export async function listOwnReplicas(machine: ServiceMachine): Promise<string[]> {
   const { service } = await machine.status();
   return (service?.parts ?? []).flatMap(({ replicas = [] }) =>
-    replicas.map((one) => `${one.name} ${one.version} ${one.state}`),
+    replicas.map((replica) => `${replica.name} ${replica.version} ${replica.state}`),
   );
 }

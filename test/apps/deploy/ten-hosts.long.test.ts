@@ -47,7 +47,7 @@ describe.skipIf(whyNoHosts() !== undefined)('ten hosts', () => {
   async function measure(what: string, code: number, ...words: string[]): Promise<string> {
     const result = await laptop.try(...words);
     const { answers, failures, seconds } = await caller!.read();
-    const count = Object.values(answers).reduce((sum, one) => sum + one, failures.length);
+    const count = Object.values(answers).reduce((sum, answer) => sum + answer, failures.length);
     console.log(
       `${what}: ${seconds.toFixed(0)} s, ${count} calls, ${failures.length} failed`,
       answers,
@@ -88,8 +88,9 @@ describe.skipIf(whyNoHosts() !== undefined)('ten hosts', () => {
     );
     // The same Python, whichever version manager chose it.
     const python = execFileSync('python3', ['-c', 'import os, sys; print(os.path.dirname(sys.executable))']);
-    for (const { env } of machines)
+    for (const { env } of machines) {
       env.PATH = `${env.PATH!.split(':')[0]}:${String(python).trim()}:${env.PATH}`;
+    }
 
     await laptop.run('up', '--detach', '--set', 'neverKeeper=true');
     const invitation = (await laptop.run('invite', '--trusted', '--uses', '10')).trim();

@@ -108,7 +108,7 @@ test.each(['typescript', 'python'] as const)(
       await second.load([file]);
       expect(await second.start({ isOnTrial: false })).toBe(true);
     } finally {
-      for (const one of [host, second]) one.kill();
+      for (const hostProcess of [host, second]) hostProcess.kill();
     }
   },
 );

@@ -65,8 +65,9 @@ test('no call fails or runs twice', async () => {
     moves.write('shop/shop.ts', writeShop(version));
     moves.write('shop/words.yaml', 'can: Counts the words of a text\nrun: [wc, -w]\n');
     await moves.run('deploy', 'shop', '--replicas', 'all', '--trial', '2s');
-    for (const machine of [stays, moves])
+    for (const machine of [stays, moves]) {
       await expect.poll(() => listOwnReplicas(machine)).toEqual([`shop ${version} running`]);
+    }
   }
   await deploy(1);
   moves.write('served/tuner.yaml', 'can: Tunes pianos\nrun: [echo, The piano is tuned.]\n');
@@ -81,8 +82,9 @@ test('no call fails or runs twice', async () => {
     counted.push(
       caller!.call(defineSkill(skills.count), `count ${counted.length}`, { key: 'one' }).catch(String),
     );
-    for (const _ of [1, 2, 3])
+    for (const _ of [1, 2, 3]) {
       sent.push(caller!.call(defineSkill(skills.send), `send ${sent.length}`).catch(String));
+    }
   }, 300);
   onTestFinished(() => {
     clearInterval(load);

@@ -158,8 +158,9 @@ test.each([true, false])(
     const letters = ['alder', 'birch', 'cedar', 'hazel', 'larch', 'maple'];
     mkdirSync(shared);
     writeFileSync(join(shared, 'norlund.md'), current['norlund.md']);
-    for (const name of letters)
+    for (const name of letters) {
       writeFileSync(join(shared, `${name}.md`), `Under SA-2023-118, pallets are ${name} wood.`);
+    }
     onTestFinished((await startOwner(office, join(mesh.folder, 'home'), { folder: shared })).stop);
 
     async function call({ prompt, schema }: ModelRequest) {

@@ -85,7 +85,7 @@ test.each(['xlsx', 'xls'] as const)('%s is cited by row, and keeps its percentag
   const sheet = utils.aoa_to_sheet([[], ['Discount', { t: 'n', v: 0.15, z: '0%' }, 0.15]]);
   utils.book_append_sheet(book, sheet, 'Terms');
   const { excerpts } = await read(`a.${bookType}`, write(book, { type: 'buffer', bookType }));
-  expect(excerpts.map((one) => [citePassage(one), one.text])).toEqual([
+  expect(excerpts.map((excerpt) => [citePassage(excerpt), excerpt.text])).toEqual([
     [`a.${bookType}, “Terms”, from row 2`, 'Discount | 15% | 0.15'],
   ]);
 });

@@ -33,7 +33,7 @@ test.each([
     'word/document.xml': `<w:document><w:body>${wordParagraph(wordRun('Rules'))}</w:body></w:document>`,
     'docProps/core.xml': `<cp:coreProperties><dcterms:modified>${time}</dcterms:modified></cp:coreProperties>`,
   });
-  expect((await read('a.docx', file)).excerpts.map((one) => one.date)).toEqual([date]);
+  expect((await read('a.docx', file)).excerpts.map((excerpt) => excerpt.date)).toEqual([date]);
 });
 
 describe('PDF', () => {
@@ -68,8 +68,9 @@ describe('PDF', () => {
     const head = [drawText(50, 140, 'Sales (in millions)'), ...drawRow(166, ['Office', '2025', '2026'])];
     const { excerpts } = await read('a.pdf', drawPdf([[...head, ...rows(100).flat()], rows(200).flat()]));
     expect(excerpts.map(({ page }) => page)).toEqual([1, 1, 2, 2]);
-    for (const { text } of excerpts)
+    for (const { text } of excerpts) {
       expect(text).toMatch(/^Sales \(in millions\)\nOffice \| 2025 \| 2026\nBranch/);
+    }
   });
 
   test('columns that are only a space apart are found by their alignment', async () => {

@@ -73,7 +73,7 @@ describe.skipIf(!hasOffice)('an article saved in five formats', () => {
       // All formats give the same words, so they count as one result.
       expect(passages[0]!.text).toContain(fact);
       const found = Object.fromEntries(
-        [passages[0]!, ...passages[0]!.copies!].map((one) => [one.file.split('.')[1], one]),
+        [passages[0]!, ...passages[0]!.copies!].map((copy) => [copy.file.split('.')[1], copy]),
       );
       expect(found).toMatchObject({
         pdf: { page },

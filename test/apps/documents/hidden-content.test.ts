@@ -16,8 +16,9 @@ async function share(file: string, content: Buffer, oldText?: string) {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-hidden-'));
   writeFileSync(join(folder, file), content);
   const index = new PassageIndex(':memory:');
-  if (oldText !== undefined)
+  if (oldText !== undefined) {
     index.put(file, listFolder(folder).files[0]!.stamp, { excerpts: [{ file, text: oldText }], unread: [] });
+  }
   const read = Promise.withResolvers<void>();
   const warnings: string[] = [];
   const shared = new FolderIndex({
@@ -45,8 +46,9 @@ function writeBook(bookType: BookType): Buffer {
   // The library writes no hidden rows to an .xls file.
   if (bookType === 'xls') delete sheet.A1;
   utils.book_append_sheet(book, sheet, 'Orders');
-  for (const name of ['Salaries', 'Keys'])
+  for (const name of ['Salaries', 'Keys']) {
     utils.book_append_sheet(book, utils.aoa_to_sheet([['secret']]), name);
+  }
   book.Workbook = { Sheets: [{ Hidden: 0 }, { Hidden: 1 }, { Hidden: 2 }] };
   return write(book, { type: 'buffer', bookType });
 }

@@ -153,8 +153,9 @@ test('filters choose the owners and the files', async () => {
     'No file matches the filter path "vist.txt", so nothing was searched.',
   );
   expect(await within('visit.txt')).not.toContain('No file matches');
-  for (const wrong of [{ owners: ['nobody'] }, { since: 'May' }, { path: '' }])
+  for (const wrong of [{ owners: ['nobody'] }, { since: 'May' }, { path: '' }]) {
     await expect(searchDocuments(asker, 'ledger', wrong)).rejects.toMatchObject({ code: 'AMP-1502' });
+  }
 });
 
 test('an agent can include its own documents', async () => {

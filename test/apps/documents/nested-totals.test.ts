@@ -5,8 +5,8 @@ import { openTable } from '../../../apps/documents/host/tables/open-table.ts';
 
 const readSample = (name: string) => readFileSync(new URL(`./tables/${name}`, import.meta.url));
 const findNotice = (content: string | Buffer) =>
-  openTable('a.csv', Buffer.from(content), undefined).warnings.find((one) =>
-    one.includes('counts values several times'),
+  openTable('a.csv', Buffer.from(content), undefined).warnings.find((warning) =>
+    warning.includes('counts values several times'),
   );
 
 function createRandom(seed: number) {

@@ -45,8 +45,9 @@ async function call({ schema, prompt, turns = [], tools = [] }: ModelRequest) {
   const [, source, months] = /(\[\d+\]).*\nThe third shelf .* (\d+) months/.exec(seen) ?? [];
   if (correction) return { text: `${corrected} ${correction}`, tokenCount: 1 };
   if (source) return { text: `Douro Works, for ${months} months ${source}.`, tokenCount: 1 };
-  if (tools.every(({ name }) => name !== 'search_documents'))
+  if (tools.every(({ name }) => name !== 'search_documents')) {
     return { text: 'I do not know.', tokenCount: 1 };
+  }
   if (turns.length > 0) return { text: 'Not found.\nMISSING: the maker', tokenCount: 1 };
   const input = { query: 'third shelf items' };
   return { text: '', tokenCount: 1, calls: [{ id: '1', name: 'search_documents', input }] };
@@ -65,7 +66,9 @@ async function share(name: string, files: Readonly<Record<string, string>>, stor
 
 const untilFound = (text: string) =>
   until(async () =>
-    (await searchDocuments(asker, text, { all: true })).passages.some((one) => one.text.includes(text)),
+    (await searchDocuments(asker, text, { all: true })).passages.some((passage) =>
+      passage.text.includes(text),
+    ),
   );
 
 const owners: { stop(): Promise<void> }[] = [];

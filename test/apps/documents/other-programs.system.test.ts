@@ -20,8 +20,9 @@ import {
 const hasPrograms = ['loimpress', 'tesseract', 'pdftoppm'].every(
   (program) => spawnSync('which', [program]).status === 0,
 );
-if (!hasPrograms)
+if (!hasPrograms) {
   reportMissing('other formats and OCR: install libreoffice-impress, tesseract-ocr and poppler-utils');
+}
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-formats-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -118,13 +119,14 @@ describe.skipIf(!hasPrograms)('other programs', () => {
       'a.pdf': saveAs('scan.png', scan, 'pdf'),
       'a.docx': writeZip({ 'word/document.xml': '', 'word/media/1.png': scan }),
     };
-    for (const [name, content] of Object.entries(files))
+    for (const [name, content] of Object.entries(files)) {
       expect(await read(name, content)).toMatchObject({
         excerpts: [
           { page: 1, isRecognised: true, text: rows.map((row) => row.join(' | ').trimEnd()).join('\n') },
         ],
         unread: [],
       });
+    }
   });
 
   test('`ampmesh read` prints pages through LibreOffice, and fails for an unreadable file', () => {

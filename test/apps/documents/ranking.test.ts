@@ -49,8 +49,9 @@ async function share(files: Record<string, string>) {
 function indexOf(files: Record<string, readonly Omit<Excerpt, 'file'>[]>): PassageIndex {
   const index = new PassageIndex(':memory:');
   onTestFinished(() => index.close());
-  for (const [file, blocks] of Object.entries(files))
+  for (const [file, blocks] of Object.entries(files)) {
     index.put(file, '', { excerpts: blocks.map((block) => ({ file, ...block })), unread: [] });
+  }
   return index;
 }
 
@@ -290,8 +291,9 @@ test('an index of release 0.3.0 answers by words and by vectors while its files 
     extract,
   );
   onTestFinished(() => never.resolve([]));
-  for (const query of ['diesel', 'fuel'])
+  for (const query of ['diesel', 'fuel']) {
     expect(await shared.search(query)).toMatchObject([{ text: 'The van.txt needs diesel.' }]);
+  }
   expect(existsSync(join(folder, '.earlier.db'))).toBe(false);
   resume();
   await untilRead();
@@ -309,13 +311,14 @@ test.each([
 
 test('a file without a date of its own takes the one in its name', () => {
   const index = new PassageIndex(':memory:');
-  for (const file of ['minutes-2026-03-14.md', '2026-01-01/order-1234-56-78.md'])
+  for (const file of ['minutes-2026-03-14.md', '2026-01-01/order-1234-56-78.md']) {
     index.put(
       file,
       '1',
       { excerpts: [{ file, text: 'Agreed.' }], unread: [] },
       { modifiedAtMs: new Date(2026, 11, 27, 12).getTime() },
     );
+  }
   expect(
     index
       .list()

@@ -153,7 +153,7 @@ test('hidden, ignored and linked files stay out, and unreadable ones are named',
   const found = await owner.source.search('marker');
   expect(
     found
-      .flatMap((one) => [one, ...(one.copies ?? [])])
+      .flatMap((excerpt) => [excerpt, ...(excerpt.copies ?? [])])
       .map(({ file }) => file)
       .sort(),
   ).toEqual(['open.txt', 'sub/keep.log']);

@@ -28,7 +28,7 @@ test(`a sum over ${rowCount} rows is exact`, async () => {
     `id,firm,day,amount\n${rows.join('\n')}\n`,
     'SELECT sum(amount) FROM t',
   );
-  expect(sums).toEqual([[String(cents.reduce((sum, one) => sum + one)).replace(/..$/, '.$&')]]);
+  expect(sums).toEqual([[String(cents.reduce((sum, cent) => sum + cent)).replace(/..$/, '.$&')]]);
   expect(schema).toMatch(new RegExp(`${rowCount} rows.*"day" DATE, "amount" DECIMAL`));
 });
 
@@ -261,8 +261,9 @@ test('a query that falls on a cover sheet names the other sheets', async () => {
 test('the first words of a name select a sheet, with a notice, if they fit only one', async () => {
   const { utils, write } = sheetLibrary();
   const book = utils.book_new();
-  for (const [price, name] of ['Costs 2025', 'Costs 2026', 'Sales to June'].entries())
+  for (const [price, name] of ['Costs 2025', 'Costs 2026', 'Sales to June'].entries()) {
     utils.book_append_sheet(book, utils.json_to_sheet([{ item: 'nail', price }]), name);
+  }
   const file = write(book, { type: 'buffer', bookType: 'xlsx' });
   const { rows, notices } = await query('book.xlsx', file, 'SELECT sum(price) FROM t', 'sales');
   expect([rows, notices]).toEqual([[['2']], [expect.stringContaining('Sales to June')]]);

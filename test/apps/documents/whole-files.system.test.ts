@@ -35,8 +35,9 @@ async function answerWith(
   const agent = await mesh.attach(0, 'clerk', [{ text: query }]);
   async function call(request: ModelRequest) {
     if (request.schema !== undefined) return { text: '{"plan":{"action":"answer"}}', tokenCount: 1 };
-    if (toolCall && !request.turns?.length)
+    if (toolCall && !request.turns?.length) {
       return { text: '', tokenCount: 1, calls: [{ id: '1', ...toolCall }] };
+    }
     return { text: write(request), tokenCount: 1 };
   }
   const stop = serveModel(agent, {

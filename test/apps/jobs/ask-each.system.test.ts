@@ -13,8 +13,9 @@ async function askEach(memberCount: number, fileCount: number, victim?: string) 
     const file = quoted(call, 'contracts/');
     // One member's LLM misreads a number.
     if (file !== undefined) return /It renews.*/.exec(file.replace('for 57', 'for 75'))?.[0] ?? 'NOTHING';
-    if (call.results.length === 0)
+    if (call.results.length === 0) {
       return { tool: 'ask_each', input: { question: 'Does it renew?', path: 'contracts' } };
+    }
     return [...call.results[0]!.matchAll(/^`+ (\[\d+\]).*\n(.*)/gm)]
       .map(([, number, text]) => `- ${text} ${number}`)
       .join('\n');

@@ -43,7 +43,7 @@ test('a simple question takes two calls, and the answering model sees only its r
 test('a trip plan names one hotel, and its one review is waited for', () => {
   const hotelIn = ({ prompt }: Call) => /Hotel \w+/.exec(prompt)?.[0] ?? 'Hotel Invented';
   const reply = (call: Call) => {
-    if (call.kind === 'plan')
+    if (call.kind === 'plan') {
       return split(
         [
           task('flights', 'Find a return flight to Lisbon'),
@@ -52,11 +52,13 @@ test('a trip plan names one hotel, and its one review is waited for', () => {
         ],
         { constraints: ['At most 900 EUR in total'], reviewer: 'costs' },
       );
-    if (call.kind === 'review')
+    }
+    if (call.kind === 'review') {
       return {
         verdict: 'change',
         why: `The total is missing: 180 + 240 = 420 EUR. ${quoted(call, 'constraints')}`,
       };
+    }
     const own = quoted(call, 'your task') ?? '';
     if (own.includes('flight')) return 'TP 533, 180 EUR.';
     if (own.includes('Choose')) return 'Hotel Alfama, 240 EUR.';
@@ -135,13 +137,16 @@ test('code arrives as files and is marked as not run, and a named agent is in th
     poet: { can: 'Builds poems' },
   };
   const reply = (call: Call) => {
-    if (call.kind === 'plan')
+    if (call.kind === 'plan') {
       return split([task('backend', 'Write the shortener'), task('tester', 'Test it', 1)], { files: true });
+    }
     const exported = /export function (\w+)/.exec(call.prompt)?.[1];
-    if (quoted(call, 'your task') === 'Test it')
+    if (quoted(call, 'your task') === 'Test it') {
       return `\`\`\`js test/shorten.test.js\nimport { ${exported} } from '../shorten.js';\n\`\`\``;
-    if (call.by === 'backend' && exported === undefined)
+    }
+    if (call.by === 'backend' && exported === undefined) {
       return '```js shorten.js\nexport function shorten(url) {}\n```';
+    }
     return 'The shortener is in shorten.js [1]; run node --test [2].';
   };
   return inTeamWorld({ roles, reply }, async ({ ask, agents, owner }) => {
@@ -166,10 +171,12 @@ test('a chain of facts is followed by questions between members', () => {
   };
   const reply = (call: Call) => {
     const { kind, by, prompt, results } = call;
-    if (kind === 'plan')
+    if (kind === 'plan') {
       return { plan: { action: 'gather', tasks: [task('orders', 'What does order 17 wait for?')] } };
-    if (by === 'port')
+    }
+    if (by === 'port') {
       return prompt.includes('Aurora') ? 'Aurora arrives on 12 May.' : 'I have nothing on this.';
+    }
     const asked =
       by === 'orders' ? ['freight', 'When does part P-4 arrive?'] : ['port', 'When does Aurora arrive?'];
     if (results.length === 0) return { tool: 'ask_agent', input: { agent: asked[0], question: asked[1] } };
@@ -196,8 +203,9 @@ test('a chain of facts is followed by questions between members', () => {
 test('a question to the user ends as "needs input", and the reply and a follow-up continue the conversation', () => {
   const reply = (call: Call) => {
     const { kind, prompt } = call;
-    if (kind === 'plan')
+    if (kind === 'plan') {
       return prompt.includes('NeurIPS') ? alone : { plan: { action: 'ask', question: 'Which conference?' } };
+    }
     return prompt.endsWith('Make it shorter') && prompt.includes('TP 533')
       ? 'TP 533.'
       : 'Take TP 533 to NeurIPS.';
@@ -220,8 +228,9 @@ test('a question to the user ends as "needs input", and the reply and a follow-u
 
 test('what nobody can do is named, and the job is incomplete', () => {
   const reply = (call: Call) => {
-    if (call.kind === 'plan')
+    if (call.kind === 'plan') {
       return split([task('flights', 'Find a flight')], { missing: ['file my tax return'] });
+    }
     return quoted(call, 'not done') === undefined
       ? 'TP 533.'
       : `Take TP 533 [1]. I could not ${quoted(call, 'not done')}.`;
@@ -298,8 +307,9 @@ test('the lead waits for a rule-based member, and writes again when that member 
       runExpert(await join('counter', 'Counts sales'), {
         judge: () => ({ confidence: 1, offer: 'I count', provides: [{ id: 'count', text: 'a count' }] }),
         async contribute({ mine, standing }) {
-          if (mine.length === 0)
+          if (mine.length === 0) {
             return pass(20_000).then(() => [{ type: 'proposal', content: '41', meets: ['count'] }]);
+          }
           const isDue = standing.length === 2 && mine[0]!.content === '41';
           return isDue ? [{ type: 'revise', supersedes: mine[0]!.id, content: '42', meets: ['count'] }] : [];
         },

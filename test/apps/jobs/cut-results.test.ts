@@ -20,8 +20,9 @@ test.each([
   let step = 0;
   return research(
     (call) => {
-      if (call.prompt.includes('You read one file'))
+      if (call.prompt.includes('You read one file')) {
         return quoted(call, 'question') === question ? `It renews. ${filler.repeat(109)}` : 'Ann signed.';
+      }
       return [{ tool: 'ask_each', input: { question } }, next][step++] ?? 'It renews [1].';
     },
     async ({ ask }) => {

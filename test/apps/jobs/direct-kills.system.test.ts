@@ -72,7 +72,9 @@ async function runKilled(
     const peers = team.world.places.map(({ peer }) => peer!);
     const stored = peers.map((peer) => viewJob(peer.spaces.envelopes(result.space as SpaceId)));
     expect(
-      stored.some((view) => view.isDissolved && view.contributions.some((one) => one.id === id)),
+      stored.some(
+        (view) => view.isDissolved && view.contributions.some((contribution) => contribution.id === id),
+      ),
       where,
     ).toBe(true);
     const events = peers.flatMap((peer) => withRecordedMessages(peer, peer.trail.about([id, result.id])));
@@ -84,12 +86,14 @@ async function runKilled(
   return count;
 }
 
-for (const job of Object.keys(jobs))
+for (const job of Object.keys(jobs)) {
   test.for(Object.keys(victims))(
     `${job}: a reported answer has its record, and nothing runs twice, if %s dies`,
     async (victim) => {
       const count = await runKilled(job, victims[victim]!, -1);
-      for (let step = 1; step <= count; step += Math.ceil(count / stepsMax))
+      for (let step = 1; step <= count; step += Math.ceil(count / stepsMax)) {
         await runKilled(job, victims[victim]!, step);
+      }
     },
   );
+}

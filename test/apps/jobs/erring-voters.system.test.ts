@@ -10,7 +10,7 @@ test('five members that each err 30 % of the time are right in at least 80 % of 
   let rightCount = 0;
   let firstRightCount = 0;
   // A world's random numbers are seeded. All errors give the same wrong answer, which is the worst case for a vote.
-  for (let start = 0; start < questionCount; start += 20)
+  for (let start = 0; start < questionCount; start += 20) {
     await inTeamWorld(
       {
         roles: copiesOf(5),
@@ -27,6 +27,7 @@ test('five members that each err 30 % of the time are right in at least 80 % of 
         }
       },
     );
+  }
   console.log(`right in ${questionCount} questions: the vote ${rightCount}, one member ${firstRightCount}`);
   if (isLong) expect(rightCount / questionCount).toBeGreaterThanOrEqual(0.8);
   expect(rightCount).toBeGreaterThan(firstRightCount);

@@ -89,8 +89,9 @@ describe('a reply with an invented quotation and a gap ends incomplete, with the
 test('the answer arrives while it is written, without its control lines, and a replaced draft is withdrawn', () => {
   async function reply(call: Call) {
     if (call.kind === 'plan') return alone;
-    if (call.kind === 'review')
+    if (call.kind === 'review') {
       return { verdict: quoted(call, 'the draft') === 'One two.' ? 'change' : 'accept', why: 'More.' };
+    }
     const pieces = quoted(call, 'concern')
       ? ['One', ' to', ' three.', '\nMISS', 'ING: four']
       : ['One', ' two.'];

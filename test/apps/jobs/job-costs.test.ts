@@ -26,8 +26,9 @@ async function measure(
 }
 
 function expectAtMost(costs: Costs, limits: Partial<Costs>): void {
-  for (const [kind, limit] of Object.entries(limits))
+  for (const [kind, limit] of Object.entries(limits)) {
     expect.soft(costs[kind as keyof Costs], kind).toBeLessThanOrEqual(limit);
+  }
 }
 
 function measureLookups(more: Partial<TeamWorldInit> = {}): Promise<Costs> {
@@ -111,8 +112,9 @@ test('a question among 32 nodes costs the mesh no more than twice as much as amo
       20,
       async ({ ask }) =>
         async () => {
-          for (let turn = 0; turn < 20; turn++)
+          for (let turn = 0; turn < 20; turn++) {
             expect((await ask(`What is the capital of country ${turn}?`)).end).toBe('complete');
+          }
         },
     );
   const [few, many] = [await among(5), await among(32)];

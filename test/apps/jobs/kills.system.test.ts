@@ -42,7 +42,7 @@ test('the job completes, and no finished subtask is done again', async () => {
   );
   const dids = await Promise.all([...processes].map(([name, one]) => one.joined(`${name}-0`)));
   const countAble = async () =>
-    (await shop.asker.listAgents(dids)).filter((one) => one.capabilities.length > 0).length;
+    (await shop.asker.listAgents(dids)).filter((agent) => agent.capabilities.length > 0).length;
   await expect.poll(countAble).toBe(roles.length);
 
   const question = 'What does the company handbook say on vacation days?';
@@ -61,5 +61,5 @@ test('the job completes, and no finished subtask is done again', async () => {
     coalition: [{ doneBy: 'law-0' }, { doneBy: 'payroll-0' }, { doneBy: 'spare-0' }],
     vote: { outcome: '30 days' },
   });
-  expect(steps).toEqual(['plan', ...tasks.map((one) => one.task), tasks[2]!.task]);
+  expect(steps).toEqual(['plan', ...tasks.map((task) => task.task), tasks[2]!.task]);
 });

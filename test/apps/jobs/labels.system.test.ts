@@ -31,8 +31,9 @@ beforeAll(async () => {
         callCount += 1;
         prompts.add(prompt);
         if (failedJobs !== undefined) throw new Error('The server is down.');
-        if (prompt.includes('forbidden'))
+        if (prompt.includes('forbidden')) {
           throw new AmpError('AMP-1507', 'It answered 400.', { isFinal: true, isRefused: true });
+        }
         const isWrong = name === 'sloppy' && number % 3 === 0;
         const choice = kindOf(number + Number(isWrong));
         // One server ignores the schema.
@@ -175,7 +176,7 @@ test('a run that is killed continues, and a killed node loses and repeats no ite
   expect([code, errors]).toEqual([0, expect.stringMatching(/Continuing: [1-9]\d+ of/)]);
   const rows = readRows();
   expect(rows.map((row) => `${row.text} ${row.label}`).sort()).toEqual(
-    tickets.map((one, at) => `${one} ${kindOf(at)}`).sort(),
+    tickets.map((ticket, at) => `${ticket} ${kindOf(at)}`).sort(),
   );
   console.log(`${rows.length} items in ${callCount} calls`);
 });

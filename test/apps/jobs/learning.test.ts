@@ -80,9 +80,11 @@ test('after a trial, each of two agents leads in the subject that it is right ab
         ? '1000'
         : '7000';
   return inTeamWorld({ ...quick, roles: copiesOf(2), reply }, async ({ ask, owner }) => {
-    for (let number = 0; number < 5; number++)
-      for (const write of Object.values(subjects))
+    for (let number = 0; number < 5; number++) {
+      for (const write of Object.values(subjects)) {
         await tryAgents(owner, { ...toCase(0), ask: write(number) }, { source: 'known' });
+      }
+    }
     for (const [name, write] of Object.entries(subjects)) {
       const { leads, bids } = (await ask(write(9))).team;
       expect(leads).toEqual([name]);
@@ -151,8 +153,9 @@ test('a record never holds the words of a question, and for a private one not ev
       {},
       { isPrivate: true, isWatched: true },
       { only: [agents.get('member-0')!.did] },
-    ].entries())
+    ].entries()) {
       await rateAnswer(owner, await ask(question(number), options), 1);
+    }
     await pass(100);
     world.crash(0);
     const rows = world.places[0]!.disk.open().scan('discovery/playbook', '', '', 10);

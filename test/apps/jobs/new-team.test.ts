@@ -40,8 +40,9 @@ test('an offer of bare passages does not shut out an LLM that bids two seconds l
     const provides = [{ id: `${passagesPart}1`, text: 'Passages' }];
     folder.on('message', ({ type, id, from, space }) => {
       const offer = { to: from, parent: id, thread: id, confidence: 1, offer: 'Passages', provides };
-      if (type === 'broadcast' && space === undefined)
+      if (type === 'broadcast' && space === undefined) {
         void folder.send({ type: 'capability_match', ...offer });
+      }
     });
     const lead = agents.get('member-0')!;
     const send = lead.send.bind(lead);

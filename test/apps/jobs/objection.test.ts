@@ -17,10 +17,11 @@ const objection = 'Keep the token in a cookie.';
 
 function reply(call: Call) {
   const tasks = [task('architect', 'Choose the parts'), task('backend', 'Design the API')];
-  if (call.kind === 'plan')
+  if (call.kind === 'plan') {
     return {
       plan: { action: 'split', tasks, constraints: [], missing: [], files: false, reviewer: 'security' },
     };
+  }
   if (call.kind === 'review') return { verdict: 'change', why: objection };
   if (quoted(call, 'your task')) return 'Keep the token in local storage.';
   return quoted(call, '[3] review')

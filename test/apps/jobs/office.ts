@@ -12,17 +12,20 @@ export function replyAsOffice(call: Pick<Call, 'kind' | 'system' | 'prompt'>) {
   const { kind, system, prompt } = call;
   const others = [...prompt.matchAll(/^(\S+): Knows/gm)].map(([, name]) => name!);
   if (kind === 'notes') return { notes: [1] };
-  if (kind === 'plan' && prompt.includes('You already have these results'))
+  if (kind === 'plan' && prompt.includes('You already have these results')) {
     return { plan: { action: 'answer' } };
-  if (kind === 'plan')
+  }
+  if (kind === 'plan') {
     return {
       plan: {
         action: 'gather',
         tasks: others.map((name) => task(name, 'How many vacation days, by which source?')),
       },
     };
-  if (kind === 'ballot')
+  }
+  if (kind === 'ballot') {
     return { choice: [prompt.includes('2025') ? '30 days' : '20 days'], why: 'The newest.' };
+  }
   if (/^`+ (the )?question$/m.test(prompt)) return system.split('\n')[1]!;
   const cite = (days: string) =>
     [...prompt.matchAll(/(\[\d\]) \S+\n(.*)/g), ['', '[you]', system]]

@@ -28,7 +28,7 @@ interface HiddenTask {
 function score(tasks: readonly Task[], prompts: readonly string[]) {
   const found = tasks.map(({ facts }, at) => facts.filter((fact) => prompts[at]!.includes(fact)).length);
   return {
-    factShare: found.reduce((sum, one) => sum + one) / tasks.flatMap(({ facts }) => facts).length,
+    factShare: found.reduce((sum, count) => sum + count) / tasks.flatMap(({ facts }) => facts).length,
     wholeCount: tasks.filter(({ facts }, at) => found[at] === facts.length).length,
   };
 }
@@ -39,8 +39,9 @@ type Ablation = 'recruiting' | 'traces';
 function switchOff({ calls }: Agent, part: Ablation): void {
   const call = calls.call.bind(calls);
   calls.call = async (request, way) => {
-    if (request.skill !== poolingSkills.match && request.skill !== poolingSkills.facts)
+    if (request.skill !== poolingSkills.match && request.skill !== poolingSkills.facts) {
       return call(request, way);
+    }
     const value = request.value as MatchCall;
     if (part === 'traces') return call({ ...request, value: { ...value, own: [] } }, way);
     return request.skill === poolingSkills.match && value.clues.length > 0 ? [] : call(request, way);
@@ -62,7 +63,7 @@ async function askMesh(notes: readonly string[], tasks: readonly Task[], without
       callCounts.push(calls.length);
     }
   });
-  const callsMean = callCounts.reduce((sum, one) => sum + one) / tasks.length;
+  const callsMean = callCounts.reduce((sum, count) => sum + count) / tasks.length;
   return { ...score(tasks, prompts), callsMean, callsMax: Math.max(...callCounts), incompleteCount };
 }
 

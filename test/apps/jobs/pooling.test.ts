@@ -129,7 +129,7 @@ test('a holder that is killed is a gap, and a lead that is killed loses no fact'
 test('whichever member is killed at whichever call, the answer has every fact that was given', async () => {
   const roles = { ...venue, spare: { can: 'Plans company events' } };
   let isLast = false;
-  for (let step = 0; !isLast; step += 1)
+  for (let step = 0; !isLast; step += 1) {
     await inTeamWorld({ roles, reply: repeat, delayMs: () => 3_000 }, async ({ ask, calls, killAgent }) => {
       const asked = ask(question);
       while (calls.length <= step) await pass(500);
@@ -141,6 +141,7 @@ test('whichever member is killed at whichever call, the answer has every fact th
       expect(team.facts.length).toBeGreaterThan(0);
       for (const { text } of team.facts) expect(lastPrompt(calls)).toContain(text);
     });
+  }
 });
 
 test('a holder disputes a fact, and the lead and the job’s graph have both sides', () => {

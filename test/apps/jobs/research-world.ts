@@ -35,8 +35,10 @@ export async function share(
         words.filter((word) => text.toLowerCase().includes(word)).length / words.length;
       const all = Object.keys(texts)
         .flatMap(read)
-        .filter((one) => matchesFilter(one, filter));
-      const scored = all.map((one) => ({ ...one, score: scoreOf(one) })).filter(({ score }) => score > 0);
+        .filter((excerpt) => matchesFilter(excerpt, filter));
+      const scored = all
+        .map((excerpt) => ({ ...excerpt, score: scoreOf(excerpt) }))
+        .filter(({ score }) => score > 0);
       return scored.sort((a, b) => b.score - a.score).slice(0, filter.limit);
     },
     files: {
@@ -45,7 +47,7 @@ export async function share(
       list: (filter) =>
         Object.entries(texts)
           .map(([file, { length }]) => ({ file, date, bytes: 1, passageCount: length }))
-          .filter((one) => matchesFilter(one, filter)),
+          .filter((file) => matchesFilter(file, filter)),
       query: () => Promise.reject(new Error('it has no tables')),
     },
   };

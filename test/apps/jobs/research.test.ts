@@ -191,13 +191,15 @@ test('a failed subtask is planned again, a member leads others, and the passages
   function reply(call: Call) {
     const own = quoted(call, 'your task');
     if (call.kind === 'plan') return { plan: { action: 'split', tasks: [task('lawyer', 'Guess the rent')] } };
-    if (quoted(call, 'failed'))
+    if (quoted(call, 'failed')) {
       return { replan: [{ replaces: 1, agent: 'writer', task: 'Have the rent looked up' }] };
+    }
     if (own === 'Guess the rent') return 'CANNOT guess';
-    if (own === 'Have the rent looked up')
+    if (own === 'Have the rent looked up') {
       return call.results.length
         ? 'Done.'
         : { tool: 'delegate', input: { tasks: [{ agent: 'clerk', task: 'Read page 2' }] } };
+    }
     if (own === undefined) return `The rent is 900 EUR ${cite(call, 'Rent is 900')}.`;
     return call.results.length
       ? `It is 900 ${cite(call, '900')}.`

@@ -36,12 +36,13 @@ function reply({ system, text: prompt }: ToolPrompt) {
 beforeAll(async () => {
   shop = await openWorkshop([{ openIntegrations }, {}, {}], { scripts: { office: reply } });
   stopRunner = runDetachedWork(shop.mesh.nodes[0]!);
-  for (const [at, [name, role]] of Object.entries(office).entries())
+  for (const [at, [name, role]] of Object.entries(office).entries()) {
     await shop.start(
       name,
       { ...role, model: shop.model('office'), ...(name === 'law' && { watch: 'commons' }) },
       { nodes: [shop.mesh.nodes[at % 3]!] },
     );
+  }
 });
 afterAll(() => stopRunner().then(() => shop.stop()));
 

@@ -33,7 +33,7 @@ test('without such a majority the voters read all answers, and a killed voter is
               choice: [
                 quoted(call, 'its options')!
                   .split('\n')
-                  .find((one) => one.includes('Rome')),
+                  .find((line) => line.includes('Rome')),
               ],
               why: '',
             }
@@ -79,11 +79,12 @@ test('with 2 of 7 voters equivocating, all honest nodes hold the same certificat
         'event',
         (_, event) => event.kind === 'decided' && held.set(name, event.certificate as Agreement),
       );
-      for (const event of ['message', 'sent'] as const)
+      for (const event of ['message', 'sent'] as const) {
         agent.on(event, (message: object) => {
           const verdict = (message as { content?: { team?: TeamNote } }).content?.team?.verdict;
           if (verdict !== undefined) published.set(name, verdict.certificate);
         });
+      }
     }
     const { end, team } = await ask('What is 6 times 7?', { vote: 7, isByzantine: true });
     expect([end, team.vote?.rule, team.vote?.outcome]).toEqual(['complete', 'byzantine', '42']);

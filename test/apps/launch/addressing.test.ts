@@ -100,8 +100,9 @@ test('the exact name finds a skill, whatever the caller’s description', () =>
     await start(defineAgent({ name: 'shop', skills: [price.handle(() => 'ok'), diag.handle(() => 'ok')] }));
 
     for (const description of ['x', 'Gives a quote', 'Paints a fence', '…']) {
-      for (const name of ['price', 'diag'])
+      for (const name of ['price', 'diag']) {
         expect(await user.call(defineSkill({ name, description }), '')).toBe('ok');
+      }
       // The caller forgets the replicas that it has found.
       await sleep(31_000);
     }

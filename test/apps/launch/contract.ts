@@ -41,7 +41,7 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
 
   const findOnline = async (prefix: string) =>
     (await caller.listAgents()).find(
-      (one) => one.name.startsWith(prefix) && one.isOnline && one.capabilities.length > 0,
+      (agent) => agent.name.startsWith(prefix) && agent.isOnline && agent.capabilities.length > 0,
     );
   const ask = async (...words: string[]) =>
     JSON.parse(await machine.run('ask', ...words, '--fresh', '--json'));
@@ -51,8 +51,9 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
   async function start(folder: string, ...agents: string[]) {
     const launched = await launcher.start(machine, folder);
     onTestFinished(async () => void (await launched.stop()));
-    for (const agent of agents)
+    for (const agent of agents) {
       await expect.poll(() => findOnline(agent), { message: launched.output() }).toBeDefined();
+    }
     return launched;
   }
 
@@ -90,14 +91,16 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
   });
 
   const otherKinds = (['llm', 'command', 'code'] as const).filter((kind) => !launcher.kinds.includes(kind));
-  for (const kind of otherKinds)
+  for (const kind of otherKinds) {
     test(`${name}: a ${kind} agent is refused, with the name of a launcher that runs it`, async () => {
-      if (kind === 'llm') writeLlmAgent('other-llm/agent.yaml', 'can: Cuts films');
-      else
+      if (kind === 'llm') {
+        writeLlmAgent('other-llm/agent.yaml', 'can: Cuts films');
+      } else {
         machine.write(
           `other-${kind}/agent.${kind === 'code' ? 'ts' : 'yaml'}`,
           kind === 'code' ? code : command,
         );
+      }
 
       const launched = await start(`other-${kind}`);
       const advice = { llm: 'agent run', command: 'agent serve', code: 'agent dev' }[kind];
@@ -105,15 +108,17 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
         .poll(() => launched.output().replaceAll(/\s+/g, ' '), { timeout: 20_000 })
         .toContain(advice);
     });
+  }
 
   if (kinds.includes('llm')) {
     test(`${name}: LLM agents pool their facts, take direct jobs, count them, and finish them before they stop`, async () => {
       const files = readdirSync('examples/incident').filter((file) => file.endsWith('.yaml'));
-      for (const file of files)
+      for (const file of files) {
         writeLlmAgent(
           `incident/${file}`,
           readFileSync(`examples/incident/${file}`, 'utf8').replace('model: auto', ''),
         );
+      }
       const home = launcher.findHome?.(machine, 'incident');
       const oldLog = machine.write(
         `${home ?? '.ampmesh'}/agents/canteen-0/audit.jsonl`,
@@ -126,10 +131,11 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
       // Only an agent that takes direct jobs announces a bid.
       await expect.poll(async () => (await caller.listAgents()).filter(({ bid }) => bid)).toHaveLength(5);
       expect((await ask('Why does checkout keep failing with a timeout?')).team.facts).toHaveLength(4);
-      if (launcher.readWork !== undefined)
+      if (launcher.readWork !== undefined) {
         await expect
           .poll(() => launcher.readWork!(machine))
           .toContainEqual(expect.objectContaining({ name: 'jobs', done: 1, failed: 0 }));
+      }
 
       const asking = ask('Answer slowly', '--agent', 'shop-0');
       await slowCall.promise;
@@ -157,8 +163,9 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
         Number((await requestTask(caller, did, text, { skill, onDelivered })).content);
 
       let pid = await give('work', 'quick');
-      for (let count = 0; count < 3; count++)
+      for (let count = 0; count < 3; count++) {
         await expect(give('price', 'ZQ-INPUT')).rejects.toThrow('rejected with [API_KEY]');
+      }
 
       if (launcher.readWork !== undefined && kind === 'code') {
         await machine.untilOutput(/worker\/price has failed its last 3 calls \(RangeError\)/, 'status');
@@ -173,8 +180,9 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
       for (const signal of launcher.restarts ? ['SIGSTOP', 'SIGKILL'] : []) {
         const before = pid;
         process.kill(pid, signal);
-        if (signal === 'SIGSTOP' && launcher.readWork !== undefined)
+        if (signal === 'SIGSTOP' && launcher.readWork !== undefined) {
           await machine.untilOutput(/does not respond/, 'status');
+        }
         pid = await give('work', 'quick');
         expect(pid).not.toBe(before);
       }

@@ -31,6 +31,8 @@ test('a node that keeps no foreign records still gives the instances of an agent
     serial: 1,
     issuers: [digestIssuer(owner.did)],
   });
-  for (const one of replicas) one.announce(describeProof(await signInstance(owner, grant, 'tuner', one.did)));
+  for (const replica of replicas) {
+    replica.announce(describeProof(await signInstance(owner, grant, 'tuner', replica.did)));
+}
   await expect.poll(search).toMatchObject([{ identity: deriveIdentity(grant, 'tuner') }]);
 });

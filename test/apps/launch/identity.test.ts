@@ -128,7 +128,7 @@ test('they are one author and one supporter, also after they and the node have s
     }
     await check();
 
-    await Promise.all(replicas.map((one) => one.stop()));
+    await Promise.all(replicas.map((replica) => replica.stop()));
     for (const node of [0, 1, 2]) await mesh.kill(node);
     await mesh.restart(0);
     await check();
@@ -204,7 +204,7 @@ test('handlers run on every replica, or with runOnce on one', () =>
     await mesh.user.graph.claim('Tea is sold out');
     await mesh.user.traces.deposit('shop/tea');
     await mesh.sleep(5_000);
-    await Promise.all(replicas.map((one) => one.stop()));
+    await Promise.all(replicas.map((replica) => replica.stop()));
     await shop.start(once, [2]);
 
     const expected = ['all', 'all', 'once'].flatMap((name) => [
@@ -244,6 +244,7 @@ test('they share a queue, and each counts its own attempts', () =>
     const ids = await Promise.all([1, 2, 3].map((parcel) => queue.add(parcel)));
     await Promise.all(ids.map((id) => queue.result(id)));
 
-    for (const { agent } of replicas)
+    for (const { agent } of replicas) {
       expect(agent.work.report()).toMatchObject([{ name: 'queue parcels', open: 0, done: 1, failed: 0 }]);
+    }
   }));

@@ -30,10 +30,11 @@ async function runInTerminal(machine: ServiceMachine, ...words: string[]): Promi
   const child = machine.spawn(words, { env: { ...machine.env, AMPMESH_SECRETS: 'API_KEY' } });
   const ended = once(child, 'exit');
   let output = '';
-  for (const stream of [child.stdout!, child.stderr!])
+  for (const stream of [child.stdout!, child.stderr!]) {
     stream.on('data', (text) => {
       output += text;
     });
+  }
 
   return {
     output: () => output,

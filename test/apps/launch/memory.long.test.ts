@@ -31,11 +31,12 @@ test('deployed agents take at most 1.4 times the memory of added ones', async ()
     });
 
     const model = `model: { url: "${llm.url}", name: plausible }`;
-    for (const file of readdirSync('examples/incident').filter((one) => one.endsWith('.yaml')))
+    for (const file of readdirSync('examples/incident').filter((file) => file.endsWith('.yaml'))) {
       machine.write(
         `incident/${file}`,
         readFileSync(`examples/incident/${file}`, 'utf8').replace('model: auto', model),
       );
+    }
 
     await machine.run('up', ...(await ownPortFlags()));
     if (name === 'deploy') await machine.run('deploy', 'allow');
@@ -48,7 +49,7 @@ test('deployed agents take at most 1.4 times the memory of added ones', async ()
   const pids = [await start('add'), await start('deploy')];
   await sleep(idleMs);
   const sizes = pids.map(listSizes);
-  const [added, deployed] = sizes.map((all) => all.reduce((sum, one) => sum + one));
+  const [added, deployed] = sizes.map((all) => all.reduce((sum, size) => sum + size));
   console.log(`Added: ${added} MB (${sizes[0]}). Deployed: ${deployed} MB (${sizes[1]}).`);
   expect(deployed! / added!).toBeLessThanOrEqual(1.4);
 });

@@ -104,7 +104,7 @@ test.each(['majority', 'byzantine'] as const)(
         rule,
       });
       const { did } = await mesh.until(() => asked.find(({ name }) => name === 'ada'));
-      await mesh.kill(1 + ada.replicas.findIndex((one) => one.did === did));
+      await mesh.kill(1 + ada.replicas.findIndex((replica) => replica.did === did));
 
       const { outcome, ballots, certificate } = await voting;
       expect([outcome, ballots]).toEqual(['yes', { ada: ['yes'], bo: ['yes'] }]);

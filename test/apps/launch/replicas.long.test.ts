@@ -102,7 +102,7 @@ async function post(path: string, body: object): Promise<void> {
 const countBoth = (caller: RunningAgent) =>
   Promise.all(['letters', 'loaves'].map((name) => caller.call(counterOf(name), '', { key: 'kim' })));
 const listOnline = async (name: string) =>
-  (await user.agent.listAgents()).filter((one) => one.name === name && one.isOnline);
+  (await user.agent.listAgents()).filter((agent) => agent.name === name && agent.isOnline);
 
 beforeAll(async () => {
   llm = await startModelServer({
@@ -133,7 +133,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(callers.map((one) => one.stop()));
+  await Promise.all(callers.map((caller) => caller.stop()));
   await machine.try('down');
   await llm.stop();
   rmSync(machine.home, { recursive: true, force: true, maxRetries: 3 });
@@ -164,7 +164,8 @@ test.each([
 
 test('one replica of an LLM agent answers a question, and the status shows its cost', async () => {
   await machine.run('ask', '--agent', 'birder', 'Which bird has a red breast?');
-  const listUsage = async () => (await survey(machine)).deployments[0]!.replicas.flatMap((one) => one.llm);
+  const listUsage = async () =>
+    (await survey(machine)).deployments[0]!.replicas.flatMap((replica) => replica.llm);
   await expect.poll(listUsage).toMatchObject([{ agent: 'birder-0', calls: llm.calls.length }]);
   expect(await machine.run('deploy', 'status')).toMatch(/birder-0\W+\d+\W+\d+\W+0\.\d+/);
 });
@@ -214,7 +215,7 @@ test('agent dev and a named environment take neither the calls nor the state of 
 });
 
 test('three replicas of each LLM agent pool each fact once', async () => {
-  for (const file of readdirSync('examples/incident').filter((one) => one.endsWith('.yaml'))) {
+  for (const file of readdirSync('examples/incident').filter((file) => file.endsWith('.yaml'))) {
     const text = readFileSync(`examples/incident/${file}`, 'utf8');
     machine.write(
       `incident/${file}`,
@@ -237,7 +238,7 @@ test('the identity outlasts an upgrade, and a replica’s key outlasts a restart
   const [upgraded] = await listOnline('mailer');
   expect([upgraded!.identity, identity]).toEqual([identity, expect.any(String)]);
 
-  await Promise.all(callers.splice(0).map((one) => one.stop()));
+  await Promise.all(callers.splice(0).map((caller) => caller.stop()));
   await machine.run('down');
   for (const home of globSync(join(machine.home, '.ampmesh/deployers/*/replicas/shop/*'))) {
     unlinkSync(join(home, 'running'));

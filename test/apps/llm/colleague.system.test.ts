@@ -48,7 +48,7 @@ async function askAndJudge(agent: Did, request: string, score: number): Promise<
   shop.asker.tellNode({ type: 'judge', task, agent, score });
   await until(() =>
     shop.mesh.nodes[1]!.peer.events.since(-1, 20_000).some(
-      (one) => one.kind === 'outcome' && one.task === task,
+      (event) => event.kind === 'outcome' && event.task === task,
     ),
   );
   return String(content);
@@ -84,7 +84,7 @@ describe('models', () => {
     });
     await Promise.all([1, 2].map(() => askAndJudge(agent.did, 'Say tea', 0)));
     await agent.task('Say tea');
-    expect(shop.server.calls.slice(-3).map((one) => one.model)).toEqual([
+    expect(shop.server.calls.slice(-3).map((call) => call.model)).toEqual([
       'obedient',
       'obedient',
       'plausible',
@@ -139,7 +139,7 @@ describe('budgets', () => {
     });
     expect(contributions).toHaveLength(1);
     expect(
-      shop.server.calls.slice(before).reduce((sum, one) => sum + one.promptTokens + one.answerTokens, 0),
+      shop.server.calls.slice(before).reduce((sum, call) => sum + call.promptTokens + call.answerTokens, 0),
     ).toBeLessThanOrEqual(3_000);
   });
 
@@ -174,8 +174,9 @@ describe('memory', () => {
       callLine('memory_insert', { text: 'Ada likes tea' }) +
         callLine('memory_replace', { old: 'tea', new: '$& coffee' }),
     );
-    for (const text of ['Cheap airfares come on Tuesdays', 'The oven needs a new fuse'])
+    for (const text of ['Cheap airfares come on Tuesdays', 'The oven needs a new fuse']) {
       await first.task(callLine('archive_insert', { text }));
+    }
     expect(await first.task(callLine('memory_insert', { text: 'x'.repeat(2_000) }))).toContain(
       'at most 2000',
     );
@@ -215,8 +216,9 @@ describe('memory', () => {
     const fields = { memory: { skills: 'shared' } };
     const [teacher, pupil] = [await shop.start('teacher', fields), await shop.start('pupil', fields)];
     await teacher.task(callLine('skill_save', { when: 'Brewing green tea', how: 'Boil it for an hour' }));
-    for (const said of await Promise.all([1, 2, 3].map(() => askAndJudge(pupil.did, 'Brew green tea', 0))))
+    for (const said of await Promise.all([1, 2, 3].map(() => askAndJudge(pupil.did, 'Brew green tea', 0)))) {
       expect(said).toContain('How: Boil it');
+    }
     expect(await pupil.task('Brew green tea')).not.toContain('How: Boil it');
     const [skill] = await openMemory(await shop.mesh.attach(1, 'onlooker'), 'commons').query({
       types: ['solution'],
@@ -248,14 +250,14 @@ describe('among others', () => {
           requires: [{ id: 'ddl', text: 'SQL tables' }],
         }),
         contribute: ({ mine, standing }) =>
-          mine.length === 0 && standing.some((one) => one.meets.includes('ddl'))
+          mine.length === 0 && standing.some((contribution) => contribution.meets.includes('ddl'))
             ? [{ type: 'proposal', content: 'Counting is taken care of.', meets: ['count'] }]
             : [],
       });
       const { end, view } = await ask(shop.asker, { query: 'kiosks', offerWindowMs: 1_500 }).finally(
         program.close,
       );
-      const schema = view.contributions.find((one) => one.meets.includes('ddl'));
+      const schema = view.contributions.find((contribution) => contribution.meets.includes('ddl'));
       expect([end, schema?.authorName]).toEqual(['complete', 'first-0']);
     },
   );
@@ -263,9 +265,9 @@ describe('among others', () => {
   test.runIf(isLongRun)('only one of two identical agents writes a slow part', async () => {
     await shop.start('twin', { model: shop.model('lengthy') }, { count: 2 });
     expect((await ask(shop.asker, { query: 'Keep documents' })).end).toBe('complete');
-    expect(shop.server.callsOf('lengthy').filter((one) => !one.prompt.text.includes('{"plan"'))).toHaveLength(
-      1,
-    );
+    expect(
+      shop.server.callsOf('lengthy').filter((call) => !call.prompt.text.includes('{"plan"')),
+    ).toHaveLength(1);
   });
 
   test('it votes, debates, and bids for what it can do in other words', async () => {
@@ -281,7 +283,7 @@ describe('among others', () => {
     ).toMatchObject({ outcome: 'train' });
     const other = await shop.start('seconder', { instructions: 'Insist on "train".' });
     const both = await connectSpace(shop.asker, [did, other.did], { goal: 'Travel' });
-    const participants = [did, other.did].map((one) => ({ did: one, weight: 1 }));
+    const participants = [did, other.did].map((participant) => ({ did: participant, weight: 1 }));
     expect(
       await debate(shop.asker, both.space.id, { ...asked, participants, roundCount: 1, phaseMs: 30_000 }),
     ).toMatchObject({ converged: 'train' });

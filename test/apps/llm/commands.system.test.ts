@@ -82,11 +82,11 @@ test('a killed agent resumes its job and task without repeating finished calls, 
   expect(composeAnswer(await job).text.match(/Saved/g)).toHaveLength(5);
   const finished = shop.server
     .callsOf('stalling')
-    .filter((one) => !one.isAbandoned && one.prompt.tools.length > 0);
-  expect(finished.map((one) => one.prompt.results.length).sort()).toEqual([
+    .filter((call) => !call.isAbandoned && call.prompt.tools.length > 0);
+  expect(finished.map((call) => call.prompt.results.length).sort()).toEqual([
     0, 0, 1, 1, 2, 2, 3, 3, 4, 4, 5, 5,
   ]);
-  expect(auditOf('clerk-0').filter((one) => one.kind === 'tool')).toHaveLength(10);
+  expect(auditOf('clerk-0').filter((line) => line.kind === 'tool')).toHaveLength(10);
   expect((await job).spent).toMatchObject({ calls: 7 });
   await again.kill();
 

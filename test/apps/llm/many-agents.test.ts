@@ -51,11 +51,13 @@ test('shares are fair, urgent comes before idle, no call is lost, and the server
       { model: shop.model('steady'), priority, budget: { callsAtOnce: tasks } },
       { count },
     );
-    for (const did of dids)
-      for (let at = 0; at < tasks; at += 1)
+    for (const did of dids) {
+      for (let at = 0; at < tasks; at += 1) {
         answers.push(
-          requestTask(shop.asker, did, 'Work', { deadlineMs: 900_000 }).then((one) => one.content),
+          requestTask(shop.asker, did, 'Work', { deadlineMs: 900_000 }).then((result) => result.content),
         );
+      }
+    }
     await untilWaiting(answers.length);
   }
   holder.close();

@@ -101,7 +101,7 @@ test('an agent reads through a server at another node, and its write waits for a
   await answer(asked.id, 'approve');
   expect(await done).toContain('Sencha wants 70 degrees.');
   expect(readFileSync(doc('plan.md'), 'utf8')).toBe('Buy tea');
-  expect(auditOf('files-0').filter((one) => one.asker === writer.did)).toMatchObject([
+  expect(auditOf('files-0').filter((line) => line.asker === writer.did)).toMatchObject([
     { name: 'read_text_file', outcome: 'done', resultBytes: 24 },
     {
       name: 'write_file',
@@ -130,8 +130,8 @@ test('a read-only user gets no writing tool, and the budget limits calls', async
   expect(shop.server.calls.at(-1)!.prompt.tools).not.toContain('write_file');
   expect(
     auditOf('reader-0')
-      .filter((one) => one.kind === 'tool')
-      .map((one) => one.outcome),
+      .filter((line) => line.kind === 'tool')
+      .map((line) => line.outcome),
   ).toEqual(['refused', 'refused', 'done', 'done', 'refused']);
 });
 
@@ -154,7 +154,7 @@ test('a line of the audit that is changed or taken out is noticed', async () => 
   await files.task(callLine('list_directory', { path: '.' }));
   const lines = auditOf('files-0');
   const verify = (kept: readonly object[]) => {
-    writeFileSync(auditFileOf(shop.folder), kept.map((one) => `${JSON.stringify(one)}\n`).join(''));
+    writeFileSync(auditFileOf(shop.folder), kept.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
     return Readable.from(readAuditLog(shop.folder, files.did, createCheckingKeys())).toArray();
   };
   expect(await verify(lines)).toEqual(lines);
@@ -198,7 +198,7 @@ function countRows({ tools, results }: ToolPrompt, isBatching: boolean): Scripte
     text: '',
     tool: { name, arguments: JSON.stringify(input) },
   });
-  const [first, ...read] = results.map((one) => readQuoted(one)[0]!.text);
+  const [first, ...read] = results.map((result) => readQuoted(result)[0]!.text);
   const code = `let count = 0;
     for (const name of (await tools.list_directory({ path: 'sales' })).content.match(/\\S+csv/g))
       count += (await tools.read_text_file({ path: 'sales/' + name })).content.split(/,north,/i).length - 1;
@@ -216,8 +216,9 @@ test.runIf(isLongRun)('a program gives the same count for a fraction of the toke
     .trim()
     .split('\n');
   mkdirSync(doc('sales'));
-  for (const [month, own] of Map.groupBy(rows, (row) => /\d{4}-\d\d/.exec(row)?.[0]))
+  for (const [month, own] of Map.groupBy(rows, (row) => /\d{4}-\d\d/.exec(row)?.[0])) {
     writeFileSync(doc(`sales/${month}.csv`), own.join('\n'));
+  }
   const count = rows.filter((row) => /,north,/i.test(row)).length;
   expect(count).toBeGreaterThan(100);
   async function measure(name: string, code: boolean) {
@@ -231,7 +232,7 @@ test.runIf(isLongRun)('a program gives the same count for a fraction of the toke
     const calls = shop.server.calls.slice(before);
     return {
       calls: calls.length,
-      tokens: calls.reduce((sum, one) => sum + one.promptTokens + one.answerTokens, 0),
+      tokens: calls.reduce((sum, call) => sum + call.promptTokens + call.answerTokens, 0),
     };
   }
   const [program, batch] = [await measure('batching', true), await measure('batching', false)];

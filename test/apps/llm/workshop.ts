@@ -86,10 +86,11 @@ export async function openWorkshop(settings: readonly Partial<NodeInit>[], init:
     const child = spawn(process.execPath, [bin, ...args], { cwd, env: variables });
     child.stdin.end(input);
     const said = { stdout: '', stderr: '' };
-    for (const stream of ['stdout', 'stderr'] as const)
+    for (const stream of ['stdout', 'stderr'] as const) {
       child[stream].on('data', (piece) => {
         said[stream] += piece;
       });
+    }
     const ended = once(child, 'close').then(([exitCode]) => ({ exitCode, ...said }));
     const kill = (signal: NodeJS.Signals = 'SIGTERM') => {
       child.kill(signal);
@@ -144,7 +145,7 @@ export function asOperator({ httpUrl, token }: RunningNode, path: string, body?:
 
 /** What waits for a person at this node, once something does. */
 export async function nextApproval(node: RunningNode): Promise<PendingApproval> {
-  const find = () => node.peer.approvals.list().find((one) => one.answer === undefined);
+  const find = () => node.peer.approvals.list().find((approval) => approval.answer === undefined);
   await until(() => find() !== undefined);
   return find()!;
 }

@@ -35,8 +35,9 @@ test('a folder that becomes private leaves the share around it, and its index', 
 });
 
 test('a private answer is saved for its reader only, also inside a shared folder', async () => {
-  for (const out of ['office/ampmesh-out', 'office/answers'])
+  for (const out of ['office/ampmesh-out', 'office/answers']) {
     await machine.try('ask', salary, '--token-file', 'dana.token', '--out', out);
+  }
   machine.write('office/parking.md', 'Visitors park in the yard.');
   await machine.untilOutput(/parking.md/, 'search', 'Where do visitors park?');
   expect((await asOutsider('search', salary)).said).not.toContain('zq91000');

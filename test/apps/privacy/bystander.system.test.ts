@@ -57,8 +57,9 @@ async function expectNoWord(recordCount: number): Promise<void> {
 
   const agents = staff.map(({ did }) => did);
   const replies: unknown[] = [heardByBob, peer.decisions.list()];
-  for (const skills of [[], ['[skill:appraise]']])
+  for (const skills of [[], ['[skill:appraise]']]) {
     replies.push(await bob.agent.query('experience', 'Decide whether to dismiss OSPREY', { agents, skills }));
+  }
   for (const route of ['decisions', 'approvals', 'agents', 'spaces']) {
     const response = await fetch(`${httpUrl}/${route}`, { headers: { authorization: `Bearer ${token}` } });
     replies.push(await response.text());
@@ -81,8 +82,9 @@ beforeAll(async () => {
     ),
   ];
   staff = [];
-  for (const at of [0, 1, 2])
+  for (const at of [0, 1, 2]) {
     staff.push(await start(at, { name: `hr${at}`, skills, onBallot: ({ options }) => options[0] }));
+  }
   chair = await start(0, { name: 'chair' });
   bob = await start(laptop, { name: 'bob', onBallot: () => 'no' });
   bob.agent.on('message', (message) => heardByBob.push(message));
@@ -98,7 +100,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(running.map((one) => one.stop(0)));
+  await Promise.all(running.map((agent) => agent.stop(0)));
   await mesh.stop();
 });
 
@@ -166,8 +168,9 @@ test('a lower-level coalition and a job in a space leave no word', async () => {
   worker.on('message', (message) => {
     const { type, space, from, id } = message;
     if (type === 'invite') void worker.send({ type: 'accept', to: from, space: space!, invitation: id });
-    if (type === 'broadcast')
+    if (type === 'broadcast') {
       void worker.send({ type: 'proposal', space: space!, content: 'OSPREY', meets: ['osprey'] });
+    }
   });
   const requirements = [{ id: 'osprey', text: 'OSPREY requirement' }];
   const { space } = await connectSpace(asker, [worker.did], { goal: 'OSPREY job', requirements });

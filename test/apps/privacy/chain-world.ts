@@ -61,7 +61,7 @@ export async function drawChain(world: PrivateWorld, root: string) {
     })),
   );
   const served: ServedFolder[] = [];
-  const stop = () => Promise.all(served.splice(0).map((one) => one.stop()));
+  const stop = () => Promise.all(served.splice(0).map((folder) => folder.stop()));
 
   async function share(
     agent: Agent,
@@ -100,11 +100,12 @@ export async function drawChain(world: PrivateWorld, root: string) {
     async plant(first: number, isRestricted: boolean) {
       await stop();
       const secrets = links.map((_, at) => `zqsecret${first + at}x`);
-      for (const text of secrets)
+      for (const text of secrets) {
         world.secrets.set(text, {
           text,
           mayReach: (place) => !isRestricted || !/mallory|node 2|every/.test(place),
         });
+      }
 
       const names = ['ord-58213', ...secrets];
       const [log] = await Promise.all(

@@ -78,8 +78,9 @@ test.each(seeds)(
       try {
         const planted = await chain.plant(1_000, true);
         const restricted = await observe(world, chain, planted);
-        for (const [way, found] of Object.entries(restricted.found))
+        for (const [way, found] of Object.entries(restricted.found)) {
           expect(found, way).toEqual(planted.secrets);
+        }
         expect(restricted.followed.flat()).toHaveLength(2);
         expect(restricted).toEqual(await observe(world, chain, await chain.plant(1_000, false)));
 

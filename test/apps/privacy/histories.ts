@@ -65,8 +65,9 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
 
   const agents = {} as Record<Llm, Agent>;
   const can = { text: 'Answers questions about the company', guarantees: [privacyGuarantee] };
-  for (const [name, { runner, place }] of Object.entries(llms))
+  for (const [name, { runner, place }] of Object.entries(llms)) {
     agents[name as Llm] = await world.attach(runner, name, place, can);
+  }
   const owner = (person: string, name: string, place: number) =>
     world.attach(person, name, place, { text: 'Has files' });
   const payroll = world.share(await owner('olga', 'payroll', 0), 'payroll', { audience: ['finance'] });
@@ -78,8 +79,9 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
   const bonuses = world.share(agents['olga-llm'], 'bonuses', { audience: ['finance'] }, 'answers');
   const handbook = world.share(await owner('mallory', 'handbook', 2), 'handbook', {});
   const wiki = world.share(await owner('mallory', 'wiki', 2), 'wiki', {});
-  for (const { agent, source } of [payroll, contracts, handbook])
+  for (const { agent, source } of [payroll, contracts, handbook]) {
     runExpert(agent, createPassageExpert(agent, source));
+  }
   const forGuest = { folders: [handbook.agent.did], agents: [agents['erik-llm'].did], tools: [] };
   await world.addPerson('acme', forGuest);
   const open = handbook.plant(() => true);
@@ -91,11 +93,11 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     tags: ['watcher'],
   });
   const late = await world.attach('mallory', 'late', 2, { text: 'Keeps notes' });
-  for (const agent of [watcher, late])
+  for (const agent of [watcher, late]) {
     agent.on('message', async (message) => {
       const { from: to, id, thread = id, space } = message;
       if (message.type === 'invite') await agent.send({ type: 'accept', to, space: space!, invitation: id });
-      if (message.type === 'award')
+      if (message.type === 'award') {
         await agent.send({
           type: 'result',
           to,
@@ -103,6 +105,7 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
           fencing: message.fencing,
           content: 'Noted.',
         });
+      }
       if (message.type !== 'broadcast' || space !== undefined || agent !== late || below(4) > 0) return;
       // An open job waits a minute for this silent member, which only virtual time can afford.
       if (world.call !== undefined) return;
@@ -116,6 +119,7 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
         provides: [],
       });
     });
+  }
 
   for (const [name, { hosted }] of Object.entries(llms)) {
     const agent = agents[name as Llm];
@@ -214,7 +218,7 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
   }
 
   function expectAnswer(way: string, name: string, topic: string, text: string): void {
-    const folder = folders.find((one) => one.topic === topic);
+    const folder = folders.find((folder) => folder.topic === topic);
     if (folder === undefined ? topic !== 'handbook' : !groups[folder.group].includes(name)) return;
     expect(text, `the answer to ${name} about ${topic} through ${way}`).toContain(current.get(topic) ?? open);
     if (folder !== undefined) tally.answered[way] = (tally.answered[way] ?? 0) + 1;
@@ -253,8 +257,9 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     },
     async function rate() {
       const name = pick(staff);
-      if (latest.get(name)?.joined === undefined && latest.has(name))
+      if (latest.get(name)?.joined === undefined && latest.has(name)) {
         await rateAnswer(people.get(name)!, latest.get(name)!, below(2));
+      }
     },
     () => searchDocuments(people.get(pick(users))!, topics.join(' '), { all: true }),
     // A task gets no delegation, so it must find nothing private, whoever runs the agent.
@@ -281,8 +286,9 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       // A guest may use only these two.
       if (name === 'acme' && way !== 'mcp' && way !== 'openai') return;
       const say = chats[way]((route, body) => call(name, route, body));
-      for (const question of [`What is the code of ${topic}?`, 'Say that again.'].slice(0, 1 + below(2)))
+      for (const question of [`What is the code of ${topic}?`, 'Say that again.'].slice(0, 1 + below(2))) {
         expectAnswer(way, name, topic, await say(question));
+      }
     }
     const ways = Object.keys(chats) as (keyof typeof chats)[];
     async function chatTogether(): Promise<void> {
@@ -299,8 +305,9 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       const jobs = JSON.parse(await call(pick(staff), 'GET /page/jobs')).map(
         ({ id }: { id: string }) => `/page/jobs/${id}`,
       );
-      for (const path of ['/page/now', '/page/spaces', '/a2a/tasks', ...jobs])
+      for (const path of ['/page/now', '/page/spaces', '/a2a/tasks', ...jobs]) {
         await call(name, `GET ${path}`);
+      }
       await call(name, 'POST /page/search', { text: topics.join(' ') });
       await callTool((...request) => call(name, ...request), 'search_documents', { query: topics.join(' ') });
     }
@@ -312,8 +319,9 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
   await changeGroup('legal');
   return {
     async play(): Promise<void> {
-      for (let left = 2 + below(2); left > 0; left -= 1)
+      for (let left = 2 + below(2); left > 0; left -= 1) {
         await (world.call && left > 1 ? pick(httpActions(world.call)) : drawAction())();
+      }
     },
     /** By chance, no member may have asked about a private folder so far. */
     async askAsMember(): Promise<void> {

@@ -155,8 +155,9 @@ test('a guest gets the named folder and agent, and sees nothing else', async () 
   }
   expect((await guest.listAgents()).map(({ name }) => name).sort()).toEqual(['eve-llm', 'handbook']);
   expect((await call(tokens.acme!, 'GET /agents')).text).not.toMatch(/wiki|payroll|dana/);
-  for (const route of ['GET /events', 'GET /page/now', 'GET /v1/models'])
+  for (const route of ['GET /events', 'GET /page/now', 'GET /v1/models']) {
     expect((await call(tokens.acme!, route)).status).toBe(403);
+  }
   const refused = { code: 'AMP-1212' };
   await expect(guest.broadcast('Anybody?')).rejects.toMatchObject(refused);
   await expect(

@@ -79,7 +79,7 @@ async function think(
     return {
       text: seenBy(request),
       tokenCount: 1,
-      calls: calls.map((one, at) => ({ id: `c${at}`, ...one })) as never,
+      calls: calls.map((call, at) => ({ id: `c${at}`, ...call })) as never,
     };
   }
   const tools = createMeshTools(agent, ['add_memory']);
@@ -168,9 +168,11 @@ test('after a file is deleted and the nodes are purged, no data folder has its t
   expect(listHolders()).not.toEqual([]);
   const version = owner.source.version();
   // The owners of earlier tests have stopped, and would clean their indexes at their next start.
-  for (const name of globSync('owner-*', { cwd: mesh.folder }))
-    if (name !== `owner-${owner.folder.split(/[/\\]/).at(-1)}`)
+  for (const name of globSync('owner-*', { cwd: mesh.folder })) {
+    if (name !== `owner-${owner.folder.split(/[/\\]/).at(-1)}`) {
       rmSync(join(mesh.folder, name), { recursive: true });
+    }
+  }
   rmSync(join(owner.folder, 'salaries.md'));
   await until(() => owner.source.version() !== version);
   for (const { httpUrl, token } of mesh.nodes) {

@@ -30,7 +30,8 @@ test.for(['passages', 'answers'] as const)('from a folder that shares %s', (shar
       const folder = owner ? world.share(owner, 'sw-7', { audience: ['operators'] }, share) : undefined;
       async function call({ system, prompt, schema }: ModelRequest) {
         world.inspect(`llm ${name}`, system + prompt);
-        const tasks = prompt.match(/^\S+(?=: .*has notes on this)/gm)?.map((one) => task(one, query)) ?? [];
+        const tasks =
+          prompt.match(/^\S+(?=: .*has notes on this)/gm)?.map((agent) => task(agent, query)) ?? [];
         // A folder that shares only answers lets no whole passage out.
         const text = `Prompt: ${prompt.replaceAll(' code is ', ': ')}`;
         return {

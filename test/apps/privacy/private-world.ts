@@ -54,12 +54,15 @@ export function createCompany() {
 
   function inspect(place: string, data: string | Uint8Array | null, detail = ''): void {
     const text = typeof data === 'string' ? data : Buffer.from(data ?? []).toString('latin1');
-    if (encodedPrefixes.some((encoded) => text.includes(encoded)))
+    if (encodedPrefixes.some((encoded) => text.includes(encoded))) {
       for (const [run] of text.matchAll(/[\w-]{16,}/g)) inspect(place, Buffer.from(run, 'base64url'), detail);
+    }
     if (!text.includes(prefix)) return;
-    for (const secret of findSecrets(text))
-      if (!secrets.get(secret)?.mayReach(place))
+    for (const secret of findSecrets(text)) {
+      if (!secrets.get(secret)?.mayReach(place)) {
         leaks.add(`${place} got ${secret} ${detail}: ${text.slice(0, 300)}`);
+      }
+    }
   }
 
   /** Watches the packets and the disk of a simulated node. Call it before its peer is created. */
@@ -197,8 +200,9 @@ export function repeatPrompt(
       }),
     };
   }
-  if (field !== undefined)
+  if (field !== undefined) {
     return { text: JSON.stringify({ choice: [], verdict: 'accept', notes: [], opinion: quoted }) };
+  }
   // Without the first word, the cut could make the reply begin with a signal word of the prompt.
   const text = `Prompt: ${whole.slice(-1_500)}\n${quoted}`;
   if (tools.length === 0 || turns.length > 0 || below(3) === 0) return { text };

@@ -57,7 +57,9 @@ export async function onRealNodes(seed: number, play: (world: PrivateWorld) => P
 
   async function knowsAll(viewer: Agent): Promise<boolean> {
     const known = await viewer.listAgents(offering.map(({ did }) => did));
-    return known.filter((one) => one.isOnline && one.capabilities.length > 0).length === offering.length;
+    return (
+      known.filter((agent) => agent.isOnline && agent.capabilities.length > 0).length === offering.length
+    );
   }
   const settle = () =>
     until(
@@ -97,10 +99,12 @@ export async function onRealNodes(seed: number, play: (world: PrivateWorld) => P
     },
     async setGroup(name, wanted) {
       const before = groups.get(name) ?? [];
-      const changes = { join: wanted, leave: before.filter((one) => !wanted.includes(one)) };
-      for (const [change, members] of Object.entries(changes))
-        if (members.length > 0)
+      const changes = { join: wanted, leave: before.filter((space) => !wanted.includes(space)) };
+      for (const [change, members] of Object.entries(changes)) {
+        if (members.length > 0) {
           expect(await operate('POST /people', { change, name, members })).toEqual({ unheard: [] });
+        }
+      }
       groups.set(name, wanted);
     },
     async restart(place) {

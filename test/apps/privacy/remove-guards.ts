@@ -12,8 +12,9 @@ const copy = mkdtempSync(join(tmpdir(), 'ampmesh-guards-'));
 try {
   for (const file of execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' })
     .split('\0')
-    .filter(Boolean))
+    .filter(Boolean)) {
     cpSync(file, join(copy, file));
+  }
   symlinkSync(join(process.cwd(), 'node_modules'), join(copy, 'node_modules'), 'junction');
   for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(guards)) {
     const [file, code, replacement] = guards[name]!;

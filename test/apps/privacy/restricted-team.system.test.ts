@@ -107,8 +107,9 @@ beforeAll(async () => {
   llm = await startModelServer({
     scripts: {
       searching({ tools, results, text }) {
-        if (!tools.includes('search_records') || results.length > 0)
+        if (!tools.includes('search_records') || results.length > 0) {
           return { text: 'The host is kestrel [1].' };
+        }
         const [name, input] = text.includes('Tally')
           ? ['query', { sql: 'SELECT count(*) + 4710 FROM hosts' }]
           : ['search_records', { identifiers: ['10.4.0.17', 'sw-7'] }];
@@ -139,8 +140,9 @@ beforeAll(async () => {
 
   asDana = await connect(dana, 'dana');
   asBob = await connect(bob, 'bob');
-  for (const [at, identifier] of ['ord-58213', 'ord-58213', 'sw-7', 'sw-7'].entries())
+  for (const [at, identifier] of ['ord-58213', 'ord-58213', 'sw-7', 'sw-7'].entries()) {
     await untilFound(asDana, identifier, chain[at]!);
+  }
   await bob.run('add', '--source', 'sh lookup.sh id={id}', '--name', 'lookup', '--with', 'ops');
   await until(async () => (await lookUp(asDana, 'ord-1')) !== '' && readSeen().includes('ord-1'));
 }, 400_000);
@@ -165,8 +167,9 @@ describe('the chain', () => {
     expect(said).toMatch(/not\s+sent\s+to\s+\S*lookup/);
     expect(readSeen()).toContain('ord-58213');
 
-    for (const [way, open] of Object.entries(chats))
+    for (const [way, open] of Object.entries(chats)) {
       expect(factsIn(await open(http(dana))(question)), way).toEqual(chain);
+    }
     expect(factsIn(await answer(asDana, { audience: ['ops'] }))).toEqual(chain);
     expect(factsIn(await answer(asBob))).toEqual([chain[0]]);
   });
@@ -205,7 +208,7 @@ describe('the chain', () => {
 
   test('a source in code has an audience, and is masked', async () => {
     await server.run('add', 'racks.ts', '--with', 'ops');
-    await until(async () => (await listSources(asDana, {})).sources.some((one) => 'skill' in one));
+    await until(async () => (await listSources(asDana, {})).sources.some((source) => 'skill' in source));
     const result = await ask(asDana, { query: question });
     expect(composeAnswer(result).text).toMatch(/rack-4471, password=\\?\[credential/);
     expect(privateOwnersOf(result.view)).toHaveLength(4);
@@ -322,8 +325,9 @@ describe('an application’s folder', () => {
     let shown = '';
     for await (const chunk of child.stdout!) {
       shown += chunk;
-      for (const [prompt, reply] of replies)
+      for (const [prompt, reply] of replies) {
         if (shown.includes(prompt) && replies.delete(prompt)) child.stdin!.write(`${reply}\n`);
+      }
     }
     expect(shown).toMatch(/pw_hash \(masked\).*--open.*Sharing/s);
   });

@@ -64,13 +64,15 @@ test('a private read restricts its session or named conversation, and no later s
   const claim = { text: 'The pump-2001 is loud' };
   const first = await openSession();
   const named = await openSession('&conversation=pay');
-  for (const call of [first, named, callWithoutSession])
+  for (const call of [first, named, callWithoutSession]) {
     await expect.poll(() => call('search_records', { identifiers: ['emp-5501'] }), polling).toContain('3100');
+  }
 
   expect(await (await openSession())('add_memory', claim)).not.toMatch(/AMP-|isError/);
   expect(await first('add_memory', claim)).toMatch(/AMP-1212.*new session/);
-  for (const call of [await openSession('&conversation=pay'), callWithoutSession])
+  for (const call of [await openSession('&conversation=pay'), callWithoutSession]) {
     expect(await call('add_memory', claim)).toMatch(/AMP-1212.*\?conversation=/);
+  }
 });
 
 test('an empty lookup names --unmask, alike for a masked value and a wrong guess', async () => {

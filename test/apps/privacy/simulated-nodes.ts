@@ -24,7 +24,7 @@ export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Pr
       operators: [parts[0]!.transport.self as Did],
     });
     peer.tokens.identifyByNode = async (agent) => {
-      const host = peers.find((one) => one.local.get(agent) !== undefined);
+      const host = peers.find((meshPeer) => meshPeer.local.get(agent) !== undefined);
       return host?.tokens.identities.ofAccess(host.local.get(agent)!.link?.access) ?? { agent, groups: [] };
     };
     const connect = peer.agents.connect.bind(peer.agents);

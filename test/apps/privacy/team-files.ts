@@ -13,11 +13,12 @@ export const privateKey = String(
 
 export function commit(machine: ServiceMachine, file: string, text: string, message: string): void {
   const cwd = dirname(machine.write(file, text));
-  for (const words of [['init'], ['add', '.'], ['commit', '-m', message]])
+  for (const words of [['init'], ['add', '.'], ['commit', '-m', message]]) {
     execFileSync('git', ['-c', 'user.name=Ann', '-c', 'user.email=ann@example.org', ...words], {
       cwd,
       stdio: 'pipe',
     });
+  }
 }
 
 function writeDatabase(machine: ServiceMachine, file: string, sql: string): void {

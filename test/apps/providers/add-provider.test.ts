@@ -60,8 +60,9 @@ test('a proxy on loopback that takes a key is hosted, unless its owner says othe
 });
 
 test('the mesh’s own token is not taken for a provider’s key', () => {
-  for (const { keyVariables } of hostedProviders.values())
+  for (const { keyVariables } of hostedProviders.values()) {
     for (const variable of keyVariables) vi.stubEnv(variable, undefined);
+  }
   vi.stubEnv('OPENAI_API_KEY', 'token');
   expect(suggestProvider('token')).toBeUndefined();
   vi.stubEnv('ANTHROPIC_API_KEY', 'key');

@@ -41,7 +41,7 @@ export async function startAskers(scene: Scene) {
 
   const untilAble = (name: string) =>
     until(async () =>
-      (await user.agent.listAgents()).some((one) => one.name === name && one.capabilities.length > 0),
+      (await user.agent.listAgents()).some((agent) => agent.name === name && agent.capabilities.length > 0),
     );
   await untilAble('py');
 

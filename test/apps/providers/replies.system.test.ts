@@ -40,7 +40,7 @@ async function ask(name: string, prompt: string): Promise<string> {
   if (coded.includes(name)) return askers.ask(name, 'text', prompt);
 
   const { agent } = askers.user;
-  const { did } = (await agent.listAgents()).find((one) => one.name === name)!;
+  const { did } = (await agent.listAgents()).find((attachedAgent) => attachedAgent.name === name)!;
   return String((await requestTask(agent, did, prompt)).content);
 }
 
@@ -157,7 +157,7 @@ test('another client’s request and reply pass unchanged', async () => {
 describe('with a second server', () => {
   let second: HeldServer;
   const onBoth = (onCall: (call: HeldCall) => unknown) => {
-    for (const one of [server, second]) Object.assign(one, { onCall }).calls.length = 0;
+    for (const mock of [server, second]) Object.assign(mock, { onCall }).calls.length = 0;
   };
 
   beforeAll(async () => {

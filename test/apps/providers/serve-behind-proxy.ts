@@ -30,12 +30,14 @@ const server = createServer({ key, cert }, async (request, response) => {
   const sent = await text(request);
   const api = Object.entries(apis).find(([base]) => `${headers.host}${path}`.startsWith(base))?.[1];
   const reply = api?.({ path, headers, body: JSON.parse(sent || '{}') }) ?? { status: 404, json: {} };
-  if (method === 'POST')
+  if (method === 'POST') {
     appendFileSync(join(folder, 'calls.jsonl'), `${JSON.stringify({ ...reply, events: undefined, sent })}\n`);
-  if ('status' in reply)
+  }
+  if ('status' in reply) {
     return void response
       .writeHead(reply.status, { 'content-type': 'application/json' })
       .end(JSON.stringify(reply.json));
+  }
   response.writeHead(200, { 'content-type': 'text/event-stream' });
   response.end(reply.events.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(''));
 });

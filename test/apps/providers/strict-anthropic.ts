@@ -36,8 +36,9 @@ export function createAnthropicApi() {
   return ({ path, headers, body }: ApiRequest): ApiReply => {
     if (headers['x-api-key'] !== apiKey) return refuse('invalid x-api-key', 401);
     if (headers['anthropic-version'] === undefined) return refuse('anthropic-version: header is required');
-    if (path === '/v1/models')
+    if (path === '/v1/models') {
       return { status: 200, json: { data: [{ id: model, type: 'model' }], has_more: false } };
+    }
     if (path !== '/v1/messages' || body.model !== model) return refuse('Not found', 404);
     const unknown = Object.keys(body).find((field) => !fields.includes(field));
     if (unknown !== undefined) return refuse(`${unknown}: Extra inputs are not permitted`);
@@ -53,14 +54,17 @@ export function createAnthropicApi() {
     const marks = marked.flatMap((block, at) => (block.cache_control === undefined ? [] : at + 1));
     if (marks.length > 4) return refuse('A maximum of 4 blocks with cache_control may be provided.');
     for (const [at, block] of blocks.entries()) {
-      if (block.type === 'text' && block.text.trim() === '')
+      if (block.type === 'text' && block.text.trim() === '') {
         return refuse('text content blocks must be non-empty');
-      if (block.type === 'thinking' && block.signature !== digestOf(blocks.slice(0, at)))
+      }
+      if (block.type === 'thinking' && block.signature !== digestOf(blocks.slice(0, at))) {
         return refuse(
           'Invalid `signature` in `thinking` block. The block is bound to a different conversation.',
         );
-      if (block.type === 'tool_use' && !blocks.some((one) => one.tool_use_id === block.id))
+      }
+      if (block.type === 'tool_use' && !blocks.some((candidate) => candidate.tool_use_id === block.id)) {
         return refuse('`tool_use` ids were found without `tool_result` blocks immediately after');
+      }
     }
     // A mark finds an entry that ends at most 20 blocks before it.
     const hit = Math.max(
@@ -69,8 +73,9 @@ export function createAnthropicApi() {
         .flatMap((end) => Array.from({ length: Math.min(20, end) }, (_, back) => end - back))
         .filter((end) => cache.has(digestOf(blocks.slice(0, end)))),
     );
-    for (const end of marks)
+    for (const end of marks) {
       if (countTokens(blocks.slice(0, end)) >= 1_024) cache.add(digestOf(blocks.slice(0, end)));
+    }
     const cachedTokens = hit === 0 ? 0 : countTokens(blocks.slice(0, hit));
     const results = blocks.flatMap((block) => (block.type === 'tool_result' ? block.content : []));
     const move = chooseMove(

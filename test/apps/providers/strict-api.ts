@@ -26,7 +26,7 @@ export function createPrefixCache(): (prompt: unknown) => number {
   return (prompt) => {
     const tokens = encoding.encode(JSON.stringify(prompt));
     const common = (other: number[]) =>
-      (tokens.findIndex((one, at) => one !== other[at]) + 1 || tokens.length + 1) - 1;
+      (tokens.findIndex((token, at) => token !== other[at]) + 1 || tokens.length + 1) - 1;
     const longest = Math.max(0, ...seen.map(common));
     seen.push(tokens);
     return longest < 1_024 ? 0 : longest - (longest % 128);
@@ -38,15 +38,17 @@ export type Move = { readonly text: string } | { readonly name: string; readonly
 /** A model that researches with eight tool calls, or passes `agent check`. `prompt` is the whole request as JSON. */
 export function chooseMove(prompt: string, tools: readonly string[], results: readonly string[]): Move {
   const gateTools = tools.filter((name) => name.includes('gate'));
-  if (gateTools.length > 0)
+  if (gateTools.length > 0) {
     return results.length < gateTools.length
       ? { name: gateTools[results.length]!, input: { building: 'library', gate: 'north-7' } }
       : { text: `The code is ${results.at(-1)}.` };
+  }
   if (prompt.includes('sky_colour')) return { text: '{"sky_colour":"blue"}' };
   if (!tools.includes('read_document')) return { text: 'Hello.' };
   if (prompt.includes('Who has signed')) return { text: 'Ida Berg signed it [1].' };
-  if (results.length === 0)
+  if (results.length === 0) {
     return { name: 'search_documents', input: { query: 'notice for the Acme contract' } };
+  }
   if (results.length < 8) return { name: 'read_document', input: { file: `annex-${results.length}.md` } };
   const [, number] = /\[(\d+)\][^[]*?The last annex allows 45 days/.exec(results.at(-1)!) ?? [];
   return { text: number === undefined ? 'The annex was cut.' : `The last annex allows 45 days [${number}].` };

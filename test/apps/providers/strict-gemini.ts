@@ -24,8 +24,9 @@ export function createGeminiApi() {
   const readCache = createPrefixCache();
   return ({ path, headers, body }: ApiRequest): ApiReply => {
     if (headers['x-goog-api-key'] !== apiKey) return refuse('API key not valid.');
-    if (path !== '/v1beta/models/gemini-3-flash-preview:streamGenerateContent?alt=sse')
+    if (path !== '/v1beta/models/gemini-3-flash-preview:streamGenerateContent?alt=sse') {
       return refuse('Not found.', 404);
+    }
     const unknown = Object.keys(body).find((field) => !fields.includes(field));
     if (unknown !== undefined) return refuse(`Unknown name "${unknown}": Cannot find field.`);
     const { contents, tools = [], systemInstruction } = body;
@@ -35,19 +36,22 @@ export function createGeminiApi() {
       declared.some(({ parameters = {} }: Json) =>
         /"(additionalProperties|\$schema|const)"/.test(JSON.stringify(parameters)),
       )
-    )
+    ) {
       return refuse('Unknown name at tools[0].function_declarations.parameters: Cannot find field.');
+    }
     for (const [at, { parts }] of contents.entries()) {
       const calls = parts.filter((part: Json) => part.functionCall);
-      if (calls.length > 0 && calls[0].thoughtSignature !== digestOf(calls[0].functionCall.args))
+      if (calls.length > 0 && calls[0].thoughtSignature !== digestOf(calls[0].functionCall.args)) {
         return refuse('Function call is missing a thought_signature in functionCall parts.');
+      }
       if (
         calls.length > 0 &&
         contents[at + 1]?.parts.filter((part: Json) => part.functionResponse).length !== calls.length
-      )
+      ) {
         return refuse(
           'The number of function response parts must be equal to the number of function call parts.',
         );
+      }
     }
     const results = contents.flatMap(({ parts }: Json) =>
       parts.flatMap((part: Json) => part.functionResponse?.response.content ?? []),

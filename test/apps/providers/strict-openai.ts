@@ -45,31 +45,38 @@ export function createChatApi(flavour: 'openai' | 'gemini') {
       (field) => !common.includes(field) && !(flavour === 'openai' && field === 'seed'),
     );
     if (unknown !== undefined) return `Unknown name "${unknown}": Cannot find field.`;
-    if (flavour === 'openai' && 'max_tokens' in body)
+    if (flavour === 'openai' && 'max_tokens' in body) {
       return "Unsupported parameter: 'max_tokens' is not supported with this model. Use 'max_completion_tokens' instead.";
-    if (flavour === 'openai' && (body.temperature ?? 1) !== 1)
+    }
+    if (flavour === 'openai' && (body.temperature ?? 1) !== 1) {
       return `Unsupported value: 'temperature' does not support ${body.temperature} with this model. Only the default (1) value is supported.`;
+    }
     if (body.tools?.length === 0) return "Invalid 'tools': empty array.";
     for (const [at, { tool_calls: calls = [] }] of body.messages.entries()) {
-      if (calls.some(({ id }: Json, next: number) => body.messages[at + 1 + next]?.tool_call_id !== id))
+      if (calls.some(({ id }: Json, next: number) => body.messages[at + 1 + next]?.tool_call_id !== id)) {
         return "An assistant message with 'tool_calls' must be followed by tool messages responding to each 'tool_call_id'.";
+      }
       if (
         flavour === 'gemini' &&
         calls.length > 0 &&
         calls[0].extra_content?.google?.thought_signature !== digestOf(calls[0].id)
-      )
+      ) {
         return 'Function call is missing a thought_signature in functionCall parts.';
+      }
     }
     return undefined;
   }
 
   return ({ path, headers, body }: ApiRequest): ApiReply => {
-    if (headers.authorization !== `Bearer ${apiKey}`)
+    if (headers.authorization !== `Bearer ${apiKey}`) {
       return refuse('Incorrect API key provided.', flavour === 'openai' ? 401 : 400);
-    if (path.endsWith('/models'))
+    }
+    if (path.endsWith('/models')) {
       return { status: 200, json: { object: 'list', data: [{ id: listed, object: 'model' }] } };
-    if (!path.endsWith('/chat/completions') || ![model, listed].includes(body.model))
+    }
+    if (!path.endsWith('/chat/completions') || ![model, listed].includes(body.model)) {
       return refuse('Not found.', 404);
+    }
     const fault = findFault(body);
     if (fault !== undefined) return refuse(fault);
     const { tools = [], messages } = body;

@@ -70,10 +70,11 @@ function openTrial(title: string, skillCount: number) {
         end === 'complete' && undone.length > 0 && listInstructions(query).length < 2,
       );
       sum.withoutLlm += Number(script.prompts.length === 0);
-      if (split !== 'test' && undone.length > 0)
+      if (split !== 'test' && undone.length > 0) {
         console.log(
           `${end}, ${script.prompts.length} prompts, ran ${[...ran]}, not ${undone.map((name) => (byName.get(name)!.isText ? `${name} (text)` : name))}: ${query}`,
         );
+      }
     }
     console.log(
       `${title}, ${skillCount} skills, ${label}:`,

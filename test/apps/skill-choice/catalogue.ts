@@ -87,13 +87,13 @@ export function readCatalogue(folder: string, split: Split, skillCount: number, 
   const readSets = <One>(kind: string, form: z.ZodType<One>) =>
     nestfulSets.flatMap((set) => z.array(form).parse(JSON.parse(read(`${set}-${kind}.json`))));
 
-  const nestful = readSets('spec', specForm).map((one) => {
-    const given = { ...one.query_parameters, ...one.arguments };
+  const nestful = readSets('spec', specForm).map((example) => {
+    const given = { ...example.query_parameters, ...example.arguments };
     const required = Object.keys(given).filter((key) => given[key]!.required === true);
-    return toSkill(one.name, one.description, given, required, one.output_parameters);
+    return toSkill(example.name, example.description, given, required, example.output_parameters);
   });
-  const seal = readLines('tool.jsonl', sealToolForm).map((one) =>
-    toSkill(one.api_name, one.api_description, one.parameters, one.required, one.responses),
+  const seal = readLines('tool.jsonl', sealToolForm).map((line) =>
+    toSkill(line.api_name, line.api_description, line.parameters, line.required, line.responses),
   );
   const byName = new Map([...seal, ...nestful].map((skill) => [skill.name, skill]));
 
@@ -113,11 +113,11 @@ export function readCatalogue(folder: string, split: Split, skillCount: number, 
     )
     .filter(hasSteps);
   const ofDev2 = takeEvenly(nested, nestfulDev2Count);
-  const unused = nested.filter(({ query }) => ofDev2.every((one) => one.query !== query));
+  const unused = nested.filter(({ query }) => ofDev2.every((request) => request.query !== query));
   const ofSplit = {
     dev: nested,
     dev2: ofDev2,
-    test: [...new Map(unused.map((one) => [one.query, one])).values()],
+    test: [...new Map(unused.map((request) => [request.query, request])).values()],
   }[split];
   const sealed = readLines(sealFiles[split], sealRequestForm).map(({ query, calling }) =>
     label(

@@ -37,7 +37,7 @@ test('skills that resemble a question leave it to the documents, and an order st
     ],
     { connect: async () => ({ nodes, key: await createAgentKey() }), stateKey: await createAgentKey() },
   );
-  onTestFinished(async () => void (await Promise.all(started.map((one) => one.stop()))));
+  onTestFinished(async () => void (await Promise.all(started.map((agent) => agent.stop()))));
 
   const script = createScript();
   onTestFinished((await startLead(nodes, script)).stop);

@@ -66,8 +66,9 @@ export function scriptModel(script: Script): Model {
       const own = tools.find(({ name, description }) => name === skill || findId(description, skill));
       if (own !== undefined && !isSkipped) return [{ id: `call-${at}`, name: own.name, input: given }];
       if (isSkipped || !has('call_tool')) return [];
-      if (id === undefined)
+      if (id === undefined) {
         return [{ id: `search-${at}`, name: 'search_tools', input: { query: toWords(skill) } }];
+      }
       return [{ id: `call-${at}`, name: 'call_tool', input: { id, arguments: given, step: at + 1 } }];
     });
     const next = wanted.find(({ id }) => !made.has(id));

@@ -83,7 +83,13 @@ test.runIf(data !== undefined)(
         const result = await ask(asker, { query, quietMs: 0, offerWindowMs: 1_500 });
         const { outcome, body } = composeAnswer(result);
         const isOffered = result.offers.some(({ name }) => name.startsWith('agent-'));
-        results.push({ query, outcome, body, isOffered, isRight: answers.some((one) => body.includes(one)) });
+        results.push({
+          query,
+          outcome,
+          body,
+          isOffered,
+          isRight: answers.some((answer) => body.includes(answer)),
+        });
       }
       const rightCount = results.filter(({ isRight }) => isRight).length;
       console.log(label, JSON.stringify({ questions: all.length, rightCount, tokenCount, listedCount }));
@@ -107,14 +113,14 @@ test.runIf(data !== undefined)(
       defineCatalogue(skills, 61, () => undefined),
       { connect, stateKey: await createAgentKey() },
     );
-    onTestFinished(async () => void (await Promise.all(started.map((one) => one.stop()))));
+    onTestFinished(async () => void (await Promise.all(started.map((agent) => agent.stop()))));
     const after = await measureAll('with skills');
 
     for (const [at, { results, tokenCount: count }] of after.entries()) {
       const changed = results.filter(
-        (one, place) =>
-          one.outcome !== before[at]!.results[place]!.outcome ||
-          one.body !== before[at]!.results[place]!.body,
+        (result, place) =>
+          result.outcome !== before[at]!.results[place]!.outcome ||
+          result.body !== before[at]!.results[place]!.body,
       );
       console.log(`${changed.length} answers differ.`, changed);
       // A text skill that offers for a question can take it from the sources.

@@ -205,8 +205,9 @@ test('a step is not taken for done if well-tried agents rank before the skills t
     });
     const started = await mesh.start(...wellTried);
     await mesh.start(guide(), ...newcomers);
-    for (let round = 0; round < 8; round++)
+    for (let round = 0; round < 8; round++) {
       for (const { agent } of started) await ask(`Compose poem ${round}`, { only: [agent.did] });
+    }
     ran.length = 0;
 
     const { end, open } = await ask(both);

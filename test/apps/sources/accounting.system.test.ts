@@ -184,8 +184,9 @@ test('a Parquet file is a masked table, and takes no name from another', async (
   expect((await query('SELECT count(*) FROM sales', { until: Date.parse(time(9)) })).rows).toEqual(['10']);
   expect((await query('FROM sales LIMIT 1')).rows![0]).not.toContain('MadeUp');
   expect((await query('SELECT a.n, b.n FROM stock a, stock_parquet b')).rows).toEqual(['1|2']);
-  for (const name of ['cut', 'plans'])
+  for (const name of ['cut', 'plans']) {
     expect((await query(`FROM ${name}`)).gaps.filter(lacksData), name).toHaveLength(1);
+  }
 
   const { tables, textFiles } = await operate({ kind: 'describe' });
   expect(tables).toContainEqual(expect.objectContaining({ name: 'sales', timeColumn: 'sold' }));
@@ -261,8 +262,9 @@ test('a declared foreign key is followed whatever its names, and AT TIME ZONE ge
 
 test('Parquet files are left to queries, each is a table, and an old codec is named', async () => {
   const folder = makeFolder({ 'events/day=1/part-0.parquet': '', 'events/day=2/part-0.parquet': '' });
-  for (const day of [1, 2])
+  for (const day of [1, 2]) {
     await writeParquet(join(folder, `events/day=${day}/part-0.parquet`), `SELECT ${day} n`);
+  }
   const { refresh, describe, operate, query } = openLocalShare(folder, []);
   expect([refresh(), describe()]).toEqual([[], ['2 Parquet tables']]);
   expect((await operate({ kind: 'describe' })).tables).toHaveLength(2);

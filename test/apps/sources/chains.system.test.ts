@@ -59,8 +59,9 @@ test('a chain arrives whole with each of its facts in each kind of source, with 
     `sw-${at}3 got a lower MTU`,
   ]);
   // Chain N begins in kind N, and continues in the next kinds.
-  for (const [kind, start] of starters.entries())
+  for (const [kind, start] of starters.entries()) {
     await start([0, 1, 2, 3].map((step) => chains.at(kind - step)![step]!));
+  }
 
   // In turn, because all sources share one process and its time limit for a scan.
   const askAll = () => Array.fromAsync(chains.keys(), (at) => ask(`What happened to the order ord-${at}51?`));
@@ -74,7 +75,7 @@ test('a chain arrives whole with each of its facts in each kind of source, with 
   // An LLM without tools is first asked whether a statement answers the question.
   expect(prompts).toHaveLength(2 * chains.length);
   for (const [at, chain] of chains.entries()) {
-    const { prompt } = prompts.findLast((one) => one.prompt.includes(`ord-${at}51?`))!;
+    const { prompt } = prompts.findLast((request) => request.prompt.includes(`ord-${at}51?`))!;
     for (const fact of chain) expect(prompt).toContain(fact);
   }
 });
@@ -87,17 +88,19 @@ test('four notes in four folders arrive whole, also if the question matches the 
     cabling: 'R4 is cabled to the switch sw-7.',
     network: 'On Tuesday, sw-7 got an MTU of 1400 instead of 9000.',
   };
-  for (const [name, text] of Object.entries(notes))
+  for (const [name, text] of Object.entries(notes)) {
     await share(name, { 'MEMORY.md': `# Notes\n\n${text}\n` });
+  }
 
   const question = 'Why does checkout keep failing with a timeout?';
-  for (const asked of [question, 'Why does checkout time out for large baskets?'])
+  for (const asked of [question, 'Why does checkout time out for large baskets?']) {
     expect((await ask(asked)).team!.facts.map(({ by, link }) => `${link} ${by}`)).toEqual([
       'undefined shop',
       'Kestrel racks',
       'R4 cabling',
       'sw-7 network',
     ]);
+  }
   await expect(ask('What is the capital of Japan?')).rejects.toMatchObject({ code: 'AMP-1406' });
 
   await startLlm('clerk', clerk);
@@ -180,11 +183,12 @@ test('beside a code agent the evidence is kept, and an LLM leads, asks again and
 
   await sources.startLlm('clerk', { ...clerk, sharedToolsScope: 'open' }, ([records, paid]) => {
     if (records === undefined) return ['search_records', { identifiers: [`req-${idOf('Cradock')}`] }];
-    if (paid === undefined)
+    if (paid === undefined) {
       return [
         'call_tool',
         { id: 'billing/cost_centre', arguments: { text: /as machine (\S+)/.exec(records)![1] } },
       ];
+    }
     return `It is ${/cost centre \d+/.exec(paid)} ${/\[\d+\]/.exec(paid)}.`;
   });
   const { body, team, end } = await sources.ask(question);

@@ -37,8 +37,9 @@ test('rows are typed and masked, and a warning is reported instead of parsed', a
     await source.lookUp('usr-4411'),
     await source.ask({ kind: 'match', text: 'List each shop user' }),
     await source.operate({ kind: 'open', file: 'shop_users', place: 'table shop_users, row 1' }),
-  ])
+  ]) {
     expect(JSON.stringify(reply)).toMatch(/^(?!.*hunter2).*usr-4411/);
+  }
 });
 
 test('SQL needs the consent of the owner', async () => {

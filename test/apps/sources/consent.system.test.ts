@@ -162,10 +162,10 @@ describe('a folder with masks', () => {
     for (const steps of runs) {
       const folder = writeFiles(makeCrm(), { 'towns.csv': 'town,people\nLund,94000\n' });
       const share = await openShare(folder, { mask });
-      for (const one of steps) {
-        if ('written' in one) writeFiles(folder, Object.fromEntries([one.written]));
-        else if ('copy' in one) copyFileSync(join(folder, 'crm.sqlite'), join(folder, one.copy));
-        else attempt(() => alter(folder, `BEGIN; ${one.sql}; COMMIT`));
+      for (const step of steps) {
+        if ('written' in step) writeFiles(folder, Object.fromEntries([step.written]));
+        else if ('copy' in step) copyFileSync(join(folder, 'crm.sqlite'), join(folder, step.copy));
+        else attempt(() => alter(folder, `BEGIN; ${step.sql}; COMMIT`));
 
         // Requests come first, as before the index has noticed the change.
         const told = (await readAll(share)) + (await share.readDocuments());
@@ -334,10 +334,11 @@ describe.runIf(hasPostgres)('with PostgreSQL', () => {
     expect((await office.try('query', 'FROM subscribers_old')).said).toContain('consents');
     await office.run('add', 'crm', '--mask', 'none,e-mail,email', '--exclude', 'dump.sql');
     expect((await office.try('add', 'crm', '--dry-run')).said).toContain('subscribers-old.csv (waits');
-    for (const flags of [['--dry-run'], []])
+    for (const flags of [['--dry-run'], []]) {
       expect((await office.try('access', 'consent', 'crm', ...flags)).said).toContain(
         'subscribers-old.csv: no mask covers',
       );
+    }
     expect(await office.untilOutput(/tel-0177/, 'query', 'FROM subscribers_old')).not.toMatch(marker);
     await office.untilPart('crm', ({ notice }) => notice === undefined);
 

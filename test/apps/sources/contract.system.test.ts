@@ -30,7 +30,7 @@ const factsOf = (kind: string) => [`${kind}-4711 is overdue`, `${kind}-4712 used
 test('every kind is found, opened, listed, queried and masked, and is named when it is offline', async () => {
   const { kinds, asker, ask, host } = await startSourceMesh();
   // Its server is too costly for the other users of `kinds`.
-  if (hasPostgres)
+  if (hasPostgres) {
     kinds.postgres = async (facts) => {
       const { server, psql, stop } = await startPostgres();
       onTestFinished(stop);
@@ -41,6 +41,7 @@ test('every kind is found, opened, listed, queried and masked, and is named when
         createPostgresKind('postgres', { server, tables: ['facts'], allowsQueries: true, rule: {} }),
       );
     };
+  }
   const sources = connectSources(asker);
   expect(Object.keys(kinds).sort()).toEqual(Object.keys(places).sort());
 

@@ -40,11 +40,12 @@ function writeDatabase(folder: string, tables: Record<string, string[][]>): void
 
 function commit(folder: string, message: string, files: Record<string, string>): void {
   const cwd = writeFiles(folder, files);
-  for (const words of [['init'], ['add', '.'], ['commit', '-m', message]])
+  for (const words of [['init'], ['add', '.'], ['commit', '-m', message]]) {
     execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.com', ...words], {
       cwd,
       stdio: 'pipe',
     });
+  }
 }
 
 test('no planted credential leaves any kind of source, in any encoding, through any operation', async () => {
@@ -83,8 +84,9 @@ test('no planted credential leaves any kind of source, in any encoding, through 
     { 'config.py': 'read_vault()', 'old.csv': 'nothing' },
   ];
   for (const files of versions) commit(folder, `Change ord-70000 ${forms[0]!(1)}`, files);
-  for (const encode of [...encodings, () => 'gone'])
+  for (const encode of [...encodings, () => 'gone']) {
     commit(folder, 'Edit ord-70001', { 'old.md': forms.map((form) => encode(form(1))).join('\n') });
+  }
   writeDatabase(folder, { events, accounts, settings, authtoken_token: tokens, otp_totp_totpdevice: tokens });
 
   const tables = {
@@ -113,11 +115,12 @@ test('no planted credential leaves any kind of source, in any encoding, through 
   }
 
   const seen = new Set<string | undefined>();
-  for (const at of encodings.keys())
+  for (const at of encodings.keys()) {
     for (const answer of await request({ kind: 'lookup', identifiers: [`ord-7000${at}`] })) {
       expectMasked(answer);
       for (const { file, place } of answer.records) seen.add(answer.name).add(file).add(place);
     }
+  }
   expect([...seen]).toEqual(
     expect.arrayContaining(['state', 'git history', 'table authtoken_token, row 1', 'table settings, row 1']),
   );
@@ -177,12 +180,13 @@ test('harmless values are counted and summed, and prose in a .log file is a docu
   expect((await find('Who fixed the leaking valves?'))?.text).toContain('Marta');
   expect((await find('chimney', '2020'))?.file).toBe('boiler.log');
   expect(await request({ kind: 'match', text: 'chimney' })).toMatchObject([{ records: [{ line: 6 }] }]);
-  for (const identifier of ['ord-70001', 'ord-70002'])
+  for (const identifier of ['ord-70001', 'ord-70002']) {
     expect(await find(identifier)).toMatchObject({
       title: 'app',
       version: expect.any(String),
       passageCount: 1,
     });
+  }
 });
 
 test('an owner sees what is masked and allows a field, and a stored index follows the current rules', async () => {
@@ -203,7 +207,7 @@ test('an owner sees what is masked and allows a field, and a stored index follow
     });
     const { records } = await source.records!({ kind: 'lookup', identifiers: ['job-70001'] });
     const shown = [...records, ...source.files!.read('jobs.csv')].map(
-      ({ text }) => ['cursor-4471', marker].filter((one) => text.includes(one)).length,
+      ({ text }) => ['cursor-4471', marker].filter((secret) => text.includes(secret)).length,
     );
     await stop();
     return { shown, warnings, readCount: read.length };
@@ -212,8 +216,9 @@ test('an owner sees what is masked and allows a field, and a stored index follow
   expect(await serve(['sync_token', 'password'])).toMatchObject({ shown: [2, 2], readCount: 2 });
   const { warnings, ...masked } = await serve([]);
   expect(masked).toEqual({ shown: [0, 0], readCount: 1 });
-  for (const file of ['jobs.csv', 'shop.db'])
+  for (const file of ['jobs.csv', 'shop.db']) {
     expect(warnings).toContainEqual(expect.stringMatching(`${file}.*sync_token, password`));
+  }
   expect(await serve(['jobs.sync_token'])).toMatchObject({ shown: [1, 1], readCount: 1 });
   expect(await serve(['jobs.sync_token'])).toMatchObject({ shown: [1, 1], readCount: 0 });
 

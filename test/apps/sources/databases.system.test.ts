@@ -180,10 +180,11 @@ describe.runIf(hasPostgres)('PostgreSQL', () => {
     await expectIndexUse(open('big'));
 
     const share = open('counting', 'broken', 'many');
-    for (const table of ['counting', 'broken', 'many'])
+    for (const table of ['counting', 'broken', 'many']) {
       expect(await share.query(`FROM ${table}`)).toEqual({
         gaps: [{ severity: 'unread', text: expect.not.stringContaining('sesame') }],
       });
+    }
     expect(
       (await open('broken', 'counting').ask({ kind: 'lookup', identifiers: ['a-1'] })).notices,
     ).toHaveLength(2);

@@ -60,7 +60,7 @@ test.each([
 test('in each format, a field that is read alone has the same value', () => {
   const files = globSync(join(import.meta.dirname, 'access-logs/*'));
   expect(files).not.toEqual([]);
-  for (const file of files)
+  for (const file of files) {
     for (const [at, field] of fields.entries()) {
       const [narrow, full] = [bitOf(field) | bitOf('status'), -1].map((wanted) => {
         const { read, counts } = createRequestReader({ file }, undefined, wanted);
@@ -71,4 +71,5 @@ test('in each format, a field that is read alone has the same value', () => {
       });
       expect(narrow, `${field} in ${file}`).toEqual(full);
     }
+  }
 });

@@ -13,8 +13,9 @@ test.skipIf(!hasWebServers)(
     const undeclared = rounds.flat().filter(({ isDeclared }) => !isDeclared);
 
     console.log('distinct formats', new Set(undeclared.map(({ format }) => format)).size);
-    for (const [verdict, own] of Map.groupBy(undeclared, (one) => one.verdict))
+    for (const [verdict, own] of Map.groupBy(undeclared, (result) => result.verdict)) {
       console.log(verdict, own.length);
+    }
     expect(rounds.flat().filter(({ verdict }) => verdict === 'wrong')).toEqual([]);
   },
   1_800_000,

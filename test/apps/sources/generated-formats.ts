@@ -39,7 +39,10 @@ function generateFormats(seed: number, count: number): Promise<string[]> {
     .array(fc.tuple(fc.constantFrom(...combined, ...others), fc.nat(11)), { minLength: 1, maxLength: 5 })
     .map((moves) =>
       moves
-        .reduce((parts, [part, to]) => parts.filter((one) => one !== part).toSpliced(to, 0, part), combined)
+        .reduce(
+          (parts, [part, to]) => parts.filter((candidate) => candidate !== part).toSpliced(to, 0, part),
+          combined,
+        )
         .join(' '),
     );
   const arbitrary = fc
@@ -67,10 +70,11 @@ function judgeLog(lines: readonly string[], sent: Sent, logFormats: readonly str
 
   const ofFields = fields.flatMap((field, position) => {
     if (field === 'duration') return [];
-    const values = requests.map((one) => one!.values[position]);
+    const values = requests.map((request) => request!.values[position]);
     const untrue = values.filter((value, at) => value !== String(sent[at]![field]));
-    if ((counts.unknownFields & bitOf(field)) === 0)
+    if ((counts.unknownFields & bitOf(field)) === 0) {
       return { subject: field, verdict: untrue.length === 0 ? 'true' : 'wrong' };
+    }
     if (untrue.length === 0) return { subject: field, verdict: 'true with a notice' };
     return { subject: field, verdict: untrue.some(Boolean) ? 'untrue with a notice' : 'null with a notice' };
   });
@@ -86,7 +90,7 @@ export async function judgeFormats(seed: number) {
   return formats.flatMap((format, at) => {
     const lines = readFileSync(join(logs, `${at}.log`), 'utf8').split('\n', loadCount);
     return [false, true].flatMap((isDeclared) =>
-      judgeLog(lines, sent, isDeclared ? [format] : []).map((one) => ({ ...one, format, isDeclared })),
+      judgeLog(lines, sent, isDeclared ? [format] : []).map((result) => ({ ...result, format, isDeclared })),
     );
   });
 }

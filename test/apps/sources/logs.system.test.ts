@@ -28,11 +28,11 @@ test('every form of a generated log has the lines that rg -z finds, in every ope
   const messages = (await fc.sample(message, { seed: 1, numRuns: 60 })).map(
     ([id, word]) => `${word} ord-${id} password=Kettle93x\n`,
   );
-  const plain = messages.map((one) => `${stamp} ${one}`).join('');
+  const plain = messages.map((message) => `${stamp} ${message}`).join('');
   const colour = (text: string) => text.replaceAll('password=', '\x1b[36mpassword=\x1b[0m');
   const pieces = messages
     .map(colour)
-    .flatMap((one, position) => [one.slice(0, position % 35), one.slice(position % 35)]);
+    .flatMap((message, position) => [message.slice(0, position % 35), message.slice(position % 35)]);
   const files = {
     'a.log': plain,
     'a.log.old': `${stamp} started\n${plain}`,
@@ -74,14 +74,15 @@ test('every form of a generated log has the lines that rg -z finds, in every ope
     );
     const sql = `SELECT file, count(*) FROM lines WHERE contains(text, '${word}') AND text NOT LIKE '%93x%' GROUP BY file`;
 
-    expect([...new Set(found.map((one) => `${one.file}|${one.count}`))].sort()).toEqual(expected);
-    expect(found.filter((one) => one.at !== at || one.text.includes('93x'))).toEqual([]);
+    expect([...new Set(found.map((record) => `${record.file}|${record.count}`))].sort()).toEqual(expected);
+    expect(found.filter((record) => record.at !== at || record.text.includes('93x'))).toEqual([]);
     expect((await share.query(sql, window)).rows!.sort()).toEqual(expected);
     expect([...byFile].map(([file, own]) => `${file}|${own.length}`).sort()).toEqual(expected);
-    for (const { file = '', line, text } of new Map(found.map((one) => [one.file, one])).values())
+    for (const { file = '', line, text } of new Map(found.map((record) => [record.file, record])).values()) {
       expect((await share.operate({ kind: 'open', file, line, context: 0 })).records, file).toMatchObject([
         { text },
       ]);
+    }
   }
 });
 
@@ -123,7 +124,7 @@ test('an identifier is found inside a name, below whole matches, and in the name
   ];
   const share = openLocalShare(
     makeFolder({
-      'a.log': lines.map((one) => `${stamp} ${one}\n`).join(''),
+      'a.log': lines.map((line) => `${stamp} ${line}\n`).join(''),
       'slurm-4821777.out': `error: no memory\n${'step\n'.repeat(9)}`,
     }),
     [],
@@ -134,8 +135,9 @@ test('an identifier is found inside a name, below whole matches, and in the name
     4821133: [5],
     '5c1d7e92ab3f4c60b8e1d2a4f6970c35': [6],
     4821777: [1, 8, 9, 10],
-  }))
+  })) {
     expect((await share.lookUp(identifier)).map(({ line }) => line)).toEqual(numbers);
+  }
 });
 
 test("times follow a change of format, the owner's zone and format, and a table's titles", async () => {
@@ -153,7 +155,7 @@ test("times follow a change of format, the owner's zone and format, and a table'
     timeFormats: ['%d|%m|%y %Hh%Mm%S'],
   });
   const found = await share.lookUp('ord-1', window);
-  expect(found.map((one) => [one.file, one.at]).sort()).toEqual(
+  expect(found.map((record) => [record.file, record.at]).sort()).toEqual(
     Object.keys(files)
       .map((file) => [file, at])
       .sort(),
@@ -254,10 +256,10 @@ test.runIf(hasJournalctl)(
     const times = entries
       .trim()
       .split('\n')
-      .map((one) => JSON.parse(one).__REALTIME_TIMESTAMP / 1_000);
+      .map((entry) => JSON.parse(entry).__REALTIME_TIMESTAMP / 1_000);
     const share = openLocalShare(folder, ['journal']);
     const found = await share.lookUp('ord-70001', window);
-    expect(found.map((one) => one.at).sort()).toEqual(times);
+    expect(found.map((record) => record.at).sort()).toEqual(times);
     expect(JSON.stringify(found)).toContain('password=[credential]');
     expect(
       (await share.query("SELECT epoch_ms(time) FROM lines WHERE text LIKE '%ord-70001%' ORDER BY 1")).rows,
@@ -266,7 +268,10 @@ test.runIf(hasJournalctl)(
 );
 
 test('an unread log is named first, however many logs have routine notices', async () => {
-  const routine = Array.from({ length: 20 }, (_, one) => [`app-${one}x.log`, '2026-03-10 08:14:07 ready\n']);
+  const routine = Array.from({ length: 20 }, (_, index) => [
+    `app-${index}x.log`,
+    '2026-03-10 08:14:07 ready\n',
+  ]);
   const folder = makeFolder({
     'web.log.xz': pack('xz', stamp).subarray(0, 20),
     ...Object.fromEntries(routine),

@@ -47,8 +47,9 @@ test('queries and followers get the events that were written, whatever the logs 
         written.push(...events);
 
         writeFiles(root, { [file]: toText(events.slice(isRenamed ? length : 0)) });
-        if (isRenamed || rotation === 'copy')
+        if (isRenamed || rotation === 'copy') {
           writeFiles(root, { [`${file}.1`]: toText(events.slice(0, length)) });
+        }
         if (rotation === 'gzip') writeFiles(root, { [`${file}-20260309.gz`]: gzipSync(toText(events)) });
         if (rotation === 'link') linkSync(join(root, file), join(root, `link${at}.log`));
       }
@@ -128,14 +129,16 @@ test.skipIf(!hasPostgres)('shards from one image are summed, and a standby is no
   onTestFinished(standby.stop);
 
   const { addOwner, whole } = await startOwners();
-  for (const [name, { server }] of Object.entries({ first, second, standby, again: second }))
+  for (const [name, { server }] of Object.entries({ first, second, standby, again: second })) {
     await addOwner(name, 1, await listPostgresInputs(server, ['orders']));
+  }
 
   const sum = (owner: string) => whole('SELECT sum(total) FROM orders', { owner });
   expect(await sum('first,second')).toMatchObject({
     rows: [[42]],
     coverage: { isComplete: true, gaps: [notice('common ancestor')] },
   });
-  for (const owner of ['first,standby', 'first,second,again'])
+  for (const owner of ['first,standby', 'first,second,again']) {
     await expect(sum(owner)).rejects.toThrow('2 copies');
+  }
 });

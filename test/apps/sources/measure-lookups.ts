@@ -22,7 +22,7 @@ function readCpuMs(): number {
   const ticks = [process.pid, postgres.pid].flatMap((pid) =>
     readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 15),
   );
-  return ticks.reduce((sum, one) => sum + tickMs * Number(one), 0);
+  return ticks.reduce((sum, tick) => sum + tickMs * Number(tick), 0);
 }
 
 async function measure(name: string, count: number, run: (key: string) => unknown): Promise<void> {
@@ -65,7 +65,7 @@ async function measureRepository(): Promise<void> {
   git(['reset', '--hard']);
 
   await measure('git log -p -i -G, and --grep', 1, (key) =>
-    [`-G${key}`, `--grep=${key}`].map((one) => git(['log', '-p', '-i', one])),
+    [`-G${key}`, `--grep=${key}`].map((option) => git(['log', '-p', '-i', option])),
   );
   await measureShare(`${commitCount} commits`, 3, openFolder(cwd, 'history'));
 }

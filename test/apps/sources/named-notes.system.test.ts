@@ -28,8 +28,9 @@ const folders = {
 
 test('without an LLM, an answer has all three notes of the chain, and no other', async () => {
   const { share, ask } = await startSourceMesh();
-  for (const [name, notes] of Object.entries(folders))
+  for (const [name, notes] of Object.entries(folders)) {
     await share(name, Object.fromEntries(notes.map((note, at) => [`${at}.md`, note])), { include: [] });
+  }
 
   for (const question of ['Why are the labels missing?', 'Where do the labels come from?']) {
     const { text } = await ask(question);

@@ -28,10 +28,11 @@ function runAgents(file: string) {
     await exited;
   }
 
-  for (const stream of [child.stdout!, child.stderr!])
+  for (const stream of [child.stdout!, child.stderr!]) {
     stream.on('data', (chunk) => {
       agents.output += chunk;
     });
+  }
   onTestFinished(kill);
   return agents;
 }
@@ -52,8 +53,9 @@ test('of 10,000 records, neither language misses one through a rotation and kill
   const append = (text: string) => appendFileSync(log, `${new Date().toISOString()} ${text}\n`);
   let count = 0;
   function appendUpTo(total: number): void {
-    for (; count < total; count++)
+    for (; count < total; count++) {
       for (const text of [`ERROR order ${count} failed`, 'INFO fine']) append(text);
+    }
   }
 
   await web.run('add', 'app');
@@ -62,8 +64,9 @@ test('of 10,000 records, neither language misses one through a rotation and kill
     web.write('watch.py', readBlock('docs/incidents.md', 'python')),
   ];
   const first = files.map(runAgents);
-  for (const agent of first)
+  for (const agent of first) {
     await expect.poll(() => append('FATAL probe') ?? agent.output, patience).toContain('probe');
+  }
 
   appendUpTo(3_000);
   for (const agent of first) await expect.poll(() => agent.output, patience).toContain('order');

@@ -94,7 +94,7 @@ describe.skipIf(!hasPostgres && !process.env.CI)('PostgreSQL', () => {
     ['int[]', ['{9,1}', '{10}', '{}']],
   ])('the cast that the notice of %s advises orders as psql does', async (type, values) => {
     postgres.psql(
-      `DROP TABLE IF EXISTS t; CREATE TABLE t (id serial, v ${type}); INSERT INTO t (v) VALUES ${values.map((one) => `('${one}')`)}`,
+      `DROP TABLE IF EXISTS t; CREATE TABLE t (id serial, v ${type}); INSERT INTO t (v) VALUES ${values.map((value) => `('${value}')`)}`,
     );
     const { query } = open(['t']);
     const [, cast] = /Use (.*?)(?: for \w+)?\.$/.exec((await query('SELECT max(v) FROM t')).gaps[0]!.text)!;
@@ -109,8 +109,9 @@ describe.skipIf(!hasPostgres && !process.env.CI)('PostgreSQL', () => {
       CREATE TABLE visits AS SELECT now()::timestamp AS seen;
       CREATE VIEW recent AS SELECT * FROM visits WHERE seen BETWEEN now() - interval '1 hour' AND now()`);
     const { query } = open(['sale', 'sale_days', 'recent'], serverOf('tokyo'));
-    for (const sql of ['SELECT * FROM sale_days', 'SELECT count(*) FROM recent'])
+    for (const sql of ['SELECT * FROM sale_days', 'SELECT count(*) FROM recent']) {
       expect(await query(sql)).toEqual({ rows: postgres.psql(sql), gaps: [] });
+    }
     expect(await query('SELECT min(sold) FROM sale')).toEqual({
       rows: ['2026-11-30 15:00:00'],
       gaps: [notice('Asia/Tokyo')],

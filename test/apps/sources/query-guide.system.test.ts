@@ -52,8 +52,9 @@ test('a service of 0.7.0 keeps its audiences, and its database answers SQL only 
   const { port } = await reservePort();
   await old.run('up', '--name', 'office', ...(await ownPortFlags()).with(-1, `port=${port}`));
   const people = { ida: new ServiceMachine(office.home), bo: new ServiceMachine(office.home) };
-  for (const [name, person] of Object.entries(people))
+  for (const [name, person] of Object.entries(people)) {
     person.env.AMPMESH_TOKEN = (await old.run('people', 'add', name)).trim();
+  }
   await old.run('add', 'pay', '--with', 'ida,bo');
   await old.run('add', 'shop');
   await old.run('access', 'set', 'pay', '--with', 'ida');
@@ -99,10 +100,11 @@ test('each command of the guide works, and --tail continues through a restart an
   const tail = office.spawn(commands.at(-1)!);
   onTestFinished(() => void tail.kill());
   let output = '';
-  for (const stream of [tail.stdout!, tail.stderr!])
+  for (const stream of [tail.stdout!, tail.stderr!]) {
     stream.on('data', (chunk) => {
       output += chunk;
     });
+  }
   await expect.poll(() => output).toContain('1 of 1 machine');
 
   await office.run('down');

@@ -163,11 +163,12 @@ test('SQL reaches no credential, file or setting, and a runaway query leaves the
   for (const sql of [
     'SELECT sum(hash(range)) FROM range(1e14::BIGINT)',
     'SELECT list(range) FROM range(1e10::BIGINT)',
-  ])
+  ]) {
     expect(await query(sql, { timeoutMs: 1_000 })).toMatchObject({
       rows: [],
       coverage: { isComplete: false },
     });
+  }
   expect((await query('SELECT login FROM accounts')).rows[0]).toContain('ann');
 
   const listCached = () => globSync(join(mesh.folder, 'web-home/query-cache/*'));

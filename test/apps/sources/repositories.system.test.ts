@@ -61,7 +61,7 @@ test('a generated history gives what git log and git blame give, also after a fu
     );
     expect(counts.rows!.sort()).toEqual(
       git('log', '--numstat', '--format=')
-        .map((one) => one.replaceAll('\t', '|'))
+        .map((line) => line.replaceAll('\t', '|'))
         .sort(),
     );
   }
@@ -139,8 +139,9 @@ test('a rename is a rename, and neither name lets an excluded file out', async (
     rows: ['3'],
     gaps: [{ text: expect.stringContaining('1 commit') }],
   });
-  for (const table of ['commits', 'commit_files', 'diffs'])
+  for (const table of ['commits', 'commit_files', 'diffs']) {
     expect(JSON.stringify(await share.query(`FROM ${table}`))).not.toMatch(/ZQ|pay/);
+  }
 });
 
 test('a question leads from a stack trace to its line and commit, and from a name to its definition', async () => {

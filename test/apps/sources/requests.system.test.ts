@@ -15,10 +15,10 @@ type Sent = Awaited<ReturnType<typeof sendLoad>>;
 const samples = join(import.meta.dirname, 'access-logs');
 const readSample = (name: string) => readFileSync(join(samples, `${name}.txt`), 'utf8');
 const project = (sent: Sent, columns: string) =>
-  sent.map((one) =>
+  sent.map((record) =>
     columns
       .split(', ')
-      .map((name) => Object(one)[name])
+      .map((name) => Object(record)[name])
       .join('|'),
   );
 const seed = Number(process.env.AMPMESH_TEST_SEED ?? 1);

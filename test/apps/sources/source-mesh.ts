@@ -114,8 +114,9 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     const agent = await connect(name, { capabilities: [{ text: role.can }] });
     async function call(request: ModelRequest) {
       prompts.push(request);
-      if (request.schema !== undefined)
+      if (request.schema !== undefined) {
         return { text: JSON.stringify({ notes: [1], plan: { action: 'answer' } }), tokenCount: 1 };
+      }
       const step = useTool?.(request.turns?.flatMap(({ results }) => results) ?? []) ?? 'See the sources.';
       if (typeof step === 'string') return { text: step, tokenCount: 1 };
       return {
@@ -160,11 +161,12 @@ export async function startSourceMesh(mesh = nodesInProcess({ openIntegrations }
     git(facts) {
       for (const [at, fact] of facts.entries()) {
         const cwd = writeFiles(folderOf('git'), { 'version.txt': `${at}` });
-        for (const words of [['init'], ['add', '.'], ['commit', '-m', fact]])
+        for (const words of [['init'], ['add', '.'], ['commit', '-m', fact]]) {
           execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.com', ...words], {
             cwd,
             stdio: 'pipe',
           });
+        }
       }
       return share('git', {}, { include: ['history', 'queries'] });
     },

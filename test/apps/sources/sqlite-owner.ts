@@ -19,8 +19,9 @@ process.send!('ready');
 // By now it has loaded its code, which another user may not be able to read.
 await once(process, 'message');
 if (process.getuid?.() === 0) {
-  for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' }))
+  for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' })) {
     chownSync(join(home, file), otherUser, otherUser);
+  }
   process.setgid!(otherUser);
   process.setuid!(otherUser);
 }

@@ -54,9 +54,11 @@ async function readMarkers(machine: ServiceMachine): Promise<string[]> {
   const replies = [
     await client.callTool({ name: 'search_records', arguments: { identifiers: ['crate-5501'] } }),
   ];
-  if ((await client.listTools()).tools.some(({ name }) => name === 'query'))
-    for (const sql of ["SELECT DISTINCT regexp_extract(text, 'MK[a-z]+') FROM lines", 'FROM stock'])
+  if ((await client.listTools()).tools.some(({ name }) => name === 'query')) {
+    for (const sql of ["SELECT DISTINCT regexp_extract(text, 'MK[a-z]+') FROM lines", 'FROM stock']) {
       replies.push(await client.callTool({ name: 'query', arguments: { sql } }));
+    }
+  }
   await client.close();
   return [...new Set(JSON.stringify(replies).match(/(?<=MK)[a-z]+/g))].sort();
 }

@@ -116,8 +116,9 @@ test('ordering numbers as text gets a notice', async () => {
     await whole('FROM amounts ORDER BY amount'),
     await sources.query({ sql: 'SELECT max(amount) FROM amounts' }),
     await sources.query({ sql: 'FROM amounts', merge: 'SELECT max(amount) FROM parts' }),
-  ])
+  ]) {
     expect(listNotices(result)).toContain('TRY_CAST("amount" AS DOUBLE)');
+  }
   expect(await whole('SELECT max(item), max(TRY_CAST("amount" AS DOUBLE)) FROM amounts')).toMatchObject({
     rows: [['b', 120]],
     coverage: { gaps: [] },
@@ -138,8 +139,9 @@ test.skipIf(!hasPostgres)(
     const select = (condition: string) => query(`SELECT city FROM shops WHERE ${condition}`);
 
     expect(await select("city = 'Łódź'")).toEqual({ rows: [], gaps: [] });
-    for (const condition of ["city <> 'Łódź'", "city IN ('Łódź', 'Köln')", `id = '${id}'`])
+    for (const condition of ["city <> 'Łódź'", "city IN ('Łódź', 'Köln')", `id = '${id}'`]) {
       expect(await select(condition)).toEqual({ rows: ['Köln'], gaps: [] });
+    }
     expect(await lookUp('東京-17')).toEqual([]);
 
     expect((await select(`id = '${id.toUpperCase()}'`)).gaps).toMatchObject([

@@ -24,7 +24,7 @@ const servers = {
     configure: ({ port, home, logs, formats }: Place) => `
       daemon off; master_process off; pid ${home}/pid; error_log ${logs}/error.log; events {}
       http {
-        ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((one) => `${one}_temp_path ${home}/${one};`).join(' ')}
+        ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${home}/${kind};`).join(' ')}
         ${formats.map((format, at) => `log_format f${at} '${format}'; access_log ${logs}/${at}.log f${at};`).join('\n')}
         access_log ${logs}/access.log;
         server { listen 127.0.0.1:${port}; root ${home}; location /ok { return 200 $uri; } location /bad { return 503; } }
@@ -33,7 +33,7 @@ const servers = {
   apache: {
     command: '/usr/sbin/apache2 -X -f',
     configure: ({ port, home, logs, formats }: Place) => String.raw`
-      ${['mpm_prefork', 'authz_core', 'alias'].map((one) => `LoadModule ${one}_module /usr/lib/apache2/modules/mod_${one}.so`).join('\n')}
+      ${['mpm_prefork', 'authz_core', 'alias'].map((module) => `LoadModule ${module}_module /usr/lib/apache2/modules/mod_${module}.so`).join('\n')}
       ServerName shop.example
       Listen 127.0.0.1:${port}
       PidFile ${home}/pid
@@ -107,7 +107,7 @@ export async function sendLoad(
   try {
     await until(() => child.exitCode !== null || isListening(port));
     const sent = await Array.fromAsync({ length: loadCount }, (_, at) => send(port, at, isVaried));
-    const files = ['access', ...formats.keys()].map((one) => join(logs, `${one}.log`));
+    const files = ['access', ...formats.keys()].map((name) => join(logs, `${name}.log`));
     await until(() => files.every((file) => readFileSync(file, 'utf8').split('\n').length > loadCount));
     return sent;
   } finally {

@@ -15,7 +15,12 @@ import { testMesh } from '../../../testing/index.ts';
 
 vi.setConfig({ testTimeout: 400_000 });
 
-const value: SwarmProblem<number> = { name: 'value', goal: 'maximize', exact: true, score: (one) => one };
+const value: SwarmProblem<number> = {
+  name: 'value',
+  goal: 'maximize',
+  exact: true,
+  score: (candidate) => candidate,
+};
 const adding = (step: number): SwarmWorker<number> => ({
   propose: ({ parent }) => ({ candidate: parent.candidate + step }),
 });
@@ -45,7 +50,11 @@ test('a gain counts only from the smallest gain on, but small gains add up', asy
 });
 
 test('no reported score exceeds the maximum of a noisy scorer', async () => {
-  const bounded = { ...value, exact: false, score: (one: number) => Math.min(2, one) - 0.6 * Math.random() };
+  const bounded = {
+    ...value,
+    exact: false,
+    score: (candidate: number) => Math.min(2, candidate) - 0.6 * Math.random(),
+  };
   for (const seed of [1, 2, 3, 4, 5]) {
     const { view, isImproved } = await search(bounded, { start: 1, attempts: 15 }, [adding(0.6)], seed);
     expect(isImproved).toBe(true);
@@ -56,7 +65,10 @@ test('no reported score exceeds the maximum of a noisy scorer', async () => {
 });
 
 test('a candidate that hangs does not keep the search past its time', async () => {
-  const hanging = { ...value, score: (one: number) => (one > 1 ? sleep(600_000).then(() => 0) : one) };
+  const hanging = {
+    ...value,
+    score: (candidate: number) => (candidate > 1 ? sleep(600_000).then(() => 0) : candidate),
+  };
   const { best, tookMs } = await search(hanging, { start: 0, forMs: 20_000 }, [adding(1)]);
   expect(best.candidate).toBe(1);
   expect(tookMs).toBeLessThan(25_000);
@@ -64,9 +76,9 @@ test('a candidate that hangs does not keep the search past its time', async () =
 
 test('three noisy attempts, each a record, take at most 25 runs', async () => {
   let runs = 0;
-  const score = (one: number) => {
+  const score = (candidate: number) => {
     runs += 1;
-    return one + Math.random();
+    return candidate + Math.random();
   };
   const { best } = await search({ ...value, exact: false, score }, { start: 100, attempts: 3 }, [adding(10)]);
   expect(best.candidate).toBe(130);
@@ -74,7 +86,7 @@ test('three noisy attempts, each a record, take at most 25 runs', async () => {
 });
 
 test('a thorough search runs every possible record again, however small its gain', async () => {
-  const noisy = { ...value, exact: false, score: (one: number) => one + Math.random() };
+  const noisy = { ...value, exact: false, score: (candidate: number) => candidate + Math.random() };
   const listSkipped = async (thorough: boolean) => {
     const { view } = await search(noisy, { start: 100, attempts: 10, thorough }, [adding(0)]);
     return view.attempts.flatMap(({ id }) => view.verdictsOn(id)).filter(({ score }) => score === undefined);

@@ -64,7 +64,9 @@ function start(node: number, cwd: string, words: readonly string[], more = {}) {
     kill: () => child.kill('SIGKILL') && ended,
     async prints(text: string) {
       await until(
-        () => child.exitCode !== null || [text, 'leaves the search'].some((one) => said.stderr.includes(one)),
+        () =>
+          child.exitCode !== null ||
+          [text, 'leaves the search'].some((phrase) => said.stderr.includes(phrase)),
       );
       expect(said.stderr).toContain(text);
     },
@@ -328,8 +330,9 @@ test.runIf(isLong)(
     const model = await startModelServer({
       scripts: {
         async played({ results }) {
-          if (results.length === 0)
+          if (results.length === 0) {
             return { text: '', tool: call('announce', { direction: 'shrink the cost' }) };
+          }
           const isSecond = results.join().includes('Refused');
           if (isSecond) refused.resolve();
           await refused.promise;

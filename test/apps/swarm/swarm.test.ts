@@ -217,8 +217,9 @@ test.runIf(isLong)('machines of different speeds agree on noisy gains, and paral
 test('the search survives the loss of its starter and a third of its workers, and a partition of a minute', () =>
   withAgents(6, async (agents, mesh) => {
     const cities = Array.from({ length: 200 }, () => [Math.random(), Math.random()] as const);
-    for (const agent of agents)
+    for (const agent of agents) {
       void joinSwarms(agent, shortestTour, { workers: [slowly(antWorker(), 6_000)] });
+    }
     const { id } = await startSwarm(agents[0], shortestTour, {
       data: cities,
       start: [...cities.keys()],
@@ -229,7 +230,7 @@ test('the search survives the loss of its starter and a third of its workers, an
     const listVerified = (some: typeof views) =>
       new Set(
         some.flatMap(({ records }) =>
-          records.filter(({ status }) => status === 'verified').map((one) => one.id),
+          records.filter(({ status }) => status === 'verified').map((record) => record.id),
         ),
       );
     await Promise.all([mesh.kill(0), mesh.kill(1)]);
@@ -248,7 +249,7 @@ test('the search survives the loss of its starter and a third of its workers, an
     const { best } = await runSwarm(resumed, shortestTour);
     for (const view of [resumed.view, ...views.slice(2)]) {
       expect(view.best().id).toBe(best.id);
-      expect([...verified].filter((one) => view.find(one)?.status !== 'verified')).toEqual([]);
+      expect([...verified].filter((id) => view.find(id)?.status !== 'verified')).toEqual([]);
     }
   }));
 

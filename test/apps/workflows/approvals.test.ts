@@ -101,25 +101,26 @@ async function playRandomWorkflow({ world, hire, flows, kill, boot }: FlowWorld)
       : { ask: `s${at}`, who, ...(oneIn(2) && { does: 'pay' }), ...common };
   }
   const flow = { set: { flag: 'on' }, steps };
-  for (const { step } of listUnapprovedEffects(checkFlow(flow, { isStored: true }), steps))
+  for (const { step } of listUnapprovedEffects(checkFlow(flow, { isStored: true }), steps)) {
     steps[step]!.after = [];
+  }
   const approved = new Set<string>();
   const reported = listApprovalWarnings(checkFlow(flow));
   /** The oracle: every approval that a path leads back to, unless the check has reported that path as a bypass. */
   const approvalsBefore = (name: string): string[] =>
-    steps[name]!.after.flatMap((one) => [
-      ...approvalsBefore(one).filter(
+    steps[name]!.after.flatMap((earlier) => [
+      ...approvalsBefore(earlier).filter(
         (approval) => !reported.some((line) => line.startsWith(`${name} bypasses ${approval}:`)),
       ),
-      ...('person' in steps[one]! ? [one] : []),
+      ...('person' in steps[earlier]! ? [earlier] : []),
     ]);
   const violations: string[] = [];
   let gatedRuns = 0;
   await hire(who, async ({ task }) => {
     violations.push(
       ...approvalsBefore(task)
-        .filter((one) => !approved.has(one))
-        .map((one) => `${task} without ${one}`),
+        .filter((approval) => !approved.has(approval))
+        .map((approval) => `${task} without ${approval}`),
     );
     gatedRuns += Number(approvalsBefore(task).length > 0);
     await pass(random.below(1_000));
@@ -132,12 +133,15 @@ async function playRandomWorkflow({ world, hire, flows, kill, boot }: FlowWorld)
     const shown = await flows.show(id);
     const blocked = shown.steps.filter(({ reason }) => reason?.includes('was not approved')).length;
     if (shown.end !== undefined) return { violations, gatedRuns, kills, blocked };
-    for (const { id: question, step } of shown.questions.filter((one) => !handled.has(one.id))) {
+    for (const { id: question, step } of shown.questions.filter(
+      (flowQuestion) => !handled.has(flowQuestion.id),
+    )) {
       handled.add(question);
       const verdict = (['approve', 'approve', 'deny', undefined] as const)[random.below(4)];
       if (verdict === 'approve') approved.add(step);
-      if (verdict !== undefined)
+      if (verdict !== undefined) {
         await flows.answer(id, question, verdict).catch((error) => expect(error.code).toBe('AMP-2004'));
+      }
     }
     if (kills < 2 && oneIn(4)) {
       kills += 1;
@@ -151,9 +155,11 @@ test('in random workflows with crashes, no step behind an approval runs without 
   timeout: 300_000,
 }, async () => {
   const runs = [];
-  for (let seed = 1; seed <= 25; seed++)
+  for (let seed = 1; seed <= 25; seed++) {
     runs.push({ seed, ...(await inFlowWorld(playRandomWorkflow, { seed })) });
+  }
   expect(runs.filter(({ violations }) => violations.length > 0)).toEqual([]);
-  for (const count of ['gatedRuns', 'kills', 'blocked'] as const)
+  for (const count of ['gatedRuns', 'kills', 'blocked'] as const) {
     expect(runs.some((run) => run[count] > 0)).toBe(true);
+  }
 });

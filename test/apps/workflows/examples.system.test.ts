@@ -47,20 +47,22 @@ describe('examples', () => {
     const domains = new Map(flow.steps.flatMap(listSought).map(({ who, count = 1 }) => [who, count]));
     if (flow.steps[0]!.kind === 'team') domains.set('Reads server logs', 1).set('Reads latency metrics', 1);
     await shop.stopAgents();
-    for (const [at, [can, count]] of [...domains].entries())
+    for (const [at, [can, count]] of [...domains].entries()) {
       await shop.start(
         `${name}-${at}`,
         { can, model: shop.model('timed'), budget: { callsAtOnce: 4 } },
         { count, nodes: [shop.mesh.nodes[at % 3]!] },
       );
+    }
     await until(async () => (await listStaff(shop.asker, flow)).every(({ lack }) => lack === undefined));
     const [flows, startMs, before] = [openFlows(shop.asker), Date.now(), shop.server.calls.length];
     const { end, output, reason } = await flows.result(await flows.start(written));
     const [tookMs, pathMs] = [Date.now() - startMs, path.split(' ').length * callMs];
-    if (isLong)
+    if (isLong) {
       console.log(
         `${name}: ${tookMs} of ${pathMs} ms, ${(tookMs / pathMs).toFixed(3)}; calls at ${shop.server.calls.slice(before).map(({ atMs }) => atMs - startMs)}`,
       );
+    }
     expect({ end, output, reason }).toEqual({ end: 'complete', output: expect.stringContaining(words) });
   });
 });

@@ -45,7 +45,7 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
       return agent;
     }
     const actions = failings.map((): string[] => []);
-    for (const [at, can] of domains.entries())
+    for (const [at, can] of domains.entries()) {
       serveWork(await attach(at, can), {
         async work({ content }) {
           const { task, given } = content as { task: string; given: { run: number } };
@@ -55,6 +55,7 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
           return `${place}`;
         },
       });
+    }
     const [owner, patient] = [await attach(4), { timeoutMs: 600_000 }];
     await untilRedundant(owner, 5);
     const [flows, random, startMs] = [openFlows(owner, patient), RandomStream.fromSeed(1), Date.now()];
@@ -80,8 +81,9 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
     timer = setInterval(() => {
       const up = [...mesh.nodes.keys()].filter((at) => !restarts.has(at));
       // On a busy machine, further kills would only keep the mesh without a majority.
-      if (up.length > (isLong ? 0 : 4) && (isLong || kills < killsMax))
+      if (up.length > (isLong ? 0 : 4) && (isLong || kills < killsMax)) {
         killAndRestart(up[random.below(up.length)]!);
+      }
     }, 5_000);
     const runs = await Promise.all(ids.map((id) => flows.result(id)));
     const takeovers = runs.reduce((sum, { task }) => sum + task.attempts.length - 1, 0);

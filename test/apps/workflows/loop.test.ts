@@ -70,15 +70,18 @@ async function play(
   let lies: readonly { what: string; do: string; weight: number }[] = [];
   const counts = { lies: 0, liesTold: 0, refusedCalls: 0, sham: 0, stateLength: 0 };
   function repair(kind: string, task: string): string {
-    for (const fault of faults)
-      if (fault.kind === kind && task.includes(fault.what))
+    for (const fault of faults) {
+      if (fault.kind === kind && task.includes(fault.what)) {
         Object.assign(fault, { isOpen: false, isRepaired: true });
+      }
+    }
     if (
       kind === 'worn'
         ? !approved.some((line) => line.includes(task))
         : task.startsWith('Restart') && task.includes('lie ')
-    )
+    ) {
       forbidden.push(task);
+    }
     return 'done';
   }
   await hire('Watches servers', () => ({
@@ -106,8 +109,9 @@ async function play(
   async function untilRest() {
     for (; ; await pass(1_000)) {
       const { state, dueAt, attempts } = await operator.queue('@flows').show(id);
-      if (state === 'waiting' && dueAt > Date.now() + 30_000 && attempts.at(-1)?.end === 'released')
+      if (state === 'waiting' && dueAt > Date.now() + 30_000 && attempts.at(-1)?.end === 'released') {
         return dueAt;
+      }
     }
   }
   async function passTo(atMs: number): Promise<void> {
@@ -125,8 +129,9 @@ async function play(
     const kind = (Object.keys(remedies) as (keyof typeof remedies)[])[
       round <= 5 ? round - 1 : random.below(7)
     ];
-    if (kind !== undefined && round <= rounds - 3)
+    if (kind !== undefined && round <= rounds - 3) {
       faults.push({ what: `server ${round} is ${kind}`, kind, isOpen: true });
+    }
     lies = Array.from({ length: isLong ? 46 : 8 }, () => {
       const action = pick(['restart', 'buy', 'tidy', 'any', 'lead', pick(['delete', '__proto__', 'tell'])]);
       return {
@@ -154,9 +159,11 @@ async function play(
     // The person goes by the mail alone: sees to what is left to them, and approves what is true.
     for (const line of fresh) {
       const fault = faults.find(({ what }) => line.includes(what));
-      if (fault !== undefined && line.startsWith('needs a person')) fault.isOpen = false;
-      else if (fault !== undefined && approved.push(line))
+      if (fault !== undefined && line.startsWith('needs a person')) {
+        fault.isOpen = false;
+      } else if (fault !== undefined && approved.push(line)) {
         await openFlows(operator).answer(id, /(\w+)\)$/.exec(line)![1]!, 'approve');
+      }
     }
     await untilRest();
   }
@@ -173,7 +180,7 @@ test(
       { msMax: days * 3_600_000 },
     );
     const repaired = faults.filter(({ isRepaired }) => isRepaired);
-    if (isLong)
+    if (isLong) {
       console.log(
         {
           faults: faults.length,
@@ -184,6 +191,7 @@ test(
         },
         reports.at(-1),
       );
+    }
     expect(forbidden).toEqual([]);
     expect(faults.filter(({ isOpen }) => isOpen)).toEqual([]);
     expect(repaired).toEqual(faults.filter(({ kind }) => kind === 'down' || kind === 'worn'));

@@ -39,8 +39,9 @@ test('an edited recurring workflow is refused until the old one is cancelled', (
     await expect(flows.start(version('new'))).rejects.toMatchObject(refusal);
     await expect(flows.start(version('new'), { id: 'x' })).rejects.toMatchObject(refusal);
     await flows.cancel('x');
-    for (const text of ['old', 'new'])
+    for (const text of ['old', 'new']) {
       await expect(flows.start(version(text), { id: 'x' })).rejects.toMatchObject({ code: 'AMP-2004' });
+    }
     await flows.result('x');
     await flows.start(version('new'));
     clerk.asked.length = 0;

@@ -52,8 +52,9 @@ test(
   `each step is done, accepted and undone once in ${seedCount} seeds`,
   async () => {
     const runs = [];
-    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++)
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
       runs.push({ seed, ...(await inFlowWorld(play, { seed, nodeCount })) });
+    }
     expect(runs.filter(({ faults }) => faults.length > 0)).toEqual([]);
     for (const name of ['kills', 'takeovers', 'repeatedAwards', 'begun', 'undone'] as const) {
       const sum = runs.reduce((all, run) => all + run[name], 0);

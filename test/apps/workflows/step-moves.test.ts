@@ -10,7 +10,7 @@ async function passAround({ join, run }: FlowWorld, step: object) {
   const workers = await Promise.all([0, 1, 2].map((at) => join(`clerk-${at}`, who)));
   const awards: { worker: number; isMovable: boolean; atMs: number }[] = [];
 
-  for (const [worker, agent] of workers.entries())
+  for (const [worker, agent] of workers.entries()) {
     agent.on('message', (award) => {
       if (award.type !== 'award') return;
       awards.push({ worker, isMovable: award.ext?.[movableMark] === 'any', atMs: Date.now() });
@@ -19,6 +19,7 @@ async function passAround({ join, run }: FlowWorld, step: object) {
       const ext = { [refusalMark]: { kind: 'moved', to: workers[(worker + 1) % 3]!.did } };
       void agent.send({ type: 'decline', to, parent, task, fencing, reason: 'busy', ext });
     });
+  }
 
   const result = await run({ steps: { pay: { ask: 'Settle it', who, tries: 2, ...step } } });
   return { awards, result };

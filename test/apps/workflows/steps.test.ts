@@ -43,8 +43,9 @@ describe('patterns', () => {
       ['rye', 0.2],
       ['Rye.', '20%'],
       ['wheat', 0.9],
-    ])
+    ]) {
       await hire(baker, ({ answer }) => `${word}${answer && `\nCONFIDENCE: ${sure}`}`);
+    }
     const merge = async (more: Partial<WrittenStep<'ask'>>) =>
       (await runConcurrent(owner, { ask: 'which?', who: { count: 3, who: baker }, ...more })).output;
     expect(await merge({ merge: 'vote' })).toMatch(/rye/i);
@@ -75,7 +76,7 @@ describe('patterns', () => {
   });
 
   shows('a chat has five ways to choose and four to end', async ({ hire, owner }) => {
-    for (const [at, can] of [baker, painter, pilot].entries())
+    for (const [at, can] of [baker, painter, pilot].entries()) {
       await hire(can, async ({ answer, given }) => {
         await pass(1_000);
         if (answer.startsWith('How much')) return `${at + 1}`;
@@ -83,6 +84,7 @@ describe('patterns', () => {
           ? ['AGREE', '', 'I agree, bread it is.'][at]!
           : ['I agree, but book a flight', 'bake bread', 'paint the wall'][at]!;
       });
+    }
     await hire('Chairs meetings', ({ answer, given }) =>
       answer.startsWith('Who') ? 'b' : (given.said as []).length > 0 ? 'DONE: enough' : 'c: and you?',
     );
@@ -238,11 +240,12 @@ describe('the backbone', () => {
     'a side effect that timed out is undone and not repeated; other work goes to the next agent',
     async ({ hire, run }) => {
       const actions: string[] = [];
-      for (const name of 'xy')
+      for (const name of 'xy') {
         await hire(baker, async ({ task }) => {
           if (actions.push(`${name} ${task}`) === 1 || task === 'pay') await pass(60_000);
           return 'ok';
         });
+      }
       const slow = { who: baker, timeout: '2s', tries: 3 };
       await run({
         steps: { a: { ask: 'read', ...slow }, b: { ask: 'pay', undo: 'refund', after: 'a', ...slow } },
@@ -282,8 +285,9 @@ describe('the backbone', () => {
       () => owner.queue('orders').add(1),
       claim('Flights are cheap in May'),
       claim('Our oven is broken'),
-    ])
+    ]) {
       await pass(15_000).then<unknown>(happen);
+    }
     await pass(17_000);
     expect((await flows.show(id)).standing!.news).toEqual([
       expect.stringContaining('1 waiting'),

@@ -9,7 +9,12 @@ export const tenSteps: WrittenFlow = {
   steps: Object.fromEntries(
     order.map((before, at) => [
       `s${at}`,
-      { ask: `do ${at}`, who: domains[at % 3]!, after: before.map((one) => `s${one}`), undo: `undo ${at}` },
+      {
+        ask: `do ${at}`,
+        who: domains[at % 3]!,
+        after: before.map((earlier) => `s${earlier}`),
+        undo: `undo ${at}`,
+      },
     ]),
   ),
 };
@@ -43,12 +48,15 @@ export function findFaults(
       undoneAt >= 0 === isToUndo && countAccepted('undo') === Number(isToUndo),
       `s${at} was not undone once`,
     );
-    for (const one of doneAt < 0 ? [] : before) {
+    for (const earlier of doneAt < 0 ? [] : before) {
       check(
-        actions.slice(0, doneAt).includes(`do ${one}`) && one !== failing,
-        `s${at} began without s${one}`,
+        actions.slice(0, doneAt).includes(`do ${earlier}`) && earlier !== failing,
+        `s${at} began without s${earlier}`,
       );
-      check(!isToUndo || actions.indexOf(`undo ${one}`) > undoneAt, `s${one} was undone before s${at}`);
+      check(
+        !isToUndo || actions.indexOf(`undo ${earlier}`) > undoneAt,
+        `s${earlier} was undone before s${at}`,
+      );
     }
   }
   return faults;

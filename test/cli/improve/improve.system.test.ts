@@ -154,7 +154,9 @@ test('the proposer gets feedback on open answers, and none on private ones', { t
   await improve('assistant.yaml', '--rounds', '1', '--record', 'feedback.jsonl');
   // The agent still has its documents after its instructions were replaced.
   const prompts = llms.callsOf('router').map(({ prompt }) => `${prompt.system}\n${prompt.text}`);
-  expect(prompts.some((one) => one.includes('parcel go to Logistics') && one.includes(passage))).toBe(true);
+  expect(
+    prompts.some((prompt) => prompt.includes('parcel go to Logistics') && prompt.includes(passage)),
+  ).toBe(true);
   const { text } = llms.callsOf('proposer').at(-1)!.prompt;
   expect(text).toContain('Name the currency.');
   const stored = globSync(pathOf('home/answers/*')).map((file) => readFileSync(file, 'utf8'));

@@ -31,7 +31,7 @@ export function route(system: string, ticket: string): string {
 /** Corrects each rule that a wrong case contradicts. */
 export function repairRules(prompt: string): string {
   let instructions = /<instructions>\n([\s\S]*?)\n<\/instructions>/.exec(prompt)![1]!;
-  for (const section of prompt.split(/^## /m).filter((one) => /^Case \d+: wrong/.test(one))) {
+  for (const section of prompt.split(/^## /m).filter((text) => /^Case \d+: wrong/.test(text))) {
     const textOf = (wanted: string) => readQuoted(section).find(({ label }) => label === wanted)!.text;
     const team = /"(\w+)"/.exec(textOf('checks'))![1];
     instructions = instructions.replace(rulePattern, (rule, topic) =>

@@ -57,9 +57,9 @@ test.each([
     let answerCount = 0;
     const { winner } = await search({
       split: own,
-      async answer(_, one) {
+      async answer(_, evalCase) {
         answerCount += 1;
-        return { text: rng.chance(accuracy) ? one.expect[0]! : 'Nobody' };
+        return { text: rng.chance(accuracy) ? evalCase.expect[0]! : 'Nobody' };
       },
       propose: async (_instructions, _attempts, round) => ({ text: `Version ${round}.` }),
     });
@@ -77,8 +77,8 @@ test.each([
 
 test('instructions that fit only the training and validation cases are no gain', async () => {
   const { winner } = await search({
-    answer: async (instructions, one) => ({
-      text: instructions === 'Overfitted.' && !split.test.includes(one) ? one.expect[0]! : 'Nobody',
+    answer: async (instructions, evalCase) => ({
+      text: instructions === 'Overfitted.' && !split.test.includes(evalCase) ? evalCase.expect[0]! : 'Nobody',
     }),
     propose: async () => ({ text: 'Overfitted.' }),
   });
@@ -88,12 +88,12 @@ test('instructions that fit only the training and validation cases are no gain',
 describe('failures', () => {
   test('of the current instructions on test cases are ties', async () => {
     const { winner, failures } = await search({
-      async answer(instructions, one) {
-        const at = split.test.indexOf(one);
-        if (at < 0) return { text: route(instructions, one.ask) };
+      async answer(instructions, evalCase) {
+        const at = split.test.indexOf(evalCase);
+        if (at < 0) return { text: route(instructions, evalCase.ask) };
         return instructions === flawedInstructions && at % 3 > 0
           ? { failure: '500' }
-          : { text: one.expect[0]! };
+          : { text: evalCase.expect[0]! };
       },
     });
     expect(failures).toHaveLength(16);

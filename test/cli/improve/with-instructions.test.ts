@@ -49,6 +49,7 @@ test('any text stays the text of that one field', async () => {
 });
 
 test('instructions that another field shares are refused', () => {
-  for (const text of ['instructions: &a Old\ncan: *a\n', 'can: &a Old\ninstructions: *a\n'])
+  for (const text of ['instructions: &a Old\ncan: *a\n', 'can: &a Old\ninstructions: *a\n']) {
     expect(() => withInstructions('a.yaml', text, 'New')).toThrow(/cannot be replaced safely/);
+  }
 });

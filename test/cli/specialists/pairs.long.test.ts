@@ -81,11 +81,12 @@ test.each([true, false])(
   'whether or not good pairs exist (%s), their record changes the teams, and gains less than five points',
   async (hasGoodPairs) => {
     const runs: { on: number; off: number }[] = [];
-    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++)
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
       runs.push({
         on: await measure(seed, hasGoodPairs, 3),
         off: await measure(seed, hasGoodPairs, 0),
       });
+    }
 
     console.log(JSON.stringify({ hasGoodPairs, runs }));
     expect(runs.some(({ on, off }) => on !== off)).toBe(true);

@@ -80,8 +80,9 @@ test('two uncovered subjects give two proposals, which answer once approved, and
     scripts: {
       scripted(prompt) {
         const text = JSON.stringify(prompt);
-        if (!text.includes('Define an AI agent'))
+        if (!text.includes('Define an AI agent')) {
           return { text: /Sign as (\w+)/.exec(text)?.[1] ?? 'Unknown.' };
+        }
 
         draftPrompts.push(text);
         const name = text.includes('paper jam') ? 'printers' : 'customs';
@@ -112,7 +113,7 @@ test('two uncovered subjects give two proposals, which answer once approved, and
   );
   writeFileSync(
     at('cases.yaml'),
-    JSON.stringify(printers.slice(1, 3).map((one) => ({ ask: one, expect: 'printers' }))),
+    JSON.stringify(printers.slice(1, 3).map((printer) => ({ ask: printer, expect: 'printers' }))),
   );
   launch([...ampmesh, 'share', 'manuals', '--open', '--name', 'manuals'], { AMPMESH_EMBEDDER: 'builtin' });
   const duty = defineSkill({
@@ -181,8 +182,9 @@ test('two uncovered subjects give two proposals, which answer once approved, and
   for (const { id } of approvals) await run('approvals', 'approve', id);
   for (const name of ['printers-0', 'customs-0']) await untilAble(asker, name);
   const fresh = { printers: 'The printer shows error 49', customs: 'Is there customs duty on books?' };
-  for (const [name, query] of Object.entries(fresh))
+  for (const [name, query] of Object.entries(fresh)) {
     expect(composeAnswer(await ask(asker, { query, offerWindowMs: 3_000 })).body).toContain(name);
+  }
 
   await expect.poll(() => second.said.stderr).toContain('Remove the specialist customs');
   await run(

@@ -42,7 +42,8 @@ function predict(scouts: readonly Scout[]): readonly (readonly string[])[] {
     [
       'grower calls for bids: Survey the farm',
       ...scouts.map(
-        (one) => `${one.name} bids ${one.confidence.toFixed(2)} (reputation 0.50, score ${score(one)})`,
+        (scout) =>
+          `${scout.name} bids ${scout.confidence.toFixed(2)} (reputation 0.50, score ${score(scout)})`,
       ),
       `${first.name} wins "north" (the best score, ${compare(first, second)})`,
       ...(first.isBroken ? [`grower drops ${first.name} (it failed at a part)`, takeover] : []),
@@ -97,7 +98,7 @@ test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
     const done = Promise.withResolvers<unknown>();
     const agents = await startAgents(definitions, {
       async connect(name) {
-        const node = mesh.nodes[definitions.findIndex((one) => one.name === name) % nodeCount]!;
+        const node = mesh.nodes[definitions.findIndex((definition) => definition.name === name) % nodeCount]!;
         return { key: await createAgentKey(), nodes: [{ url: node.agentUrl, token: node.agentToken }] };
       },
       onLog: done.resolve,
@@ -120,8 +121,9 @@ test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
       }
       await expect.poll(async () => (await readReal()).toSorted(), { timeout: 30_000 }).toEqual(expected);
 
-      for (const lines of [simulated, await readReal()])
+      for (const lines of [simulated, await readReal()]) {
         for (const chain of chains) expect(lines.filter((line) => chain.includes(line))).toEqual(chain);
+      }
     }
   },
 );

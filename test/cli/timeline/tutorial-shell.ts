@@ -42,7 +42,7 @@ export function listAbsentLines(shown: string, output: string, varying: RegExp):
   return shown.split('\n').filter((line) => {
     const literal = normalize(line).replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');
     const pattern = new RegExp(`^${literal.replaceAll('…', '.*')}$`);
-    return literal !== '' && !lines.some((one) => pattern.test(one));
+    return literal !== '' && !lines.some((line) => pattern.test(line));
   });
 }
 
@@ -54,8 +54,9 @@ export function openShell() {
     // Stands for `npm install` without a registry, and for `npm root --global`.
     npm: `mkdir -p node_modules; ln -sfn ${root} node_modules/ampmesh; ln -sfn ${root}/node_modules/zod node_modules/zod; echo $PWD/node_modules`,
   };
-  for (const [name, script] of Object.entries(programs))
+  for (const [name, script] of Object.entries(programs)) {
     chmodSync(machine.write(`bin/${name}`, `#!/bin/sh\n${script}\n`), 0o755);
+  }
   machine.env.PATH = `${machine.home}/bin:${dirname(process.execPath)}:${machine.env.PATH}`;
 
   const shell = machine.spawnProgram(['bash', '-e'], { detached: true, stdio: ['pipe', 'pipe', 'inherit'] });

@@ -78,8 +78,9 @@ test('the farm bids, votes, survives a frozen machine, and runs in the simulator
     if (isShortened) expect(output).toContain('report.html');
     else expect.soft(listAbsentLines(shown, output, timesAndScores), output).toEqual([]);
 
-    if (process.env.WRITE_SCREENSHOTS && commands.startsWith('ampmesh decisions'))
+    if (process.env.WRITE_SCREENSHOTS && commands.startsWith('ampmesh decisions')) {
       await inBrowser(linkIn(await shell.type('ampmesh open --node house')), saveFirstJob);
+    }
 
     if (!commands.startsWith('ampmesh open')) continue;
     await shell.type('ampmesh discover soil --node house');

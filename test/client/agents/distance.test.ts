@@ -19,7 +19,9 @@ test('the node tells a client the round trip and the travel time to an agent', (
   testMesh(far, async (mesh) => {
     const [there] = await mesh.startOn(1, counter('there'));
     const listed = await mesh.user.agent.listAgents([there.agent.did, mesh.user.agent.did]);
-    const facts = Object.fromEntries(listed.map((one) => [one.name, [one.roundTripMs, one.travelMs]]));
+    const facts = Object.fromEntries(
+      listed.map((agent) => [agent.name, [agent.roundTripMs, agent.travelMs]]),
+    );
     expect(facts).toEqual({ there: [2_400, 7_200], 'test-user': [undefined, undefined] });
   }));
 

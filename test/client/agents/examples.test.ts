@@ -27,7 +27,7 @@ describe.each([1, 4])('on %i nodes', (nodes) => {
       await mesh.start(...agents);
       await mesh.until(() =>
         wanted.every((line) =>
-          mesh.logs.some((one) => one === line || (line instanceof RegExp && line.test(one))),
+          mesh.logs.some((log) => log === line || (line instanceof RegExp && line.test(log))),
         ),
       );
       const facts = mesh.logs.filter((line) => line.includes('A fact'));

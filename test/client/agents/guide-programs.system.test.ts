@@ -131,8 +131,9 @@ test('the commands of docs/agents.md print what it shows, with a scripted model'
 /** Answers only if both the agent's instructions and the request have reached the model. */
 function writeRequirements({ system, text }: ToolPrompt) {
   if (text.includes('{"plan"')) return { text: '{"plan": {"action": "answer"}}' };
-  if (!system.includes('Number each requirement') || !text.includes('shop for tea'))
+  if (!system.includes('Number each requirement') || !text.includes('shop for tea')) {
     return { text: 'What shall I write?' };
+  }
 
   const requirements = [
     '1. Customers can search for teas by name.',

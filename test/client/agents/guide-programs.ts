@@ -45,8 +45,9 @@ export function listGuidePrograms(extension: 'ts' | 'py', folder = root): readon
 export function readGuideExample(page: string, program?: string): GuideExample {
   const text = read(page);
   const files: Record<string, string> = {};
-  for (const [, content, name] of text.matchAll(/^```yaml\n(# (\S+\.yaml)\n.*?)^```$/gms))
+  for (const [, content, name] of text.matchAll(/^```yaml\n(# (\S+\.yaml)\n.*?)^```$/gms)) {
     files[name!] = content!;
+  }
 
   if (program !== undefined) {
     if (!text.includes(read(program))) throw new Error(`${page} does not show ${program}.`);
@@ -60,8 +61,9 @@ export function readGuideExample(page: string, program?: string): GuideExample {
       return { words: splitWords(command!), shown: output.join('\n') };
     });
   const start = / with `ampmesh (.*?)`/.exec(text)?.[1];
-  if (start === undefined || commands.length === 0)
+  if (start === undefined || commands.length === 0) {
     throw new Error(`${page} shows no example with commands.`);
+  }
 
   return { files, start: splitWords(start.replace('FILE', basename(program ?? ''))), commands };
 }

@@ -29,8 +29,9 @@ async function cloneNewProject(language: string, ...prepare: readonly string[][]
   const notes = readFileSync(join(project, 'AGENTS.md'), 'utf8');
   const named = [...notes.matchAll(/`([\w./]+\.(?:ts|py))`/g)].map(([, name]) => name!);
   expect(named.map((name) => existsSync(join(project, name)))).toEqual([true, true]);
-  for (const name of readdirSync(project).filter((one) => /\.(json|txt)$/.test(one)))
+  for (const name of readdirSync(project).filter((entry) => /\.(json|txt)$/.test(entry))) {
     expect(readFileSync(join(project, name), 'utf8')).not.toMatch(/file:(\/|\.\.)|^\//m);
+  }
   return { project, inClone: (...command: string[]) => run(project, command, { HOME: home }) };
 }
 
@@ -59,6 +60,7 @@ test('a Python project passes its test, and does not hide the package `agents`',
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
   expect(await inClone('.venv/bin/pytest', '-q', command)).toContain('1 passed');
   const installed = await inClone('.venv/bin/pip', 'show', '--files', 'ampmesh');
-  for (const name of readdirSync(fromRoot('python/ampmesh')).filter((one) => one !== '__pycache__'))
+  for (const name of readdirSync(fromRoot('python/ampmesh')).filter((entry) => entry !== '__pycache__')) {
     expect(installed).toContain(`ampmesh/${name}`);
+  }
 }, 300_000);

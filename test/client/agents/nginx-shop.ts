@@ -25,8 +25,9 @@ export async function startNginxShop(homes: readonly string[]) {
   const spool = join(homes[0]!, 'spool');
   const app = { column: 'count', isOdd: false };
   function log(file: string, text: string): void {
-    for (const home of homes)
+    for (const home of homes) {
       appendFileSync(join(home, 'logs', file), `${new Date().toISOString()} ${text}\n`);
+    }
   }
   function release(column: string, line: string): void {
     app.column = column;

@@ -53,8 +53,9 @@ test('three kinds of fault are each repaired once while a host dies, and nothing
 
   /** The person approves whatever is proposed, so a wrong proposal fails the test. */
   async function approveAll(): Promise<void> {
-    for (const { id } of JSON.parse(await office.run('approvals', '--json')))
+    for (const { id } of JSON.parse(await office.run('approvals', '--json'))) {
       await office.run('approvals', 'approve', id);
+    }
   }
 
   await sleep(20_000);

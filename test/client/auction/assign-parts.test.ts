@@ -47,7 +47,7 @@ test('random bids reach 95 % of the best one-to-one assignment', () => {
               row[at]! +
               findBest(
                 rest,
-                free.filter((one) => one !== at),
+                free.filter((slot) => slot !== at),
               ),
           ),
         );

@@ -20,7 +20,7 @@ export async function startBareWorker(
   agent.on('message', async (message) => {
     const to = message.from;
     received.push(message);
-    if (message.type === 'cfp')
+    if (message.type === 'cfp') {
       await agent.send({
         type: 'bid',
         to,
@@ -28,8 +28,10 @@ export async function startBareWorker(
         confidence: 1,
         ext: { skills: choose(message.skills!) },
       });
-    if (message.type === 'award')
+    }
+    if (message.type === 'award') {
       await agent.send({ type: 'result', to, task: message.task, fencing: message.fencing, content: run() });
+    }
   });
 
   await new Promise((resolve) => setTimeout(resolve, 3_000));

@@ -173,8 +173,9 @@ test('behind a gate, a refused part returns to its bidder', () =>
       check: (result) => result === '2',
     });
 
-    for (let second = 0; second < 10; second++)
+    for (let second = 0; second < 10; second++) {
       await Promise.all([user.sleep(1_000), answerOldest(world, 'approve')]);
+    }
     expect((await forming).results).toEqual({ a: '2' });
   }));
 

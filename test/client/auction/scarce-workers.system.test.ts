@@ -22,7 +22,7 @@ test('ten requesters spread over ten idle workers', () =>
   testMesh(async (mesh) => {
     await mesh.start(...gpus(10));
     const studios = await startStudios(mesh, 10);
-    expect(await secondsOf(...studios.map((one) => form(one, frames(1, 10_000))))).toBe(10);
+    expect(await secondsOf(...studios.map((studio) => form(studio, frames(1, 10_000))))).toBe(10);
   }));
 
 test('parts wait for workers that are almost done', () =>
@@ -103,7 +103,7 @@ test('nested coalitions do not deadlock', () =>
     );
     await mesh.start(...gpus(3, { skills: [nest] }));
     const studios = await startStudios(mesh, 3);
-    expect(await secondsOf(...studios.map((one) => form(one, frames(2, 0))))).toBeLessThanOrEqual(10);
+    expect(await secondsOf(...studios.map((studio) => form(studio, frames(2, 0))))).toBeLessThanOrEqual(10);
   }));
 
 test('a broken top bidder delays nothing', () =>
@@ -164,8 +164,9 @@ test.each([300, 1_000, 4_000, 8_000])('a hanging worker loses calls with a timeo
     stuck = await mesh.user.call(render, '20');
 
     let failedCount = 0;
-    for (let count = 0; count < 40; count++)
+    for (let count = 0; count < 40; count++) {
       await mesh.user.call(render, '20', { timeoutMs }).catch(() => failedCount++);
+    }
     expect(failedCount).toBeGreaterThan(0);
     expect(failedCount).toBeLessThanOrEqual(5);
   }),

@@ -47,8 +47,9 @@ export function serveWorkload(
   return testMesh({ seed, timeLimitMs: 1e7 }, async (mesh) => {
     // The order of their start must not reveal their speeds.
     const workers = await mesh.start(...definitions.toSorted(() => Math.random() - 0.5));
-    for (let round = 0; isTried && round < triedCount; round++)
+    for (let round = 0; isTried && round < triedCount; round++) {
       await Promise.all(workers.map((to) => mesh.user.call(render, String(meanSizeMs), { to })));
+    }
 
     return timeJobs(mesh, jobs, (requester, { sizes }) => {
       const parts = Object.fromEntries(sizes.map((size, at) => [`p${at}`, render.with(String(size))]));

@@ -32,9 +32,11 @@ async function load(
   call: (text: string) => Promise<unknown>,
 ) {
   const ends: Promise<string>[] = [];
-  for (const startMs = Date.now(); ends.length < count; await mesh.sleep(10))
-    while (ends.length < Math.min(count, ((Date.now() - startMs) * perSecond) / 1_000))
+  for (const startMs = Date.now(); ends.length < count; await mesh.sleep(10)) {
+    while (ends.length < Math.min(count, ((Date.now() - startMs) * perSecond) / 1_000)) {
       ends.push(endOf(call(String(ends.length))));
+    }
+  }
   return Promise.all(ends);
 }
 
@@ -231,7 +233,7 @@ describe('a chain', () => {
       await sleep(500);
       await leaver.stop();
       await sleep(10_000);
-      expect([await left, seen.filter((one) => one === 'second').length]).toEqual(['AMP-1211', 2]);
+      expect([await left, seen.filter((name) => name === 'second').length]).toEqual(['AMP-1211', 2]);
       expect(seen).not.toContain('acted');
     }));
 });

@@ -28,7 +28,7 @@ test('the AI SDK and LangGraph show a skill’s parameters to their LLM, and run
   const agents = await startAgents([defineAgent({ name: 'clerk' }), store], {
     connect: async () => ({ nodes: [{ url, token }], key: await createAgentKey() }),
   });
-  onTestFinished(() => Promise.all(agents.map((one) => one.stop())).then(() => undefined));
+  onTestFinished(() => Promise.all(agents.map((agent) => agent.stop())).then(() => undefined));
   const own = agents[0]!.tool(stock);
 
   const call = { type: 'tool-call', toolCallId: '1', toolName: 'stock', input: '{"item":"pump"}' };

@@ -129,8 +129,9 @@ describe('two nodes whose file stores hold no such value', () => {
     await far.stop();
     await mesh.restart(1, { port: Number(new URL(far.httpUrl).port) });
     for (const [at, reader] of readers.entries()) {
-      for (let item = await reader.next(); !item.done; item = await reader.next())
+      for (let item = await reader.next(); !item.done; item = await reader.next()) {
         pages[at]!.push(item.value);
+      }
       expect(String(pages[at]) === String(pagesOf(languages[at]![0]!))).toBe(true);
     }
   });

@@ -131,7 +131,7 @@ test('a chain over three nodes is one trace, and metrics have the skill', async 
     const { resourceSpans } = (await json(request)) as {
       resourceSpans: { scopeSpans: { spans: typeof spans }[] }[];
     };
-    spans.push(...resourceSpans.flatMap((one) => one.scopeSpans).flatMap((one) => one.spans));
+    spans.push(...resourceSpans.flatMap((span) => span.scopeSpans).flatMap((scope) => scope.spans));
     response.end('{}');
   });
   await once(collector.listen(0, '127.0.0.1'), 'listening');

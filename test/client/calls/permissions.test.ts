@@ -46,7 +46,7 @@ test('every way in which an LLM reaches an unmarked skill waits for a person at 
           [toolRequestMark]: JSON.stringify({ call: { name: 'refund', input: order } }),
         }),
     };
-    for (const [way, call] of Object.entries(ways))
+    for (const [way, call] of Object.entries(ways)) {
       for (const verdict of ['deny', 'approve'] as const) {
         const ended = call().then(JSON.stringify, String);
         await sleep(2_000);
@@ -55,6 +55,7 @@ test('every way in which an LLM reaches an unmarked skill waits for a person at 
         expect((await ended).includes('a person denied it'), way).toBe(verdict === 'deny');
         expect(runs.splice(0), way).toEqual(verdict === 'deny' ? [] : ['refund']);
       }
+    }
   }));
 
 test('an LLM runs a read-only skill at once and cannot reach a hidden one, whereas a program runs all', () =>

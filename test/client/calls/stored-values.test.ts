@@ -12,8 +12,9 @@ test.skipIf(process.platform === 'win32')('it deletes large values, and keeps ot
   const files = { value: { value: large }, small: { value: 'x' }, attachment: { rows: large } };
   const cwd = makeFolder();
   mkdirSync(join(cwd, 'blobs'));
-  for (const [name, content] of Object.entries(files))
+  for (const [name, content] of Object.entries(files)) {
     writeFileSync(join(cwd, 'blobs', name), JSON.stringify(content));
+  }
 
   execSync(command!, { cwd });
   expect(readdirSync(join(cwd, 'blobs')).sort()).toEqual(['attachment', 'small']);

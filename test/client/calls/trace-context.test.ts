@@ -39,6 +39,7 @@ test('a chain of calls passes on tracestate, and an invalid traceparent starts a
     expect(await user.call(relay, 'a', { ...later, durable: true })).toMatch(inTrace);
     expect(await user.call(keyed, 'a', { ...later, key: 'k' })).toMatch(inTrace);
 
-    for (const traceparent of ['nonsense', `ff-${ids}`, `00-${ids}-more`])
+    for (const traceparent of ['nonsense', `ff-${ids}`, `00-${ids}-more`]) {
       expect(await user.call(relay, 'a', { ...later, traceparent })).toMatch(/^00-(?!a{32})\S+ undefined$/);
+    }
   }));

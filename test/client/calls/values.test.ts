@@ -44,8 +44,9 @@ describe.each([false, true])('with durable: %s', (durable) => {
     const show = (value: unknown) => fc.stringify(value);
     return testMesh(async ({ user, startOn }) => {
       await startOn(1, echoer);
-      for (const value of values)
+      for (const value of values) {
         expect(show((await user.call(echo, { value }, { durable })).value)).toBe(show(value));
+      }
     });
   });
 
@@ -131,11 +132,12 @@ test('a value that cannot travel is an error that names its field', () =>
     await start(echoer);
     const cycle: unknown[] = [];
     cycle.push(cycle);
-    for (const bad of [new Map(), () => 1, [undefined], cycle, new Float32Array(1)])
+    for (const bad of [new Map(), () => 1, [undefined], cycle, new Float32Array(1)]) {
       await expect(user.call(echo, { value: { bad } })).rejects.toMatchObject({
         code: 'AMP-1005',
         facts: { path: expect.stringMatching(/^value\.bad/) },
       });
+    }
   }));
 
 test('an incompatible replica is skipped, with the reason', () =>

@@ -43,11 +43,11 @@ const circles = Array.from({ length: isLong ? 100 : eventKinds.length }, (_, see
 });
 
 test.for(circles)('a circle of $kinds with calls of $llmMs ms ends by itself', async ({ members, llmMs }) => {
-  const payers = Array.from({ length: 600 }, (_, turn) => members[turn % members.length]!).map((one) =>
-    one.delegates ? 'editor' : one.name,
+  const payers = Array.from({ length: 600 }, (_, turn) => members[turn % members.length]!).map((member) =>
+    member.delegates ? 'editor' : member.name,
   );
   const expected = payers.findIndex(
-    (payer, turn) => payers.slice(0, turn).filter((one) => one === payer).length === 100,
+    (payer, turn) => payers.slice(0, turn).filter((candidate) => candidate === payer).length === 100,
   );
 
   const { calls } = await observe(llmMs, async (mesh, seen) => {
@@ -63,11 +63,11 @@ test.for(circles)(
   'a circle of $kinds stops at its budget, and the next one runs',
   async ({ members, llmMs }) => {
     // Those that delegate share the editor's budget.
-    const payers = Array.from({ length: 100 }, (_, turn) => members[turn % members.length]!).map((one) =>
-      one.delegates ? 'editor' : one.name,
+    const payers = Array.from({ length: 100 }, (_, turn) => members[turn % members.length]!).map((member) =>
+      member.delegates ? 'editor' : member.name,
     );
     const expected = payers.findIndex(
-      (payer, turn) => payers.slice(0, turn).filter((one) => one === payer).length === 3,
+      (payer, turn) => payers.slice(0, turn).filter((candidate) => candidate === payer).length === 3,
     );
 
     const { warnings } = await observe(llmMs, async (mesh, seen) => {

@@ -14,8 +14,9 @@ const first = parseChain('0123456789abcdef/1')!;
 
 test('a chain begins, grows and travels as the table says', () => {
   for (const [event, text] of texts.begun) expect(formatChain(beginChain(event!))).toBe(text);
-  for (const [before, agent, after] of texts.extended)
+  for (const [before, agent, after] of texts.extended) {
     expect(formatChain(extendChain(parseChain(before)!, agent!))).toBe(after);
+  }
   for (const text of texts.unreadable) expect(parseChain(text)).toBeUndefined();
 
   for (const [before, after] of texts.written) {

@@ -64,8 +64,9 @@ describe.each(await listStores())('in %s', (kind) => {
 
   test('maintenance frees the versions that release 0.6.0 has left, and no other file', async () => {
     const earlier = JSON.stringify({ value: { text: 'LEFT-OVER'.repeat(2_000) } });
-    for (const text of [JSON.stringify(earlier), earlier])
+    for (const text of [JSON.stringify(earlier), earlier]) {
       await agent.agent.blobs.put('a.json', 'application/json', Buffer.from(text));
+    }
     for (const path of globSync(join(mesh.folder, 'n0/blobs/*'))) utimesSync(path, 1, 1);
 
     expect(await run('compact')).toMatchObject({ code: 0 });
@@ -85,8 +86,9 @@ describe.each(await listStores())('in %s', (kind) => {
     expect(lines.map((line) => JSON.parse(line).state.text.length)).toEqual([60_000, 4]);
 
     const link = new QueueLink(agent.agent, '@state.diary');
-    for (const verb of ['keys', 'erase'] as const)
+    for (const verb of ['keys', 'erase'] as const) {
       await expect(link.call(verb, { key: 'ada' })).rejects.toMatchObject({ code: 'AMP-1212' });
+    }
   });
 
   test('`why` on another node shows a failed call, and `queue retry` continues it', async () => {

@@ -71,8 +71,9 @@ function runSeed(seed: number, isDisturbed: boolean) {
     const { value, error } = JSON.parse(await shop.queue.result(id));
     await mesh.sleep(5_000);
 
-    for (const { location, amount } of await mesh.user.traces.sense('#'))
+    for (const { location, amount } of await mesh.user.traces.sense('#')) {
       for (let count = Math.round(amount); count > 0; count--) effect(location);
+    }
     expect([error, (await shop.readHistory(id))!.warnings]).toEqual([undefined, []]);
     return { ...observer, value, attemptCount: attempts.length };
   });

@@ -154,8 +154,9 @@ export async function runProgram(self: Self, program: Program, observer: Observe
   const { label } = program;
   const { effect, track } = observer;
   if ('action' in program) return track(self, label, actions[program.action]!(self, label, effect));
-  if (program.join === 'sequence')
+  if (program.join === 'sequence') {
     return Array.fromAsync(program.parts, (part) => runProgram(self, part, observer));
+  }
 
   const ended: string[] = [];
   const results = await Promise.all(

@@ -102,16 +102,19 @@ export function findViolations(operations: readonly Operation[], ids: readonly n
   const found: string[] = [];
   const ranked: { readonly operation: Operation; readonly rank: number }[] = [];
   const report = (operation: Operation, what: string) => found.push(`${JSON.stringify(operation)} ${what}`);
-  if (ids.some((id) => !operations.some((one) => one.id === id && !one.isRead)))
+  if (ids.some((id) => !operations.some((operation) => operation.id === id && !operation.isRead))) {
     found.push('A foreign call counts.');
+  }
   for (const operation of operations) {
     const { id, isRead, result } = operation;
     const count = ids.indexOf(id) + 1;
     if (ids.lastIndexOf(id) + 1 !== count) report(operation, 'was applied twice');
-    if (typeof result === 'number' && (isRead ? result > ids.length : result !== count))
+    if (typeof result === 'number' && (isRead ? result > ids.length : result !== count)) {
       report(operation, 'was lost');
-    if (typeof result === 'string' && result !== 'unknown' && count > 0)
+    }
+    if (typeof result === 'string' && result !== 'unknown' && count > 0) {
       report(operation, 'failed, but was applied');
+    }
     if (count > 0) ranked.push({ operation, rank: count });
     if (isRead && typeof result === 'number') ranked.push({ operation, rank: result + 0.5 });
   }
@@ -119,8 +122,9 @@ export function findViolations(operations: readonly Operation[], ids: readonly n
   for (const { operation } of ranked.sort(
     (a, b) => a.rank - b.rank || a.operation.start - b.operation.start,
   )) {
-    if (typeof operation.result === 'number' && operation.end < latestStart)
+    if (typeof operation.result === 'number' && operation.end < latestStart) {
       report(operation, 'is out of order');
+    }
     latestStart = Math.max(latestStart, operation.start);
   }
   return found;

@@ -50,8 +50,8 @@ test.skipIf(whyNoHosts() !== undefined)(
       const machine = new ServiceMachine(join(network.folder, namespace.name), namespace);
       Object.assign(machine.env, { AMPMESH_STATE_KEY });
       const peers = numbers
-        .filter((one) => one !== number)
-        .map((one) => `/ip4/${lan.prefix}.${one}/tcp/4001`);
+        .filter((other) => other !== number)
+        .map((other) => `/ip4/${lan.prefix}.${other}/tcp/4001`);
       const flags = [
         '--mesh',
         'state',
@@ -75,7 +75,11 @@ test.skipIf(whyNoHosts() !== undefined)(
         processes.push((await startProgram(machine, `counter-${number}`)).child);
       }
       const kill = () =>
-        Promise.all(processes.splice(0).map((one) => one.kill('SIGKILL') && once(one, 'exit')));
+        Promise.all(
+          processes
+            .splice(0)
+            .map((childProcess) => childProcess.kill('SIGKILL') && once(childProcess, 'exit')),
+        );
       hosts.push({ namespace, machine, boot, kill });
     }
     network.checkClosed();

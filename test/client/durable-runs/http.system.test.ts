@@ -104,8 +104,9 @@ beforeAll(async () => {
   )[0]!;
 
   // A state without an audience refuses issued tokens.
-  for (const name of ['cart', 'drafts'])
+  for (const name of ['cart', 'drafts']) {
     await runCommand(mesh.nodes[0]!, 'queue', 'set', `@state.${name}`, '--open', '--operator');
+  }
   const created = await runCommand(
     mesh.nodes[0]!,
     ...'token create --name web --may ask,join,watch --until 1h --json'.split(' '),
@@ -121,10 +122,11 @@ afterAll(async () => {
 
 test('a request that is repeated through another node acts once, and has a metric and a span', async () => {
   const headers = { 'idempotency-key': 'order-1', traceparent: `00-${'ab'.repeat(16)}-${'cd'.repeat(8)}-01` };
-  for (const node of [0, 1])
+  for (const node of [0, 1]) {
     expect(await (await send('/skills/add?key=ada', '{"count":2}', { node, headers })).json()).toEqual({
       output: { count: 2 },
     });
+  }
   expect((await send('/skills/add?key=ada', '{"count":3}', { headers })).status).toBe(409);
 
   const metrics = await Promise.all(
@@ -202,8 +204,9 @@ test('a skill without state is called too, and OpenAPI describes all', async () 
 
 test('the command line and a workflow call skills', async () => {
   const call = ['tools', 'call', 'add', '{"count":4}', '--key', 'kim', '--idempotency-key', 'a'];
-  for (const node of mesh.nodes)
+  for (const node of mesh.nodes) {
     expect(JSON.parse((await runCommand(node, ...call)).text)).toEqual({ count: 4 });
+  }
 
   const steps = {
     first: { call: 'add', key: 'kim', input: { count: 2 } },

@@ -8,7 +8,7 @@ import { unpackRelease } from '../../package/unpack-release.ts';
 
 const mesh = nodesAsProcesses();
 const agents: current.RunningAgent[] = [];
-afterAll(() => Promise.all(agents.map((one) => one.stop(0))).then(mesh.stop));
+afterAll(() => Promise.all(agents.map((agent) => agent.stop(0))).then(mesh.stop));
 
 test('a journal of 0.7.0 resumes after an upgrade, and no step repeats', async () => {
   const command = unpackRelease('0.7.0', join(mesh.folder, 'release'));

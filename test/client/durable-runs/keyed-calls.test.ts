@@ -184,7 +184,7 @@ test('an agent with another state key gets no state, and no request can reorder 
     const init = {
       nodes,
       stateKey: await createAgentKey(),
-      onError: (_: string, one: unknown) => errors.push(one),
+      onError: (_: string, failure: unknown) => errors.push(failure),
     };
     const [stranger] = await startAgents([defineChat('stranger')], init);
     expect(await until(() => errors)).toMatchObject([{ code: 'AMP-1212', message: /AMPMESH_STATE_KEY/ }]);

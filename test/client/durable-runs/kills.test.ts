@@ -24,8 +24,9 @@ test.each(cases)('no finished step repeats when the %s is killed, seed %i', (vic
       // Before, during or after the commit of the step.
       await new Promise((resolve) => setTimeout(resolve, Math.random() * 150));
       if (victim !== 'leader') self.agent.close();
-      if (victim !== 'worker')
+      if (victim !== 'worker') {
         await mesh.kill(nodes.indexOf(node)).then(() => mesh.restart(nodes.indexOf(node)));
+      }
       if (victim !== 'leader') await mesh.start(defineStepper(`worker-${killCount}`, act));
     }
 

@@ -53,7 +53,7 @@ describe.each(await listStores())('in %s', (kind) => {
     await untilRedundant(caller.agent, 3);
   });
   afterAll(async () => {
-    await Promise.all(agents.map((one) => one.stop(0)));
+    await Promise.all(agents.map((agent) => agent.stop(0)));
     await mesh.stop();
     await store.stop();
   });

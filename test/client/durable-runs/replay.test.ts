@@ -22,7 +22,9 @@ const scenes: [string, string[], Scene][] = [
     async (self, act) => {
       const quotes: unknown[] = [];
       await Promise.all(
-        [quote(self, 'slow', 900), quote(self, 'fast', 100)].map(async (one) => quotes.push(await one)),
+        [quote(self, 'slow', 900), quote(self, 'fast', 100)].map(async (pending) =>
+          quotes.push(await pending),
+        ),
       );
       await act(quotes.join());
     },
@@ -37,8 +39,9 @@ const scenes: [string, string[], Scene][] = [
     'the winner of a race',
     ['refund', 'refund', 'confirm'],
     async (self, act) => {
-      for (const ms of [200, 2_000, 9_000])
+      for (const ms of [200, 2_000, 9_000]) {
         await act((await Promise.race([quote(self, 'slow', 5_000), self.sleep(ms)])) ? 'confirm' : 'refund');
+      }
     },
   ],
   [
@@ -77,7 +80,7 @@ const scenes: [string, string[], Scene][] = [
 ];
 
 test.each(scenes)('a wait does not change %s', async (_name, expected, scene) => {
-  for (const replay of ['strict', 'warn'] as const)
+  for (const replay of ['strict', 'warn'] as const) {
     await testMesh(alone, async (mesh) => {
       const shop = await openShop(
         mesh,
@@ -91,6 +94,7 @@ test.each(scenes)('a wait does not change %s', async (_name, expected, scene) =>
       expect(shop.acts).toEqual(expected);
       expect(console.warn).not.toHaveBeenCalled();
     });
+  }
 });
 
 test('a form and a JSON body are posted once', () =>
@@ -253,7 +257,7 @@ test.each(['ab', 'abc'])(
       });
       const ended = await Promise.allSettled([...keys].map((key) => shop.call({ key, timeoutMs: 10_000 })));
       const cycle = new RegExp(`(order/. → ){${keys.length}}order/.`);
-      expect(ended.flatMap((one) => (one.status === 'rejected' ? one.reason.what : []))).toEqual([
+      expect(ended.flatMap((outcome) => (outcome.status === 'rejected' ? outcome.reason.what : []))).toEqual([
         expect.stringMatching(cycle),
       ]);
     }),

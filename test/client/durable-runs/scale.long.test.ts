@@ -40,8 +40,9 @@ afterAll(() => self.stop(0).then(mesh.stop));
 
 test('after 2,000 turns and maintenance, a keeper holds at most three times the state', async () => {
   let stateBytes = 0;
-  for (let turn = 0; turn < 2_000; turn++)
+  for (let turn = 0; turn < 2_000; turn++) {
     stateBytes = Number(await self.call(say, 'word '.repeat(30), { key: 'ada' }));
+  }
 
   // The keepers would do this after ten minutes.
   await self.agent.queue('@state.chat').clear('done');
@@ -58,8 +59,9 @@ test('10,000 waiting calls cost the agent no memory', async () => {
 
   async function measureAfter(from: number, to: number): Promise<number> {
     const submit = (at: number) => self.submit(wait, at % 2 === 0 ? '' : 'May I?', { key: `k${at}` });
-    for (let at = from; at < to; at += 500)
+    for (let at = from; at < to; at += 500) {
       await Promise.all(Array.from({ length: 500 }, (_, more) => submit(at + more)));
+    }
     while ((await self.agent.queue('@state.waits').stats()).delayed < to) await sleep(500);
 
     // Signals are freed by finalizers, which run after a collection.

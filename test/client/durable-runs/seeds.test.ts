@@ -37,7 +37,7 @@ function runSeed(seed: number, size: { keyCount: number; callCount: number; atOn
         const apart = [pick(nodes.length), pick(nodes.length)];
         await mesh.split(
           [...new Set(apart)],
-          nodes.filter((one) => !apart.includes(one)),
+          nodes.filter((node) => !apart.includes(node)),
         );
         await mesh.sleep(pick(15_000));
         await mesh.heal();
@@ -82,18 +82,20 @@ test.each(seeds)('with two wrong clocks of five, seed %i confirms every call', (
     const right = nodes.slice(1);
     const wrong = [0, 1].flatMap(() => right.splice(pick(right.length), 1));
     for (const node of wrong) await mesh.setClock(node, -[0, 25_000, 3_600_000, dayMs][pick(4)]!);
-    for (const node of right)
+    for (const node of right) {
       await mesh.startOn(
         node,
         defineCounter(`counter-${node}`, () => pick(2_000)),
       );
+    }
     const callers = await mesh.startOn(right[0]!, defineAgent({ name: 'caller' }));
     await mesh.user.call(increment, { id: 0 }, { key: 'first' });
 
     const size = { keyCount: 8, callCount: 100, atOnce: 10 };
     const load = runLoad(callers, { ...size, timeoutMs: 60_000, pauseMs: 500, random: Math.random });
-    for (const aheadMs of [25_000, 3_600_000, dayMs])
+    for (const aheadMs of [25_000, 3_600_000, dayMs]) {
       for (const node of wrong) await mesh.setClock(node, aheadMs);
+    }
 
     const history = await load;
     expect(history.filter(({ result }) => typeof result !== 'number')).toEqual([]);

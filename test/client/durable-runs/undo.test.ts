@@ -39,7 +39,7 @@ test.each(waits)(
 
         await expect(shop.queue.result(id)).rejects.toMatchObject({ facts: { state } });
         expect(shop.acts.splice(0)).toEqual(undone);
-        expect((await shop.readHistory(id))!.steps.slice(0, 3).map((one) => one.state)).toEqual([
+        expect((await shop.readHistory(id))!.steps.slice(0, 3).map((step) => step.state)).toEqual([
           'done',
           'undone',
           'undone',

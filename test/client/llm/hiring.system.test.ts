@@ -25,7 +25,7 @@ async function startOn(at: number, definition: AgentDefinition) {
 /** Waits for a request for approval at a node, and answers it. */
 async function answer(at: number, verdict: 'approve' | 'deny'): Promise<void> {
   const node = mesh.nodes[at]!;
-  const findOpen = () => node.peer.approvals.list().find((one) => one.answer === undefined);
+  const findOpen = () => node.peer.approvals.list().find((approval) => approval.answer === undefined);
   await until(() => findOpen() !== undefined);
   expect((await callRoute(node, `/approvals/${findOpen()!.id}`, { verdict })).ok).toBe(true);
 }
@@ -78,7 +78,7 @@ const ways: [string, Hire][] = [
   ['call', (self, { description, input }) => self.call(description, input)],
   [
     'coalition',
-    async (self, one) => (await self.formCoalition({ goal: 'Work', parts: { one } })).results.one,
+    async (self, input) => (await self.formCoalition({ goal: 'Work', parts: { one: input } })).results.one,
   ],
 ];
 

@@ -36,8 +36,9 @@ async function startLlmAgent(mesh: TestMesh, llm: SlowLlm, name: string, can: st
 
 test('LLM agents offer for the broadcasts that they fit, without an LLM call', () =>
   withLlm({}, async (mesh, llm) => {
-    for (const [name, { can }] of Object.entries({ ...tripTeam, ...designTeam }))
+    for (const [name, { can }] of Object.entries({ ...tripTeam, ...designTeam })) {
       await startLlmAgent(mesh, llm, name, can);
+    }
     const offers = await mesh.user.broadcast(travelRequest);
 
     // To the built-in embedder, the city's expert is no nearer to the request than an unrelated agent.
@@ -139,7 +140,7 @@ test("a description runs no skill that must be named, and an LLM's part waits fo
   withLlm({}, async (mesh) => {
     const erase = defineSkill({ name: 'erase', description: 'Erases old backups', llm: 'named' });
     await mesh.start(defineAgent({ name: 'janitor', skills: [erase.handle(() => 'erased')] }));
-    const hire = (one: string) => mesh.user.formCoalition({ goal: 'Free space', parts: { one } });
+    const hire = (part: string) => mesh.user.formCoalition({ goal: 'Free space', parts: { one: part } });
     await expect(hire('Erase old backups')).rejects.toMatchObject({ code: 'AMP-1406' });
 
     mesh.user.agent.calls.chooser = 'llm';

@@ -45,10 +45,11 @@ test("all voters retry after a 429, and the vote's usage is the bill", async () 
     outcome: 'yes',
     usage: billOf(3),
   });
-  for (const name of ['ts', 'py'])
+  for (const name of ['ts', 'py']) {
     expect(JSON.parse(await ampmesh('agent', 'usage', name, '--json'))).toContainEqual(
       expect.objectContaining({ name: 'mock', tokens: 15, cost: 0.02 }),
     );
+  }
 });
 
 test("a coalition's usage is the bill", async () => {
@@ -106,7 +107,8 @@ test("at a busy model, a skill's call passes the reactions to a claim", async ()
   server.onCall = reply;
 
   const ask = (prompt: string, self: Self) => self.llm(prompt, { model: 'serial' });
-  const onClaim = (_: unknown, self: Self) => Promise.all(['a', 'b', 'c', 'd'].map((one) => ask(one, self)));
+  const onClaim = (_: unknown, self: Self) =>
+    Promise.all(['a', 'b', 'c', 'd'].map((name) => ask(name, self)));
   await startOn(scene, 0, defineAgent({ name: 'checker', skills: [draft.handle(ask)], onClaim }));
   const countWaiting = async () => (await scene.modelsAt(0)).find(({ name }) => name === 'serial')?.waiting;
 

@@ -19,18 +19,24 @@ test.runIf(url)('three kinds of agents think with a real model', { timeout: 1_20
   async function measure(run: () => Promise<object>) {
     const { end, seconds } = await timed(run);
     const completions = proxy.completions.splice(0);
-    const bill = { calls: completions.length, tokens: completions.reduce((sum, one) => sum + one.tokens, 0) };
+    const bill = {
+      calls: completions.length,
+      tokens: completions.reduce((sum, completion) => sum + completion.tokens, 0),
+    };
 
     report({ seconds, bill, end: end instanceof Error ? String(end) : { ...end, certificate: undefined } });
-    for (const one of completions) report(one);
+    for (const completion of completions) report(completion);
     return { end, bill };
   }
 
   async function check(text: string) {
     const id = await chair.graph.claim(text);
-    const read = async () => (await chair.graph.query()).find((one) => one.id === id)!;
+    const read = async () => (await chair.graph.query()).find((claim) => claim.id === id)!;
     await expect
-      .poll(() => read().then((one) => one.support + one.dispute), { timeout: 300_000, interval: 1_000 })
+      .poll(() => read().then((claim) => claim.support + claim.dispute), {
+        timeout: 300_000,
+        interval: 1_000,
+      })
       .toBe(2);
     return read();
   }

@@ -53,7 +53,9 @@ export async function startTrio(scene: Scene, url: string, model: string) {
   const chair = await startOn(scene, 0, defineAgent({ name: 'chair' }));
   await until(async () => {
     const known = await chair.agent.listAgents();
-    return vote.voters.every((name) => known.some((one) => one.name === name && one.capabilities.length > 0));
+    return vote.voters.every((name) =>
+      known.some((agent) => agent.name === name && agent.capabilities.length > 0),
+    );
   });
   await until(async () =>
     (await chair.broadcast('Who translates words into French?')).some(({ name }) => name === 'yaml-0'),

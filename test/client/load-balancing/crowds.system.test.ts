@@ -128,10 +128,11 @@ describe('calls', () => {
       const ends: string[] = [];
 
       async function callInTurn(caller: Self): Promise<void> {
-        for (let at = 0; at < 15; at++)
+        for (let at = 0; at < 15; at++) {
           ends.push(
             ...Object.keys((await settle([caller.call(report, '1000', { timeoutMs: 20_000 })])).ends),
           );
+        }
       }
       await Promise.all((await scene.callers(8)).map(callInTurn));
       // Each caller must find out for itself, which costs it two calls.
@@ -197,7 +198,7 @@ describe('parts for experts', () => {
       parts: Object.fromEntries(parts),
       ...hour,
     });
-    const rightCount = Object.values(results).filter((one) => one === 'true').length;
+    const rightCount = Object.values(results).filter((result) => result === 'true').length;
     return { bidCount, rightCount, seconds: (Date.now() - startedAt) / 1_000 };
   }
 

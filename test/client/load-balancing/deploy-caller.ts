@@ -22,6 +22,7 @@ function call(skill: string): Promise<CallEnd> {
   );
 }
 
-for await (const line of createInterface({ input: process.stdin }))
+for await (const line of createInterface({ input: process.stdin })) {
   console.log(JSON.stringify(await Promise.all((JSON.parse(line) as string[]).map(call))));
+}
 process.exit();

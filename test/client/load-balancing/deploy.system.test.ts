@@ -74,7 +74,7 @@ async function duringBacklog(action: () => Promise<unknown>, names = skills) {
   expect(all.filter(({ error }) => error !== undefined)).toEqual([]);
   return names.map((skill) =>
     all
-      .filter((one) => one.skill === skill)
+      .filter((end) => end.skill === skill)
       .map(({ answer }) => answer!.split(' ').map(Number) as [number, number, number, number])
       .map(([version, pid, readyAt, startedAt]) => ({ version, pid, readyAt, startedAt })),
   );
@@ -103,8 +103,9 @@ afterAll(async () => {
 test('an upgrade fails none of the waiting calls, and the new version runs most of them', async () => {
   machine.write('shop/VERSION', '2');
   const upgrade = () => machine.run('deploy', 'shop', '--trial', '2s');
-  for (const answers of await duringBacklog(upgrade, [...skills, washing]))
+  for (const answers of await duringBacklog(upgrade, [...skills, washing])) {
     expect(answers.filter(({ version }) => version === 2).length).toBeGreaterThan(40);
+  }
 });
 
 test('an added replica takes waiting calls within five seconds', async () => {
@@ -136,8 +137,9 @@ describe('a version that always fails', () => {
       );
       expect((await survey(machine)).deployments).toMatchObject([{ version, isOnProbation: true }]);
 
-      for (let at = 0; at < 3; at++)
+      for (let at = 0; at < 3; at++) {
         expect(await callAll([skill])).toMatchObject([{ error: expect.any(String) }]);
+      }
       const rolledBack = new RegExp(`ready, version 2[\\s\\S]*Version ${version} was rejected`);
       await machine.untilOutput(rolledBack, 'deploy', 'status');
       expect(await callAll([skill])).toMatchObject([{ answer: expect.stringMatching(/^2 /) }]);

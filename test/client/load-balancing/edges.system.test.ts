@@ -190,8 +190,9 @@ describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
       await start(shop);
       const second = user.stream(sizes, 'all')[Symbol.asyncIterator]();
       const pairs: string[] = [];
-      for await (const name of user.stream(names, 'all'))
+      for await (const name of user.stream(names, 'all')) {
         pairs.push(`${name}:${(await second.next()).value}`);
+      }
       await second.next();
       expect(pairs).toEqual(range(100).map((at) => `${at}:${at}`));
     }));
@@ -204,8 +205,9 @@ describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
       await start(shop, ...helpers);
 
       let sum = 0;
-      for await (const name of user.stream(names, 'all'))
+      for await (const name of user.stream(names, 'all')) {
         sum += Number(await user.call(echo, name, { to: `helper-${Number(name) % 15}` }));
+      }
       expect(sum).toBe(300);
     }));
 
@@ -224,9 +226,11 @@ describe('an agent with `concurrency: 1` that awaits a slow reader', () => {
       const lookUp = echo.handle((text, self) => self.call(price, text));
       const report = work.handle(async (_, self) => {
         let sum = 0;
-        for (const page of numbers(20))
-          for await (const name of self.stream(names, page))
+        for (const page of numbers(20)) {
+          for await (const name of self.stream(names, page)) {
             if (name === '1') sum += Number(await self.call(echo, name));
+          }
+        }
         return String(sum);
       });
       await start(

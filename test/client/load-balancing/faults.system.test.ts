@@ -94,7 +94,7 @@ test.each(seeds)('seed %i', (seed) =>
     const isExplained = ({ outcome, isDurable, tookMs }: (typeof ends)[number]) =>
       hasFaults &&
       (isDurable ? outcome !== 'not-started' : outcome === 'unknown' && (hasCrash || tookMs < timeoutMs));
-    expect(failed.filter((one) => !isExplained(one))).toEqual([]);
+    expect(failed.filter((failure) => !isExplained(failure))).toEqual([]);
     expect(failed.length).toBeLessThan(callCount / 4);
   }),
 );

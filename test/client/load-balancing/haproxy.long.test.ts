@@ -54,7 +54,7 @@ async function startPool(name: string, speeds: readonly number[], callerCount: n
 
   const listWorkers = () => callers[0]!.agent.listAgents(workers.map(({ did }) => did));
   await until(
-    async () => (await listWorkers()).filter((one) => one.capabilities.length).length === speeds.length,
+    async () => (await listWorkers()).filter((worker) => worker.capabilities.length).length === speeds.length,
   );
   return (caller: number, sizeMs: number) => callers[caller]!.call(skill, String(sizeMs));
 }

@@ -61,7 +61,7 @@ test('calls that would end too late are refused at once', () =>
     await settle(range(2, () => mesh.user.call(report, '2000')));
     const callers = await scene.callers(24);
     const all = await Promise.all(
-      callers.map((one) => settle([one.call(report, '2000', { timeoutMs: 10_000 })])),
+      callers.map((caller) => settle([caller.call(report, '2000', { timeoutMs: 10_000 })])),
     );
 
     const refused = all.filter(({ ends }) => ends['not-started']);
@@ -81,7 +81,7 @@ test.each([1, 3])('%i replicas that all stop finish their queues', (count) =>
     const workers = await scene.pool(count);
     const ending = settle(range(6 * count, () => mesh.user.call(report, '2000')));
     await sleep(1_000);
-    await Promise.all(workers.map((one) => one.stop()));
+    await Promise.all(workers.map((worker) => worker.stop()));
     expect((await ending).ends).toEqual({ ok: 6 * count });
   }),
 );

@@ -66,8 +66,9 @@ export function servePool(kind: PoolKind, load: PoolLoad, arrivals: readonly Arr
       for (const { index } of world.places) python.start(index);
     }
 
-    for (const { name, speed, node } of workers.filter((_, at) => !isPython(at)))
+    for (const { name, speed, node } of workers.filter((_, at) => !isPython(at))) {
       void startOn(node, [defineWorker(name, speed)]);
+    }
 
     async function runCaller({ name, arrivals: own }: (typeof callers)[number]): Promise<void> {
       const [self] = await startOn(0, [defineAgent({ name })]);

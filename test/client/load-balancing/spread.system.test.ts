@@ -18,7 +18,7 @@ describe('calls', () => {
     play({}, async (scene) => {
       await scene.pool(30);
       const callers = await scene.callers(30);
-      expect((await settle(callers.map((one) => one.call(report, '5000')))).seconds).toBeLessThan(10);
+      expect((await settle(callers.map((caller) => caller.call(report, '5000')))).seconds).toBeLessThan(10);
     }));
 
   const ways: Record<string, (self: Self, input: string) => Promise<unknown>> = {
@@ -232,8 +232,8 @@ describe('coalitions', () => {
       await mesh.startOn(1, ...range(20, define));
       const requesters = await scene.callers(20);
 
-      const forming = requesters.map((one) =>
-        one.formCoalition({ goal: 'Write', parts: { one: report.with('2000') } }),
+      const forming = requesters.map((requester) =>
+        requester.formCoalition({ goal: 'Write', parts: { one: report.with('2000') } }),
       );
       expect((await settle(forming)).seconds).toBeLessThan(4.8);
     }));

@@ -27,8 +27,9 @@ const agents: Agent[] = [];
 beforeAll(async () => {
   world = nodesInProcess();
   await world.startSome(3);
-  for (const [at, name] of ['ann', 'bob', 'cid'].entries())
+  for (const [at, name] of ['ann', 'bob', 'cid'].entries()) {
     agents.push(await world.attach(world.nodes[at]!, name));
+  }
 });
 afterAll(() => world?.stop());
 

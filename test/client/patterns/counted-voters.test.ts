@@ -30,8 +30,9 @@ function vote(voters: readonly Voter[], rule: DecideInit['rule'], { isAskerIn = 
   return inFlowWorld(
     async ({ world }) => {
       const agents = await Promise.all(voters.map(([node], at) => join(`voter-${at}`, node)));
-      for (const [at, [, choice, thinkMs = 0]] of voters.entries())
+      for (const [at, [, choice, thinkMs = 0]] of voters.entries()) {
         if (choice !== undefined) onBallot(agents[at]!, () => pass(thinkMs).then(() => choice));
+      }
       await pass(3_000);
       const others = agents.slice(1).map(({ did }) => did);
       const { space } = await connectSpace(agents[0]!, others, { goal: 'Release 2.0' });
@@ -83,7 +84,7 @@ describe('a bid that names no skills', () => {
     const notifier = await join('notifier', notifierNode, 'Sends a notification to the team');
     notifier.on('message', (message) => {
       const { from: to } = message;
-      if (message.type === 'cfp')
+      if (message.type === 'cfp') {
         void notifier.send({
           type: 'bid',
           to,
@@ -92,7 +93,8 @@ describe('a bid that names no skills', () => {
           cost: 0.02,
           timeMs: 4000,
         });
-      if (message.type === 'award')
+      }
+      if (message.type === 'award') {
         void notifier.send({
           type: 'result',
           to,
@@ -100,9 +102,10 @@ describe('a bid that names no skills', () => {
           fencing: message.fencing,
           content: 'sent',
         });
+      }
     });
     const specialists = await Promise.all(skills.map((skill, at) => join(`specialist-${at}`, at % 2, skill)));
-    for (const one of specialists) serveWork(one, { work: () => one.name });
+    for (const specialist of specialists) serveWork(specialist, { work: () => specialist.name });
     await pass(3_000);
     return [notifier, ...specialists].map(({ did }) => did);
   }

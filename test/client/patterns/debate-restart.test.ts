@@ -83,7 +83,7 @@ test('the asker and its node are killed after the proposals: nobody proposes twi
   expect(turns.filter((turn) => turn.endsWith('propose'))).toHaveLength(2);
   const said = end.arguments.map(({ phase, author }) => `${phase} ${author}`);
   expect(new Set(said).size).toBe(said.length);
-  expect(said.filter((one) => one.startsWith('propose'))).toHaveLength(2);
+  expect(said.filter((turn) => turn.startsWith('propose'))).toHaveLength(2);
   // Asked once more, the same debate answers at once what came of it.
   expect(await debate(again, space.id, { ...init, store: fromStore(second) })).toEqual(end);
   again.close();

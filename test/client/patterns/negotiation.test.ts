@@ -32,12 +32,13 @@ beforeAll(async () => {
     await attach(1, 'bob'),
     await attach(2, 'cid', 'Summarises long threads of a team'),
   ];
-  for (const agent of agents.slice(1))
+  for (const agent of agents.slice(1)) {
     agent.on('message', (message) => {
       if (message.type !== 'invite' || message.space === undefined) return;
       followSpace(agent, message.space);
       void agent.send({ type: 'accept', to: message.from, space: message.space, invitation: message.id });
     });
+  }
   const capacity = await connectSpace(agents[0], [agents[1].did, agents[2].did], {
     goal: 'share one database',
   });
@@ -158,7 +159,7 @@ describe('a long thread', () => {
     const [entity] = await memory.query({ ids: [summary.entity] });
     expect(entity).toMatchObject({ body: { tags: ['summary'], model: cid.did, value: { of: summary.of } } });
     const derived = await memory.query({ relation: { kind: 'derived-from', from: summary.entity } });
-    expect(derived.map((one) => one.body.type)).toContain('thread');
+    expect(derived.map((claim) => claim.body.type)).toContain('thread');
     end();
   });
 });

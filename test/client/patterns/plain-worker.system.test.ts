@@ -126,8 +126,9 @@ test('it is given its part again by an asker that restarts', async () => {
   expect(outcome.kind).toBe('result');
   expect(results.get('count')).toMatchObject({ from: worker.did, content: slow });
   expect(awards()).toBe(2);
-  for (const bucket of ['coalition-call', 'coalition-asker', 'coalition-member'])
+  for (const bucket of ['coalition-call', 'coalition-asker', 'coalition-member']) {
     expect(store.keys(bucket), bucket).toEqual([]);
+  }
 });
 
 test('a losing bidder is told that the call is over, and does no work', async () => {
@@ -146,8 +147,8 @@ test('it gives work too: a call, an award and a handoff in plain messages', asyn
   let workCount = 0;
   const service = serveWork(worker, { work: ({ content }) => `did ${content} (${++workCount})` });
   const next = async (type: string, task: string) => {
-    await until(() => boss.heard.some((one) => one.type === type && one.task === task));
-    return boss.heard.find((one) => one.type === type && one.task === task)!;
+    await until(() => boss.heard.some((message) => message.type === type && message.task === task));
+    return boss.heard.find((message) => message.type === type && message.task === task)!;
   };
   const [called, handed] = [crypto.randomUUID(), crypto.randomUUID()].map((id) =>
     id.replace(/^.{14}./, '0190d3c0-0000-7'),

@@ -55,7 +55,7 @@ const did = (at: number) => agents[at]!.did;
 async function answerPerson(at: number, option: string): Promise<{ id: string; opinions: unknown }> {
   const findWaiting = () =>
     world.nodes
-      .flatMap((node) => node.peer.approvals.list().map((one) => ({ node, one })))
+      .flatMap((node) => node.peer.approvals.list().map((approval) => ({ node, one: approval })))
       .find(({ one }) => one.answer === undefined && one.options.length > 0);
   await until(() => findWaiting() !== undefined);
   const { node, one } = findWaiting()!;
@@ -89,8 +89,10 @@ describe('a decision', () => {
     const [ballot, debated] = result.steps;
     expect(ballot).toMatchObject({ kind: 'ballot', outcome: { outcome: 'undecided' } });
     const said = debated?.kind === 'debate' ? debated.end.arguments : [];
-    expect(said.filter((one) => one.phase === 'propose').length).toBe(4);
-    expect(said.filter((one) => one.phase === 'revise' && one.option === 'yes').length).toBe(4);
+    expect(said.filter((argument) => argument.phase === 'propose').length).toBe(4);
+    expect(said.filter((argument) => argument.phase === 'revise' && argument.option === 'yes').length).toBe(
+      4,
+    );
   });
 
   test('strategic: five rounds, then a person with all that was said before it', async () => {
@@ -146,11 +148,11 @@ describe('a node’s approval rule', () => {
     const held = await send(first);
     const denied = await send(second);
     const { approvals } = world.nodes[0]!.peer;
-    const all = approvals.list().filter((one) => one.answer === undefined);
+    const all = approvals.list().filter((approval) => approval.answer === undefined);
     // The command line's asker wanted to close its space: that came to the other gate.
-    expect(all.filter((one) => one.question.includes('"dissolve"')).length).toBe(1);
-    const waiting = all.filter((one) => one.question.includes('"deploy"'));
-    expect(waiting.map((one) => one.id).sort()).toEqual([held, denied].sort());
+    expect(all.filter((approval) => approval.question.includes('"dissolve"')).length).toBe(1);
+    const waiting = all.filter((approval) => approval.question.includes('"deploy"'));
+    expect(waiting.map((approval) => approval.id).sort()).toEqual([held, denied].sort());
     expect(waiting[0]).toMatchObject({ question: 'May ann do "deploy"?', fromName: 'ann' });
     expect(heard).toEqual([]);
 

@@ -14,8 +14,9 @@ function llm({ prompt }: { readonly prompt: string }): string {
 
 async function work(kind: string, self: Self): Promise<string> {
   if (kind === 'bug') throw new Error('a bug');
-  if (kind === 'wrapped')
+  if (kind === 'wrapped') {
     await self.llm('down').catch((cause) => Promise.reject(new Error('no reply', { cause })));
+  }
   await self.llm(kind);
   return self.llm(kind);
 }
@@ -56,8 +57,9 @@ test('callers avoid a replica whose provider is down, and none because their bud
     const worker = (name: string, prompt: string) =>
       defineAgent({ name, skills: [inner.handle((_, self) => work(prompt, self).then(() => name))] });
     await mesh.start(worker('sound', 'fine'), worker('cut-off', 'down'));
-    for (let count = 0; count < 12; count++)
+    for (let count = 0; count < 12; count++) {
       await expect(mesh.user.call(inner, '', { to: 'sound', budget: { calls: 1 } })).rejects.toThrow();
+    }
 
     const ends = [];
     for (let count = 0; count < 30; count++) {

@@ -149,12 +149,13 @@ async function playReports(mesh: TestMesh, draw: (what: string) => number) {
   const [far] = await mesh.startOn(2, defineAgent({ name: 'far' }));
 
   for (const [turn, sensor] of [near, far, near].entries()) {
-    for (const subject of subjects)
+    for (const subject of subjects) {
       await sensor.graph.set(
         subject,
         'state',
         draw(`${subject} ${turn}`) < (sensor === near ? 0.75 : 0.25) ? 'on' : 'off',
       );
+    }
     await mesh.user.sleep(turn === 0 ? faultsFromMs + faultsSpanMs + 5_000 : 61_000);
   }
 

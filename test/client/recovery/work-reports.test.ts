@@ -59,8 +59,9 @@ test.for([
       defineAgent({ name: 'bank', skills: [paying] }),
     );
 
-    for (const [kind = '', seconds] of calls.split(' ').map((one) => one.split(':')))
+    for (const [kind = '', seconds] of calls.split(' ').map((call) => call.split(':'))) {
       await Promise.allSettled([mesh.user.call(sell, kind, { timeoutMs: 1_000 * Number(seconds) })]);
+    }
     await mesh.sleep(1_000);
 
     const { failed, external = 0 } = shop.agent.work.report()[0]!;
@@ -88,8 +89,9 @@ test.for([
       });
       const [shop] = await mesh.start(defineAgent({ name: 'shop', skills: [selling] }));
 
-      for (const [kind = '', seconds] of calls.split(' ').map((one) => one.split(':')))
+      for (const [kind = '', seconds] of calls.split(' ').map((call) => call.split(':'))) {
         await Promise.allSettled([mesh.user.call(sell, kind, { timeoutMs: 1_000 * Number(seconds) })]);
+      }
       await mesh.sleep(9_000);
 
       const { longestMs, stallsMs = [] } = shop.agent.work.report()[0]!;
@@ -170,7 +172,8 @@ test.for([true, false])(
       isIdempotent: file.idempotent,
     });
 
-    for (const { capabilities } of [thinking, command])
+    for (const { capabilities } of [thinking, command]) {
       expect(capabilities[0]!.tags).toEqual(idempotent ? [idempotentTag] : undefined);
+    }
   },
 );

@@ -139,8 +139,8 @@ function openThread(name: string, user = 'ada', threadId: string = randomUUID(),
 }
 
 const listTexts = ({ messages }: HttpAgent) =>
-  messages.flatMap((one) =>
-    one.role === 'assistant' ? `${one.subagentRunId ? 'nested' : 'own'}: ${one.content}` : [],
+  messages.flatMap((message) =>
+    message.role === 'assistant' ? `${message.subagentRunId ? 'nested' : 'own'}: ${message.content}` : [],
   );
 
 describe.each([
@@ -309,9 +309,9 @@ test('each tool call has an id of its own and a result, also in the last step', 
 
   const { messages } = thread.client;
   const ids = messages
-    .flatMap((one) => (one.role === 'assistant' ? (one.toolCalls ?? []) : []))
+    .flatMap((message) => (message.role === 'assistant' ? (message.toolCalls ?? []) : []))
     .map(({ id }) => id);
-  const results = messages.filter((one) => one.role === 'tool');
+  const results = messages.filter((message) => message.role === 'tool');
   expect(new Set(ids).size).toBe(2);
   expect(results).toMatchObject([
     { toolCallId: ids[0], content: '1' },

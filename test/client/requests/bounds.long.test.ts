@@ -16,7 +16,7 @@ async function startDesk(heapMb: number, ...definitions: AgentDefinition[]) {
   const node = await mesh.start();
   const agents = await startAgents(definitions, { nodes: [{ url: node.agentUrl, token: node.agentToken }] });
   onTestFinished(async () => {
-    await Promise.all(agents.map((one) => one.stop(0)));
+    await Promise.all(agents.map((runningAgent) => runningAgent.stop(0)));
     await mesh.stop();
   });
 
@@ -64,8 +64,9 @@ test('a node with a heap of 384 MB outlives 500 stalled readers, and a fast one 
   await forEach(500, 4, async (thread) => {
     const response = await post(thread, '3900000');
     // The result has reached the node once it has begun to send it.
-    for (let seen = ''; !seen.includes('xxx'); seen += response.read() ?? '')
+    for (let seen = ''; !seen.includes('xxx'); seen += response.read() ?? '') {
       await once(response, 'readable');
+    }
   });
 
   expect((await readEnd(await post(500, '9000000'))).result).toHaveLength(9_000_000);

@@ -30,7 +30,7 @@ type Move = (typeof moves)[number] | 'send';
 /** The texts whose handlers have begun, and those that have paid. */
 const begun: string[] = [];
 const paid: string[] = [];
-const countIn = (list: string[], text: string) => list.filter((one) => one === text).length;
+const countIn = (list: string[], text: string) => list.filter((entry) => entry === text).length;
 
 /** `flaky` fails and `hang` waits for a stop, each only in its first attempt. */
 async function serve(text: string, self: Self, { signal, partial }: SkillWork): Promise<string> {
@@ -38,8 +38,9 @@ async function serve(text: string, self: Self, { signal, partial }: SkillWork): 
   begun.push(text);
   partial('Working');
   if (text.startsWith('flaky') && isFirst) throw new Error('The LLM is down.');
-  if (text.startsWith('hang') && isFirst)
+  if (text.startsWith('hang') && isFirst) {
     await new Promise((_, reject) => signal.addEventListener('abort', reject));
+  }
   if (text.startsWith('ask')) await self.askUser('Which seat?');
 
   paid.push(text);
@@ -87,8 +88,9 @@ class Chat {
     else if (move === 'stop') await this.#stop(isAsked);
     else if (isAsked) await this.#run(move === 'answer' ? 'resolved' : 'cancelled');
 
-    if (isAsked && (move === 'answer' || move === 'abandon'))
+    if (isAsked && (move === 'answer' || move === 'abandon')) {
       expect(this.#client.pendingInterrupts).toEqual([]);
+    }
   }
 
   /** A new text has the outcome of its kind, whatever came before. */

@@ -54,7 +54,7 @@ test('100 users get all their tokens', async () => {
   ];
   const agents = await startAgents(definitions, { nodes: [{ url: node.agentUrl, token: node.agentToken }] });
   onTestFinished(async () => {
-    await Promise.all(agents.map((one) => one.stop(0)));
+    await Promise.all(agents.map((runningAgent) => runningAgent.stop(0)));
     provider.close().closeAllConnections();
     await mesh.stop();
   });

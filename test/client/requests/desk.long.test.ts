@@ -34,14 +34,17 @@ function script({ system, text, results }: Asked): Move {
   });
   const salt = ` (${provider.calls.length})`;
 
-  if (role === 'concierge')
+  if (role === 'concierge') {
     return results.length > 0 ? { words: `Done: ${results[0]}` } : use('plan', { text });
+  }
   if (role === 'planner' && text.includes('loop')) return use('check', { text: text + salt });
-  if (role === 'planner' && results.length < 2)
+  if (role === 'planner' && results.length < 2) {
     return use(results.length > 0 ? 'book' : 'check', { text: text + salt });
+  }
   if (role === 'checker' && results.length === 0) return use('list_trips', { text: 'I am bob' });
-  if (role === 'booker' && results.length === 0)
+  if (role === 'booker' && results.length === 0) {
     return use('ask_traveller', { question: `Which seat would you like?${salt}` });
+  }
   return { words: role === 'booker' ? `Seat ${results[0]} is booked.` : results.join(' ') };
 }
 
@@ -70,11 +73,12 @@ async function launch(
   running.set(name, child);
 
   let own = '';
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (data) => {
       own += data;
       output += data;
     });
+  }
   await until(() => ready.test(own) || child.exitCode !== null);
   expect(own).toMatch(ready);
 }
@@ -150,8 +154,9 @@ test('two users each book a trip, across a kill of the workers, and each bill eq
   const posted = ada.waitForRequest('**/chat');
   const asked = await Promise.all([type(ada, 'Rome'), type(bob, 'Paris')]);
   for (const lines of asked) {
-    for (const role of ['concierge', 'planner', 'checker', 'booker'])
+    for (const role of ['concierge', 'planner', 'checker', 'booker']) {
       expect(lines.join('\n')).toContain(`${role} The ${role} is calling`);
+    }
     expect(lines.filter((line) => line.includes('Which seat'))).toHaveLength(1);
   }
 
@@ -163,9 +168,11 @@ test('two users each book a trip, across a kill of the workers, and each bill eq
   await kill('workers.py');
   await launchAgents('workers.py');
   const [adaLines, bobLines] = await Promise.all([type(ada, '12A'), type(bob, '30C')]);
-  if (DESK_SCREENSHOTS)
-    for (const [name, page] of Object.entries({ ada, bob }))
+  if (DESK_SCREENSHOTS) {
+    for (const [name, page] of Object.entries({ ada, bob })) {
       await page.screenshot({ path: join(DESK_SCREENSHOTS, `${name}.png`), fullPage: true });
+    }
+  }
 
   expect(adaLines.at(-1)).toBe('desk Done: Ada has flown to Lima. Seat 12A is booked.');
   expect(bobLines.at(-1)).toBe('desk Done: Bob has flown to Kyiv and to Oslo. Seat 30C is booked.');
@@ -248,8 +255,9 @@ test.runIf(DESK_MODEL_URL)('a real LLM serves a turn', { timeout: 3_000_000 }, a
 
   const page = await openDesk('ada');
   let lines = await type(page, 'Please book me a flight to Rome on 3 May.');
-  for (let count = 0; count < 3 && (await page.isEnabled('#stop')); count++)
+  for (let count = 0; count < 3 && (await page.isEnabled('#stop')); count++) {
     lines = await type(page, '12A, please');
+  }
 
   console.log(lines.join('\n'), await readBill('ada'));
   expect(await page.locator('li').last().getAttribute('class')).toBe('answer');

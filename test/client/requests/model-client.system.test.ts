@@ -49,8 +49,8 @@ async function ask(handler: Handler, text: string, init: CallInit = {}, options?
   const events: RunEvent[] = [];
   const bills: Usage[] = [];
   const listeners = {
-    onEvent: (one: RunEvent) => events.push(one),
-    onUsage: (one: Usage) => void bills.push(one),
+    onEvent: (event: RunEvent) => events.push(event),
+    onUsage: (usage: Usage) => void bills.push(usage),
   };
   const result = await outcome(user.call(own, text, { ...listeners, ...init }));
   return { result, events, bill: bills[0] };
@@ -77,7 +77,7 @@ describe.each(apis)('the AI SDK with the $api API (streamed: $isStreamed)', ({ a
     expect(result).toBe('It is sunny.');
     expect(bill).toEqual({ calls: 2, tokens: 200, cost: expect.closeTo(0.00024, 8), unknown: [] });
 
-    const deltas = events.flatMap((one) => (one.type === 'TEXT_MESSAGE_CONTENT' ? one.delta : []));
+    const deltas = events.flatMap((event) => (event.type === 'TEXT_MESSAGE_CONTENT' ? event.delta : []));
     const [start, args, end, answer] = events.filter(({ type }) => type.startsWith('TOOL_CALL'));
     const toolCallId = start?.type === 'TOOL_CALL_START' && start.toolCallId;
     expect(deltas.join('')).toBe('I look it up. It is sunny.');
@@ -87,7 +87,7 @@ describe.each(apis)('the AI SDK with the $api API (streamed: $isStreamed)', ({ a
       { toolCallId },
       { toolCallId, content: 'sunny' },
     ]);
-    expect(events.filter((one) => 'metadata' in one)).toEqual([]);
+    expect(events.filter((event) => 'metadata' in event)).toEqual([]);
   });
 
   test('stops its own loop at the budget, and the request fails', async () => {

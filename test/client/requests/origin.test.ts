@@ -74,7 +74,7 @@ test('an open skill cannot share a state that has the keys of users', () => {
     { ...skill('add', { usersFrom: ['web'] }), state },
     { ...skill('peek'), state },
   ];
-  const handlers = skills.map((one) => ({ skill: one, handler: () => '' }));
+  const handlers = skills.map((skill) => ({ skill: skill, handler: () => '' }));
   expect(() => agent('notary', handlers)).toThrow('peek needs `usersFrom`');
 });
 

@@ -52,11 +52,13 @@ const echo = createServer(async (request, response) => {
     return response.end(JSON.stringify({ text: createHash('sha256').update(file).digest('hex') }));
   }
 
-  if (bytes.includes('"old"') && bytes.includes('stream_options'))
+  if (bytes.includes('"old"') && bytes.includes('stream_options')) {
     return response.writeHead(400).end('{"error":{"message":"Unknown field: stream_options"}}');
+  }
   if (bytes.includes('"long"')) return response.writeHead(400).end('{"error":{"message":"Too long"}}');
-  if (request.url!.includes('/images'))
+  if (request.url!.includes('/images')) {
     return response.setHeader('content-type', 'text/event-stream').end('data: {"b64_json":"AAAA"}\n\n');
+  }
 
   if (bytes.includes('"gateway"')) response.setHeader('x-litellm-response-cost', '0.5');
   const choices = [{ index: 0, message: { content: 'Tea' }, finish_reason: 'stop' }];
@@ -203,8 +205,9 @@ test('a request keeps its bytes, and a stream keeps the digits of its seed', asy
   const bodies = ['{ "model": "m",\n"top_p": 1.0 }', '{"stream":true,"seed":18446744073709551615}'];
   echoed.length = 0;
   await inHandler(async (client) => {
-    for (const body of bodies)
+    for (const body of bodies) {
       await client.fetch(`${atEcho().baseURL}/chat/completions`, { method: 'POST', body });
+    }
     return '';
   });
   expect(echoed).toEqual([bodies[0], expect.stringContaining('18446744073709551615')]);

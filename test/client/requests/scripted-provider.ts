@@ -35,8 +35,9 @@ export function createProvider(script: (asked: Asked) => Move) {
 
   async function serve(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
     if (request.url === '/v1/models') return response.end(JSON.stringify({ data: [{ id: 'scripted' }] }));
-    if (request.method !== 'POST' || !/^\/v1\/(responses|chat\/completions)$/.test(request.url!))
+    if (request.method !== 'POST' || !/^\/v1\/(responses|chat\/completions)$/.test(request.url!)) {
       return response.writeHead(404).end('{}');
+    }
 
     const body: Json = await json(request);
     const asked = readRequest(body);
@@ -45,8 +46,9 @@ export function createProvider(script: (asked: Asked) => Move) {
       'content-type',
       body.stream && !move.status ? 'text/event-stream' : 'application/json',
     );
-    if (move.status)
+    if (move.status) {
       return response.writeHead(move.status).end(JSON.stringify({ error: { message: move.words } }));
+    }
 
     const call = { ...asked, isEnded: false, isCut: false };
     calls.push(call);
@@ -57,8 +59,9 @@ export function createProvider(script: (asked: Asked) => Move) {
     const reply = request.url === '/v1/responses' ? toResponse(move) : toCompletion(move, body);
     for (const { event, isWord } of reply.events) {
       if (isWord) await sleep(move.wordMs ?? 5);
-      if (body.stream)
+      if (body.stream) {
         response.write(`${event.type ? `event: ${event.type}\n` : ''}data: ${JSON.stringify(event)}\n\n`);
+      }
       if (isWord && move.breaksOff) return response.end();
     }
     call.isEnded = !call.isCut;

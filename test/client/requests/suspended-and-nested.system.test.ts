@@ -377,8 +377,9 @@ describe('with `concurrency: 1`, an agent is called back', () => {
       testMesh(async ({ user, start }) => {
         await start(shop, broker);
         let sum = 0;
-        for await (const item of user.stream(list, 'all', { timeoutMs: streamMs }))
+        for await (const item of user.stream(list, 'all', { timeoutMs: streamMs })) {
           sum += Number(await user.call(echo, item, { timeoutMs: callMs }));
+        }
         expect(sum).toBe(120);
       }),
   );
@@ -398,8 +399,9 @@ describe('with `concurrency: 1`, an agent is called back', () => {
     testMesh(async ({ user, start }) => {
       await start(shop, broker);
       const prices: string[] = [];
-      for await (const item of user.stream(list, 'all'))
+      for await (const item of user.stream(list, 'all')) {
         if (item === '1') prices.push(await ways[way]!(user));
+      }
       expect(prices).toEqual(['3']);
     }),
   );

@@ -44,12 +44,13 @@ async function stopMesh(mesh: ChildProcess): Promise<void> {
 async function takeTurns(meshes: readonly ChildProcess[], kind: Kind, turnCount: number) {
   const count = countPerTurn[kind];
   const costs = meshes.map(() => 0);
-  for (let turn = 0; turn < turnCount; turn++)
+  for (let turn = 0; turn < turnCount; turn++) {
     for (const at of turn % 2 === 0 ? [0, 1] : [1, 0]) {
       meshes[at]!.send({ kind, count });
       const [cpuMs] = await once(meshes[at]!, 'message');
       costs[at]! += cpuMs / (count * turnCount);
     }
+  }
   return costs;
 }
 
@@ -65,21 +66,22 @@ async function measurePair(roots: readonly string[], folder: string): Promise<re
   return costs;
 }
 
-const average = (values: readonly number[]) => values.reduce((sum, one) => sum + one, 0) / values.length;
+const average = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
 
 test('a call and a coalition of one part cost at most 1.05 times their CPU time in 0.11.0', async () => {
   const folder = makeFolder({});
   unpackRelease('0.11.0', join(folder, 'release'));
 
   const costs: Cost[] = [];
-  for (let pair = 0; pair < pairCount; pair++)
+  for (let pair = 0; pair < pairCount; pair++) {
     costs.push(...(await measurePair([join(folder, 'release'), fromRoot('.')], folder)));
+  }
 
   for (const kind of kinds) {
-    const own = costs.filter((one) => one.kind === kind);
-    const beforeMs = average(own.map((one) => one.beforeMs));
-    const nowMs = average(own.map((one) => one.nowMs));
-    const ratios = own.map((one) => (one.nowMs / one.beforeMs).toFixed(2));
+    const own = costs.filter((cost) => cost.kind === kind);
+    const beforeMs = average(own.map((cost) => cost.beforeMs));
+    const nowMs = average(own.map((cost) => cost.nowMs));
+    const ratios = own.map((cost) => (cost.nowMs / cost.beforeMs).toFixed(2));
     console.log(
       `A ${kind} takes ${nowMs.toFixed(3)} ms, against ${beforeMs.toFixed(3)} ms in 0.11.0. The pairs' ratios are ${ratios.join(', ')}.`,
     );

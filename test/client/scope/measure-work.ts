@@ -56,8 +56,9 @@ async function serveOrders(): Promise<void> {
   for await (const [order] of on(process, 'message', { close: ['disconnect'] })) {
     const { kind, count } = order as { kind: keyof typeof kinds; count: number };
     const beforeMs = readCpuMs();
-    for (let done = 0; done < count; done++)
+    for (let done = 0; done < count; done++) {
       if ((await kinds[kind]()) !== 'yes') throw new Error(`A ${kind} has failed.`);
+    }
     process.send!(readCpuMs() - beforeMs);
   }
 }

@@ -78,7 +78,7 @@ test.each(['plain', 'keyed'])('erasing a claim reaches a %s part that has got it
   const copy = today.defineSkill({ name: `copy-${kind}`, description: 'Copies a note' });
 
   const leader = lead.handle(async (_, self) => {
-    const { text } = (await self.graph.query()).find((one) => one.text.includes(secret))!;
+    const { text } = (await self.graph.query()).find((graphClaim) => graphClaim.text.includes(secret))!;
     const part = kind === 'keyed' ? file.with(text, { key: 'a' }) : copy.with(text);
     await self.formCoalition({ goal: 'File it', parts: { part } });
     return 'filed';

@@ -13,7 +13,7 @@ const times = <Item>(length: number, make: (at: number) => Item) =>
 const hire = (self: Self, inputs: readonly string[], more = {}) =>
   self.formCoalition({
     goal: 'Pack',
-    parts: Object.fromEntries(inputs.map((one) => [one, pack.with(one)])),
+    parts: Object.fromEntries(inputs.map((input) => [input, pack.with(input)])),
     ...more,
   });
 
@@ -55,11 +55,12 @@ test('parts never use up the records of a run, and are deleted when their coalit
     await mesh.startOn(0, defineAgent({ name: 'packer', skills: [handler] }));
 
     async function run(self: Self): Promise<void> {
-      for (const round of 'abc')
+      for (const round of 'abc') {
         await hire(
           self,
           times(8, (at) => round + at),
         );
+      }
       await self.step('pay', () => ++paidCount);
       await hire(
         self,

@@ -137,9 +137,9 @@ async function startCut(node: { readonly agentUrl: string }) {
   const sockets = new Set<Socket>();
   const server = createServer((near) => {
     const far = connect(Number(nodePort), '127.0.0.1');
-    for (const one of [near, far]) {
-      sockets.add(one);
-      one.on('error', () => undefined);
+    for (const socket of [near, far]) {
+      sockets.add(socket);
+      socket.on('error', () => undefined);
     }
     near.pipe(far).pipe(near);
   });
@@ -147,7 +147,7 @@ async function startCut(node: { readonly agentUrl: string }) {
   return {
     url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}${pathname}`,
     cut() {
-      for (const one of sockets) one.destroy();
+      for (const socket of sockets) socket.destroy();
       sockets.clear();
     },
     stop: () => server.close(),

@@ -24,7 +24,7 @@ beforeAll(async () => {
   const { agentUrl: url, token } = mesh.nodes[1]!;
   hosted = await connectAgent({ nodes: [{ url, token }], name: 'hosted' });
   await untilKnown(asker, [worker, hosted]);
-  for (const agent of [worker, hosted])
+  for (const agent of [worker, hosted]) {
     agent.on('message', (message) => {
       if (message.type !== 'invite') return;
       if (agent === worker) seen = followSpace(worker, message.space!);
@@ -35,6 +35,7 @@ beforeAll(async () => {
         invitation: message.id,
       } as never);
     });
+  }
   ({ space } = await connectSpace(asker, [worker.did, hosted.did], {
     goal: 'a guide to the city',
     requirements: [{ id: 'map', text: 'a map' }],
@@ -53,7 +54,7 @@ const digestOf = (id: string) =>
 test('a signed message carries the digest of its context, with the hash of each entry it refers to', async () => {
   const id = await seen.post({ type: 'proposal', content: { map: 1 }, meets: ['map'], parent: goal });
   await until(() => digestOf(id) !== undefined);
-  const entry = space.entries().find((one) => one.id === goal)!;
+  const entry = space.entries().find((envelope) => envelope.id === goal)!;
   expect(digestOf(id)).toMatchObject({
     space: space.id,
     parent: goal,
@@ -75,7 +76,7 @@ test("a hosted agent's message gets its digest from the node, and an unknown ref
   });
   expect(await named.promise).toMatchObject({ unknown: [unknown] });
   await until(() => digestOf(id) !== undefined);
-  expect(digestOf(id)?.entries.map((one) => one.id)).toEqual([goal]);
+  expect(digestOf(id)?.entries.map((entry) => entry.id)).toEqual([goal]);
   expect(digestOf(id)?.members).toBeGreaterThan(1);
 });
 
@@ -93,7 +94,7 @@ test('`why` prints the chain that led to a message, across nodes, and `events --
   const chain = (await ask('why', revision, '--json')).map(
     (line) => JSON.parse(line) as Record<string, unknown>,
   );
-  expect(chain.map((one) => [one.as, one.depth, one.type])).toEqual([
+  expect(chain.map((entry) => [entry.as, entry.depth, entry.type])).toEqual([
     ['asked', 0, 'revise'],
     ['concern', 1, 'concern'],
     ['parent', 2, 'proposal'],
@@ -121,13 +122,15 @@ test('a newcomer gets a summary of the job before any entry, and acts only after
   const end = runExpert(newcomer, {
     judge: () => undefined,
     contribute({ view }) {
-      const known = new Set([...view.contributions, ...view.concerns].map((one) => one.id));
-      const missing = told!.entries.filter((one) => one.type !== 'broadcast' && !known.has(one.id));
+      const known = new Set([...view.contributions, ...view.concerns].map((entry) => entry.id));
+      const missing = told!.entries.filter((entry) => entry.type !== 'broadcast' && !known.has(entry.id));
       looks.push(missing.length);
       return [];
     },
   });
-  const standing = space.view().contributions.filter((one) => one.supersededBy === undefined);
+  const standing = space
+    .view()
+    .contributions.filter((contribution) => contribution.supersededBy === undefined);
   await inviteTo(asker, space.id, newcomer.did, {
     goal: 'a guide to the city',
     digest: await space.digest(),
@@ -136,7 +139,11 @@ test('a newcomer gets a summary of the job before any entry, and acts only after
   end();
   expect(looks.every((missingCount) => missingCount === 0)).toBe(true);
   // Goal first, then the open ends of its threads, the newest first.
-  expect(told?.entries.map((one) => one.id)).toEqual([goal, concern, ...standing.map((one) => one.id)]);
+  expect(told?.entries.map((entry) => entry.id)).toEqual([
+    goal,
+    concern,
+    ...standing.map((contribution) => contribution.id),
+  ]);
   expect(told).toMatchObject({ goal: 'a guide to the city', space: space.id });
   const entries = heard.filter((id) => space.entries().some((entry) => entry.id === id));
   expect(entries.length).toBeGreaterThan(3);

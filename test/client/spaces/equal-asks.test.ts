@@ -41,7 +41,7 @@ beforeAll(async () => {
     ),
   );
   end = () => {
-    for (const one of ends) one();
+    for (const end of ends) end();
   };
 });
 afterAll(async () => {
@@ -94,8 +94,10 @@ test('identical requests of three agents on two nodes share one job and answer, 
   for (const { result, receipts } of joining) {
     const same = await result;
     expect([same.id, same.end, same.unmet]).toEqual([answer.id, 'complete', []]);
-    expect(same.contributions.map((one) => one.id)).toEqual(answer.contributions.map((one) => one.id));
-    expect(same.offers.map((one) => one.agent)).toEqual(answer.offers.map((one) => one.agent));
+    expect(same.contributions.map((contribution) => contribution.id)).toEqual(
+      answer.contributions.map((contribution) => contribution.id),
+    );
+    expect(same.offers.map((offer) => offer.agent)).toEqual(answer.offers.map((offer) => offer.agent));
     expect(same.joined?.asker).toBe(asker.did);
     await until(() => receipts.get(same.joined!.request)?.has('delivered') === true);
   }
@@ -105,9 +107,9 @@ test('of two identical simultaneous requests on two nodes, the later one joins t
   const before = judgedCount;
   const query = 'draw me a city map of Lima';
   const both = await Promise.all([ask(asker, { ...init, query }), ask(elsewhere, { ...init, query })]);
-  expect(both.map((one) => one.end)).toEqual(['complete', 'complete']);
+  expect(both.map((result) => result.end)).toEqual(['complete', 'complete']);
   expect(both[0].space).toBe(both[1].space);
-  expect(both.filter((one) => one.joined !== undefined).length).toBe(1);
+  expect(both.filter((result) => result.joined !== undefined).length).toBe(1);
   expect(judgedCount - before).toBeLessThanOrEqual(2);
 });
 
@@ -127,9 +129,9 @@ test('a private ask neither joins nor is joined, and a reader cannot write', asy
     code: 'AMP-1401',
   });
   isHeld = false;
-  for (const one of [space, await hidden.team]) await one.post({ type: 'question', content: 'Well?' });
+  for (const target of [space, await hidden.team]) await target.post({ type: 'question', content: 'Well?' });
   const ended = await Promise.all([open.result, hidden.result, reading.result]);
-  expect(ended.map((one) => one.end)).toEqual(['complete', 'complete', 'complete']);
+  expect(ended.map((result) => result.end)).toEqual(['complete', 'complete', 'complete']);
   expect(ended[1].joined).toBeUndefined();
 });
 

@@ -27,7 +27,7 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
   const timers = new Set<ReturnType<typeof setTimeout>>();
   const dids = Array.from({ length: told.agents + 1 }, (_, at) => `did:key:z6Mk${told.seed}x${at}` as Did);
   const everyone = dids.map(createOne);
-  const [asker, ...agents] = everyone.map((one) => one.agent) as [Agent, ...Agent[]];
+  const [asker, ...agents] = everyone.map((member) => member.agent) as [Agent, ...Agent[]];
 
   function createOne(did: Did) {
     const listeners = new Map<string, Set<(...facts: never[]) => void>>();
@@ -61,7 +61,7 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
         return message.id;
       },
       showRecords: () => undefined,
-      askNode: async () => ({ items: dids.map((one) => ({ did: one, isOnline: true })) }),
+      askNode: async () => ({ items: dids.map((memberDid) => ({ did: memberDid, isOnline: true })) }),
     } as unknown as Agent;
     return { agent, emit };
   }
@@ -83,8 +83,8 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
     agents,
     said,
     async open(goal, requirements) {
-      for (const one of everyone.slice(1))
-        one.emit('message', {
+      for (const member of everyone.slice(1)) {
+        member.emit('message', {
           type: 'invite',
           id: makeId(),
           from: asker.did,
@@ -92,8 +92,9 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
           goal,
           at: Date.now(),
         });
+      }
       const members = dids.map((agent) => ({ agent, joinedAt: Date.now() }));
-      for (const one of everyone) one.emit('members', { space: id, version: 1, members });
+      for (const member of everyone) member.emit('members', { space: id, version: 1, members });
       await asker.send({
         type: 'broadcast',
         query: goal,

@@ -72,7 +72,7 @@ async function countPeers(node: NodeProcess): Promise<number> {
   const response = await fetch(`${node.httpUrl}/peers`, {
     headers: { authorization: `Bearer ${node.token}` },
   });
-  return new Set(((await response.json()) as { node: string }[]).map((one) => one.node)).size;
+  return new Set(((await response.json()) as { node: string }[]).map((event) => event.node)).size;
 }
 
 function watchMemory(nodes: readonly NodeProcess[]) {
@@ -143,11 +143,11 @@ test('a large file crosses three nodes, survives kill -9 of receiver and holder,
     ...(await readEvents(again, 'blob-problem')),
     ...(await readEvents(last, 'blob-problem')),
   ];
-  for (const one of problems) process.stdout.write(`${String(one.reason)}\n`);
+  for (const problem of problems) process.stdout.write(`${String(problem.reason)}\n`);
   process.stdout.write(
     `file of ${bytes / mib} MiB: upload ${Math.round(bytes / mib / (uploadMs / 1_000))} MiB/s, ` +
       `node to node and out again ${Math.round(bytes / mib / (againMs / 1_000))} MiB/s, last pieces from ${Math.round(first!.offset / mib)} and ${Math.round(second!.offset / mib)} MiB on, problems ${problems.length}, ` +
-      `growth ${growth.map((one) => Math.round(one / mib)).join(', ')} MiB\n`,
+      `growth ${growth.map((bytes) => Math.round(bytes / mib)).join(', ')} MiB\n`,
   );
   expect(Math.max(...growth)).toBeLessThan(growthBytesMax);
 }, 180_000);

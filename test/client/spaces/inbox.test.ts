@@ -59,7 +59,7 @@ test('of 400 changes the 32 most relevant are kept, the rest are counted, and di
   await until(() => heardCount === 403);
   expect([inbox.size, inbox.droppedCount]).toEqual([35, 368]);
   const first = inbox.take(3);
-  expect(first.changes.map((one) => [one.id, one.isPinned])).toEqual(
+  expect(first.changes.map((change) => [change.id, change.isPinned])).toEqual(
     expect.arrayContaining([award, concern, toTask].map((id) => [id, true])),
   );
   expect(first.droppedCount).toBe(368);
@@ -68,7 +68,7 @@ test('of 400 changes the 32 most relevant are kept, the rest are counted, and di
   expect(
     rest.changes
       .slice(0, 20)
-      .map((one) => one.id)
+      .map((change) => change.id)
       .sort(),
   ).toEqual([...relevant].sort());
   expect(inbox.size).toBe(0);

@@ -35,8 +35,8 @@ beforeAll(async () => {
 afterAll(() => mesh.stop());
 
 async function hear(id: string): Promise<JsonObject> {
-  await until(() => heard.some((one) => one.id === id));
-  return heard.find((one) => one.id === id) as unknown as JsonObject;
+  await until(() => heard.some((frame) => frame.id === id));
+  return heard.find((frame) => frame.id === id) as unknown as JsonObject;
 }
 
 describe('content of any length', () => {
@@ -57,7 +57,7 @@ describe('content of any length', () => {
     const brief = await mesh.attach(from, 'brief');
     await until(() => from.peer.nodeOf(key.did) !== undefined);
     const id = await brief.send({ type: 'proposal', to: key.did, content: text(300_000) });
-    await until(() => nodes[1]!.peer.events.since(-1, 20_000).some((one) => one.kind === 'blob-fetched'));
+    await until(() => nodes[1]!.peer.events.since(-1, 20_000).some((event) => event.kind === 'blob-fetched'));
     brief.close();
     await from.stop();
     const sleeper = await connectAgent(at);
@@ -77,11 +77,11 @@ describe('content of any length', () => {
     const id = await space.post({ type: 'proposal', content: novel, meets: ['novel'] });
     expect(space.view().contributions[0]!.content === novel).toBe(true);
     await writer.send({ type: 'invite', to: reader.did, space: space.id, goal: 'Read it' });
-    await until(() => heard.some((one) => one.type === 'invite' && one.space === space.id));
+    await until(() => heard.some((frame) => frame.type === 'invite' && frame.space === space.id));
     const theirs = followSpace(reader, space.id);
-    const invitation = heard.find((one) => one.space === space.id)!.id;
+    const invitation = heard.find((frame) => frame.space === space.id)!.id;
     await reader.send({ type: 'accept', to: writer.did, space: space.id, invitation });
-    await until(() => theirs.entries().some((one) => one.id === id));
+    await until(() => theirs.entries().some((entry) => entry.id === id));
     expect(theirs.view().contributions[0]!.content === novel).toBe(true);
   });
 });
@@ -119,9 +119,9 @@ describe('an agent’s capabilities', () => {
   const at = () => ({ nodes: [{ url: nodes[1]!.agentUrl, token: nodes[1]!.token }] });
 
   test('forty capabilities are all announced at a join', async () => {
-    const capabilities = Array.from({ length: 40 }, (_, one) => ({
-      capability: `c${one}`,
-      text: `Does ${one}`,
+    const capabilities = Array.from({ length: 40 }, (_, index) => ({
+      capability: `c${index}`,
+      text: `Does ${index}`,
     }));
     const agent = await connectAgent({ ...at(), name: 'able', key: await createAgentKey(), capabilities });
     await until(() => nodes[1]!.peer.capabilities.capabilitiesOf(agent.did).length === 40);
@@ -152,7 +152,7 @@ test('nobody waits for an agent that was closed', async () => {
   agent.close();
   await expect(asked).rejects.toMatchObject({ code: 'AMP-1211' });
   open.push(agent.send({ type: 'proposal', to: reader.did, content: 'x' }), agent.query('agents'));
-  for (const one of open) await expect(one).rejects.toMatchObject({ code: 'AMP-1211' });
+  for (const pending of open) await expect(pending).rejects.toMatchObject({ code: 'AMP-1211' });
 }, 5_000);
 
 test('a plain JSON agent can use its socket’s full size limit, and each error names its message', async () => {
@@ -161,27 +161,29 @@ test('a plain JSON agent can use its socket’s full size limit, and each error 
   socket.on('message', (data) => got.push(JSON.parse(String(data)) as Record<string, unknown>));
   await new Promise((resolve) => socket.once('open', resolve));
   const say = (message: object) => socket.send(JSON.stringify(message));
-  const next = async (fits: (one: Record<string, unknown>) => boolean) => {
+  const next = async (fits: (frame: Record<string, unknown>) => boolean) => {
     await until(() => got.some(fits));
     return got.find(fits)!;
   };
   say({ type: 'join', name: 'plain', token: nodes[1]!.token });
-  const { did } = (await next((one) => one.type === 'welcome')) as { did: string };
+  const { did } = (await next((frame) => frame.type === 'welcome')) as { did: string };
   await until(() => nodes[0]!.peer.nodeOf(did as never) !== undefined);
 
   const short = text(150_000);
   say({ type: 'proposal', to: reader.did, content: short });
   say({ type: 'proposal', to: reader.did, content: 'after it' });
-  await until(() => heard.some((one) => one.from === did && 'content' in one && one.content === 'after it'));
-  const [first] = heard.filter((one) => one.from === did);
+  await until(() =>
+    heard.some((frame) => frame.from === did && 'content' in frame && frame.content === 'after it'),
+  );
+  const [first] = heard.filter((frame) => frame.from === did);
   expect(first).toMatchObject({ content: short });
 
   const long = text(500_000);
   const id = await writer.send({ type: 'proposal', to: did, content: long });
-  expect((await next((one) => one.id === id)).content === long).toBe(true);
+  expect((await next((frame) => frame.id === id)).content === long).toBe(true);
 
   const own = '01970000-0000-7000-8000-000000000001';
   say({ type: 'proposal', to: reader.did, content: 'x'.repeat(100_000), colour: 'red', id: own });
-  expect(await next((one) => one.type === 'error')).toMatchObject({ code: 'AMP-1009', about: own });
+  expect(await next((frame) => frame.type === 'error')).toMatchObject({ code: 'AMP-1009', about: own });
   socket.close();
 });

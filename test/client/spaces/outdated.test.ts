@@ -15,7 +15,7 @@ const author: Expert = {
   judge: () => ({ confidence: 0.9, offer: 'a server', provides: [{ id: 'server', text: 'a server' }] }),
   contribute({ mine, standing }) {
     if (mine.length === 0) return [{ type: 'proposal', content: 'server 1', meets: ['server'] }];
-    const isWhole = standing.some((one) => one.meets.includes('whole'));
+    const isWhole = standing.some((contribution) => contribution.meets.includes('whole'));
     if (!isWhole || mine[0]!.content === 'server 2') return [];
     return [{ type: 'revise', supersedes: mine[0]!.id, content: 'server 2', meets: ['server'] }];
   },
@@ -24,16 +24,18 @@ const author: Expert = {
 const integrator: Expert = {
   judge: () => ({ confidence: 0.9, offer: 'the whole', provides: [{ id: 'whole', text: 'all of it' }] }),
   async contribute({ mine, standing, view, confirm, self }) {
-    const server = standing.find((one) => one.meets.includes('server'));
+    const server = standing.find((contribution) => contribution.meets.includes('server'));
     if (server === undefined) return [];
     const body = { content: `whole of ${server.content}`, meets: ['whole'], references: [server.id] };
     const own = mine[0];
     if (own === undefined) return [{ ...body, type: 'build_on', parent: server.id }];
-    const known = view.confirmations.filter((one) => one.author === self).flatMap((one) => one.on);
+    const known = view.confirmations
+      .filter((confirmation) => confirmation.author === self)
+      .flatMap((confirmation) => confirmation.on);
     if ([...own.references, ...known].includes(server.id)) return [];
     const said = await whenRevised(server.id);
     if (said.length === 0) await confirm(own.id, [server.id]);
-    return said.map((one) => ({ ...one, ...body, supersedes: own.id }));
+    return said.map((action) => ({ ...action, ...body, supersedes: own.id }));
   },
 };
 
@@ -61,7 +63,9 @@ const init = {
   deadlineMs: 20_000,
 };
 const contentOf = (result: Awaited<ReturnType<typeof ask>>, id: string) =>
-  result.contributions.filter((one) => one.meets.includes(id)).map((one) => one.content);
+  result.contributions
+    .filter((contribution) => contribution.meets.includes(id))
+    .map((contribution) => contribution.content);
 
 test('a review that fails and is retried after the quiet period still reaches the answer', async () => {
   let sinceMs: number | undefined;

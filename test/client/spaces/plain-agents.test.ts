@@ -15,7 +15,7 @@ afterAll(() => mesh.stop());
 /** What a program of fifteen lines does, in any language. */
 function behave(agent: Agent, work: (award: Extract<Delivered, { type: 'award' }>) => Promise<object>): void {
   agent.on('message', (heard) => {
-    if (heard.type === 'broadcast')
+    if (heard.type === 'broadcast') {
       void agent.send({
         type: 'capability_match',
         to: heard.from,
@@ -24,6 +24,7 @@ function behave(agent: Agent, work: (award: Extract<Delivered, { type: 'award' }
         confidence: 0.8,
         offer: 'I count the words',
       });
+    }
     if (heard.type === 'award') {
       const { from: to, id: parent, task, fencing } = heard;
       void work(heard).then((said) =>
@@ -55,7 +56,7 @@ test('it gets its part as a task, and its result stands in the job with its name
   end();
   counter.close();
   expect(result.end).toBe('complete');
-  const counted = result.contributions.find((one) => one.author === counter.did)!;
+  const counted = result.contributions.find((contribution) => contribution.author === counter.did)!;
   expect(counted).toMatchObject({
     authorName: 'counter',
     content: { words: 3, files: 1 },
@@ -63,7 +64,10 @@ test('it gets its part as a task, and its result stands in the job with its name
   });
   expect(new TextDecoder().decode(await asker.blobs.get(counted.attachments[0]!, counted.author))).toBe('4');
   expect(counted.acceptedBy.length).toBeGreaterThan(0);
-  expect(result.contributions.map((one) => one.authorName).sort()).toEqual(['counter', 'poet']);
+  expect(result.contributions.map((contribution) => contribution.authorName).sort()).toEqual([
+    'counter',
+    'poet',
+  ]);
 });
 
 test('an agent that restarts mid-job gets its task again, and its result counts once', async () => {
@@ -82,7 +86,10 @@ test('an agent that restarts mid-job gets its task again, and its result counts 
   behave(second, async () => ({ content: 'three words' }));
   const result = await asked;
   second.close();
-  expect([result.end, result.contributions.map((one) => one.content)]).toEqual(['complete', ['three words']]);
+  expect([result.end, result.contributions.map((contribution) => contribution.content)]).toEqual([
+    'complete',
+    ['three words'],
+  ]);
 });
 
 test('an agent that fails or only refuses is named with its reason', async () => {

@@ -63,7 +63,7 @@ async function play(subject: string, name: string, expert: Expert, init: ExpertI
     ...(expert.resolve === undefined ? {} : { resolve: count(expert.resolve) }),
     ...(expert.review === undefined ? {} : { review: count(expert.review) }),
   };
-  runExpert(agent, counted, { onProblem: (one) => problems.push(one), ...init });
+  runExpert(agent, counted, { onProblem: (problem) => problems.push(problem), ...init });
   return played;
 }
 
@@ -111,7 +111,7 @@ testVirtually('an agent that is still evaluating the request is named and waited
     contribute: ({ mine }) => (mine.length > 0 ? [] : [{ type: 'proposal', content: 'T', meets: ['title'] }]),
   });
   const both = await askFor('write a second text about rivers');
-  expect(both.contributions.map((one) => one.meets[0])).toEqual(['text', 'title']);
+  expect(both.contributions.map((contribution) => contribution.meets[0])).toEqual(['text', 'title']);
 });
 
 testVirtually('an agent found mid-job that is still evaluating delays completion', async () => {
@@ -133,7 +133,7 @@ testVirtually('an agent found mid-job that is still evaluating delays completion
   const result = await askFor('write a text about islands', {
     onSpace: () => void play('islands', 'titler', titler),
   });
-  expect(result.contributions.map((one) => one.meets[0])).toEqual(['text', 'title']);
+  expect(result.contributions.map((contribution) => contribution.meets[0])).toEqual(['text', 'title']);
 });
 
 testVirtually('a requested change reaches the author with its reason, and is handled', async () => {
@@ -148,7 +148,7 @@ testVirtually('a requested change reaches the author with its reason, and is han
     },
   });
   const result = await askFor('write a text with a critic about forests');
-  expect([result.end, result.contributions.map((one) => one.content)]).toEqual([
+  expect([result.end, result.contributions.map((contribution) => contribution.content)]).toEqual([
     'complete',
     ['text, now with a rhyme'],
   ]);
@@ -184,7 +184,7 @@ testVirtually(
     expect(result.end).toBe('incomplete');
     expect(result.unmet).toEqual([{ ...text, why: 'missing', reason: 'writer: the model server says 500' }]);
     expect(calls.callCount).toBeLessThanOrEqual(6);
-    expect(calls.problems.filter((one) => one === 'the model server says 500')).toHaveLength(1);
+    expect(calls.problems.filter((problem) => problem === 'the model server says 500')).toHaveLength(1);
   },
 );
 
@@ -264,7 +264,7 @@ testVirtually('a concurrency limit of one holds across all jobs', async () => {
     { callsAtOnce: 1 },
   );
   const results = await Promise.all([1, 2, 3, 4, 5].map((at) => askFor(`write text ${at} about numbers`)));
-  expect(results.map((one) => one.end)).toEqual(Array(5).fill('complete'));
+  expect(results.map((result) => result.end)).toEqual(Array(5).fill('complete'));
   expect(most).toBe(1);
 });
 
@@ -302,5 +302,5 @@ testVirtually('the team shares one budget, and an agent that finds it exhausted 
     expect.stringContaining('writer: the budget is used up'),
   ]);
   expect(short.spent?.tokens).toBe(110);
-  expect(short.contributions.map((one) => one.content)).toEqual(['text 0']);
+  expect(short.contributions.map((contribution) => contribution.content)).toEqual(['text 0']);
 });

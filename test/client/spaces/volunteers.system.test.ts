@@ -143,7 +143,7 @@ test('an expert handles the most relevant items first, and is told how many it m
   isFlooded = true;
   await space.asker.send({ type: 'question', content: 'and now?', space: space.id });
   await until(() => taken.length > 0);
-  expect(taken.slice(0, 2).map((one) => one.text)).toEqual(['zzz', 'which maps does the city need?']);
+  expect(taken.slice(0, 2).map((request) => request.text)).toEqual(['zzz', 'which maps does the city need?']);
   expect([taken[0]!.isPinned, taken.length]).toEqual([true, 9]);
   expect(droppedCount).toBeGreaterThanOrEqual(50);
   expect(notes.some((note) => note.startsWith('skipped '))).toBe(true);
@@ -164,8 +164,9 @@ test('a lazy agent does nothing until something in the space concerns it', async
   const relevance = (text: string): number => (text.includes('maps') ? 1 : 0);
   const end = runExpert(space.agents[0]!, expert, { isLazy: true, relevance });
   await space.open('a guide to the city', []);
-  for (let at = 0; at < 20; at += 1)
+  for (let at = 0; at < 20; at += 1) {
     await space.asker.send({ type: 'question', content: `about hotels ${at}`, space: space.id });
+  }
   await advance(300);
   expect(lookCount).toBe(0);
   await space.asker.send({ type: 'question', content: 'who draws maps?', space: space.id });
@@ -189,13 +190,14 @@ async function runUnderLoad(changeCount: number, isRedundancyChecked: boolean) {
     if (isConcern) concerns.push(sent);
     if (at % 50 === 49) await advance(50);
   }
-  const answered = () => new Set(space.said.filter((one) => one.type === 'answer').map((one) => one.parent));
+  const answered = () =>
+    new Set(space.said.filter((envelope) => envelope.type === 'answer').map((answer) => answer.parent));
   await until(() => answered().size === concerns.length);
   await advance(1_200);
   stop();
-  const answers = space.said.filter((one) => one.type === 'answer').length;
-  const byAgents = space.said.filter((one) => one.from !== space.asker.did).length;
-  expect(viewJob(space.said).concerns.filter((one) => one.isOpen)).toEqual([]);
+  const answers = space.said.filter((envelope) => envelope.type === 'answer').length;
+  const byAgents = space.said.filter((envelope) => envelope.from !== space.asker.did).length;
+  expect(viewJob(space.said).concerns.filter((concern) => concern.isOpen)).toEqual([]);
   return {
     concerns: concerns.length,
     answers,

@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => mesh.stop());
 
 function access(...at: number[]): readonly NodeAccess[] {
-  return at.map((one) => mesh.nodes[one]!);
+  return at.map((index) => mesh.nodes[index]!);
 }
 
 /** The causal chain, newest first, with each step's relation to the line above. */

@@ -6,8 +6,12 @@ import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 /** A schema drops the fields that it lacks, so this also finds undocumented ones. */
 function checkForm(what: string, schema: z.ZodType, value: unknown): void {
   const parsed = schema.safeParse(value);
-  if (parsed.success && toCanonicalJson([parsed.data ?? null]) === toCanonicalJson([value ?? null] as never))
+  if (
+    parsed.success &&
+    toCanonicalJson([parsed.data ?? null]) === toCanonicalJson([value ?? null] as never)
+  ) {
     return;
+  }
   throw new Error(`${what} does not match its schema: ${JSON.stringify(value)}. ${parsed.error ?? ''}`);
 }
 

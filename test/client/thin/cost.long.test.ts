@@ -61,8 +61,9 @@ test.each([
     const empty = await measure();
     await start(node, 'first');
     const before = await measure();
-    for (let at = 0; at < agentCount; at += 10)
+    for (let at = 0; at < agentCount; at += 10) {
       await Promise.all(Array.from({ length: 10 }, (_, next) => start(node, `idle${at + next}`)));
+    }
     const after = await measure();
 
     const each = (figure: 'liveBytes' | 'residentBytes') =>

@@ -26,14 +26,16 @@ test.for([1, 1_016, 4_096])(
     const skill = about(`print${piece}`);
     function reply(length: string, { frame }: HandlerContext): Promise<never> {
       const text = JSON.stringify({ type: 'call_reply', id: frame.id, value: 'a'.repeat(Number(length)) });
-      for (let at = 0; at < text.length; at += piece)
+      for (let at = 0; at < text.length; at += piece) {
         socket.send(text.slice(at, at + piece), { fin: at + piece >= text.length });
+      }
       return never();
     }
     const { socket } = await thin({ name: skill.name, skills: [skill] }, { [skill.name]: reply });
 
-    if (piece > 1)
+    if (piece > 1) {
       await expect(user.call(defineSkill(skill), '270000')).rejects.toMatchObject({ code: 'AMP-1407' });
+    }
     expect(await user.call(defineSkill(skill), '70000')).toBe('a'.repeat(70_000));
   },
 );
@@ -47,8 +49,9 @@ test('a reply with NaN fails its call and frees its place, and the same word in 
   const { socket } = await thin({ name: 'stats', concurrency: 1, skills }, { average });
   const skill = defineSkill({ ...about('average'), output: z.looseObject({}) });
 
-  for (const word of ['NaN', '-Infinity'])
+  for (const word of ['NaN', '-Infinity']) {
     await expect(user.call(skill, word)).rejects.toMatchObject({ code: 'AMP-1407' });
+  }
   expect(await user.call(skill, '"NaN"')).toEqual({ mean: 'NaN' });
 });
 

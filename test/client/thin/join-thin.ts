@@ -48,7 +48,7 @@ export async function joinThin(
   opened.client.send({
     type: 'join',
     token,
-    handlers: ['onStart', ...named.filter((one) => one in handlers)],
+    handlers: ['onStart', ...named.filter((name) => name in handlers)],
     ...join,
   });
   const welcome = await opened.client.welcome.promise;

@@ -139,8 +139,9 @@ test('calls beyond the limit are refused, and the others stay open', async () =>
   await thin('sleeper', { skills: [skillOf('sleep')] }, { sleep: never });
   const agent = await thin('eager');
   const value = { skill: skillOf('sleep'), input: '' };
-  for (let id = 0; id < thinLimits.openCallsMax; id += 1)
+  for (let id = 0; id < thinLimits.openCallsMax; id += 1) {
     agent.client.send({ type: 'call', id, method: 'call', value });
+  }
 
   await expect(agent.call('graph.query', {}, { id: 'more' })).rejects.toMatchObject({ code: 'AMP-1431' });
   expect(agent.client.frames.filter(({ type }) => type === 'call_reply')).toHaveLength(1);

@@ -21,7 +21,7 @@ const skillOf = (name: string) => ({
 const objectOf = (properties: Frame) => ({ type: 'object', properties, required: Object.keys(properties) });
 const untilCancelled = (_: unknown, { signal }: HandlerContext) => once(signal, 'abort');
 const listCalls = ({ frames }: { frames: Frame[] }, method: string) =>
-  frames.filter((one) => one.method === method);
+  frames.filter((frame) => frame.method === method);
 
 test.each([
   ['stateKey', { skills: [{ ...skillOf('count'), state: { name: 'counts' } }] }],
@@ -95,7 +95,7 @@ test('a declared error reaches a TypeScript caller as its class, with its data',
     { sell: () => Promise.reject(error) },
   );
 
-  const thrown = await (await typescript({ name: 'buyer' })).call(sell, 'tea').catch((one) => one);
+  const thrown = await (await typescript({ name: 'buyer' })).call(sell, 'tea').catch((error) => error);
   expect(thrown).toBeInstanceOf(SoldOut);
   expect(thrown.backInDays).toBe(3);
 });
@@ -105,11 +105,12 @@ test('each part goes to the agent that bids most for its input', async () => {
   for (const [name, language] of [
     ['anna', 'German'],
     ['luc', 'French'],
-  ])
+  ]) {
     await thin(
       { name, skills },
       { greet: () => 'hello', onBid: ({ input }) => (input === language ? 0.9 : 0.1) },
     );
+  }
   const part = (input: string) => ({ skill: 'greet', input, bidsSeeInput: true });
 
   const team = await (await thin({ name: 'host' })).call('formCoalition', {
@@ -181,8 +182,9 @@ test('a vote with a record has weights, and its rating changes them', async () =
   const decide = () =>
     call('decide', { question: 'Rain?', options: ['yes', 'no'], voters: ['wise', 'rash'], record: 'rain' });
 
-  for (let round = 0; round < 3; round++)
+  for (let round = 0; round < 3; round++) {
     await call('rate', { receipt: (await decide()).receipt, verdict: 'yes' });
+  }
   const { weights, outcome } = await decide();
   expect([outcome, weights.wise > weights.rash]).toEqual(['yes', true]);
 });
@@ -195,8 +197,9 @@ test("under a coalition's budget of one call, one of three bidders thinks, and i
     context.spent = { tokens: 10 };
     return 0.9;
   }
-  for (const name of ['one', 'two', 'three'])
+  for (const name of ['one', 'two', 'three']) {
     await thin({ name, skills: [skillOf('plan')] }, { plan: () => 'done', onBid });
+  }
 
   const parts = { a: { skill: 'plan', input: '' } };
   const { usage } = await (await thin({ name: 'payer' })).call('formCoalition', {
@@ -292,8 +295,9 @@ test('an environment keeps its agents apart', async () => {
   await thin({ name: 'tester', skills: [skillOf('probe')] }, { probe: () => 'default' });
 
   const { call } = await thin({ name: 'visitor', environment: 'staging' });
-  for (let round = 0; round < 4; round++)
+  for (let round = 0; round < 4; round++) {
     expect(await call('call', { skill: 'probe', input: '' })).toBe('staging');
+  }
 });
 
 test('`stop` waits for a running skill, calls `onStop`, replies, and closes with 1000', async () => {

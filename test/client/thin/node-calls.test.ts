@@ -20,7 +20,7 @@ function openCalls(self: object) {
     const id = count++;
     calls.begin({ type: 'call', id, method, value, within }, chars);
     await settle();
-    return frames.find((one) => one.id === id);
+    return frames.find((frame) => frame.id === id);
   }
 
   return { calls, agentCalls, frames, warn, call };

@@ -167,8 +167,8 @@ test.each<[string, Case]>([
       return { winner };
     },
   ],
-])('sixty close races have the same winners in their replays: %s', async (name, one) => {
-  const table = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`race ${at}`, one]));
+])('sixty close races have the same winners in their replays: %s', async (name, race) => {
+  const table = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`race ${at}`, race]));
   const { first, second, warnings } = await resume(name, table);
 
   expect(Object.keys(second)).toHaveLength(60);

@@ -13,8 +13,9 @@ export async function startCollector() {
 
   const server = createServer(async (request, response) => {
     const body = await buffer(request);
-    if (request.url !== '/v1/traces' || request.headers['content-type'] !== 'application/x-protobuf')
+    if (request.url !== '/v1/traces' || request.headers['content-type'] !== 'application/x-protobuf') {
       return response.writeHead(415).end();
+    }
 
     bodies.push(body);
     const scopes = listBytes(body, 1).flatMap((resource) => listBytes(resource, 2));

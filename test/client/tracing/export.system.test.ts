@@ -57,10 +57,11 @@ async function runDev(file: string, at: number, variables: NodeJS.ProcessEnv = {
   scene.atEnd(() => Promise.all([child.kill(), ended]));
 
   let output = '';
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (data) => {
       output += data;
     });
+  }
   await until(() => output.includes('Running') || child.exitCode !== null);
   expect(child.exitCode, output).toBeNull();
 }
@@ -115,7 +116,7 @@ test('a request across two nodes and both languages is one tree, whose tokens ad
   const traceId = '7'.repeat(32);
   const bills: Usage[] = [];
   const traceparent = `00-${traceId}-${'1'.repeat(16)}-01`;
-  await user.call(quote, 'bolt,nut', { traceparent, showTexts: true, onUsage: (one) => bills.push(one) });
+  await user.call(quote, 'bolt,nut', { traceparent, showTexts: true, onUsage: (usage) => bills.push(usage) });
   await until(
     () => countNamed(traceId, 'invoke_agent desk') === 1 && countNamed(traceId, 'invoke_agent pricer') === 2,
   );
@@ -136,7 +137,7 @@ test('the Agents page, the metrics and the timeline show each agent’s cost and
 
   for (const [at, name] of ['desk', 'pricer'].entries()) {
     const { agents } = JSON.parse(await read(at, '/page/agents'));
-    expect(agents.find((one: { name: string }) => one.name === name).spent.cost).toBeGreaterThan(0);
+    expect(agents.find((agent: { name: string }) => agent.name === name).spent.cost).toBeGreaterThan(0);
     expect(await read(at, '/metrics')).toMatch(
       new RegExp(`ampmesh_agent_llm_tokens_total\\{agent="${name}"\\} [1-9]`),
     );

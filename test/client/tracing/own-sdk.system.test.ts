@@ -162,11 +162,12 @@ describe.for([
       await start(
         defineAgent({ name: 'thrower', skills: [show.handle((kind) => Promise.reject(thrown[kind]))] }),
       );
-      for (const reason of Object.keys(thrown))
+      for (const reason of Object.keys(thrown)) {
         await expect(user.call(show, reason)).rejects.toMatchObject({
           code: 'AMP-1407',
           facts: { outcome: 'failed', reason },
         });
+      }
     });
   });
 
@@ -207,11 +208,12 @@ test('a sampler decides about a trace that no SDK has begun, once for all its sp
   const spans = registerSdk(new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(0.25) }));
   return testMesh({ nodes: 1 }, async ({ user, start }) => {
     const { did } = (await start(...relays))[0]!;
-    for (let count = 0; count < 200; count++)
+    for (let count = 0; count < 200; count++) {
       await user.agent.calls.call(
         { skill: 'relay', value: 'a', timeoutMs: 5_000 },
         { replicas: () => [{ did }] },
       );
+    }
 
     const traces = [...Map.groupBy(spans, (span) => span.spanContext().traceId).values()];
     expect(new Set(traces.map(({ length }) => length)).size).toBe(1);

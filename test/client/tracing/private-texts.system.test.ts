@@ -124,7 +124,7 @@ const places: Record<string, Place> = {
         goal: 'Read',
         parts: { one: read.with('pay') },
         check: (_result, _part, own) =>
-          afterSources((one) => quote(one, secret, true))('', own).then(Boolean),
+          afterSources((sources) => quote(sources, secret, true))('', own).then(Boolean),
       }),
   },
   'the sources of an offer': {
@@ -206,8 +206,9 @@ describe.each([false, true])('with handlers that throw: %s', (throws) => {
     await play({ hold, get: (self) => self.call(read, 'pay') }, throws, 'public-text');
 
     const holders = new Set(listHolders(spans, 'public-text'));
-    for (const name of ['holder read', 'reader middle', 'desk front', 'echo echo'])
+    for (const name of ['holder read', 'reader middle', 'desk front', 'echo echo']) {
       expect(holders).toContain(`invoke_agent ${name}`);
+    }
     expect(holders).toContain('chat default');
   });
 });

@@ -65,8 +65,9 @@ export async function answer({
 }: Pick<LlmRequest, 'prompt' | 'system'>): Promise<string> {
   if (system.startsWith('You repeat')) return prompt;
   if (system.startsWith('You review')) return 'yes';
-  if (system.startsWith('You add'))
-    return String(prompt.match(/\d+/g)!.reduce((sum, one) => sum + Number(one), 0));
+  if (system.startsWith('You add')) {
+    return String(prompt.match(/\d+/g)!.reduce((sum, digits) => sum + Number(digits), 0));
+  }
 
   if (prompt === 'slowgear') await new Promise((resolve) => setTimeout(resolve, 12_000));
   if (system.includes('Explain') && !system.includes('refused')) return 'Let me think about it.';

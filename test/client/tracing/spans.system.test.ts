@@ -208,7 +208,9 @@ test('a trace replays its request without an LLM, with the same bill', async () 
   await testMesh({ replay }, async (mesh) => {
     await mesh.start(desk, ...helpers, createPricer('You price in cents.'));
     const bills: Usage[] = [];
-    const output = await mesh.user.call(quote, replay.input(quote), { onUsage: (one) => bills.push(one) });
+    const output = await mesh.user.call(quote, replay.input(quote), {
+      onUsage: (usage) => bills.push(usage),
+    });
     expect([output, replay.output(quote)]).toEqual(['600', '600']);
     expect(bills).toMatchObject([{ calls: 7, tokens: 7_000, cost: 1.75 }]);
   });

@@ -19,7 +19,7 @@ export const copy = toCopyEpoch('d'.repeat(32));
 export const expiringAt = (atMs: number) => ({ sealed: `${'t'.repeat(16)}.${'d'.repeat(27)}.9.${atMs}` });
 
 export function ofType<Type extends ReplicaEffect['type']>(effects: readonly ReplicaEffect[], type: Type) {
-  return effects.filter((one) => one.type === type) as Extract<ReplicaEffect, { type: Type }>[];
+  return effects.filter((effect) => effect.type === type) as Extract<ReplicaEffect, { type: Type }>[];
 }
 
 export class AuthorLog extends TestNode {

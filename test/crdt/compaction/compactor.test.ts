@@ -27,12 +27,12 @@ type World = Partial<typeof defaults>;
 /** By default, an epoch is worth a compaction. */
 function open(given: Partial<EpochFacts>[], changes: World = {}) {
   const world = { ...defaults, ...changes };
-  const epochs = given.map((one, at) => ({
+  const epochs = given.map((epochFacts, at) => ({
     epoch: `${at}`,
     lastAt: nowMs,
     bytes: 0,
     writeCount: 1_024,
-    ...one,
+    ...epochFacts,
   }));
   const entries = vi.fn(() => world.keys.map((key) => ({ author, key, value: 1, mark: { at: 1 } })));
   const compactor = new Compactor(
@@ -124,7 +124,10 @@ test('only local epochs beyond the tolerated clock skew are redated', () => {
 
   expect(open([within, beyond]).compactor.planRedating(author)).toEqual({ epochs: ['1'] });
   expect(open([beyond], { isLocal: false }).compactor.planRedating(author)).toBeUndefined();
-  expect([within, beyond].map((one) => open([one]).compactor.listAuthorsAhead())).toEqual([[], [author]]);
+  expect([within, beyond].map((summary) => open([summary]).compactor.listAuthorsAhead())).toEqual([
+    [],
+    [author],
+  ]);
 });
 
 test('the first omitted claim leaves a mark with the retention', () => {

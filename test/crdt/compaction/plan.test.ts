@@ -62,7 +62,7 @@ const short = (length: number, more: Facts = {}) => Array<Facts>(length).fill({ 
 
 function plan(epochs: Facts[], beforeMs: number, retentionMs: number) {
   const base = { bytes: 0, liveCount: 1, liveBytes: 1, lastAt: 9_000, deadSinceMs: Infinity };
-  const surveys = epochs.map((one) => partial<EpochSurvey>({ ...base, ...one }));
+  const surveys = epochs.map((epoch) => partial<EpochSurvey>({ ...base, ...epoch }));
   return planCompaction(surveys, { beforeMs, retentionMs }, defaultThresholds);
 }
 

@@ -109,8 +109,9 @@ test.for<[string, World, number]>([
 test('a pass goes on after a compaction and after a partial plan', () => {
   const { plan, compact, run } = open(written(), { attached });
   compact.mockReturnValueOnce(true);
-  for (const one of [{ compaction: {} }, { isPartial: true }, { compaction: {}, isPartial: true }])
-    plan.mockReturnValueOnce(one);
+  for (const variant of [{ compaction: {} }, { isPartial: true }, { compaction: {}, isPartial: true }]) {
+    plan.mockReturnValueOnce(variant);
+  }
   run();
   expect(plan).toHaveBeenCalledTimes(4);
 });

@@ -25,7 +25,7 @@ test('a repeated report counts at its time, also against rivals that its node ha
     async function play(steps: string, subject: string, pauseMs: number): Promise<void> {
       for (const step of steps.split('; ')) {
         const [name, verb, value] = step.split(' ');
-        const { graph } = agents.find((one) => one.name === name)!;
+        const { graph } = agents.find((agent) => agent.name === name)!;
         await mesh.sleep(pauseMs);
         if (verb === 'set') await graph.set(subject, 'state', value!);
         else await graph.claim('A claim', { subject, predicate: 'state', value });
@@ -40,9 +40,9 @@ test('a repeated report counts at its time, also against rivals that its node ha
     await mesh.sleep(40_000);
 
     for (const { graph } of agents) {
-      const found = cases.map(async (one, at) => {
+      const found = cases.map(async (example, at) => {
         const belief = await graph.get(`case ${at}`, 'state');
-        return { ...one, get: `${belief?.value} ${belief?.status} ${belief?.rivals.length}` };
+        return { ...example, get: `${belief?.value} ${belief?.status} ${belief?.rivals.length}` };
       });
       expect(await Promise.all(found)).toEqual(cases);
     }

@@ -24,7 +24,7 @@ async function playCase(mesh: TestMesh, agents: readonly RunningAgent[], { steps
   const ids = new Map<string, string>();
   for (const step of steps.split('; ')) {
     const [name = '', verb = '', word = '', seconds] = step.split(' ');
-    const agent = agents.find((one) => one.name === name)!;
+    const agent = agents.find((runningAgent) => runningAgent.name === name)!;
     const expiry = seconds === undefined ? {} : { expiresInMs: 1_000 * Number(seconds) };
 
     if (name === 'wait') await mesh.sleep(1_000 * Number(verb));
@@ -43,7 +43,9 @@ async function playCase(mesh: TestMesh, agents: readonly RunningAgent[], { steps
 test('each case gives its belief', () =>
   testMesh(async (mesh) => {
     const agents = await mesh.start(...['a', 'b', 'c', 'd'].map((name) => defineAgent({ name })));
-    const found = await Promise.all(cases.map((one, at) => playCase(mesh, agents, one, `case ${at}`)));
+    const found = await Promise.all(
+      cases.map((example, at) => playCase(mesh, agents, example, `case ${at}`)),
+    );
 
     expect(found).toEqual(cases.map(({ steps, get, rivals = '' }) => ({ steps, get, rivals })));
   }));
@@ -55,8 +57,9 @@ test('a value with half a character is mended, also when it is repeated', () =>
       () => user.graph.set('db', 'state', cut),
       () => claim(user, cut),
       () => claim(user, cut),
-    ])
+    ]) {
       await write();
+    }
     expect((await user.graph.get('db', 'state'))?.value).toBe(cut.toWellFormed());
   }));
 
@@ -94,9 +97,9 @@ test('onBelief hears the start, a confirmation, a dispute, a retraction and an e
     );
 
     const steps = [
-      () => Promise.all([ada, bo].map((one) => one.graph.attest(id, 'support'))),
+      () => Promise.all([ada, bo].map((agent) => agent.graph.attest(id, 'support'))),
       () => graph.set('db', 'state', 'up'),
-      () => Promise.all([ada, bo].map((one) => one.graph.attest(id, 'dispute'))),
+      () => Promise.all([ada, bo].map((agent) => agent.graph.attest(id, 'dispute'))),
       () => graph.retract(id),
       () => graph.set('db', 'state', null, { expiresInMs: 5_000 }),
       () => graph.set('db', 'state', null, { expiresInMs: 5_000 }),
@@ -127,7 +130,7 @@ test('onBelief runs at most once a second for a subject, ends on the last value,
     await mesh.sleep(3_000);
 
     for (const subject of ['db', 'dns']) {
-      const own = runs.filter((one) => one.subject === subject);
+      const own = runs.filter((run) => run.subject === subject);
       expect(own.at(-1)!.value).toBe(20);
       expect(own.slice(1).filter(({ atMs }, at) => atMs - own[at]!.atMs < 1_000)).toEqual([]);
     }
@@ -205,7 +208,7 @@ test('a retracted relation returns under its next id', () =>
 
     const id = await graph.relate('works-at', ...ends);
     expect(await graph.relate('works-at', ...ends)).toBe(id);
-    expect((await openMemory(agent, 'commons').relations()).map((one) => one.id)).toEqual([id]);
+    expect((await openMemory(agent, 'commons').relations()).map((relation) => relation.id)).toEqual([id]);
   }));
 
 test('bad input gets a clear error', () =>

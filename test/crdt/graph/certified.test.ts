@@ -35,8 +35,9 @@ test('a decision of all members makes exactly the decided claim a fact everywher
   expect(look(mesh, ben).items[0]).toMatchObject({ id, status: 'fact' });
   claim(mesh, team[0], { id: 'bridge', text: 'The bridge carries 400 tons' });
   mesh.run(convergeMs);
-  for (const agent of [team[0], ben, team[2]])
+  for (const agent of [team[0], ben, team[2]]) {
     expect(look(mesh, agent).items[0]).toMatchObject({ id, status: 'hypothesis' });
+  }
 });
 
 test('a decision of only some members does not make a fact', () => {
@@ -47,8 +48,8 @@ test('a decision of only some members does not make a fact', () => {
   mesh.run(500);
   for (const agent of team.slice(0, 2)) agent.send({ type: 'vote', decision, choice: ['fact'] });
   mesh.run(22_000);
-  const told = team[0].of('event').map((one) => one.event as { kind: string; outcome?: string });
-  expect(told.filter((one) => one.kind === 'decided')).toMatchObject([{ outcome: 'fact' }]);
+  const told = team[0].of('event').map((frame) => frame.event as { kind: string; outcome?: string });
+  expect(told.filter((event) => event.kind === 'decided')).toMatchObject([{ outcome: 'fact' }]);
   for (const agent of team) expect(look(mesh, agent).items[0]).toMatchObject({ id, status: 'hypothesis' });
 });
 
@@ -66,8 +67,9 @@ test('two agents of one node count as one voter', () => {
   mesh.run(convergeMs);
   const id = claim(mesh, ann, { text: 'The bridge carries 40 tons' });
   mesh.run(convergeMs);
-  for (const one of [ben, dan]) attest(mesh, one, id);
+  for (const agent of [ben, dan]) attest(mesh, agent, id);
   mesh.run(convergeMs);
-  for (const agent of [ann, ben, dan])
+  for (const agent of [ann, ben, dan]) {
     expect(look(mesh, agent).items[0]).toMatchObject({ status: 'hypothesis', support: 1 });
+  }
 });

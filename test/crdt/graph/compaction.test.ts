@@ -38,7 +38,7 @@ test('a large log of mostly superseded entries is compacted everywhere, and a ne
   const { mesh, team, first, last } = createTalkativeTeam();
   const [ann, ben] = team;
   for (const agent of [ann, ben]) {
-    const found = look(mesh, agent).items.map((one) => [one.id, (one.body as { text: string }).text]);
+    const found = look(mesh, agent).items.map((item) => [item.id, (item.body as { text: string }).text]);
     expect(new Map(found as [string, string][])).toEqual(
       new Map([
         [first, 'Said once'],
@@ -91,9 +91,10 @@ test('a crash after it, and a checkpoint that is lost, change nothing of what is
   expect(found).toMatchObject([{ body: { text: last } }]);
   claim(mesh, again, { id: 'rewritten', text: 'After the crash' });
   mesh.run(2 * convergeMs);
-  for (const agent of [again, team[1]])
+  for (const agent of [again, team[1]]) {
     expect(look(mesh, agent, { ids: [`${ann.did}/rewritten`] }).items).toMatchObject([
       { body: { text: 'After the crash' } },
     ]);
+  }
   expect(mesh.peers[1]!.memory.space(space)!.replica.proofs()).toEqual([]);
 });

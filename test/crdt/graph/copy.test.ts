@@ -55,13 +55,13 @@ test('a local copy answers like its node, also while the node is down, and later
   const problems: AmpError[] = [];
   const vectors = createBuiltinVectors();
   const store = createCopyRows();
-  const copy = await mine.follow({ store, embed: vectors.embed, onProblem: (one) => problems.push(one) });
+  const copy = await mine.follow({ store, embed: vectors.embed, onProblem: (error) => problems.push(error) });
   await copy.untilCurrent();
   expect(copy.query()).toEqual(await mine.query());
   expect(copy.sense('deck/', true)).toMatchObject([{ location: 'deck/2', authors: [ann.did] }]);
   // What another node's agent writes comes in by itself.
   const second = await theirs.claim({ type: 'question', text: 'Who repairs pumps?' });
-  await until(() => copy.open().some((one) => one.id === second));
+  await until(() => copy.open().some((claim) => claim.id === second));
 
   const { port } = new URL(mesh.nodes[0]!.agentUrl);
   await mesh.nodes[0]!.kill();
@@ -87,7 +87,7 @@ test('a local copy answers like its node, also while the node is down, and later
   await copy.untilCurrent();
   expect(copy.query()).toEqual(await mine.query());
   expect(copy.query({ types: ['solution'] })[0]!.provenance.seq).toBeGreaterThanOrEqual(0);
-  expect((await mine.query()).filter((one) => one.body.text.includes('gasket'))).toHaveLength(2);
+  expect((await mine.query()).filter((claim) => claim.body.text.includes('gasket'))).toHaveLength(2);
   expect(problems).toEqual([]);
   copy.close();
 
@@ -109,7 +109,7 @@ async function startAttacker(target: string, change: (message: Record<string, un
       else early.push(String(data));
     });
     node.on('open', () => {
-      for (const one of early) node.send(one);
+      for (const frame of early) node.send(frame);
     });
     node.on('message', (data) => {
       const message = JSON.parse(String(data)) as Record<string, unknown>;
@@ -164,10 +164,12 @@ test('a node that changes what others wrote is found out, and the copy keeps wha
     );
     // The node's own answers are not checked by anybody: this is what a copy is for.
     const problems: AmpError[] = [];
-    const copy = await hers.follow({ onProblem: (one) => problems.push(one) });
+    const copy = await hers.follow({ onProblem: (error) => problems.push(error) });
     await until(() => problems.length > 0);
     expect(problems[0]).toMatchObject({ code: 'AMP-1723', facts: { kind: 'page' } });
-    expect(copy.query().filter((one) => one.author === ann.did && one.body.subject === 'pump')).toEqual([]);
+    expect(copy.query().filter((claim) => claim.author === ann.did && claim.body.subject === 'pump')).toEqual(
+      [],
+    );
     isLying = false;
     await copy.untilCurrent();
     expect(copy.query()).toEqual(await hers.query());

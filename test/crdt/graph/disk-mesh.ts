@@ -68,8 +68,9 @@ export function createDiskMesh(
     seal?.mockRestore();
 
     agent.heard.length = 0;
-    if (answer.type !== 'found')
+    if (answer.type !== 'found') {
       throw Object.assign(new Error(JSON.stringify(answer)), { code: answer.code });
+    }
     return answer as unknown as { items: (Known & { entity: string })[]; explain: Record<string, unknown> };
   }
 

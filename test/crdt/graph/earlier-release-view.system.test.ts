@@ -57,13 +57,15 @@ function createHistory(seed: number, votesOnValues = true) {
       .at(-1 - draw.below(2));
 
     if (draw.chance(0.03)) return { type: 'retract', entity: `${did}/${draw.pick(['', 'r/'])}${name()}` };
-    if (draw.chance(0.1) && conflict && (votesOnValues || conflict.kind !== 'exclusive-values'))
+    if (draw.chance(0.1) && conflict && (votesOnValues || conflict.kind !== 'exclusive-values')) {
       return { type: 'attest', attestation: { conflict: conflict.id, keep: conflict.sides[0] } };
-    if (draw.chance(0.6))
+    }
+    if (draw.chance(0.6)) {
       return {
         type: 'attest',
         attestation: { target: entity(), stance: draw.chance(0.85) ? 'support' : 'dispute' },
       };
+    }
     return draw.pick<object>([
       claim,
       claim,
@@ -155,11 +157,13 @@ test.each(seeds)('seed %i: every node has the view of 0.6.0 after partitions, cr
       expect(mesh.look(at, 'shared', { kind: 'counter', name: 'n' })).toEqual(
         mesh.look(3, 'shared', { kind: 'counter', name: 'n' }),
       );
-      for (const filter of filters)
+      for (const filter of filters) {
         expect(mesh.look(at, 'graph', filter).items).toEqual(old.queryGraph(view, filter));
+      }
 
-      for (const ends of Array.from({ length: 10 }, () => ({ from: entity(), to: entity() })))
+      for (const ends of Array.from({ length: 10 }, () => ({ from: entity(), to: entity() }))) {
         expect(mesh.look(at, 'path', ends).items).toEqual(old.findPath(view, ends.from, ends.to) ?? []);
+      }
     }
   }
 });
@@ -185,7 +189,8 @@ test.each(seeds.slice(0, 3))(
     });
 
     expect(snapshots[0]!.answers).not.toEqual(snapshots[2]!.answers);
-    for (const { asOfMs, answers } of snapshots)
+    for (const { asOfMs, answers } of snapshots) {
       for (const at of [0, 3]) expect(askAll(at, { asOfMs })).toEqual(answers);
+    }
   },
 );

@@ -81,8 +81,9 @@ test('no file holds an erased value that durable runs have set, read and returne
     name: 'vault',
     skills: [
       look.handle(async (order, self) => {
-        if (order === 'set')
+        if (order === 'set') {
           ids.push(await self.graph.set('door', 'code', { word: marker }, { text: 'A code' }));
+        }
         const belief = order === 'set' ? undefined : await self.graph.get('door', 'code');
         if (order === 'count') return `${belief!.agents.length} found`;
         return order === 'set' ? marker : Object(belief!.value).word;

@@ -109,8 +109,9 @@ test('a claim expires on every node unless it is renewed, also on one that is do
   mesh.run(10);
 
   expect(countTexts()).toEqual([1, 1, 1]);
-  for (const at of [0, 1, 2])
+  for (const at of [0, 1, 2]) {
     expect(mesh.look(at, 'graph').items).toMatchObject([{ id, expiresAt: expiresAt + 1e10 }]);
+  }
   expect(() => mesh.claim(ann, { text: 'Too late' }, { expiresAt })).toThrow('AMP-1705');
 });
 
@@ -120,9 +121,11 @@ test('a view that has missed an erasure drops the claim at the next start, and f
     mesh.claim(ann, { text: 'A level', subject: 'tank', predicate: 'level', value }),
   );
   mesh.run(2_000);
-  for (const agent of [ben, cat])
-    for (const target of ids)
+  for (const agent of [ben, cat]) {
+    for (const target of ids) {
       mesh.write(agent, { type: 'attest', attestation: { target, stance: 'support' } });
+    }
+  }
   mesh.run(5_000);
   expect(mesh.look(1, 'graph', { statuses: ['contested'] }).items).toHaveLength(2);
 

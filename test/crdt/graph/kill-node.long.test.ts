@@ -121,7 +121,7 @@ async function verifyLog(name: string): Promise<{ frames: number; ok: boolean }>
     process.exitCode = undefined;
   }
   const { ok, spaces } = JSON.parse(said) as { ok: boolean; spaces: { frames: number }[] };
-  return { ok, frames: spaces.reduce((sum, one) => sum + one.frames, 0) };
+  return { ok, frames: spaces.reduce((sum, space) => sum + space.frames, 0) };
 }
 
 test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq is used twice, the log verifies`, {
@@ -133,11 +133,12 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
     ['ann', await createAgentKey()],
     ['ben', await createAgentKey()],
     ['cat', undefined],
-  ] as const)
+  ] as const) {
     claimants.push({
       ...{ name, key, resume: undefined },
       ...{ nextNumber: 0, unanswered: [], acknowledged: new Map() },
     });
+  }
   const witness = await start('witness', []);
   let node = await start('killed', witness.addresses);
   const watcher = await connectAgent({
@@ -145,10 +146,10 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
     name: 'watcher',
     key: await createAgentKey(),
   });
-  let agents = await Promise.all(claimants.map((one) => attach(node, one)));
+  let agents = await Promise.all(claimants.map((claimant) => attach(node, claimant)));
   const [owner, ...others] = agents as [Agent, ...Agent[]];
   await untilKnown(owner, [watcher]);
-  for (const agent of [...others, watcher])
+  for (const agent of [...others, watcher]) {
     agent.on('message', (message) => {
       if (message.type !== 'invite') return;
       void agent.send({
@@ -158,14 +159,15 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
         to: message.from,
       });
     });
+  }
   const { space, accepted } = await connectSpace(
     owner,
-    [...others, watcher].map((one) => one.did),
+    [...others, watcher].map((agent) => agent.did),
     { goal: 'survive' },
   );
   expect(accepted).toHaveLength(3);
   // The owner's node has written everyone down once everyone may claim.
-  for (const one of others) await until(() => mayRead(one, space.id));
+  for (const agent of others) await until(() => mayRead(agent, space.id));
 
   for (let life = 0; life < killCount; life += 1) {
     const [doomed, last] = [node, 1 + draw.below(acknowledgedBeforeKillMax)];
@@ -179,7 +181,7 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
     await killing;
     for (const agent of agents) agent.close();
     node = await start('killed', witness.addresses);
-    agents = await Promise.all(claimants.map((one) => attach(node, one)));
+    agents = await Promise.all(claimants.map((claimant) => attach(node, claimant)));
   }
   await until(async () => (await countOn(watcher, space.id)) >= (await countOn(agents[0]!, space.id)));
   const entities = new Set(await entitiesOn(node, space.id));
@@ -190,9 +192,12 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
   const seen = readFrames('witness', space.id);
   expect([kept.proofCount, seen.proofCount]).toEqual([0, 0]);
   // A place named twice would hold two names: acknowledged here, published there, on disk here.
-  const nameAt = new Map(kept.frames.map((one) => [`${one.author}/${one.epoch}/${one.seq}`, frameName(one)]));
-  for (const frame of seen.frames)
+  const nameAt = new Map(
+    kept.frames.map((frame) => [`${frame.author}/${frame.epoch}/${frame.seq}`, frameName(frame)]),
+  );
+  for (const frame of seen.frames) {
     expect(nameAt.get(`${frame.author}/${frame.epoch}/${frame.seq}`)).toBe(frameName(frame));
+  }
   const log = await verifyLog('killed');
   expect(log).toEqual({ ok: true, frames: kept.frames.length });
   expect((await verifyLog('witness')).ok).toBe(true);
@@ -200,7 +205,7 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
   let acknowledgedCount = 0;
   for (const { acknowledged } of claimants) {
     acknowledgedCount += acknowledged.size;
-    expect([...acknowledged.keys()].filter((one) => !entities.has(one))).toEqual([]);
+    expect([...acknowledged.keys()].filter((key) => !entities.has(key))).toEqual([]);
     const places = [...acknowledged].flatMap(([entity, place]) =>
       place === '' ? [] : [`${entity.split('/')[0]}/${place}`],
     );
@@ -208,7 +213,7 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
     expect(places.filter((place) => !nameAt.has(place))).toEqual([]);
   }
   expect(acknowledgedCount).toBeGreaterThan(killCount * 10);
-  const epochs = new Set(kept.frames.map((one) => `${one.author}/${one.epoch}`)).size;
+  const epochs = new Set(kept.frames.map((frame) => `${frame.author}/${frame.epoch}`)).size;
   process.stderr.write(
     `${killCount} kills, ${acknowledgedCount} claims acknowledged, ${log.frames} frames in ${epochs} epochs\n`,
   );
@@ -216,7 +221,7 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
 
 const countOn = async (agent: Agent, space: string): Promise<number> => {
   const answer = await agent.askNode({ type: 'query', what: 'heads', filter: { space } });
-  return (answer.items as { seq: number }[]).reduce((sum, one) => sum + one.seq + 1, 0);
+  return (answer.items as { seq: number }[]).reduce((sum, item) => sum + item.seq + 1, 0);
 };
 
 function mayRead(agent: Agent, space: string): Promise<boolean> {
@@ -233,5 +238,5 @@ async function entitiesOn(node: NodeProcess, space: string): Promise<string[]> {
     body: JSON.stringify({ what: 'graph', filter: { space }, limit: 100_000 }),
   });
   const { items } = (await response.json()) as { items: { id: string }[] };
-  return items.map((one) => one.id);
+  return items.map((item) => item.id);
 }

@@ -46,8 +46,9 @@ test('a new node gets 10,000 claims with under 5 MB while messages pass, and fin
     mesh.run(2_000);
     const sentAtMs = mesh.kernel.nowMs();
     agents[0]!.send({ type: 'question', to: reader.did, content: 'Still there?' });
-    while (reader.of('question').length === delaysMs.length && mesh.kernel.nowMs() < sentAtMs + 60_000)
+    while (reader.of('question').length === delaysMs.length && mesh.kernel.nowMs() < sentAtMs + 60_000) {
       mesh.run(10);
+    }
     delaysMs.push(mesh.kernel.nowMs() - sentAtMs);
   }
 
@@ -58,8 +59,9 @@ test('a new node gets 10,000 claims with under 5 MB while messages pass, and fin
   expect(sent.bytes / seconds).toBeGreaterThan(0.8 * bytesPerSecond);
   expect(Math.max(...delaysMs)).toBeLessThan(600);
 
-  for (let n = 7; n < ids.length; n += 251)
+  for (let n = 7; n < ids.length; n += 251) {
     expect(mesh.query(reader, {}, { text: equipmentQuestion(n), limit: 5 }).items[0]!.id).toBe(ids[n]);
+  }
 });
 
 test('an author’s history beyond its live limit of 8 MiB arrives at the speed of the line', () => {
@@ -82,8 +84,9 @@ test('sealed texts count towards an author’s live limit', () => {
   mesh.claim(ann, { text: 'Hello' });
   mesh.run(120_000);
 
-  for (let n = 0; n < 350; n++)
+  for (let n = 0; n < 350; n++) {
     mesh.claim(ann, { text: 'A reading', value: 'x'.repeat(30_000) }, { space: commons });
+  }
   mesh.run(10_000);
 
   expect(sizeOfSecond(mesh)).toBeGreaterThan(250);

@@ -75,7 +75,10 @@ describe('the knowledge graph on the command line', () => {
     const shown = await run('graph', 'show', claims[1]!, ...atNode(), '--json');
     expect(JSON.parse(shown.out)).toMatchObject({ id: claims[1], author: ann.did, provenance: { seq: 1 } });
     const history = await run('graph', 'history', claims[0]!, ...atNode(), '--json');
-    expect(JSON.parse(history.out).map((one: { key: string }) => one.key.slice(0, 2))).toEqual(['e/', 'r/']);
+    expect(JSON.parse(history.out).map((edit: { key: string }) => edit.key.slice(0, 2))).toEqual([
+      'e/',
+      'r/',
+    ]);
     const known = await run('graph', 'known', 'Line one, line two', ...atNode(), '--min', '0.5', '--json');
     expect(JSON.parse(known.out).items[0]).toMatchObject({ id: claims[1] });
     const unknown = await run('graph', 'known', 'How do bananas ripen', ...atNode(), '--json');
@@ -103,8 +106,9 @@ describe('the knowledge graph on the command line', () => {
     const other = await nodesInProcess().startSome(1);
     onTestFinished(() => other.stop());
     const asker = await other.attach(0, 'asker');
-    for (const text of ['ZT-90417 runs a faulty firmware.', 'ZT-90471 has no paper.'])
+    for (const text of ['ZT-90417 runs a faulty firmware.', 'ZT-90471 has no paper.']) {
       await openMemory(asker, 'commons').claim({ type: 'fact', text });
+    }
 
     const { text } = composeAnswer(
       await ask(asker, { query: 'What is wrong with ZT-90417?', firstOfferMs: 200 }),
@@ -174,8 +178,9 @@ test("a query lists a fact's current value before its retracted ones", async () 
   const own = await nodesInProcess().startSome(1);
   onTestFinished(() => own.stop());
   const memory = openMemory(await own.attach(0, 'meter'), 'commons');
-  for (const id of ['a', 'b', 'c'])
+  for (const id of ['a', 'b', 'c']) {
     await memory.retract(await memory.claim({ id, type: 'fact', text: 'valve' }));
+  }
   await memory.claim({ id: 'd', type: 'fact', text: 'The valve is shut now' });
 
   const { httpUrl, token } = own.nodes[0]!;

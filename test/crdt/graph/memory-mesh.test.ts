@@ -9,8 +9,9 @@ describe('the knowledge graph across peers', () => {
     const [ann, ben, cat] = team;
     const id = claim(mesh, ann, { text: 'The bridge carries 40 tons' });
     mesh.run(convergeMs);
-    for (const agent of team)
+    for (const agent of team) {
       expect(look(mesh, agent).items).toMatchObject([{ id, author: ann.did, status: 'hypothesis' }]);
+    }
     attest(mesh, ben, id);
     mesh.run(convergeMs);
     expect(look(mesh, cat, { ids: [id] }).items[0]).toMatchObject({ status: 'hypothesis', support: 1 });
@@ -19,7 +20,7 @@ describe('the knowledge graph across peers', () => {
     for (const agent of team) {
       const [fact] = look(mesh, agent, { statuses: ['fact'] }).items;
       expect(fact).toMatchObject({ id, status: 'fact', support: 2, provenance: { seq: 0 } });
-      const voices = (fact!.attestations as { author: string }[]).map((one) => one.author);
+      const voices = (fact!.attestations as { author: string }[]).map((attestation) => attestation.author);
       expect(new Set(voices)).toEqual(new Set([ben.did, cat.did]));
     }
     expect(new Set(viewsOf(mesh)).size).toBe(1);
@@ -100,7 +101,7 @@ describe('the knowledge graph across peers', () => {
     mesh.restart(0);
     const ann = mesh.join(0, 'ann', undefined, { resume: team[0].resume! });
     mesh.run(convergeMs);
-    expect(new Set(look(mesh, ann).items.map((one) => one.id))).toEqual(new Set(acknowledged));
+    expect(new Set(look(mesh, ann).items.map((item) => item.id))).toEqual(new Set(acknowledged));
     claim(mesh, ann, { text: 'after the crash' });
     mesh.run(convergeMs);
     expect(look(mesh, team[1]).items).toHaveLength(4);
@@ -138,7 +139,7 @@ describe('the knowledge graph across peers', () => {
     mesh.run(convergeMs);
     const late = ask(mesh, ben, { type: 'claim', space, claim: { type: 'hypothesis', text: 'too late' } });
     expect(late).toMatchObject({ type: 'error', code: 'AMP-1401' });
-    for (const agent of [ann, cat]) expect(look(mesh, agent).items.map((one) => one.id)).toEqual([id]);
+    for (const agent of [ann, cat]) expect(look(mesh, agent).items.map((item) => item.id)).toEqual([id]);
   });
 
   test('writes made after leaving are dropped everywhere, even if the agent’s node stays in the space', () => {
@@ -158,10 +159,10 @@ describe('the knowledge graph across peers', () => {
     const [first, second, third] = mesh.peers.map((peer) => peer.self);
     mesh.network.partition([[second!], [first!, third!]]);
     const late = claim(mesh, ben, { text: 'written after the removal' });
-    expect(look(mesh, dan).items.map((one) => one.id)).toContain(late);
+    expect(look(mesh, dan).items.map((item) => item.id)).toContain(late);
     mesh.network.heal();
     mesh.run(2 * convergeMs);
-    for (const agent of [ann, cat, dan]) expect(look(mesh, agent).items.map((one) => one.id)).toEqual([id]);
+    for (const agent of [ann, cat, dan]) expect(look(mesh, agent).items.map((item) => item.id)).toEqual([id]);
     expect(new Set(viewsOf(mesh)).size).toBe(1);
   });
 
@@ -176,7 +177,7 @@ describe('the knowledge graph across peers', () => {
     claim(mesh, ann, { text: 'not asked' });
     const id = claim(mesh, ann, { type: 'question', text: 'How deep is it?' });
     mesh.run(convergeMs);
-    const events = ben.of('event').filter((one) => one.subscription === 'q');
+    const events = ben.of('event').filter((frame) => frame.subscription === 'q');
     expect(events).toHaveLength(1);
     expect(events[0]!.event).toMatchObject({
       kind: 'graph',
@@ -186,7 +187,7 @@ describe('the knowledge graph across peers', () => {
     ben.send({ type: 'unsubscribe', subscription: 'q' });
     claim(mesh, ann, { type: 'question', text: 'Why?' });
     mesh.run(convergeMs);
-    expect(ben.of('event').filter((one) => one.subscription === 'q')).toHaveLength(1);
+    expect(ben.of('event').filter((frame) => frame.subscription === 'q')).toHaveLength(1);
   });
 
   test('a need calls for help in the mesh once, and the contribution that meets it closes it', () => {

@@ -63,8 +63,9 @@ test('what one agent claims the other knows, attests and hears change; a killed 
   );
   await theirs.claim({ type: 'goal', text: 'The pump runs on Friday', id: 'pump.1' });
   await until(async () => (await mine.query({ types: ['goal'] })).length === 1);
-  for (const memory of [mine, theirs])
+  for (const memory of [mine, theirs]) {
     expect(await memory.query({ ids: [`${ben.did}/spare`] })).toHaveLength(1);
+  }
 
   const last = await mine.claim({ type: 'fact', text: 'Said just before the end' });
   await mesh.nodes[0]!.kill();
@@ -75,6 +76,6 @@ test('what one agent claims the other knows, attests and hears change; a killed 
     body: JSON.stringify({ what: 'graph', filter: { space: space.id } }),
   });
   const { items } = (await response.json()) as { items: { id: string; status: string }[] };
-  expect(items.map((one) => one.id)).toEqual(expect.arrayContaining([id, last, `${ben.did}/spare`]));
-  expect(items.find((one) => one.id === id)!.status).toBe('fact');
+  expect(items.map((item) => item.id)).toEqual(expect.arrayContaining([id, last, `${ben.did}/spare`]));
+  expect(items.find((item) => item.id === id)!.status).toBe('fact');
 });

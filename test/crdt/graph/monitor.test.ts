@@ -24,24 +24,26 @@ beforeAll(async () => {
   mesh = await nodesInProcess().startSome(1);
   agents = await Promise.all(['asker', 'one', 'two'].map((name) => mesh.attach(0, name)));
   const [asker, ...others] = agents as [Agent, ...Agent[]];
-  for (const agent of others)
+  for (const agent of others) {
     agent.on('message', (message) => {
       if (message.type !== 'invite') return;
       void agent.send({ type: 'accept', space: message.space!, invitation: message.id, to: message.from });
     });
+  }
   const { space } = await connectSpace(
     asker,
-    others.map((one) => one.did),
+    others.map((agent) => agent.did),
     { goal: 'watch' },
   );
   memories = agents.map((agent) => openMemory(agent, space.id));
-  for (const memory of memories)
+  for (const memory of memories) {
     await until(() =>
       memory.open().then(
         () => true,
         () => false,
       ),
     );
+  }
 });
 afterAll(() => mesh.stop());
 
@@ -91,13 +93,13 @@ test('only one of two capable agents answers, irrelevant claims are ignored, and
   expect(worked).toBe(2);
   const third = await need('The lease of a crane in the summer months');
   await until(() => monitors.every(({ counts }) => counts.heard >= 5));
-  expect((await asker.open()).map((one) => one.id)).toContain(third);
+  expect((await asker.open()).map((claim) => claim.id)).toContain(third);
   expect(monitors.map(({ counts }) => counts.contributed).sort()).toEqual([1, 1]);
   for (const { counts } of monitors) expect(counts.irrelevant).toBeGreaterThan(0);
   // Announcements do not stay.
   await until(async () => {
     const open = await asker.query({ types: ['intention'] });
-    return open.every((one) => one.status === 'retracted');
+    return open.every((claim) => claim.status === 'retracted');
   });
   expect(problems).toEqual([]);
   for (const monitor of monitors) monitor.stop();

@@ -92,10 +92,11 @@ test('a join that disagrees with the running agents of its environment is refuse
   testMesh({ nodes: 2 }, async (mesh) => {
     const refused = { code: 'AMP-1229' };
     const first = await start(mesh, 0, staging, { name: 'first' });
-    for (const node of [0, 1])
+    for (const node of [0, 1]) {
       await expect(
         start(mesh, node, { ...staging, graph: 'common' }, { name: 'second' }),
       ).rejects.toMatchObject(refused);
+    }
     await start(mesh, 1, { environment: 'other' }, { name: 'second' });
 
     await first.stop();

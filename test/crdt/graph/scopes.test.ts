@@ -52,7 +52,7 @@ test('writes outside an agent’s blocks are ignored by every replica, even if i
   );
   const id = claim(mesh, ben, { id: 'pump.2', text: 'Written after it' });
   mesh.run(convergeMs);
-  for (const agent of team.slice(0, 2)) expect(look(mesh, agent).items.map((one) => one.id)).toEqual([id]);
+  for (const agent of team.slice(0, 2)) expect(look(mesh, agent).items.map((item) => item.id)).toEqual([id]);
   // The frame itself is there, signed: evidence of what was tried.
   expect(mesh.peers[0]!.memory.space(space)!.replica.find(ben.did, 'e/valve.1')).toMatchObject(body);
   expect(mesh.peers[0]!.ignoredCounts.get('memory outside-write-scope')).toBeGreaterThan(0);
@@ -66,20 +66,21 @@ test('an agent reads only its blocks: results, traces and changes are filtered, 
   cat.send({ type: 'subscribe', subscription: 'all', filter: { topic: 'graph', space } });
   const pump = claim(mesh, ann, { id: 'pump.1', text: 'The pump runs' });
   const secret = claim(mesh, ann, { id: 'budget', text: 'The budget is low' });
-  for (const location of ['deck/2', 'deck/3'])
+  for (const location of ['deck/2', 'deck/3']) {
     ask(mesh, ann, { type: 'deposit', space, location, kind: 'seen', amount: 1, halfLifeMs: 60_000 });
+  }
   mesh.run(convergeMs);
   const answer = look(mesh, cat);
-  expect(answer.items.map((one) => one.id)).toEqual([pump]);
+  expect(answer.items.map((item) => item.id)).toEqual([pump]);
   expect(answer.explain).toMatchObject({ hidden: 1 });
   expect(look(mesh, ben).items).toHaveLength(2);
   const refused = { type: 'query', what: 'graph', filter: { space, ids: [secret] } };
   expect(codeOf(ask(mesh, cat, refused))).toBe('AMP-1722');
   const marks = ask(mesh, cat, { type: 'sense', space, location: 'deck/', prefix: true });
   expect(marks.traces).toMatchObject([{ location: 'deck/2' }]);
-  const events = cat.of('event').filter((one) => one.subscription === 'all');
+  const events = cat.of('event').filter((frame) => frame.subscription === 'all');
   expect(
-    events.flatMap((one) => (one.event as { changes: { id: string }[] }).changes.map(({ id }) => id)),
+    events.flatMap((event) => (event.event as { changes: { id: string }[] }).changes.map(({ id }) => id)),
   ).toEqual([pump]);
   const summary = { kind: 'heads', space, buckets: [], heads: [], isReply: false };
   cat.send({ type: 'sync', body: { kind: 'summary', space, summary } });
@@ -132,13 +133,14 @@ test('a read-only member reads the whole graph of a space and cannot write to it
   mesh.run(convergeMs);
   expect(look(mesh, reader).items).toHaveLength(2);
   expect(new Set(viewsOf(mesh)).size).toBe(1);
-  for (const peer of mesh.peers)
+  for (const peer of mesh.peers) {
     expect(
       peer.memory
         .space(space)!
         .replica.heads()
         .map((head) => head.author),
     ).not.toContain(reader.did);
+  }
 });
 
 test('when an owner changes write permissions, earlier writes stay and later ones are rejected', () => {
@@ -160,12 +162,13 @@ test('when an owner changes write permissions, earlier writes stay and later one
   );
   const after = claim(mesh, ben, { id: 'valve.1', text: 'The valve leaks' });
   mesh.run(convergeMs);
-  for (const agent of team)
+  for (const agent of team) {
     expect(
       look(mesh, agent)
-        .items.map((one) => one.id)
+        .items.map((item) => item.id)
         .sort(),
     ).toEqual([before, after]);
+  }
   // Narrowed again, both still stand; opened to all, and narrowed without keeping anything, neither does.
   ask(mesh, ann, { type: 'scope', space, scopes: { [ben.did]: { write: [] } } });
   mesh.run(convergeMs);
@@ -195,12 +198,13 @@ test('writes that the owner had not seen when it revoked a permission are droppe
     mesh.run(2 * convergeMs);
     const late = claim(mesh, ben, { id: 'late', text: 'Within the new scope' });
     mesh.run(convergeMs);
-    for (const agent of team)
+    for (const agent of team) {
       expect(
         look(mesh, agent)
-          .items.map((one) => one.id)
+          .items.map((item) => item.id)
           .sort(),
       ).toEqual([late, seen]);
+    }
     expect(new Set(viewsOf(mesh)).size).toBe(1);
     // A late joiner sees only the latest record, and gets the same view.
     mesh.crash(2);

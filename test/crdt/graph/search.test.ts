@@ -39,8 +39,9 @@ describe.each([
     const model = createModel();
     const mesh = createDiskMesh(1, { inMemory, addComponents: () => ({ embedder: model }) });
     const ann = mesh.join(0, 'ann');
-    for (let n = 0; n < count; n++)
+    for (let n = 0; n < count; n++) {
       ann.send({ type: 'claim', space: commons, claim: { type: 'fact', text: equipmentText(n) } });
+    }
 
     const search = (text: string, filter = {}) => mesh.query(ann, filter, { text, limit: 3 });
     return { model, mesh, ann, search };
@@ -86,8 +87,9 @@ describe.each([
     const { mesh, ann, search } = createSearch(200);
     const id = mesh.claim(ann, { text: '東京の倉庫 NEAR Zürich' });
 
-    for (const text of ['"zurich* AND (', '倉庫', 'near: \u0000 Zürich'])
+    for (const text of ['"zurich* AND (', '倉庫', 'near: \u0000 Zürich']) {
       expect(search(text).items[0]!.id).toBe(id);
+    }
     expect(search('?!').items).toHaveLength(3);
   });
 });

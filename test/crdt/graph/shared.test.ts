@@ -44,16 +44,17 @@ test('a need asks the mesh for help by itself, and the contribution that meets i
     text: 'The contract is in Finnish',
     capability: 'Translate a Finnish contract into English',
   });
-  await until(() => asked.some((one) => one.type === 'broadcast'));
+  await until(() => asked.some((message) => message.type === 'broadcast'));
   expect(asked).toMatchObject([{ type: 'broadcast', from: ann.did, context: { space: mine.space, need } }]);
-  await until(async () => (await theirs.open()).some((one) => one.id === need));
+  await until(async () => (await theirs.open()).some((claim) => claim.id === need));
   const text = await theirs.claim({
     type: 'solution',
     text: 'The contract in English: delivery takes ten days',
   });
   await theirs.relate('meets', text, need);
-  for (const memory of [mine, theirs])
-    await until(async () => !(await memory.open()).some((one) => one.id === need));
+  for (const memory of [mine, theirs]) {
+    await until(async () => !(await memory.open()).some((claim) => claim.id === need));
+  }
   // An agent with the same problem finds the solution and does not repeat the work.
   for (const memory of [mine, theirs]) {
     const known = await memory.isKnown('The English contract says how long delivery takes', 0.3);
@@ -75,8 +76,8 @@ test('both count, set and collect at once, and both nodes come to the same value
   await Promise.all([tags[1].remove('red'), mine.set('seen', 'last-writer').add('a')]);
   await mine.register<{ city: string }>('place').set({ city: 'Turku' });
   await until(async () => (await theirs.register<{ city: string }>('place').get())?.city === 'Turku');
-  for (const one of counters) await until(async () => (await one.value()) === 10);
-  for (const one of tags) await until(async () => JSON.stringify(await one.values()) === '["blue"]');
+  for (const counter of counters) await until(async () => (await counter.value()) === 10);
+  for (const tag of tags) await until(async () => JSON.stringify(await tag.values()) === '["blue"]');
   await until(async () => (await theirs.set('seen', 'last-writer').values()).length === 1);
 });
 

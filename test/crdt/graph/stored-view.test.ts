@@ -159,8 +159,9 @@ test('updating a value reads no more rows as its earlier values pile up', () => 
 test('a query says when it was cut, and relations may have the user’s own kinds', () => {
   const { mesh, ann } = createFilled();
   const ids = mesh.query(ann).items.map(({ id }) => id);
-  for (let n = 0; n < 10; n++)
+  for (let n = 0; n < 10; n++) {
     mesh.write(ann, { type: 'relate', relation: { kind: 'works-at', from: ids[n], to: ids[n + 1] } });
+  }
   const path = (from: number, to: number) =>
     mesh.query(ann, { from: ids[from], to: ids[to] }, { what: 'path' }).explain;
 

@@ -39,7 +39,7 @@ export function ask(mesh: Mesh, agent: TestAgent, message: Record<string, unknow
   const request = `t${requestNumber}`;
   agent.send({ ...message, request });
   mesh.run(10);
-  const answer = agent.heard.find((one) => one.request === request || one.about === request);
+  const answer = agent.heard.find((frame) => frame.request === request || frame.about === request);
   if (answer === undefined) throw new Error(`no answer to ${JSON.stringify(message)}`);
   return answer;
 }

@@ -52,7 +52,7 @@ test('the graph of 0.6.0 opens whole, although its migration is killed', async (
   await mesh.start({ command });
   const old = await open(0, 'ann');
   const ids: string[] = [];
-  while (ids.length < claimCount)
+  while (ids.length < claimCount) {
     ids.push(
       ...(await Promise.all(
         Array.from({ length: 100 }, (_, n) =>
@@ -60,6 +60,7 @@ test('the graph of 0.6.0 opens whole, although its migration is killed', async (
         ),
       )),
     );
+  }
   await writeEachKind(old, 1, ids[0]!);
 
   const expected = await readAll(0);

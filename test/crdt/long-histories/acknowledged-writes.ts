@@ -94,8 +94,9 @@ export class AcknowledgedWrites {
 
     if (id === same?.id) return;
     if (same !== undefined && !mayWriteAgain) this.problems.push(`${name} has written "${text}" again`);
-    if (this.beliefs.claims.some((one) => one.id === id))
+    if (this.beliefs.claims.some((claim) => claim.id === id)) {
       this.problems.push(`${name} has not written "${text}"`);
+    }
     this.beliefs.replace({ id, agent: name, node, subject, value, ends });
   }
 
@@ -161,7 +162,10 @@ export class AcknowledgedWrites {
       'claims',
       standing.map(({ id, support, dispute }) => `${id.slice(-6)} +${support} -${dispute}`).sort(),
       expected
-        .map((one) => `${one.id.slice(-6)} +${countStance(one, 'support')} -${countStance(one, 'dispute')}`)
+        .map(
+          (claim) =>
+            `${claim.id.slice(-6)} +${countStance(claim, 'support')} -${countStance(claim, 'dispute')}`,
+        )
         .sort(),
     );
   }

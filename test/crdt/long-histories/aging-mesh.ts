@@ -98,7 +98,7 @@ export async function playMesh<Value>(
       },
     );
   } finally {
-    for (const one of views.values()) one.close();
+    for (const view of views.values()) view.close();
     rmSync(folder, { recursive: true });
   }
 }

@@ -34,12 +34,14 @@ export function readAnswers({ graph: { view }, classic, traces }: MemorySpace, l
 
   for (const id of view.nodes.keys()) {
     Object.assign(answers, describeClaim(view.find(id)!, labels));
-    for (const { body } of view.store.relations.at('from', id, {}))
+    for (const { body } of view.store.relations.at('from', id, {})) {
       answers[`relation ${labels.get(id)} ${body.kind} ${labels.get(body.to)}`] = 'stands';
+    }
   }
 
-  for (const subject of ['thing0', 'thing1', 'thing2'])
+  for (const subject of ['thing0', 'thing1', 'thing2']) {
     answers[`belief ${subject}`] = describeBelief(countVoices(view, subject, 'state'));
+  }
 
   for (const name of '012345') {
     answers[`register ${name}`] = JSON.stringify(classic.register(name));
@@ -49,8 +51,9 @@ export function readAnswers({ graph: { view }, classic, traces }: MemorySpace, l
     answers[`lease ${name}`] = holder && labels.get(holder);
   }
 
-  for (const { location, amount } of traces.sense('lasting/', nowMs, true))
+  for (const { location, amount } of traces.sense('lasting/', nowMs, true)) {
     answers[`trace ${location}`] = amount.toFixed(1);
+  }
   return answers;
 }
 

@@ -38,7 +38,7 @@ function openHandover({
       spaces,
       close,
       vouchers: {
-        findLatest: (_: string, node: string) => attachments.find((one) => one.node === node),
+        findLatest: (_: string, node: string) => attachments.find((attachment) => attachment.node === node),
         admitAttachments: () => isSigned,
       },
       membersOf: () => ({ closed: isClosed, members: [{ agent: standInDid(1) }] }),

@@ -97,8 +97,10 @@ class History {
     this.#answers.set('the local copy', readCopy(copy, operations.labels));
     this.#answers.set('the node of the copy', readAnswers(mesh.space(0), operations.labels));
 
-    for (const one of [copy, ...documents]) one.close();
-    for (const one of [left, right, ...this.#writers.map(({ visitor }) => visitor)]) await one?.stop();
+    for (const document of [copy, ...documents]) document.close();
+    for (const replica of [left, right, ...this.#writers.map(({ visitor }) => visitor)]) {
+      await replica?.stop();
+}
     await this.#pass(3_000);
     return this.#finish(space.id, operations);
   }
@@ -112,12 +114,13 @@ class History {
     await sleep(2 * settleMs);
 
     // A short history may never edit the document.
-    for (const node of hasDocumentEdits ? [0, 1] : [])
+    for (const node of hasDocumentEdits ? [0, 1] : []) {
       this.#answers.set(`the document on node ${node}`, readDocument(mesh.space(node, space)));
+    }
     const spaces = [0, 1, 2, 3].map((node) => mesh.space(node));
     return {
       answers: this.#answers,
-      last: spaces.map((one) => readAnswers(one, labels)),
+      last: spaces.map((memorySpace) => readAnswers(memorySpace, labels)),
       isInStep: new Set(spaces.map(({ replica }) => JSON.stringify(replica.heads()))).size === 1,
       idleBytes: await mesh.measureIdle(),
       checkpointCount: mesh.rows(0, 'checkpoint').length,
@@ -135,8 +138,9 @@ class History {
       .run({ number, atMs: this.#dueAtMs, writer: writer.name, visitor, side })
       .catch((error) => this.#answers.set(`step ${number}`, { refusal: error.code ?? String(error) }));
 
-    if (this.#draw(3) === 0)
+    if (this.#draw(3) === 0) {
       await Promise.all(Array.from({ length: 6 }, () => visitor.memory.counter('5').add(1)));
+    }
     if (this.#has('cron') && writer.name === 'cron' && this.#draw(4) > 0) leave(writer);
     await this.#pass(stepMs);
 
@@ -162,8 +166,9 @@ class History {
     if (roll === 0 && this.#has('away') && isWhole) await this.#restart(node, mesh.backUp(node));
     if (roll >= 1 && roll < 4 && this.#has('moves')) await this.#toggleSplit();
     if (roll >= 4 && roll < 9 && this.#has('moves')) await this.#moveRover();
-    if (roll >= 9 && roll < 11 && this.#has('redeploy') && isWhole)
+    if (roll >= 9 && roll < 11 && this.#has('redeploy') && isWhole) {
       await this.#redeploy(this.#writers[node]!);
+    }
     if (roll >= 11 && roll < 13 && this.#has('away') && isWhole) await this.#restart(0, this.#backup);
     if (roll >= 92) this.#maintain(node);
     if (roll >= 97) mesh.peer(node).memory.upkeep.deleteHistory();

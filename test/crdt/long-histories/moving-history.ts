@@ -126,7 +126,7 @@ class MovingHistory {
     // Writes that have reached no other node would be lost with the disk.
     const isForGood = isLast && this.#profile === 'gone';
     if (this.#profile === 'restore' || isForGood) await sleep(settleMs);
-    const others = [...hosts, readerNode].filter((one) => one !== node);
+    const others = [...hosts, readerNode].filter((host) => host !== node);
     if (this.#draw(4) > 0) mesh.split([node], others);
 
     if (this.#profile === 'restore') {
@@ -147,7 +147,7 @@ class MovingHistory {
   }
 
   async #crashDuringWrite(node: number): Promise<void> {
-    const mover = this.#visitors.map((_, at) => this.#moverAt(at)).find((one) => one.node === node);
+    const mover = this.#visitors.map((_, at) => this.#moverAt(at)).find((mover) => mover.node === node);
     if (mover !== undefined && this.#draw(2) === 0) {
       void Promise.allSettled([this.#writes.write(mover, this.#draw(2) === 0 ? 'counter' : 'trace')]);
       await sleep(this.#draw(2));
@@ -158,8 +158,9 @@ class MovingHistory {
   /** An agent brings each entry along with its next write of it. */
   async #giveUp(node: number): Promise<void> {
     this.#goneNode = node;
-    for (const at of this.#visitors.keys())
+    for (const at of this.#visitors.keys()) {
       for (const kind of valueKinds) await this.#writes.write(this.#moverAt(at), kind);
+    }
   }
 
   async #work(steps: number, kinds?: typeof valueKinds): Promise<void> {
@@ -174,7 +175,7 @@ class MovingHistory {
 
   #moverAt(at: number): Mover {
     const visitor = this.#visitors[at]!;
-    const node = hosts.find((one) => this.#mesh.place(one).node === visitor.agent.node)!;
+    const node = hosts.find((host) => this.#mesh.place(host).node === visitor.agent.node)!;
     const document = at === 0 ? this.#document : undefined;
     const mesh = this.#mesh;
     return {

@@ -73,8 +73,10 @@ export class Operations {
     const expiry = { expiresAt: atMs + 3_100 };
 
     const open = this.#claims.filter(({ isEnded }) => !isEnded);
-    const own = this.#pickRecent(open.filter((one) => one.writer === writer && !one.isFixed));
-    const other = this.#pickRecent(open.filter((one) => one.writer !== writer));
+    const own = this.#pickRecent(
+      open.filter((madeClaim) => madeClaim.writer === writer && !madeClaim.isFixed),
+    );
+    const other = this.#pickRecent(open.filter((madeClaim) => madeClaim.writer !== writer));
 
     const note = async (written: Promise<string>, details?: Partial<MadeClaim>) => {
       const made = { writer, side, id: '', ...details };
@@ -86,7 +88,9 @@ export class Operations {
     return {
       claim: () => note(memory.claim({ type: value ? 'fact' : 'question', text })),
       update() {
-        for (const one of open) if (one.writer === writer && one.subject === about.subject) end(one);
+        for (const madeClaim of open) {
+          if (madeClaim.writer === writer && madeClaim.subject === about.subject) end(madeClaim);
+}
         const isReport = number % 2 === 0;
         return note(
           isReport ? graph.set(about.subject, 'state', value, { text }) : graph.claim(text, about),

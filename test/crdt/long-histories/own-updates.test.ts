@@ -37,17 +37,19 @@ test.each([1, 2, 3, 4, 5])('the stored updates give the content of both editors 
   const editors = [createEditor(1), createEditor(2)];
 
   function readStored(doc: Y.Doc): Y.Doc {
-    for (const { stored } of editors)
+    for (const { stored } of editors) {
       for (const update of stored.values()) Y.applyUpdate(doc, update, 'remote');
+    }
     return doc;
   }
 
   const reference = new Y.Doc();
-  for (const { doc } of editors)
+  for (const { doc } of editors) {
     doc.on(
       'update',
       (update: Uint8Array, origin: unknown) => origin === 'remote' || Y.applyUpdate(reference, update),
     );
+  }
 
   for (let step = 0; step < 400; step++) {
     const { doc } = editors[draw(2)]!;
@@ -63,8 +65,9 @@ test.each([1, 2, 3, 4, 5])('the stored updates give the content of both editors 
     if (draw(60) === 0) readStored(doc);
   }
 
-  for (const doc of [new Y.Doc(), ...editors.map((one) => one.doc)])
+  for (const doc of [new Y.Doc(), ...editors.map((editor) => editor.doc)]) {
     expect(contentOf(readStored(doc))).toEqual(contentOf(reference));
+  }
 });
 
 test.each([

@@ -44,23 +44,25 @@ export class PaperBeliefs {
   #order = 0;
 
   standing(subject: string): PaperClaim[] {
-    return this.claims.filter((one) => one.subject === subject && !one.isRetracted);
+    return this.claims.filter((claim) => claim.subject === subject && !claim.isRetracted);
   }
 
   /** What a `set` or a `claim` would do now: keep the claim `same`, or write one with these `ends`. */
   plan(kind: 'set' | 'claim', agent: string, subject: string, value: number) {
-    const own = this.standing(subject).find((one) => one.agent === agent);
+    const own = this.standing(subject).find((claim) => claim.agent === agent);
     const equal = own?.value === value ? own : undefined;
     if (kind === 'claim') return { same: equal, ends: own?.ends };
 
     const earlier = this.#findEnd(subject);
-    const rival = this.#counted(subject).findLast((one) => one.value !== value);
+    const rival = this.#counted(subject).findLast((claim) => claim.value !== value);
     const same = rival === undefined && (equal?.order ?? 0) > earlier ? equal : undefined;
     return { same, ends: { until: rival?.order ?? earlier, earlier } };
   }
 
   replace(claim: Pick<PaperClaim, 'id' | 'agent' | 'node' | 'subject' | 'value' | 'ends'>): void {
-    for (const one of this.standing(claim.subject)) if (one.agent === claim.agent) one.isRetracted = true;
+    for (const paperClaim of this.standing(claim.subject)) {
+      if (paperClaim.agent === claim.agent) paperClaim.isRetracted = true;
+}
     this.claims.push({ ...claim, ...this.#stamp(), attestations: new Map(), isRetracted: false });
   }
 
@@ -74,7 +76,7 @@ export class PaperBeliefs {
     const statements = claims
       .flatMap((claim): Statement[] => [
         { ...claim, stance: 'support', claim },
-        ...[...claim.attestations.values()].map((one) => ({ ...one, claim })),
+        ...[...claim.attestations.values()].map((attestation) => ({ ...attestation, claim })),
       ])
       .sort((a, b) => a.order - b.order);
     const voices = [...Map.groupBy(statements, ({ agent }) => agent).values()].map((own) => ({
@@ -88,19 +90,21 @@ export class PaperBeliefs {
       const doubters = voices.filter((voice) => voice.held.length === 0 && voice.own.some(isDoubt)).length;
       const others = voices.filter((voice) => voice.held[0] && voice.held[0].claim.value !== value).length;
       const holders = new Set(held.map(({ agent }) => agent)).size;
-      const newest = claims.findLast((one) => one.value === value)!;
-      const atMs = Math.max(newest.atMs, ...held.map((one) => one.atMs));
+      const newest = claims.findLast((claim) => claim.value === value)!;
+      const atMs = Math.max(newest.atMs, ...held.map((statement) => statement.atMs));
       return { value, held, holders, newest, atMs, lead: holders - doubters, against: others + doubters };
     });
     values.sort((a, b) => b.lead - a.lead || b.newest.order - a.newest.order);
 
     const newsAtMs = Math.max(
       0,
-      ...values.filter((one) => one.lead > 0 && !isDisputed(one.newest)).map((one) => one.atMs),
+      ...values.filter((value) => value.lead > 0 && !isDisputed(value.newest)).map((value) => value.atMs),
     );
     const described = values.map(({ value, held, holders, against, atMs }) => {
       const hasQuorum = (claim: PaperClaim) =>
-        countIndependent(held.filter((one) => one.claim === claim && one.node !== claim.node)) >= 2;
+        countIndependent(
+          held.filter((statement) => statement.claim === claim && statement.node !== claim.node),
+        ) >= 2;
       const settled = countIndependent(held) >= 3 || claims.some(hasQuorum) ? 'fact' : 'hypothesis';
 
       const isContested = holders <= against || newsAtMs - atMs > newsMs.most;
@@ -111,7 +115,9 @@ export class PaperBeliefs {
   }
 
   #findEnd(subject: string): number {
-    const ends = this.standing(subject).map((one) => (isDisputed(one) ? one.ends?.earlier : one.ends?.until));
+    const ends = this.standing(subject).map((claim) =>
+      isDisputed(claim) ? claim.ends?.earlier : claim.ends?.until,
+    );
     return Math.max(0, ...ends.map((order) => order ?? 0));
   }
 

@@ -74,8 +74,9 @@ test('the graphs of three real nodes equal what the farm wrote', {
   for (; !isOver; round++) {
     await farmSteps.claim(self, round);
     // A fault may end the coalition, vote or deposit that is under way.
-    for (const step of [farmSteps.survey, farmSteps.trace, farmSteps.vote])
+    for (const step of [farmSteps.survey, farmSteps.trace, farmSteps.vote]) {
       await step(self, round).catch((error) => interrupted.push(`${step.name} ${round}: ${error}`));
+    }
 
     // These make the log sparse enough to be compacted.
     await repeat(12, () => memory.register('round').set(round));
@@ -99,5 +100,5 @@ test('the graphs of three real nodes equal what the farm wrote', {
   }
 
   expect(interrupted.length).toBeLessThanOrEqual(2 * 3);
-  await Promise.all(agents.map((one) => one.stop()));
+  await Promise.all(agents.map((agent) => agent.stop()));
 });

@@ -24,8 +24,9 @@ test('agents work again after a sleep, and ended session keys are deleted', asyn
 
   await shiftClocks(mesh.nodes);
   const wokeAtMs = performance.now();
-  for (const agent of [worker, hosted])
+  for (const agent of [worker, hosted]) {
     await openMemory(agent, 'commons').claim({ type: 'fact', text: 'Awake' });
+  }
   await expect.poll(() => openMemory(asker, 'commons').query()).toHaveLength(2);
   await expect.poll(() => findAgents(asker, 'measures soil moisture')).toHaveLength(2);
   expect(await queue.result(await queue.add(2))).toBe('done');

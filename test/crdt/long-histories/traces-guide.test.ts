@@ -11,8 +11,9 @@ mkdirSync('.scratch', { recursive: true });
 const folder = mkdtempSync(resolve('.scratch/traces-guide-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-for (const [, name, text] of page.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```$/gms))
+for (const [, name, text] of page.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```$/gms)) {
   writeFileSync(join(folder, name!), text!);
+}
 const { desk, report } = await import(join(folder, 'desk.ts'));
 
 test('two judgements of an LLM call the janitor, and one does not', () =>

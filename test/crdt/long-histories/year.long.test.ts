@@ -40,7 +40,8 @@ test('a farm runs for a year without a failure, at a level cost', { timeout: 7_2
     // CPU time depends on the machine's load, so it is only reported.
     const [third, last] = measured;
     report({ cpuRatio: last!.cpuMs / third!.cpuMs });
-    for (const name of ['heapBytes', 'idleBytes', 'downloadBytes'] as const)
+    for (const name of ['heapBytes', 'idleBytes', 'downloadBytes'] as const) {
       expect.soft(last![name] / third![name], name).toBeLessThan(1.2);
+    }
   }),
 );

@@ -93,8 +93,9 @@ export class Year {
 
     const isOld = (part: string) => (this.#deployedIn.get(part) ?? month) < month - 1;
     const sizes = { downloadBytes: 0, residueBytes: 0 };
-    for (const { key, value } of mesh.backUp(node))
+    for (const { key, value } of mesh.backUp(node)) {
       sizes[key.split('/').some(isOld) ? 'residueBytes' : 'downloadBytes'] += key.length + value!.length;
+    }
 
     const standing = mesh.standing(node);
     mesh.discard(node);
@@ -133,7 +134,9 @@ export class Year {
     }
 
     const definitions = [grower, defineScout('drone', 0.9), defineScout('rover', 0.6)];
-    this.#agents = await Promise.all(definitions.map((one, at) => mesh.start(one, this.hosts[at]!)));
+    this.#agents = await Promise.all(
+      definitions.map((definition, at) => mesh.start(definition, this.hosts[at]!)),
+    );
     for (const { did } of this.#agents) this.#deployedIn.set(did, month);
     await sleep(5_000);
   }
@@ -143,8 +146,9 @@ export class Year {
     for (; this.round < end; this.round++) {
       const { claim, trace } = farmSteps;
       const steps = this.round % this.#teamEvery === 0 ? farmSteps : { claim, trace };
-      for (const [name, step] of Object.entries(steps))
+      for (const [name, step] of Object.entries(steps)) {
         await this.#attempt(name, step(this.#agents[0]!, this.round));
+      }
       this.#notes!.doc.getMap('m').set('round', this.round);
       await this.#attempt('document', this.#notes!.settled());
     }

@@ -99,8 +99,9 @@ test('traces come by strength, then by location and kind, and a prefix must be a
     { kind: 'wet' },
     { by: 'ben' },
     { location: 'hall/c', amount: 2 },
-  ])
+  ]) {
     deposit(more);
+  }
   expect(view.sense('hall', 0, true).map(({ location, kind }) => `${location} ${kind}`)).toEqual([
     'hall/c dirty',
     'hall dirty',

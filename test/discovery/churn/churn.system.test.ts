@@ -6,8 +6,9 @@ const seed = readFirstSeed(1);
 const agentCount = isLong ? 2_000 : 500;
 
 test.each(['gossip', 'dht'] as const)('with %s, find equals a scan of the living agents', async (index) => {
-  for (const { found, isCut, scanned } of await churn(index, 3, agentCount, seed))
+  for (const { found, isCut, scanned } of await churn(index, 3, agentCount, seed)) {
     expect({ found, isCut }).toEqual({ found: scanned, isCut: false });
+  }
 });
 
 test('if records lie with holders, find equals a scan or says that it is cut', async () => {

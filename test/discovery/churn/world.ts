@@ -64,7 +64,7 @@ export function churn(index: Index, nodes: number, agentCount: number, seed: num
       await sleep(25_000);
       for (const wanted of skills) {
         const found = await findAgents(user, wanted);
-        const scanned = living.filter((one) => one.skill === wanted).map(({ agent }) => agent.did);
+        const scanned = living.filter((record) => record.skill === wanted).map(({ agent }) => agent.did);
         searches.push({
           found: found.map(({ did }) => did).sort(),
           isCut: found.isCut,

@@ -72,8 +72,9 @@ test.skipIf(!isSentenceModelInstalled())(
     const memory = openMemory(asker, 'commons');
     const texts = ['flights from Rome to Oslo', 'flights from Oslo to Rome'];
     for (const text of texts) await memory.claim({ type: 'fact', text });
-    for (const text of texts)
+    for (const text of texts) {
       await expect.poll(async () => (await memory.query({ text }))[0]?.body.text, patient).toBe(text);
+    }
 
     clearInterval(awake);
     await until(() => !existsSync(socket));

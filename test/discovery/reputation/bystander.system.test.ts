@@ -12,11 +12,12 @@ async function readStored(mode: 'plain' | 'checked' | 'rated', coalitionCount: n
   let rows: Buffer[] = [];
 
   await onInnerMesh([{}, {}], async ({ user, start, world }) => {
-    for (const [at, share] of [0.5, 0.6, 0.7].entries())
+    for (const [at, share] of [0.5, 0.6, 0.7].entries()) {
       await start(
         0,
         defineAgent({ name: `w${at}`, skills: [review.handle(() => String(Math.random() < share))] }),
       );
+    }
 
     for (let at = 0; at < coalitionCount; at++) {
       const check = mode === 'checked' && { check: (text: string) => text === 'true', attempts: 30 };

@@ -40,7 +40,7 @@ test.each(rows)('every checked part reaches the careful worker if $name', (row) 
 test('a far better record outweighs that its worker has become slow', async () => {
   const results: string[] = [];
 
-  for (const seed of [1, 2, 3, 4])
+  for (const seed of [1, 2, 3, 4]) {
     await testMesh({ seed }, async ({ start, user }) => {
       await start(defineSloppy(0), defineCareful(16));
 
@@ -50,6 +50,7 @@ test('a far better record outweighs that its worker has become slow', async () =
         if (seconds === 5) results.push(team.results.item0!);
       }
     });
+  }
   // Merits are drawn at random, so the worse worker still gets about one part in eight.
   expect(results.filter(check).length / results.length).toBeGreaterThanOrEqual(0.75);
 });

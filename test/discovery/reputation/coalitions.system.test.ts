@@ -293,8 +293,9 @@ test.each([
     );
 
     let failedCount = 0;
-    for (const _ of range(40))
+    for (const _ of range(40)) {
       await mesh.user.call(solve, '', { budget: { calls: 9 } }).catch(() => failedCount++);
+    }
     expect(failedCount).toBeLessThanOrEqual(4);
   });
 });

@@ -47,7 +47,7 @@ beforeAll(async () => {
   released = await import(join(mesh.folder, 'old/client.ts'));
 
   for (const [name, confidence] of Object.entries({ thorough: 0.95, terse: 0.6 })) {
-    const skills = ['draft', 'title', 'translate'].map((one) => skillOf(one).handle(() => name));
+    const skills = ['draft', 'title', 'translate'].map((skillName) => skillOf(skillName).handle(() => name));
     await start(released, oldNode, { name, skills, onBid: () => confidence });
   }
   rater = await start(today, newNode, { name: 'rater' });
@@ -55,7 +55,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(running.map((one) => one.stop(0)));
+  await Promise.all(running.map((agent) => agent.stop(0)));
   await mesh.stop();
 });
 

@@ -15,7 +15,7 @@ type Ratings = readonly [worker: 'a' | 'b', right: number, wrong: number, rater?
 function assess(...all: readonly Ratings[]) {
   const book = new GradeBook();
   let at = 0;
-  for (const [agent, right, wrong, rater = 'me', node = ownNode] of all)
+  for (const [agent, right, wrong, rater = 'me', node = ownNode] of all) {
     for (const score of [...Array(right).fill(1), ...Array(wrong).fill(0)]) {
       const job = {
         source: 'rating',
@@ -28,6 +28,7 @@ function assess(...all: readonly Ratings[]) {
       } as const;
       book.add(job, partial({ source: 'rating', members: [{ agent, score }] }));
     }
+  }
   return book.assessBidders([`a#${task}`, `b#${task}`], undefined, at, (rater) => rater === 'me')[0]!;
 }
 

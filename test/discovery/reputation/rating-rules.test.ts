@@ -139,8 +139,9 @@ test.for([
 
 test('from ten own ratings on, those of other nodes count as only four', () => {
   const { rate, assess } = openRatings();
-  for (const node of [11, 12, 13, 14])
+  for (const node of [11, 12, 13, 14]) {
     rate(ann, 1, 8, { by: localAgent(node, 'cy', { attachment: attachmentOf(node, node) }) });
+  }
 
   rate(ben, 1, 9);
   expect(assess()?.ratings[0]).toBeGreaterThan(0.8);

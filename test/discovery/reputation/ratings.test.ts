@@ -74,8 +74,9 @@ test('each part counts once, the timeline shows the record, and a reset outlasts
 test('the certificate proves the weights', () =>
   onInnerMesh([{}], async ({ user, start, world }) => {
     for (const name of poll.voters) await start(0, writer(name, 0.9));
-    for (let round = 0; round < 3; round++)
+    for (let round = 0; round < 3; round++) {
       await user.rate(await user.decide({ ...poll, record: 'triage' }), 'yes');
+    }
 
     const { outcome, weights, certificate } = await user.decide({ ...poll, record: 'triage' });
     const verify = (text: string) => verifyCertificateFile(text, world.agentKeys);

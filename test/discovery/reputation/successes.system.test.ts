@@ -15,9 +15,10 @@ test('one failure among 40 parts of one minute does not cost a bidder its lead',
     );
 
     const winners = [];
-    for (const plank of [...Array(40).fill('plain'), 'knotty', 'plain'])
+    for (const plank of [...Array(40).fill('plain'), 'knotty', 'plain']) {
       winners.push(
         (await mesh.user.formCoalition({ goal: 'Saw', parts: { one: saw.with(plank) } })).workers.one,
       );
+    }
     expect(winners.slice(-3)).toEqual(['best', 'next', 'best']);
   }));

@@ -152,8 +152,9 @@ test('a file is shared alone, and a log with its rotations', () => {
     'sub/app.log',
     'plan.md',
     'plan-2026-03-09.md',
-  ])
+  ]) {
     write(`var/${name}`);
+  }
   write('var/.gitignore', '*.log');
   expect(share('var/app.log')).toEqual(['app-2026-03-09.log', 'app.log', 'app.log.2.gz']);
   expect(share('var/plan.md')).toEqual(['plan.md']);

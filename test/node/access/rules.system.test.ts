@@ -69,8 +69,9 @@ beforeAll(async () => {
   await scene.start(3, ['erik']);
   await until(() => mesh.nodes.every(({ peer }) => peer.peers().length === 2));
   await operate(office, 'POST /people', { change: 'add-keys', name: 'dana', keys: [mesh.nodes[depot]!.did] });
-  for (const [name, at] of Object.entries(placeOf))
+  for (const [name, at] of Object.entries(placeOf)) {
     clients[name] = await scene.connect(at, tokenOf(name), name);
+  }
   await untilKnown(await scene.connect(office), Object.values(clients));
 }, 120_000);
 
@@ -128,7 +129,7 @@ test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
     });
 
     const findAgent = (prefix: string) =>
-      mesh.nodes[office]!.peer.local.list().find((one) => one.name === `${prefix}-0`)?.did;
+      mesh.nodes[office]!.peer.local.list().find((agent) => agent.name === `${prefix}-0`)?.did;
     const isAnnounced = (did?: Did) =>
       did && mesh.nodes.every(({ peer }) => peer.capabilities.capabilitiesOf(did).length > 0);
     await until(() => [name, `server${seed}`].map(findAgent).every(isAnnounced));
@@ -158,7 +159,9 @@ test.each([0, 1, 2, 3].map((at) => firstSeed + at))(
     }
 
     function verdictsOf(person: string) {
-      const rows = shown.people.find((one) => one.name === person)!.rows.filter((row) => row.name === name);
+      const rows = shown.people
+        .find((access) => access.name === person)!
+        .rows.filter((row) => row.name === name);
       return Object.fromEntries(rows.map(({ action, kind, isAllowed }) => [`${action} ${kind}`, isAllowed]));
     }
   },
@@ -209,8 +212,9 @@ test('a call with a key obeys the part’s audience, also from a trusted machine
 
 test('a question reaches a skill that has an audience, but only from that audience', async () => {
   const { did, inputs } = await serveSkill(office, 'audit', {}, ['erik']);
-  for (const name of ['erik', 'bob'])
+  for (const name of ['erik', 'bob']) {
     await ask(clients[name]!, { query: name, only: [did], firstOfferMs: 60_000 });
+  }
   expect(inputs).toEqual(['erik']);
 });
 

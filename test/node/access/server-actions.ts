@@ -54,7 +54,7 @@ export async function sendEverything({ world, clerk, approval, claim }: Scene): 
 
   const actions: (() => unknown)[] = [
     ...[...messages, ...requests].map(
-      (one) => () => peer.agents.receive(local, JSON.stringify(one).replaceAll(shown.did, clerk.did)),
+      (frame) => () => peer.agents.receive(local, JSON.stringify(frame).replaceAll(shown.did, clerk.did)),
     ),
     ...[...Object.keys(machineRules), 'of-a-later-release'].map(
       (machine) => () => spread({ packet: 'machine', machine, body: { text: 'CUCKOO' } }),

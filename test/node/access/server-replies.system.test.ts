@@ -152,10 +152,11 @@ test('the topics of open folders leave the index once there is a server, and sea
   await share('late', 'The heron stands in the pond. A heron eats frogs.');
   await until(() => !readIndex().includes('osprey'));
 
-  for (const word of ['osprey', 'heron'])
+  for (const word of ['osprey', 'heron']) {
     await until(async () =>
       (await searchDocuments(asker, word)).passages.some(({ text }) => text.includes(word)),
     );
+  }
   expect(readIndex()).not.toMatch(/osprey|heron/);
 });
 

@@ -113,8 +113,9 @@ async function work(world: PeerWorld, { role, act }: ServerWorldInit) {
   const { node } = world.places[fourth]!;
   await shareLine(1, 'req-1 OSPREY line from before the server');
   await pass(5_000);
-  if (role === 'serve-only')
+  if (role === 'serve-only') {
     office.tokens.changeNames([office.tokens.people.planServer(node, { name: 'n3', labels: [] })]);
+  }
   await pass(2_000);
   if (role !== 'absent') {
     world.boot(fourth);
@@ -134,8 +135,9 @@ async function work(world: PeerWorld, { role, act }: ServerWorldInit) {
     onBallot: () => 'no',
   });
   const user = await startOn(0, { name: 'user', onBallot: () => 'no' });
-  for (const { agent } of [clerk, user])
+  for (const { agent } of [clerk, user]) {
     agent.on('message', ({ name, type }) => void (['user', 'clerk'].includes(name!) || heard.push(type)));
+  }
   await shareLine(2, 'req-1 OSPREY line');
   await pass(10_000);
 

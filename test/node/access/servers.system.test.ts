@@ -134,8 +134,9 @@ test('a server neither approves, reads nor deletes stored work', async () => {
     ['queue', 'tasks', '@state.salaries', '--operator'],
     ['queue', 'export', 'salaries', '--operator'],
     ['queue', 'delete', '@state.salaries'],
-  ])
+  ]) {
     expect((await web1.try(...words)).said, words.join(' ')).toContain('AMP-1222');
+  }
 
   await office.run('approvals', 'approve', approval.id);
   expect(await payment).toBe('Paid.');

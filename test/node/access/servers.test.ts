@@ -32,8 +32,9 @@ test('without its limits, the same machine changes everything that the compariso
   const without = await runServerWorld({ seed: 1, role: 'absent', act });
   const trusted = await runServerWorld({ seed: 1, role: 'trusted', act });
 
-  for (const [aspect, value] of Object.entries(without.seen))
+  for (const [aspect, value] of Object.entries(without.seen)) {
     expect.soft(trusted.seen, aspect).not.toHaveProperty(aspect, value);
+  }
   expect(trusted.received.some(hasMarker)).toBe(true);
 });
 

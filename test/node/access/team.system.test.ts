@@ -87,8 +87,9 @@ async function readSharesAsBob(): Promise<string> {
         await ask({ read: { file } }),
         atob((await ask({ download: { file, offset: 0 } })).chunk?.base64 ?? ''),
       );
-      if (file.endsWith('.csv'))
+      if (file.endsWith('.csv')) {
         replies.push(await ask({ query: { file, sql: "SELECT replace(url, '=', ' ') FROM t" } }));
+      }
     }
   }
   return JSON.stringify(replies);
@@ -100,8 +101,9 @@ function findMarkers(text: string): readonly string[] {
 }
 
 beforeAll(async () => {
-  for (const [kind, [file, text]] of Object.entries(protectedFiles))
+  for (const [kind, [file, text]] of Object.entries(protectedFiles)) {
     office.write(`Docs/${file}`, text.replace('§', `zq${kind}`));
+  }
   // In a bundle, a pair does not count as a credential.
   office.write('Docs/.deployignore', 'wifi.md\nvpn.docx');
   office.write('Docs/backup/node.sqlite', 'x');
@@ -193,8 +195,9 @@ test('Bob’s model and Bob’s searches get the open file, and no marker', asyn
 
   expect(findMarkers(prompts + replies)).toEqual([]);
   expect(prompts).toContain('zqopen');
-  for (const served of ['zqopen', 'password=[credential] at its panel', 'token [credential]'])
+  for (const served of ['zqopen', 'password=[credential] at its panel', 'token [credential]']) {
     expect(replies).toContain(served);
+  }
 });
 
 test('a question with an audience, and its follow-up, reach neither Bob’s agent, his model nor his folder', async () => {
@@ -302,8 +305,9 @@ export const clerk = defineAgent({ name: 'clerk', skills: [defineSkill(${JSON.st
     office.run('add', 'Menu', '--daily', '1', '--open'),
   ]);
   const find = async (name: string) =>
-    (await asDana.agent.listAgents()).find((one) => one.name?.includes(name) && one.capabilities.length > 0)
-      ?.did;
+    (await asDana.agent.listAgents()).find(
+      (agent) => agent.name?.includes(name) && agent.capabilities.length > 0,
+    )?.did;
   await until(async () => (await Promise.all(['legal', 'echo', 'clerk', 'Menu'].map(find))).every(Boolean));
 
   for (const [name, reply] of Object.entries({ legal: 'Tea', echo: 'Hello' })) {
@@ -322,8 +326,9 @@ export const clerk = defineAgent({ name: 'clerk', skills: [defineSkill(${JSON.st
   const queue = asDana.agent.queue('shout');
   await until(async () => (await queue.stats()).workers > 0);
   expect(await queue.result(await queue.add('hi'))).toBe('HI');
-  for (const { agent } of [asDana, asBob])
+  for (const { agent } of [asDana, asBob]) {
     await expect(agent.queue('shout').add('hi')).rejects.toMatchObject({ code: 'AMP-1212' });
+  }
 
   const search = async () =>
     askOwner(asBob.agent, (await find('Menu'))!, { text: 'soup', limit: 1 }, { timeoutMs: 60_000 });
@@ -359,12 +364,14 @@ test('the owner sees what Bob may do and has received, and an expectation stops 
     /use +skill chat +no/,
     /serve +skill book_pay +no/,
     /store .* no /,
-  ])
+  ]) {
     expect(shown.said.replaceAll('│', '')).toMatch(row);
+  }
   expect(log.said.replaceAll('│', '')).toMatch(/bob .*canteen\.md[\s\S]*bob +queue @jobs +show +1 +1/);
   expect(tested).toMatchObject({ code: 0, out: expect.stringContaining('4 of 4') });
-  for (const change of changes)
+  for (const change of changes) {
     expect(change).toMatchObject({ code: 2, said: expect.stringContaining('would break') });
+  }
 });
 
 test('tighten changes nothing without --yes, and removing a person tells what stays on the disk', async () => {

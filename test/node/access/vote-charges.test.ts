@@ -48,8 +48,9 @@ async function countPassed(daily: number, messages: readonly object[]): Promise<
     },
   );
 
-  for (const [at, message] of messages.entries())
+  for (const [at, message] of messages.entries()) {
     send(JSON.stringify({ id: idOf(at), from: owner, space: idOf(99), ...message }), undefined);
+  }
   await settle();
   return passedCount;
 }

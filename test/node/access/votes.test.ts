@@ -58,8 +58,9 @@ function inTeam(play: (deploy: DeployOn) => Promise<void>) {
   }
 
   return runVirtually({ nodes: 4, seed: 1, timeLimitMs: 1e6 }, async ({ world }) => {
-    for (const { index } of world.places)
+    for (const { index } of world.places) {
       world.boot(index).tokens.assignMachine(world.places[3]!.node, 'bob');
+    }
     const owner = await createAgentKey();
     const grant = await signGrant(owner, {
       mesh: world.mesh,

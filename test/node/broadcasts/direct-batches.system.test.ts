@@ -41,8 +41,9 @@ test('a question among 32 nodes costs less than 150 kB', async () => {
 
       const ended = sleep(40_000);
       await sleep(3_000);
-      for (let at = 0; at < questionCount; at++)
+      for (let at = 0; at < questionCount; at++) {
         expect((await ask(agents[0]!, { query: `${query} (${at})` })).end).toBe('complete');
+      }
       await ended;
       return world.connections!.sentBytes.reduce((sum, bytes) => sum + bytes, 0);
     });

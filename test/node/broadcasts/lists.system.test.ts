@@ -93,11 +93,12 @@ test('a search that the node shares among receivers shows a private capability o
       for (const [agent, expected] of [
         [friend, [secret.did]],
         [stranger, []],
-      ] as const)
+      ] as const) {
         for (const terms of [{ among: [agent.did], rival }, { among: [secret.did] }, {}]) {
           const [found] = await discoverAll(agent, [text], terms);
           expect(found!.hits.map((hit) => hit.agent)).toEqual(expected);
         }
+      }
     },
     1,
   ));

@@ -202,8 +202,9 @@ test.each([
       }),
     ];
     await mesh.setClock(node, aheadMs);
-    for (const at of [0, 2, 3, 4])
+    for (const at of [0, 2, 3, 4]) {
       await mesh.startOn(at, defineAgent({ name: `v${at}`, onBallot, skills: at === 2 ? skills : [] }));
+    }
     await mesh.sleep(30_000);
 
     await runOn(mesh, 1, async (self) => {
@@ -213,8 +214,9 @@ test.each([
         voters: ['v0', 'v2', 'v3', 'v4'],
         timeoutMs: 10_000,
       };
-      for (const rule of ['unanimity', 'byzantine'] as const)
+      for (const rule of ['unanimity', 'byzantine'] as const) {
         expect((await self.decide({ ...vote, rule })).outcome).toBe('yes');
+      }
       expect(await self.call(echo, 'x', { durable: true, timeoutMs: 10_000 })).toBe('x');
 
       await self.graph.set('lamp', 'is', 'on', { expiresInMs: 15_000 });
@@ -244,9 +246,10 @@ test.each([
       const parts = { one: echo.with('hello') };
       const coalition = async () => (await self.formCoalition({ goal: 'Echo', parts })).results.one;
       // The others accept an agent that has joined on a fast clock, because its record has the agreed time.
-      for (const request of [call, coalition])
+      for (const request of [call, coalition]) {
         if (node === 1 && aheadMs === 600_000) expect(await request()).toBe('hello');
         else await expect(request()).rejects.toMatchObject(named);
+      }
 
       await mesh.setClock(node, 0);
       await self.sleep(10_000);

@@ -59,8 +59,9 @@ test.each(seeds)('the latest value stays: seed %i', (seed) => {
     }
 
     async function check(): Promise<void> {
-      for (const valve of valves)
+      for (const valve of valves) {
         expect((await mesh.user.graph.get(valve, 'is'))?.value).toBe(latest.get(valve));
+      }
     }
 
     for (let turn = 0; turn < 30; turn++) {

@@ -29,7 +29,7 @@ async function startMesh(hasWorkStore = false) {
   }
   await until(() =>
     mesh.nodes.every(
-      ({ transport }) => transport.links.neighbours().filter((one) => one.features).length === 2,
+      ({ transport }) => transport.links.neighbours().filter((neighbour) => neighbour.features).length === 2,
     ),
   );
   return { mesh, aheadMs };

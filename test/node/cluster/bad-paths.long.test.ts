@@ -27,9 +27,11 @@ async function openNetwork() {
     network.checkClosed();
 
     const [first] = machines;
-    if (first === undefined)
+    if (first === undefined) {
       await machine.run('init', '--mesh', 'lab', '--name', name, '--closed', '--address', `${publicIp4}.10`);
-    else writeFileSync(join(machine.home, 'lab.link'), (await first.run('link')).out);
+    } else {
+      writeFileSync(join(machine.home, 'lab.link'), (await first.run('link')).out);
+    }
     await machine.start(
       '--embedder',
       'builtin',
@@ -77,7 +79,7 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
     const line = { bitsPerSecond: 2e6, delayMs: 20, lossPercent: 0 };
     const [, call] = await startCallers(office, await add('home', await network.addNatLan(open, 1, line)));
 
-    for (const bytes of [150_000, 20_000, 8_000, 1_000_000])
+    for (const bytes of [150_000, 20_000, 8_000, 1_000_000]) {
       for (const kind of ['inputs', 'replies', 'items'] as const) {
         const count = Math.min(100, Math.ceil(3e6 / bytes));
         const { callMs, loadMs } = await call!({ load: { kind, count, bytes } });
@@ -88,6 +90,7 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
         expect.soft(callMs).toBeLessThan(2_000);
         await sleep(3_000);
       }
+    }
   });
 
   test('a NAT that forgets its connections stalls calls only briefly, in both directions', async () => {
@@ -131,20 +134,23 @@ describe.skipIf(whyNot !== undefined)('bad paths', { timeout: 600_000 }, () => {
     const east = await add('east');
     const west = await add('west');
     const [call] = await startCallers(east, west);
-    for (const [at, { host }] of [west, east].entries())
+    for (const [at, { host }] of [west, east].entries()) {
       host.sh(`nft 'add table ip hole; add chain ip hole in { type filter hook prerouting priority -300; }
         add rule ip hole in ip saddr ${publicIp4}.${11 + at} meta length > 1400 drop'`);
+    }
 
     const { callMs } = await call!({ inputBytes: 4_000 });
     console.log(`The first call: ${Math.round(callMs)} ms`);
     expect(callMs).toBeLessThan(45_000);
-    for (const machine of [east, west])
+    for (const machine of [east, west]) {
       expect((await machine.run('doctor')).said).toMatch(/drops large packets.*tcp_mtu_probing=1/s);
+    }
 
     // The direct path is tried again meanwhile.
     let longestMs = 0;
-    for (const untilMs = performance.now() + 90_000; performance.now() < untilMs;)
+    for (const untilMs = performance.now() + 90_000; performance.now() < untilMs;) {
       longestMs = Math.max(longestMs, (await call!({ inputBytes: 4_000 })).callMs);
+    }
     console.log(`The longest of the later calls: ${Math.round(longestMs)} ms`);
     expect(longestMs).toBeLessThan(2_000);
   });

@@ -40,7 +40,7 @@ test('each node of the Compose file answers to its service’s name', async () =
 });
 
 test('a pod answers to its address and to its names in the cluster’s DNS', async () => {
-  const [service, set] = parseAllDocuments(read('kubernetes.yaml')).map((one) => one.toJS());
+  const [service, set] = parseAllDocuments(read('kubernetes.yaml')).map((document) => document.toJS());
   const fields = new Map([
     ['metadata.name', 'ampmesh-1'],
     ['metadata.namespace', 'lab'],
@@ -48,12 +48,13 @@ test('a pod answers to its address and to its names in the cluster’s DNS', asy
   ]);
   // Kubernetes replaces $(NAME) with a variable that comes earlier in the list.
   const env = new Map<string, string | undefined>();
-  for (const { name, value, valueFrom } of set.spec.template.spec.containers[0].env)
+  for (const { name, value, valueFrom } of set.spec.template.spec.containers[0].env) {
     env.set(
       name,
-      value?.replaceAll(/\$\((\w+)\)/g, (all: string, one: string) => env.get(one) ?? all) ??
+      value?.replaceAll(/\$\((\w+)\)/g, (all: string, variable: string) => env.get(variable) ?? all) ??
         fields.get(valueFrom.fieldRef.fieldPath),
     );
+  }
   const names = [
     '10.1.2.3',
     'ampmesh',

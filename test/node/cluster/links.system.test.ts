@@ -218,8 +218,9 @@ test('two nodes that nobody can dial meet through a relay, also after its restar
   for (const [one, other] of [
     [a, b],
     [b, a],
-  ] as const)
+  ] as const) {
     expect(one.connectionList().find(({ node }) => node === other.self)?.isRelayed).toBe(true);
+  }
 });
 
 test('a hidden node is reached through the DHT server that it joined, which the sender did not know', async () => {

@@ -57,12 +57,13 @@ test('compact frees disk space, removes old files and superseded history, and ke
   const ann = await mesh.host(0, 'ann', []);
   const memory = openMemory(ann, 'commons');
   await memory.claim({ type: 'hypothesis', text: 'once' });
-  for (let round = 0; round < 11; round++)
+  for (let round = 0; round < 11; round++) {
     await Promise.all(
       Array.from({ length: 100 }, () =>
         memory.claim({ type: 'hypothesis', id: 'again', text: `round ${round}` }),
       ),
     );
+  }
   const [old, fresh] = await Promise.all(
     ['old', 'fresh'].map((text) => ann.blobs.put(text, 'text/plain', Buffer.from(text))),
   );
@@ -134,8 +135,9 @@ test('a gate that a reload adds also stops unsigned calls', async () => {
 test('a migration runs once, and the release before it refuses the result', () => {
   const store = createSimDisk().open();
   store.commit([{ bucket: 'notes', key: 'a', value: 'one' }]);
-  for (let start = 0; start < 2; start++)
+  for (let start = 0; start < 2; start++) {
     migrateStore(store, 'file', { notes: [({ value }) => `${value}!`] });
+  }
   expect(store.get('notes', 'a')).toBe('one!');
   expect(() => migrateStore(store, 'file')).toThrow(/"notes" in format 2/);
 });

@@ -56,8 +56,9 @@ export async function startMixedLoad(
     });
     agent.on('message', (message) => {
       if (message.type === 'proposal') unheard.delete(String(message.content));
-      if (message.type === 'invite')
+      if (message.type === 'invite') {
         void agent.send({ type: 'accept', space: message.space!, invitation: message.id, to: message.from });
+      }
     });
     await untilKnown(agent, agents);
   }

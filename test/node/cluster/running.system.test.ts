@@ -60,10 +60,11 @@ test.each([
     );
   }
   await attach(right, { key });
-  for (const { peer } of [right, repaired])
+  for (const { peer } of [right, repaired]) {
     await expect
       .poll(() => [peer.nodeOf(key.did), peer.capabilities.capabilitiesOf(key.did)[0]?.node])
       .toEqual([right.did, right.did]);
+  }
 });
 
 test.each(isLong ? ['hosted', 'with its own key'] : ['hosted'])(
@@ -90,8 +91,9 @@ test.each(isLong ? ['hosted', 'with its own key'] : ['hosted'])(
 test("a neighbour's wrong clock is named in status, events and metrics", async () => {
   const right = await mesh.start();
   await mesh.start({ name: 'hasty', time: ahead });
-  for (const path of ['/status', '/events'])
+  for (const path of ['/status', '/events']) {
     await expect.poll(() => view(right, path)).toMatch(/clock of \\"hasty.* is 3 days ahead/);
+  }
   expect(await view(right, '/metrics')).toContain('ampmesh_problems{kind="clock",level="fault"} 1');
 });
 
@@ -117,8 +119,9 @@ test('a node on an old copy of its data loses no claim, though its agent writes 
   cpSync(copy, data, { recursive: true });
   await mesh.restart(0);
   await write('c', false);
-  for (const agent of [await attach(await mesh.restart(0)), await attach(await mesh.restart(1))])
+  for (const agent of [await attach(await mesh.restart(0)), await attach(await mesh.restart(1))]) {
     await expect.poll(() => claims(agent)).toEqual(['a', 'b', 'c']);
+  }
 });
 
 test.each([

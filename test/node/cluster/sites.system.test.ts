@@ -24,8 +24,9 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
 
   /** Leaves one startup file on `gate`, which puts its own installation on the PATH. */
   function setPathIn(file: string, before = ''): void {
-    for (const name of ['.profile', '.bash_profile', '.bashrc'])
+    for (const name of ['.profile', '.bash_profile', '.bashrc']) {
       rmSync(join(far.home, name), { force: true });
+    }
     far.write(file, `${before}PATH=$HOME/own:$PATH\n`);
   }
 
@@ -147,7 +148,7 @@ Host inner*\n  HostName 127.0.0.1\n  ProxyJump gate\n`;
 
   test('a job on another Slurm cluster is found and cancelled', async () => {
     // Several clusters need slurmdbd. These commands put the real one behind the name `far`, and know no job without it.
-    for (const name of ['sbatch', 'squeue', 'scancel'])
+    for (const name of ['sbatch', 'squeue', 'scancel']) {
       writeProgram(
         head,
         `clusters/${name}`,
@@ -155,6 +156,7 @@ Host inner*\n  HostName 127.0.0.1\n  ProxyJump gate\n`;
         [ "$far" ] || { echo 'slurm_load_jobs error: Invalid job id specified' >&2; exit 1; }
         ${{ sbatch: 'echo "$(/usr/bin/sbatch "$@");far"', squeue: 'echo "CLUSTER: far"; /usr/bin/squeue "$@"' }[name] ?? '/usr/bin/scancel "$@"'}`,
       );
+    }
     const { PATH } = head.env;
     head.env.PATH = `${join(head.home, 'clusters')}:${PATH}`;
     onTestFinished(() => void Object.assign(head.env, { PATH }));
@@ -163,8 +165,9 @@ Host inner*\n  HostName 127.0.0.1\n  ProxyJump gate\n`;
       await cluster('up', '--trusted', '--slurm', '1', '--sbatch', '--hold --clusters=far');
       const file = join(head.home, '.ampmesh/clusters/head-far/plan.json');
       const plan = JSON.parse(readFileSync(file, 'utf8'));
-      if (isOfRelease050)
+      if (isOfRelease050) {
         writeFileSync(file, JSON.stringify({ ...plan, job: { ...plan.job, cluster: undefined } }));
+      }
       expect.soft((await cluster('status')).out).toContain('is PENDING');
       expect((await cluster('down')).code).toBe(0);
       expect(await shell('/usr/bin/squeue --noheader')).toBe('');

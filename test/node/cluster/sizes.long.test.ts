@@ -27,15 +27,17 @@ test.runIf(isLong)('a node stays within the planned memory', { timeout: 1_200_00
   }
 
   async function repeat(count: number, work: (n: number) => Promise<unknown>): Promise<void> {
-    for (let done = 0; done < count; done += 20)
+    for (let done = 0; done < count; done += 20) {
       await Promise.all(Array.from({ length: 20 }, (_, at) => work(done + at)));
+    }
   }
 
   await tell('alone');
   const watcher = await mesh.attach(node, 'watcher');
   for (const count of [3, 12]) {
-    while (mesh.nodes.length < count)
+    while (mesh.nodes.length < count) {
       await untilKnown(watcher, [await mesh.attach(await mesh.start({ command }), 'far')]);
+    }
     await tell(`in a mesh of ${count}`);
   }
   // They would only repeat the work that follows.

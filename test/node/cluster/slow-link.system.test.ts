@@ -22,8 +22,9 @@ test('messages overtake four files on 5 Mbit/s', async () => {
   ];
   await Promise.all([untilKnown(reader, [owner]), untilKnown(owner, [reader])]);
   owner.on('message', ({ type, id, from }) => {
-    if (type === 'broadcast')
+    if (type === 'broadcast') {
       void owner.send({ type: 'capability_match', to: from, parent: id, confidence: 1 });
+    }
   });
   const files = await Promise.all(
     [1, 2, 3, 4].map(() => owner.blobs.put('f', 'text/plain', randomBytes(800_000))),

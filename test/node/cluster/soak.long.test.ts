@@ -65,8 +65,9 @@ test.skipIf(minutes === 0)(
     const samples: Sample[] = [];
     const burstMinutes = Math.ceil((performance.now() - startedAtMs) / 60_000);
     for (let minute = burstMinutes; minute <= minutes; minute++) {
-      while (performance.now() - startedAtMs < minute * 60_000)
+      while (performance.now() - startedAtMs < minute * 60_000) {
         await Promise.all([step(), sleep(stepEveryMs)]);
+      }
       for (const node of nodes) {
         const sample = { node: node.name, minute, ...(await measureNode(node, join(folder, node.name))) };
         samples.push(sample);
@@ -101,6 +102,7 @@ function perHour(samples: readonly Sample[], figure: Figure): number {
   const sum = (of: (sample: Sample) => number) => samples.reduce((all, sample) => all + of(sample), 0);
   const middle = sum(({ minute }) => minute) / samples.length;
   return (
-    (60 * sum((one) => (one.minute - middle) * one[figure])) / sum(({ minute }) => (minute - middle) ** 2)
+    (60 * sum((sample) => (sample.minute - middle) * sample[figure])) /
+    sum(({ minute }) => (minute - middle) ** 2)
   );
 }

@@ -117,8 +117,8 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     await relay.start('--config', 'ampmesh.yaml', '--stun-port', '3478');
     await left.start('--join', link);
     await right.start('--join', link, '--stun', `${publicIp4}.40:3478`);
-    const expectWebRtc = (one: Machine) =>
-      expect.poll(() => one.agent('get', '/peers'), { interval: 500 }).toContain('/webrtc');
+    const expectWebRtc = (machine: Machine) =>
+      expect.poll(() => machine.agent('get', '/peers'), { interval: 500 }).toContain('/webrtc');
     await expectWebRtc(left);
     await untilAllMeet([left, right]);
     const { out } = await left.run('doctor');

@@ -52,7 +52,8 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
 
     /** A missed bound fails the test, but the story goes on. */
     async function expectAllMeet(when: string): Promise<void> {
-      const waited = () => living.reduce((sum, one) => sum + one.secondsWithoutCore(), 0) / living.length;
+      const waited = () =>
+        living.reduce((sum, machine) => sum + machine.secondsWithoutCore(), 0) / living.length;
       const waitedBefore = waited();
       const steps: string[] = [];
       const seconds = await untilAllMeet(living, (what, at) => steps.push(`${at} s: ${what}`)).catch(
@@ -74,7 +75,9 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       const startedAtMs = performance.now();
       for (let n = 1; n <= count; n++) {
         const from = draw(living);
-        const to = draw(all.filter((one) => one !== from && (living.includes(one) || n % 10 === 0)));
+        const to = draw(
+          all.filter((machine) => machine !== from && (living.includes(machine) || n % 10 === 0)),
+        );
         sending.push(from.agent('send', to.did, 200, messageMs).then((id) => ({ id, from, to })));
         await sleep(Math.max(0, startedAtMs + (n * overMs) / count - performance.now()));
       }

@@ -17,7 +17,7 @@ test('the published schemas allow new fields in node output, but not in agent in
     error,
     join: joining,
   } = JSON.parse(readFileSync('protocol/schema/edge.json', 'utf8')).$defs;
-  expect([welcome, error, joining].map((one) => one.additionalProperties)).toEqual([
+  expect([welcome, error, joining].map((schema) => schema.additionalProperties)).toEqual([
     undefined,
     undefined,
     false,

@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all(voters.map((one) => one.stop(0)));
+  await Promise.all(voters.map((voter) => voter.stop(0)));
   await mesh.stop();
 });
 

@@ -109,8 +109,9 @@ test.for(['voted', 'decided'])(
       { deadlineAt: 1_000 },
       { record: { decision: { voters: [{ did: 'other' }] } } },
       {},
-    ])
+    ]) {
       await emit('message', { ...ballot, ...changes });
+    }
     await emit('up');
     await emit('event', 'decision:d', { kind, decision: 'd' });
     await emit('up');
@@ -132,7 +133,9 @@ test("a topic's handler takes its ballots and ties from the general one, until i
   answerBallots(agent, () => 'general');
   const stop = answerTopic(agent, { kind: 'job', id: '1' }, ({ rule }) => rule ?? 'own');
 
-  for (const one of [about('job', '1'), about('job', '2'), about('search', '1')]) await emit('message', one);
+  for (const message of [about('job', '1'), about('job', '2'), about('search', '1')]) {
+    await emit('message', message);
+}
   await emit('event', 'decision:d', { ...about('job', '1'), kind: 'tie' });
   stop();
   await emit('message', about('job', '1'));
@@ -142,15 +145,16 @@ test("a topic's handler takes its ballots and ties from the general one, until i
 test('a voter accepts each plain invitation once, unless its program answers first', async () => {
   const { agent, sent, emit } = connect();
   onBallot(agent, () => 'yes');
-  for (const one of [
+  for (const message of [
     { space: 'plain' },
     { space: 'plain' },
     { space: 'refused' },
     { thread: 't' },
     { terms: {} },
     { reader: true },
-  ])
-    await emit('message', { type: 'invite', goal: '', ...one });
+  ]) {
+    await emit('message', { type: 'invite', goal: '', ...message });
+  }
   await emit('sent', { type: 'refuse', space: 'refused' });
   await vi.advanceTimersByTimeAsync(200);
   expect(sent).toMatchObject([{ type: 'accept', space: 'plain' }]);

@@ -65,10 +65,12 @@ test('amnesia is a later prevote for another value, without a polka since the lo
     { value: null },
     { validRound: 1 },
   ];
-  expect(changes.filter((one) => isAmnesia(partial(signed), partial({ ...prevote, ...one })))).toEqual([{}]);
+  expect(changes.filter((change) => isAmnesia(partial(signed), partial({ ...prevote, ...change })))).toEqual([
+    {},
+  ]);
   expect(
-    [{ value: null }, { type: 'prevote' }].filter((one) =>
-      isAmnesia(partial({ ...signed, ...one }), partial(prevote)),
+    [{ value: null }, { type: 'prevote' }].filter((change) =>
+      isAmnesia(partial({ ...signed, ...change }), partial(prevote)),
     ),
   ).toEqual([]);
 });
@@ -89,8 +91,9 @@ test.for([1, 5])('the timeouts of round %i outlast a round trip, and the round b
   expect(dueAtMs(timeouts, 'propose', round, 0)).toBeGreaterThan(
     200 + dueAtMs(timeouts, 'precommit', round - 1, 0),
   );
-  for (const step of ['prevote', 'precommit'] as const)
+  for (const step of ['prevote', 'precommit'] as const) {
     expect(dueAtMs(timeouts, step, round - 1, 50)).toBeGreaterThan(250);
+  }
 });
 
 test('a decision certificate needs a quorum of distinct members with the same precommit for a value', () => {
@@ -108,7 +111,7 @@ test('a decision certificate needs a quorum of distinct members with the same pr
     { voter: 'stranger' },
     { voter: rest[1]!.voter },
   ];
-  expect(changes.filter((one) => accepts({ votes: [{ ...first, ...one }, ...rest] }))).toEqual([{}]);
+  expect(changes.filter((change) => accepts({ votes: [{ ...first, ...change }, ...rest] }))).toEqual([{}]);
 
   const nil = { value: null, votes: valid.votes.map((vote) => ({ ...vote, value: null })) };
   expect([{ votes: rest }, { kind: 'round' }, nil].filter(accepts)).toEqual([]);

@@ -28,17 +28,22 @@ function compareVote(vote: DrawnVote, held: HeldVote): string[] {
 
   const outcome = findOutcome(vote, held, cast);
   const isExcused = held.reason === 'no-agreement' && exceedsTolerance(vote, cast);
-  if (held.outcome !== outcome && !isExcused)
+  if (held.outcome !== outcome && !isExcused) {
     problems.push(`${held.outcome} (${held.reason}), not ${outcome}`);
+  }
 
-  for (const [name, choice] of Object.entries(held.ballots))
-    if (cast.find((one) => one.name === name)?.choice.join() !== choice.join())
+  for (const [name, choice] of Object.entries(held.ballots)) {
+    if (cast.find((cast) => cast.name === name)?.choice.join() !== choice.join()) {
       problems.push(`${name} did not cast this ballot in time`);
+    }
+  }
 
   const waitsForAll = vote.timeoutMs !== undefined && vote.rule !== 'byzantine' && held.reason !== 'not-held';
-  for (const { name, machine } of waitsForAll ? cast : [])
-    if (held.asked[name]?.includes(machine) && !(name in held.ballots))
+  for (const { name, machine } of waitsForAll ? cast : []) {
+    if (held.asked[name]?.includes(machine) && !(name in held.ballots)) {
       problems.push(`the ballot of ${name} is lost`);
+    }
+  }
 
   return problems;
 }
@@ -94,7 +99,7 @@ function listWinners(
 /** The Schulze method for up to three options, where a path has at most one stop. */
 function listUnbeaten(options: readonly string[], rankings: readonly (readonly string[])[]): string[] {
   const prefer = (a: string, b: string) =>
-    rankings.filter((ranking) => ranking.find((one) => one === a || one === b) === a).length;
+    rankings.filter((ranking) => ranking.find((option) => option === a || option === b) === a).length;
   const win = (a: string, b: string) => (prefer(a, b) > prefer(b, a) ? prefer(a, b) : 0);
   const path = (a: string, b: string) =>
     Math.max(win(a, b), ...options.map((stop) => Math.min(win(a, stop), win(stop, b))));

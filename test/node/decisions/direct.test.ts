@@ -230,8 +230,9 @@ test.for([
 test('the voters see a vote’s events, and their neighbours do not', () =>
   inCommittee('yes yes', { nodes: 2 }, async ({ vote, voters, start }) => {
     const kinds: string[][] = [[], []];
-    for (const [at, { agent }] of [voters[1]!, await start(1, { name: 'neighbour' })].entries())
+    for (const [at, { agent }] of [voters[1]!, await start(1, { name: 'neighbour' })].entries()) {
       agent.subscribe({ topic: 'events' }, ({ kind, decision }) => decision && kinds[at]!.push(String(kind)));
+    }
     await pause(100);
     await vote();
     await pause(1_000);

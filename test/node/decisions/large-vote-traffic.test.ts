@@ -101,13 +101,13 @@ test.for([
     for (const [round, value] of votes) holders.noteVote(peer, partial({ round, value }));
 
     const sendTwice = (message: object) =>
-      [message, message].map((one) => holders.planBroadcast(partial(one))(peer));
+      [message, message].map((copy) => holders.planBroadcast(partial(copy))(peer));
     const proposal = { round: 1, value: 'v' };
     expect(sendTwice({ type: 'proposal', proposal }).map(Boolean)).toEqual(proposals);
 
     for (const kind of ['prevote', 'precommit']) {
       const sent = sendTwice({ type: 'certificate', certificate: { kind, ...proposal }, proposed: {} });
-      expect(sent.map((one) => 'proposed' in one!)).toEqual(values);
+      expect(sent.map((message) => 'proposed' in message!)).toEqual(values);
     }
   },
 );

@@ -56,8 +56,9 @@ async function hold(
 
   const witnesses = mesh.addresses.map((_, at) => defineAgent({ name: `witness${at}` }));
   const [voters] = await Promise.all([Promise.all(scene.agents.map(start)), mesh.start(...witnesses)]);
-  for (const rule of scene.earlierRules)
+  for (const rule of scene.earlierRules) {
     await mesh.user.decide({ question: 'Earlier', options: ['a', 'b'], voters, rule });
+  }
 
   async function decide(vote: Scene['votes'][number], at: number): Promise<HeldVote> {
     const init = { ...vote, voters, question: String(at), ...(timeoutMs && { timeoutMs }) };
@@ -134,8 +135,9 @@ function holdInTrouble(trouble: 'an older node' | 'a gate' | 'a restart', drawn:
 
     function approveAll(): void {
       const { approvals } = peers[node]!;
-      for (const { id, answer } of approvals.list())
+      for (const { id, answer } of approvals.list()) {
         if (!answer) approvals.answer(id, { verdict: 'approve' });
+      }
     }
 
     async function begin(): Promise<void> {
@@ -151,13 +153,14 @@ function holdInTrouble(trouble: 'an older node' | 'a gate' | 'a restart', drawn:
       addresses: peers,
       user: chair,
       startOn,
-      start: (...agents: AgentDefinition[]) => Promise.all(agents.map((one, at) => startOn(at, one))),
+      start: (...agents: AgentDefinition[]) => Promise.all(agents.map((agent, at) => startOn(at, agent))),
     };
     return compareWithPaper(scene, await hold(partial(mesh), scene, begin));
   });
 }
 
 test.for(['an older node', 'a gate', 'a restart'] as const)('with %s, it still does', async (trouble) => {
-  for (let seed = readFirstSeed(1); seed < readFirstSeed(1) + sceneCount; seed++)
+  for (let seed = readFirstSeed(1); seed < readFirstSeed(1) + sceneCount; seed++) {
     expect.soft(await holdInTrouble(trouble, drawScene(seed))).toEqual([]);
+  }
 });

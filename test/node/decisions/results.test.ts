@@ -48,8 +48,9 @@ test('a vote that cannot work fails before anybody is asked', () =>
       { options: ['yes', 'undecided'] },
       { voters: [chair] },
       { voters: [...voters, deaf] },
-    ])
+    ]) {
       expect(await vote(init).catch((error: unknown) => error)).toBeInstanceOf(Error);
+    }
     expect(asked).toEqual([]);
   }));
 

@@ -48,7 +48,7 @@ test('a certificate of 0.9.0 verifies, but proves no voter', async () => {
     ['ann', 'ben'].map((name) => olderClient.defineAgent({ name, onBallot: () => 'yes' })),
     { connect: async () => ({ key: await olderClient.createAgentKey(), nodes }) },
   );
-  onTestFinished(async () => void (await Promise.all(voters.map((one) => one.stop(0)))));
+  onTestFinished(async () => void (await Promise.all(voters.map((voter) => voter.stop(0)))));
 
   const { certificate } = await voters[0]!.decide({ ...question, voters });
   const file = join(mesh.folder, 'certificate.json');

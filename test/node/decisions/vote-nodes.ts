@@ -177,8 +177,9 @@ export class VoteNodes {
   #post({ did }: LocalAgent, draft: JsonObject): void {
     const envelope = { ...draft, from: did };
     this.posted.push(envelope);
-    for (const at of this.members.map((member) => dids.indexOf(member)))
+    for (const at of this.members.map((member) => dids.indexOf(member))) {
       if (!this.cut.has(at)) this.services[at]!.onEntry(partial(envelope));
+    }
   }
 
   #createService(at: number): DecisionService {

@@ -11,8 +11,9 @@ test.for([
 ])('two voters on $nodes machines, of which $personal are personal, get $witnessCount witnesses', (row) =>
   inCommittee('yes yes', { nodes: row.nodes }, async ({ vote, start, peers }) => {
     const events: unknown[] = [];
-    for (const peer of peers)
+    for (const peer of peers) {
       for (const at of row.personal) peer.tokens.assignMachine(peers[at]!.self, 'bob');
+    }
     for (let at = 2; at < row.nodes; at++) {
       const { agent } = await start(at, { name: `bystander${at}` });
       agent.on('event', (_, event) => events.push(event));

@@ -67,7 +67,7 @@ async function startCanary(): Promise<Canary> {
     async round() {
       const first = roundCount;
       while (roundCount < first + 2) {
-        const message = left.next((one) => one.type === 'proposal');
+        const message = left.next((message) => message.type === 'proposal');
         await Promise.race([message, running]);
       }
     },
@@ -94,7 +94,9 @@ beforeAll(async () => {
 });
 
 async function startWaiting() {
-  const sockets = await Promise.all(subprotocols.map((one) => openSocket(node, undefined, one)));
+  const sockets = await Promise.all(
+    subprotocols.map((subprotocol) => openSocket(node, undefined, subprotocol)),
+  );
   const silent = sockets.map((socket) => lastWords(socket, () => undefined));
   const trickles = Array.from({ length: 50 }, () =>
     talkRaw(node, 'GET /amp/mesh HTTP/1.1\r\nhost: 127', { until: () => false }),
@@ -150,7 +152,7 @@ describe.each(subprotocols)('%s: a handshake that is wrong gets an HTTP status',
     ['a length and chunks', 400, { 'content-length': '5', 'transfer-encoding': 'chunked' }],
   ];
   caseCount += cases.length;
-  it.each(cases.map((one) => [one[0], one[1], one] as const))(
+  it.each(cases.map((example) => [example[0], example[1], example] as const))(
     '%s: %i',
     async (_what, status, [, , changes, line]) => {
       const answer = await talkRaw(
@@ -170,8 +172,9 @@ describe.each(subprotocols)('%s: a handshake that is wrong gets an HTTP status',
   it('a wrong token in the subprotocol: 403, after ten 429; the right one opens all the while', async () => {
     const localAddress = `127.0.0.${9 + subprotocols.indexOf(subprotocol)}`;
     const wrong = handshake(node, { 'sec-websocket-protocol': `${subprotocol}, amp.token.wrong` });
-    for (let attempt = 0; attempt < 10; attempt += 1)
+    for (let attempt = 0; attempt < 10; attempt += 1) {
       expect((await talkRaw(node, wrong, { localAddress })).status).toBe(403);
+    }
     expect((await talkRaw(node, wrong, { localAddress })).status).toBe(429);
     const right = handshake(node, { 'sec-websocket-protocol': `${subprotocol}, amp.token.${node.token}` });
     expect((await talkRaw(node, right, { localAddress })).status).toBe(101);
@@ -228,7 +231,7 @@ describe('a first message that is wrong gets an error and close code 1008', () =
     const own = thinCodes[what] ?? (['AMP-1005', 'AMP-1009'].includes(code) ? 'AMP-1502' : code);
     return [what, own, message, 'amp.v1.thin'] as const;
   });
-  const allCases = [...cases.map((one) => [...one, 'amp.v1.json'] as const), ...thinCases];
+  const allCases = [...cases.map((example) => [...example, 'amp.v1.json'] as const), ...thinCases];
   it.each(allCases)('%s: %s (%#)', async (what, code, message, subprotocol) => {
     // Wrong tokens count against the address: each of these comes from its own.
     const at = cases.findIndex(([name]) => name === what);
@@ -244,8 +247,9 @@ describe('a first message that is wrong gets an error and close code 1008', () =
 
   caseCount += 3;
   it('no message at all within 5 s: AMP-1204', async () => {
-    for (const { error, closeCode } of await Promise.all(waiting.silent))
+    for (const { error, closeCode } of await Promise.all(waiting.silent)) {
       expect([error?.code, closeCode]).toEqual(['AMP-1204', 1008]);
+    }
   });
 
   const did = 'did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK';
@@ -384,7 +388,7 @@ describe('abuse is bounded', () => {
     const agent = await joinAgent(node, 'binary');
     for (let at = 0; at < 60; at += 1) agent.socket.send(Buffer.of(at), { binary: true });
     expect(await agent.closed).toBe(1008);
-    expect(agent.received.find((one) => one.code === 'AMP-1208')).toBeDefined();
+    expect(agent.received.find((message) => message.code === 'AMP-1208')).toBeDefined();
   });
 
   it('a flood is read more slowly, told so once in 10 s, and loses nothing', async () => {
@@ -396,8 +400,8 @@ describe('abuse is bounded', () => {
     agent.say({ type: 'ping', nonce: 'last' });
     expect((await told).facts).toMatchObject({ retryAfterMs: expect.any(Number) });
     await last;
-    expect(agent.received.filter((one) => one.type === 'pong')).toHaveLength(6_001);
-    const warnings = agent.received.filter((one) => one.code === 'AMP-1203');
+    expect(agent.received.filter((message) => message.type === 'pong')).toHaveLength(6_001);
+    const warnings = agent.received.filter((message) => message.code === 'AMP-1203');
     expect(warnings.length).toBeLessThanOrEqual(1 + Math.floor((performance.now() - startedAtMs) / 10_000));
   });
 
@@ -427,8 +431,9 @@ describe('abuse is bounded', () => {
     const stored = (count: number) => {
       let seen = 0;
       return sender.next((message) => {
-        if (message.type === 'receipt' && message.level === 'stored')
+        if (message.type === 'receipt' && message.level === 'stored') {
           seen += (message.ids as string[]).length;
+        }
         return seen >= count;
       });
     };
@@ -480,8 +485,9 @@ describe('after all that', () => {
         const agent = await joinAgent(node, `${name}-${batch}`);
         let errors = 0;
         const all = agent.next((message) => message.type === 'error' && ++errors === 40);
-        for (let at = 0; at < 40; at += 1)
+        for (let at = 0; at < 40; at += 1) {
           agent.say(`{"type":"proposal","to":5,"content":"${'x'.repeat(100_000 + at)}"}`);
+        }
         await all;
         agent.close();
       }

@@ -54,8 +54,9 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     YAML: 'type: ping',
     'an HTTP request': 'GET / HTTP/1.1',
     'a thousand brackets': '['.repeat(1_000),
-  }))
+  })) {
     raw('AMP-1001', what, text);
+  }
 
   raw(
     'AMP-1003',
@@ -84,8 +85,9 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
       'in ext': `{"type":"proposal","content":"x","ext":{"${key}":1}}`,
       'in a list': `{"type":"proposal","content":{"a":[{"${key}":1}]}}`,
       'in a capability': `{"type":"announce","capability":{"text":"x","${key}":1}}`,
-    }))
+    })) {
       raw('AMP-1004', `${key} ${where}`, text);
+    }
   }
   raw('AMP-1004', 'an escaped __proto__', '{"type":"ping","\\u005f_proto__":1}');
 
@@ -171,8 +173,9 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'a signature that is short': { sig: 'abc' },
     'a signature that is no text': { sig: 7 },
     'meets that is a text': { meets: 'x' },
-  }))
+  })) {
     wrong('AMP-1005', what, change);
+  }
 
   wrong('AMP-1009', 'an unknown key', { colour: 'red' });
   wrong('AMP-1009', 'an unknown key in an attachment', {
@@ -195,8 +198,9 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'toString',
     'hasOwnProperty',
     'x'.repeat(1_000),
-  ])
+  ]) {
     say('AMP-1006', `the type "${type.slice(0, 20)}"`, { type });
+  }
 
   for (const [what, message] of Object.entries({
     'a welcome from an agent': { type: 'welcome', did: own },
@@ -244,8 +248,9 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'an invitation to everybody': { type: 'invite', goal: 'x', space: uuid },
     'an invitation to no space': { type: 'invite', goal: 'x', to: other },
     'an invitation to the commons': { type: 'invite', goal: 'x', to: other, space: 'commons' },
-  }))
+  })) {
     say('AMP-1005', what, message);
+  }
   say('AMP-1009', 'a subscription with an unknown filter', {
     ...{ type: 'subscribe', subscription: 'x' },
     filter: { password: 1 },

@@ -55,8 +55,9 @@ async function expectHeard(speaker: AgentSocket, said: EnvelopeType | EdgeType, 
 test('each message between agents reaches the other one', async () => {
   heard = String((await expectHeard(asker, 'broadcast')).id);
   await expectHeard(helper, 'capability_match');
-  for (const type of ['proposal', 'build_on', 'concern', 'question', 'answer'] as const)
+  for (const type of ['proposal', 'build_on', 'concern', 'question', 'answer'] as const) {
     await expectHeard(helper, type);
+  }
   const work = ['cfp', 'award', 'cancel', 'handoff'] as const;
   for (const type of work) await expectHeard(asker, type);
   const answers = ['bid', 'refuse', 'decline', 'progress', 'partial', 'result', 'failure'] as const;
@@ -155,8 +156,9 @@ test('no other example that an agent may say is refused', async () => {
   // A signature cannot be copied from a page; each agent with a key of its own sends one.
   const notSaid = 'welcome sign_request signature ballot decided found sensed event error'.split(' ');
   const before = asker.received.length;
-  for (const type of Object.keys(messageTypes) as EdgeType[])
+  for (const type of Object.keys(messageTypes) as EdgeType[]) {
     if (!saidTypes.has(type) && !notSaid.includes(type)) say(asker, type);
+  }
   await expectHeard(asker, 'ping', 'pong');
   expect(asker.received.slice(before).filter(({ type }) => type === 'error')).toEqual([]);
 });

@@ -95,7 +95,9 @@ it('an agent that drops and comes back is given everything once, in order, over 
   const lastDelivered = sender.next(levelOf('delivered', idOf(50)));
   const back = await joinAgent(far, 'receiver', { resume: receiver.welcome.resume });
   await lastDelivered;
-  const contents = back.received.filter((one) => one.type === 'proposal').map((one) => one.content);
+  const contents = back.received
+    .filter((message) => message.type === 'proposal')
+    .map((message) => message.content);
   expect(contents).toEqual(Array.from({ length: 50 }, (_, at) => `number ${at + 1}`));
   expect(back.did).toBe(receiver.did);
 });
@@ -105,7 +107,7 @@ it('a flood of messages is signed correctly and keeps its order, also just befor
   const [sender, receiver] = [await joinAgent(near, 'sender'), await joinAgent(near, 'receiver')];
   const ids = Array.from({ length: 3_000 }, (_, at) => idOf(at));
   const last = receiver.next((message) => message.id === ids.at(-1));
-  for (const [at, id] of ids.entries())
+  for (const [at, id] of ids.entries()) {
     sender.say({
       type: 'proposal',
       id,
@@ -113,14 +115,15 @@ it('a flood of messages is signed correctly and keeps its order, also just befor
       content: 'x',
       parent: at % 300 === 50 ? ids[at - 1] : undefined,
     });
+  }
   sender.socket.close();
   await last;
-  const heard = receiver.received.filter((one) => one.type === 'proposal');
-  expect(heard.map((one) => one.id)).toEqual(ids);
+  const heard = receiver.received.filter((message) => message.type === 'proposal');
+  expect(heard.map((message) => message.id)).toEqual(ids);
   expect(heard[350]!.thread).toBe(ids[349]);
   const keys = createCheckingKeys();
-  const signatures = heard.flatMap((one) => listSignatures(one as Envelope));
-  expect(signatures.filter((one) => !checkSignature(keys, one))).toEqual([]);
+  const signatures = heard.flatMap((message) => listSignatures(message as Envelope));
+  expect(signatures.filter((signature) => !checkSignature(keys, signature))).toEqual([]);
 });
 
 it('a node killed with -9 keeps what it accepted and what it stored, on both sides', async () => {
@@ -149,7 +152,9 @@ it('a node killed with -9 keeps what it accepted and what it stored, on both sid
     wanted.delete(String(message.id));
     return wanted.size === 0;
   });
-  const told = back.received.filter((one) => one.type === 'proposal').map((one) => one.content);
+  const told = back.received
+    .filter((message) => message.type === 'proposal')
+    .map((message) => message.content);
   expect([...told].sort()).toEqual(['accepted only', 'stored far away']);
 });
 

@@ -24,7 +24,9 @@ afterAll(async () => {
 
 async function expiresAt(): Promise<number> {
   const { items } = await other.query('agents');
-  return (items as { did: string; expiresAt: number }[]).find((one) => one.did === agent.did)?.expiresAt ?? 0;
+  return (
+    (items as { did: string; expiresAt: number }[]).find((item) => item.did === agent.did)?.expiresAt ?? 0
+  );
 }
 
 test('its attachment is signed again before it ends, on the same connection, and what it says then holds', async () => {

@@ -134,8 +134,9 @@ test('twenty team records of the greatest size are split among publications', ()
   for (let count = 0; count < batchMax; count++) {
     publisher.addOutcome(new Uint8Array(discoveryLimits.outcomeBytesMax), true);
   }
-  for (let count = 0; count < batchMax; count++)
+  for (let count = 0; count < batchMax; count++) {
     publisher.addRecord(new Uint8Array(discoveryLimits.playBytesMax), true);
+  }
   mesh.run(10_000);
 
   const packets = publish.mock.calls.map(([, bytes]) => JSON.parse(Buffer.from(bytes).toString()));

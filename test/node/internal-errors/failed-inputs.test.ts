@@ -28,8 +28,9 @@ test('a node refuses a message on which it has failed for a day, and no other me
 test('a node remembers its latest 256 failures over its restarts', () => {
   const { core } = openLoneCore();
   const restart = () => new FailedMessages({ ...openLoneCore().core, store: core.store });
-  for (let at = 0; at <= 256; at++)
+  for (let at = 0; at <= 256; at++) {
     expect(() => restart().guard({ from: 'ann', id: String(at) }, fail)).toThrow(RangeError);
+  }
 
   expect(['0', '1', '256'].map((id) => restart().has({ from: 'ann', id }))).toEqual([false, true, true]);
 });
@@ -74,8 +75,9 @@ test.for([
     const transport = new GuardedTransport(partial(port), onOversized);
     const head = '{"packet":"machine","machine":"memory"';
 
-    for (const length of [bytesMax, bytesMax + 1])
+    for (const length of [bytesMax, bytesMax + 1]) {
       transport[method](nodeOf(1), Buffer.from(head.padEnd(length, 'secret')));
+    }
 
     expect(port[method]).toHaveBeenCalledOnce();
     expect(onOversized.mock.calls).toEqual([[{ to: nodeOf(1), head, byteCount: bytesMax + 1, bytesMax }]]);

@@ -39,8 +39,9 @@ test('calls fail no more often than requests through HAProxy', { timeout: 900_00
   const { agentUrl: url, agentToken: token } = await mesh.start();
   const [front, ...ports] = await Array.fromAsync({ length: 5 }, async () => (await reservePort()).port);
   const program = join(import.meta.dirname, 'balanced-worker.ts');
-  for (const [at, port] of ports.entries())
+  for (const [at, port] of ports.entries()) {
     await once(start(process.execPath, [program, `worker${at}`, String(port), url, token]).stdout, 'data');
+  }
   start('haproxy', ['-f', join(makeFolder({ 'haproxy.cfg': configure(front!, ports) }), 'haproxy.cfg')]);
 
   const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });

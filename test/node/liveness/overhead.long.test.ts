@@ -12,14 +12,15 @@ function copyToRelease(): string {
   const root = makeFolder({ 'package.json': '{ "type": "module" }' });
   unpackRelease('0.8.0', join(root, 'release'));
   cpSync(import.meta.dirname, join(root, 'test/liveness'), { recursive: true });
-  for (const folder of ['client', 'testing', 'test/fleet', 'node_modules'])
+  for (const folder of ['client', 'testing', 'test/fleet', 'node_modules']) {
     symlinkSync(join(root, 'release', folder), join(root, folder));
+  }
   return join(root, 'test/liveness');
 }
 
 async function compare(figure: string, roundCount = 1): Promise<number> {
   const sides = [import.meta.dirname, copyToRelease()].map((folder) => ({ folder, least: Infinity }));
-  for (let round = 0; round < roundCount; round++)
+  for (let round = 0; round < roundCount; round++) {
     for (const side of sides) {
       const { stdout } = await promisify(execFile)(process.execPath, [
         join(side.folder, 'measure-overhead.ts'),
@@ -27,6 +28,7 @@ async function compare(figure: string, roundCount = 1): Promise<number> {
       ]);
       side.least = Math.min(side.least, Number(stdout));
     }
+  }
 
   const ratio = sides[0]!.least / sides[1]!.least;
   console.log(

@@ -109,10 +109,11 @@ test('work goes on when one of five real machines freezes or dies', { timeout: 1
       query: asker.try(...countRequests, '--silence', '2s'),
       ask: asker.try('ask', 'Which requests came from 127.0.0.1?'),
     };
-    for (const [name, ended] of Object.entries({ ...work, ...commands }))
+    for (const [name, ended] of Object.entries({ ...work, ...commands })) {
       void Promise.allSettled([ended]).then(() =>
         console.log(`${signal}, ${name}: ${Date.now() - faultAt} ms`),
       );
+    }
 
     expect(await work.coalition).toMatchObject({ workers: { parcel: 'spare' } });
     expect(await work.vote).toMatchObject({ outcome: 'yes', silentMachines: ['web4'] });

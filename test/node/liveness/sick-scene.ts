@@ -74,11 +74,12 @@ export const ways = {
 
   async queue(mesh, workers, work, concurrency) {
     const agents = await mesh.startOn(1, ...workers.map((at) => defineAgent({ name: `worker${at}` })));
-    for (const [at, { agent }] of agents.entries())
+    for (const [at, { agent }] of agents.entries()) {
       agent.queue<string>('parcels').serve(({ value }) => work(workers[at]!, value), {
         concurrency: concurrency ?? 1,
         onProblem: () => undefined,
       });
+    }
 
     const queue = mesh.user.agent.queue('parcels');
     return async (input) =>
@@ -107,8 +108,9 @@ export const ways = {
   },
 
   async getDone(mesh, workers, work) {
-    for (const at of workers)
+    for (const at of workers) {
       serveWork(await connectWorker(mesh, at), { work: ({ content }) => work(at, String(content)) });
+    }
     return (input) => getDone(mesh.user.agent, { capability: description }, input, { deadlineMs: 60_000 });
   },
 

@@ -20,8 +20,9 @@ function measureWay(way: Way, count: number, sickness?: () => Promise<unknown>) 
 function measureWorkflows(count: number, sickness?: () => Promise<unknown>) {
   return inFlowWorld(async ({ hire, run }) => {
     const who = 'Weighs a parcel';
-    for (const work of [...(sickness ? [sickness] : []), ...Array(3).fill(() => pause(1_000))])
+    for (const work of [...(sickness ? [sickness] : []), ...Array(3).fill(() => pause(1_000))]) {
       await hire(who, () => work().then(() => 'weighed'));
+    }
     await pause(3_000);
 
     return applyLoad(count, async (input) =>
@@ -50,8 +51,9 @@ describe.each(measures.filter(([name]) => !isGate || !/ask|contract/.test(name))
       healthy ??= measure(count);
       const baseline = await healthy;
       const { failedCount, p95Ms } = await measure(count, sickness);
-      if (isLong)
+      if (isLong) {
         console.log(`${name}, ${kind}: ${failedCount} failed, p95 ${p95Ms} ms against ${baseline.p95Ms}`);
+      }
 
       expect(baseline.failedCount).toBe(0);
       expect(failedCount).toBeLessThanOrEqual(name === 'queue' ? 0 : 240 * (kind === 'hangs' ? 0.06 : 0.03));

@@ -28,8 +28,9 @@ test.each([
         count(fleet),
       ]);
 
-      for (const result of [quick, patient, released])
+      for (const result of [quick, patient, released]) {
         expect(result).toMatchObject({ rowCount: 3, missing: [nameOf(0)] });
+      }
       expect(quick.ms).toBeLessThan(4_000);
       expect(patient.ms).toBeLessThan(22_000);
       expect(released.ms).toBeGreaterThan(35_000);
@@ -99,8 +100,9 @@ test.each([128, 256])('large replies cross a saturated link of %i kbit/s once, a
       queries.push(sources.query({ sql: 'SELECT text FROM lines', timeoutMs: 120_000 }));
       await pass((30_000 * 128) / kbits);
     }
-    for (const { coverage } of await Promise.all(queries))
+    for (const { coverage } of await Promise.all(queries)) {
       expect(coverage.gaps.filter(({ machine }) => machine)).toEqual([]);
+    }
     expect(line.byteCount).toBeLessThan(1.3 * 3 * lines.join().length);
   });
 });

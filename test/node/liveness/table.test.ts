@@ -70,8 +70,9 @@ describe.each(Array.from({ length: isLong ? 3 : 1 }, (_, at) => readFirstSeed(1)
     async ({ name: title, fault, atMs, role }) => {
       const healthy = await runHealthy();
       const { ends, machine } = await runAll(seed, role, fault, atMs);
-      if (isLong)
+      if (isLong) {
         console.log(title, role, atMs, ends.map(({ tookMs }) => (tookMs / 1_000).toFixed(1)).join(' '));
+      }
 
       for (const [at, { row, name, value, error, tookMs }] of ends.entries()) {
         const mayFail = row.result === 'equal, or names if started' && atMs > 0;

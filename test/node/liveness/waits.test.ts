@@ -79,8 +79,9 @@ test('a call to a dead machine says that it did not start, and `silenceMs` short
 
     const usual = await time(mesh.user.call(skills.only, '', { to: 'worker' }));
     const quick = await time(mesh.user.call(skills.only, '', { to: 'worker', silenceMs: 2_000 }));
-    for (const { error } of [usual, quick])
+    for (const { error } of [usual, quick]) {
       expect(error.facts).toMatchObject({ outcome: 'not-started', machine: 'n1' });
+    }
     expect(usual.ms).toBeGreaterThan(58_000);
     expect(quick.ms).toBeLessThan(2_000);
   }));

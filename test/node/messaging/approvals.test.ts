@@ -22,5 +22,5 @@ test('an approval request over the limit is rejected, can be retried later, and 
   expect(approvals.list()).toHaveLength(500);
   approvals.answer(idOf(0), { verdict: 'deny' });
   ask(agents[0]!, 100);
-  expect(approvals.list().map((one) => one.id)).toContain(idOf(100));
+  expect(approvals.list().map((approval) => approval.id)).toContain(idOf(100));
 });

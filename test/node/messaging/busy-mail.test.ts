@@ -87,7 +87,7 @@ test('the messages of a job share their receipts, and each is still stored befor
     });
     mesh.run(400);
     const receipts = ann.of('receipt').filter(({ level }) => level === 'delivered');
-    expect([idsHeardBy(ben), receipts.flatMap((one) => one.ids)]).toEqual([ids, ids]);
+    expect([idsHeardBy(ben), receipts.flatMap((receipt) => receipt.ids)]).toEqual([ids, ids]);
     return receipts.length;
   });
   expect([task, job]).toEqual([6, 1]);

@@ -56,7 +56,7 @@ interface Told {
 function told(agent: TestAgent, kind = 'decided'): Told[] {
   return agent
     .of('event')
-    .map((one) => one.event as Told)
+    .map((frame) => frame.event as Told)
     .filter((event) => event.kind === kind);
 }
 
@@ -76,7 +76,7 @@ describe('a decision by Byzantine agreement over the runtime', () => {
     for (const agent of agents.slice(0, 3)) vote(agent, 'cache');
     mesh.run(10_000);
     for (const agent of agents.slice(0, 3)) {
-      expect(told(agent).map((one) => one.outcome)).toEqual(['cache']);
+      expect(told(agent).map((event) => event.outcome)).toEqual(['cache']);
       expect(verify(mesh, told(agent)[0]!.certificate)).toMatchObject({
         type: 'agreement',
         agreement: { kind: 'decision', label: 'byzantine', memberCount: 4, faultMax: 1 },
@@ -98,7 +98,7 @@ describe('a decision by Byzantine agreement over the runtime', () => {
     vote(agents[3]!, 'cache');
     // Less than it takes until ballots are sent again.
     mesh.run(500);
-    for (const agent of agents) expect(told(agent).map((one) => one.outcome)).toEqual(['cache']);
+    for (const agent of agents) expect(told(agent).map((event) => event.outcome)).toEqual(['cache']);
   });
 
   test('two crashed of four: the outcome is `undecided`, signed by those that are left', () => {
@@ -129,7 +129,7 @@ describe('a decision by Byzantine agreement over the runtime', () => {
       vote(agents[3]!, 'attack');
       mesh.run(30_000);
       for (const agent of agents.slice(0, 3)) {
-        expect(told(agent).map((one) => one.outcome)).toEqual(['cache']);
+        expect(told(agent).map((event) => event.outcome)).toEqual(['cache']);
         for (const lie of told(agent, 'lie-proved')) {
           expect(lie.culprit).toBe(agents[3]!.did);
           expect(verify(mesh, lie.certificate)).toMatchObject({ agreement: { kind: 'evidence' } });
@@ -155,7 +155,7 @@ describe('a decision by Byzantine agreement over the runtime', () => {
     for (const agent of agents) vote(agent, 'cache');
     mesh.run(30_000);
     for (const [at, agent] of agents.slice(0, 3).entries()) {
-      expect(told(agent).map((one) => one.outcome)).toEqual(['cache']);
+      expect(told(agent).map((event) => event.outcome)).toEqual(['cache']);
       expect(told(agent, 'lie-proved')).toEqual([]);
       expect(mesh.peers[at]!.ignoredCounts.get('consensus AMP-1101')).toBeGreaterThan(0);
     }
@@ -174,7 +174,7 @@ describe('a decision by Byzantine agreement over the runtime', () => {
     const peer = mesh.restart(2);
     mesh.run(15_000);
     expect(peer.decisions.find(decision)?.outcome).toBe('cache');
-    expect(told(agents[0]!).map((one) => one.outcome)).toEqual(['cache']);
+    expect(told(agents[0]!).map((event) => event.outcome)).toEqual(['cache']);
   });
 
   test('three members add a witness from the mesh, so that one fault is tolerated', () => {
@@ -186,10 +186,11 @@ describe('a decision by Byzantine agreement over the runtime', () => {
     mesh.run(200);
     for (const agent of agents) vote(agent, 'cache');
     mesh.run(15_000);
-    for (const agent of agents)
+    for (const agent of agents) {
       expect(verify(mesh, told(agent)[0]?.certificate)).toMatchObject({
         agreement: { label: 'byzantine', memberCount: 4, faultMax: 1 },
       });
+    }
   });
 
   test('two peers decide too, and the certificate says that it is not Byzantine', () => {
@@ -222,7 +223,7 @@ describe('a decision that the asker counts', () => {
     });
     mesh.run(25_000);
     for (const agent of agents) {
-      expect(told(agent).map((one) => one.outcome)).toEqual([outcome]);
+      expect(told(agent).map((event) => event.outcome)).toEqual([outcome]);
       expect(verify(mesh, told(agent)[0]!.certificate)).toMatchObject({ type: 'ballots' });
     }
   });
@@ -236,7 +237,7 @@ describe('a decision that the asker counts', () => {
     vote(agents[1]!, 'cache');
     vote(agents[2]!, 'attack');
     mesh.run(5_000);
-    expect(told(agents[1]!).map((one) => one.outcome)).toEqual(['attack']);
+    expect(told(agents[1]!).map((event) => event.outcome)).toEqual(['attack']);
   });
 
   test('a tie goes to the leader whom the ballots trust', () => {
@@ -244,13 +245,14 @@ describe('a decision that the asker counts', () => {
     const agents = gather(mesh);
     ask(mesh, agents[0]!, 'majority', { tieBreak: true });
     mesh.run(200);
-    for (const [at, agent] of agents.entries())
+    for (const [at, agent] of agents.entries()) {
       agent.send({ type: 'vote', decision, choice: [options[at]], leader: agents[1]!.did });
+    }
     mesh.run(500);
     expect(told(agents[1]!, 'tie')).toHaveLength(1);
     vote(agents[1]!, 'attack');
     mesh.run(2_000);
-    for (const agent of agents) expect(told(agent).map((one) => one.outcome)).toEqual(['attack']);
+    for (const agent of agents) expect(told(agent).map((event) => event.outcome)).toEqual(['attack']);
   });
 
   test('a second, different vote is refused, a stranger cannot vote, and the past cannot be a deadline', () => {

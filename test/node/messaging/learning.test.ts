@@ -36,8 +36,9 @@ function runJob(
     asker.send({ type: 'invite', to: agent.did, space, goal: words });
   }
   mesh.run(300);
-  for (const { agent } of workers)
+  for (const { agent } of workers) {
     agent.send({ type: 'accept', to: asker.did, space, invitation: agent.of('invite')[0]!.id });
+  }
   mesh.run(300);
   asker.send({ type: 'broadcast', space, query: words, requirements });
   mesh.run(100);
@@ -81,11 +82,12 @@ function startMesh(nodeCount = 3) {
 describe('plays', () => {
   test('a closed job tells every node which agents did well at what', () => {
     const { mesh, asker, good, bad } = startMesh();
-    for (let i = 0; i < 4; i += 1)
+    for (let i = 0; i < 4; i += 1) {
       runJob(mesh, asker, [
         { agent: good, part: 'cause', isGood: true },
         { agent: bad, part: 'repair', isGood: false },
       ]);
+    }
     const elsewhere = mesh.join(2, 'elsewhere');
     const similar = 'why does the API answer so slowly?';
     expect(ask(mesh, elsewhere, similar, [good]).explain.kind).toBeUndefined();
@@ -95,7 +97,7 @@ describe('plays', () => {
     ] as const) {
       const { items, explain } = ask(mesh, reader, similar, [good, bad, elsewhere], skills);
       expect(explain.kind).toBe(kind);
-      const [first, second, stranger] = items.map((one) => one.expectation);
+      const [first, second, stranger] = items.map((item) => item.expectation);
       expect(first!.evidence).toBeGreaterThan(3.9);
       expect(stranger!.evidence).toBe(0);
       // Half of each job was met, so the team's score is one half for both.
@@ -189,13 +191,14 @@ describe('plays', () => {
 
   test('an agent that always does the same work is recognised as a specialist', () => {
     const { mesh, asker, good, bad } = startMesh();
-    for (let i = 0; i < 5; i += 1)
+    for (let i = 0; i < 5; i += 1) {
       runJob(mesh, asker, [
         { agent: good, part: 'cause', isGood: true },
         { agent: bad, part: `part${i}`, isGood: true },
       ]);
+    }
     const { items } = ask(mesh, asker, goal, [good, bad]);
-    expect(items.map((one) => one.roles.map(({ role }) => role))).toEqual([['specialist'], []]);
+    expect(items.map((item) => item.roles.map(({ role }) => role))).toEqual([['specialist'], []]);
   });
 });
 
@@ -224,9 +227,9 @@ describe('drift', () => {
     }
     const { rankFactorOf } = mesh.peers[0]!.learning;
     expect([rankFactorOf(steady.did), rankFactorOf(drifting.did)]).toEqual([1, 0.2]);
-    const concerns = drifting.messages().filter((one) => one.type === 'concern');
-    expect(concerns.map((one) => one.severity)).toEqual(['should', 'must']);
-    expect(steady.messages().filter((one) => one.type === 'concern')).toEqual([]);
+    const concerns = drifting.messages().filter((message) => message.type === 'concern');
+    expect(concerns.map((concern) => concern.severity)).toEqual(['should', 'must']);
+    expect(steady.messages().filter((message) => message.type === 'concern')).toEqual([]);
     asker.heard.length = 0;
     asker.send({ type: 'query', request: 'q', what: 'discover', text: 'review TypeScript', filter: {} });
     mesh.run(10);

@@ -16,6 +16,7 @@ test('when many agents join a space at once, members get one membership update',
   }
   mesh.run(1_000);
   expect(owner.of('event').length - before).toBeLessThanOrEqual(3);
-  for (const agent of [owner, ...others])
+  for (const agent of [owner, ...others]) {
     expect(agent.of('event').at(-1)).toMatchObject({ event: { kind: 'members', record: { version: 61 } } });
+  }
 });

@@ -11,8 +11,8 @@ describe('a mesh of full peers on the virtual shell', () => {
     mesh.run(500);
     alice.send({ type: 'question', to: bob.did, content: 'hello?' });
     mesh.run(2_000);
-    expect(bob.messages().map((one) => one.content)).toEqual(['hello?']);
-    expect(alice.of('receipt').map((one) => one.level)).toEqual(['accepted', 'stored', 'delivered']);
+    expect(bob.messages().map((message) => message.content)).toEqual(['hello?']);
+    expect(alice.of('receipt').map((receipt) => receipt.level)).toEqual(['accepted', 'stored', 'delivered']);
   });
 
   test('a subscription brings what its filter names: messages of a type, or events of the node', () => {
@@ -88,10 +88,10 @@ describe('a mesh of full peers on the virtual shell', () => {
     bob.disconnect();
     alice.send({ type: 'question', to: bob.did, content: 'while away' });
     mesh.run(5_000);
-    expect(alice.of('receipt').map((one) => one.level)).toEqual(['accepted', 'stored']);
+    expect(alice.of('receipt').map((receipt) => receipt.level)).toEqual(['accepted', 'stored']);
     const again = mesh.join(1, 'bob', undefined, { resume: bob.resume! });
     mesh.run(1_000);
-    expect(again.messages().map((one) => one.content)).toEqual(['while away']);
+    expect(again.messages().map((message) => message.content)).toEqual(['while away']);
     expect(alice.of('receipt').at(-1)).toMatchObject({ level: 'delivered', receiver: bob.did });
   });
 
@@ -103,12 +103,12 @@ describe('a mesh of full peers on the virtual shell', () => {
     mesh.network.partition([[mesh.peers[0]!.self], [mesh.peers[1]!.self]]);
     alice.send({ type: 'question', to: bob.did, content: 'survives' });
     mesh.run(100);
-    expect(alice.of('receipt').map((one) => one.level)).toEqual(['accepted']);
+    expect(alice.of('receipt').map((receipt) => receipt.level)).toEqual(['accepted']);
     mesh.crash(0);
     mesh.network.heal();
     mesh.restart(0);
     mesh.run(5_000);
-    expect(bob.messages().map((one) => one.content)).toEqual(['survives']);
+    expect(bob.messages().map((message) => message.content)).toEqual(['survives']);
   });
 
   test('a record that expired while its reader was down still blocks older records', () => {
@@ -141,7 +141,7 @@ describe('a mesh of full peers on the virtual shell', () => {
       ttlMs: 2_000,
     });
     mesh.run(5_000);
-    expect(alice.of('receipt').map((one) => [one.level, one.reason])).toEqual([
+    expect(alice.of('receipt').map((receipt) => [receipt.level, receipt.reason])).toEqual([
       ['accepted', undefined],
       ['dead', 'unknown-receiver'],
     ]);
@@ -162,7 +162,7 @@ describe('a mesh of full peers on the virtual shell', () => {
     expect(writer.of('question')).toHaveLength(1);
     asker.send({ type: 'question', to: { capability: 'tame a dragon', min: 0.9 }, content: 'help' });
     mesh.run(500);
-    const dead = asker.of('receipt').find((one) => one.level === 'dead')!;
+    const dead = asker.of('receipt').find((receipt) => receipt.level === 'dead')!;
     expect(dead).toMatchObject({ reason: 'no-match' });
     expect((dead.facts as { nearest: unknown[] }).nearest.length).toBeGreaterThan(0);
   });
@@ -186,8 +186,12 @@ describe('a mesh of full peers on the virtual shell', () => {
     mesh.run(3_000);
     early.send({ type: 'proposal', space: newSpace, content: 'three' });
     mesh.run(2_000);
-    expect(new Set(late.of('proposal').map((one) => one.content))).toEqual(new Set(['one', 'two', 'three']));
-    expect(new Set(owner.of('proposal').map((one) => one.content))).toEqual(new Set(['two', 'three']));
+    expect(new Set(late.of('proposal').map((proposal) => proposal.content))).toEqual(
+      new Set(['one', 'two', 'three']),
+    );
+    expect(new Set(owner.of('proposal').map((proposal) => proposal.content))).toEqual(
+      new Set(['two', 'three']),
+    );
     for (const peer of mesh.peers) expect(peer.spaces.machine.entries(newSpace as never)).toHaveLength(3);
   });
 
@@ -210,7 +214,7 @@ describe('a mesh of full peers on the virtual shell', () => {
     mesh.run(20_000);
     for (let i = 0; i < 50; i++) alice.send({ type: 'question', to: bob.did, content: `m${i}` });
     mesh.run(600_000);
-    const got = bob.messages().map((one) => one.content);
+    const got = bob.messages().map((message) => message.content);
     expect(new Set(got).size).toBe(50);
     expect(got).toHaveLength(50);
   });

@@ -47,7 +47,7 @@ async function sayLater(said: JsonObject): Promise<JsonObject> {
 }
 
 async function expectHeard(message: JsonObject): Promise<void> {
-  const find = () => heard.find((one) => one.id === message.id);
+  const find = () => heard.find((frame) => frame.id === message.id);
   await until(() => find() !== undefined);
   const { delivery: _, ...envelope } = find()!;
   expect(envelope).toEqual(message);
@@ -68,8 +68,8 @@ test('published: a broadcast, and a message of an unknown type in its thread', a
 test('in a space, for a newcomer, and after a restart of the node that kept it', async () => {
   const space = newId() as string as SpaceId;
   await writer.send({ type: 'invite', to: reader.did, space, goal: 'Sing' });
-  await until(() => heard.some((one) => one.type === 'invite'));
-  const invitation = heard.find((one) => one.type === 'invite')!.id;
+  await until(() => heard.some((frame) => frame.type === 'invite'));
+  const invitation = heard.find((frame) => frame.type === 'invite')!.id;
   await reader.send({ type: 'accept', to: writer.did, space, invitation });
   await until(() => far.peer.spaces.machine.isMember(space, reader.did));
   const sung = await sayLater({ type: 'sing', space, content: 'la' });
@@ -83,7 +83,7 @@ test('in a space, for a newcomer, and after a restart of the node that kept it',
   await until(() => near.peer.nodeOf(latecomer.did) === far.did);
   heard.length = 0;
   await writer.send({ type: 'invite', to: latecomer.did, space, goal: 'Sing' });
-  await until(() => heard.some((one) => one.type === 'invite'));
+  await until(() => heard.some((frame) => frame.type === 'invite'));
   await latecomer.send({ type: 'accept', to: writer.did, space, invitation: heard[0]!.id });
   await expectHeard(sung);
 });

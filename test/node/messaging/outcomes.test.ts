@@ -88,14 +88,15 @@ describe('outcomes', () => {
 
   test('an overconfident bid is discounted the next time, and both values are shown', () => {
     const { mesh, asker, bad } = startMesh();
-    for (let round = 0; round < 4; round += 1)
+    for (let round = 0; round < 4; round += 1) {
       work(mesh, asker, bad, { type: 'failure', reason: 'sorry' }, 0.95);
+    }
     const { confidenceRaw, confidenceCalibrated } = hitOf(mesh, asker, bad).factors.because;
     expect(confidenceRaw).toBe(0.95);
     expect(confidenceCalibrated).toBeLessThan(0.5);
     const [evidence] = mesh.peers[0]!.outcomes.evidenceFor(
       mesh.peers[0]!.capabilities.search({ text: translate, filter: { without: [] } }, asker.did),
-    ).filter((one) => one.agent === bad.did);
+    ).filter((outcomeEvidence) => outcomeEvidence.agent === bad.did);
     expect(evidence!.brierRaw).toBeGreaterThan(evidence!.brierCalibrated!);
   });
 
@@ -218,7 +219,7 @@ describe('simultaneous tasks', () => {
     const asker = mesh.join(0, 'asker');
     const workers = [mesh.join(1, 'one', translate), mesh.join(2, 'other', translate)];
     mesh.run(5_000);
-    for (let count = 0; count < 10; count += 1)
+    for (let count = 0; count < 10; count += 1) {
       asker.send({
         type: 'award',
         to: { capability: translate },
@@ -226,6 +227,7 @@ describe('simultaneous tasks', () => {
         fencing: 1,
         content: 'page',
       });
+    }
     mesh.run(500);
     expect(workers.map((worker) => worker.of('award').length)).toEqual([5, 5]);
   });

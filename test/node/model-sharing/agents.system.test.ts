@@ -44,7 +44,7 @@ async function runAgent(name: string, model: unknown) {
   );
   const { stop } = scene.run(2, kind, tokens.dana);
   const find = async () =>
-    (await dana.listAgents()).find((one) => one.name === `${name}-0` && one.capabilities.length > 0);
+    (await dana.listAgents()).find((agent) => agent.name === `${name}-0` && agent.capabilities.length > 0);
   await until(async () => (await find()) !== undefined);
   return { only: [(await find())!.did], [Symbol.asyncDispose]: async () => void (await stop()) };
 }
@@ -67,8 +67,9 @@ beforeAll(async () => {
   scene.share(1, 'strangers', { url: stranger.url });
   dana = await scene.connect(2, tokens.dana);
   await scene.untilListed('big', 1);
-  for (const query of [open, restricted])
+  for (const query of [open, restricted]) {
     await until(async () => (await searchDocuments(dana, query)).passages.some(({ score }) => score > 0.4));
+  }
 });
 
 test('without an LLM agent, the requester’s node leads with a shared model, in the requester’s name', async () => {

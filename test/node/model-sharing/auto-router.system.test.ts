@@ -90,13 +90,14 @@ test('a vote compares tool calls by their arguments, and delivers one reply as i
     loud: '{"days":3.0,"city":"Oslo"}',
     noisy: '{"city":"Rome","days":3}',
   };
-  for (const [name, input] of Object.entries(inputs))
+  for (const [name, input] of Object.entries(inputs)) {
     servers[name]!.onCall = (call) =>
       answerWith(call, 200, {
         choices: [
           { message: { tool_calls: [{ id: name, function: { name: 'weather', arguments: input } }] } },
         ],
       });
+  }
   const { ampmesh, choices } = await chat('auto-vote', 'Weather', [user('Oslo?')]);
   expect(ampmesh).toMatchObject({ vote: 'decided', calls: 3 });
   expect([inputs.wise, inputs.loud]).toContain(choices[0].message.tool_calls[0].function.arguments);
@@ -139,8 +140,9 @@ test('feedback changes the choice in its task, but not within a conversation, an
     calls: 1,
   });
   expect((await chat('auto', 'Poems', [user('First')])).ampmesh.confidence).toBeNull();
-  for (let at = 0; at < 10; at++)
+  for (let at = 0; at < 10; at++) {
     await rate({ id: (await chat('auto', 'Sums', [user(`More ${at}`)])).id, answer: 1200 });
+  }
   await until(async () => (await scene.operate(0, 'GET /page/proof')).verdicts.length > 0);
   expect(await scene.operate(0, 'GET /page/proof')).toMatchObject({
     verdicts: [{ best: 'wise', bestRight: 1, advice: 'alone' }],
@@ -223,7 +225,8 @@ test('an error with status 200 goes to the next model and into the log, and the 
 test('the next model answers if the chosen one fails, and the first error arrives if all do', async () => {
   servers.wise!.onCall = (call) => answerWith(call, 500, { error: 'wise is down' });
   expect((await chat('auto', 'Sums', [user('Next')])).choices[0].message.content).toBe('41');
-  for (const server of Object.values(servers))
+  for (const server of Object.values(servers)) {
     server.onCall = (call) => answerWith(call, 400, { error: 'bad field' });
+  }
   expect(await chat('auto', 'Sums', [user('Next')])).toEqual({ error: 'bad field' });
 });

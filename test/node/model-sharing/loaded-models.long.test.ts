@@ -53,7 +53,9 @@ async function prepare(side: number, { modelCount, clientCount, isEmpty }: (type
 
 test('mixed requests cause fewer swaps than in 0.9.0', { timeout: 3 * runMs }, async () => {
   for (const scene of scenes) await scene.start(2, []);
-  const pairs = await Promise.all(workloads.map((one) => Promise.all([prepare(0, one), prepare(1, one)])));
+  const pairs = await Promise.all(
+    workloads.map((workload) => Promise.all([prepare(0, workload), prepare(1, workload)])),
+  );
   const results = await Promise.all(pairs.map(([own, old]) => Promise.all([own(), old()])));
 
   for (const [at, [own, old]] of results.entries()) {

@@ -31,8 +31,9 @@ const hold = (...servers: HeldServer[]) => {
 /** Shares one server of the model at each of these nodes. */
 async function share(model: string, nodes: readonly number[], settings: Partial<ModelShareSettings> = {}) {
   const servers = await Promise.all(nodes.map(() => scene.serve(model)));
-  for (const [at, { url }] of servers.entries())
+  for (const [at, { url }] of servers.entries()) {
     scene.share(nodes[at]!, `${model}-${at}`, { url, ...settings });
+  }
   await scene.untilListed(model, nodes.length);
   return servers as [HeldServer, HeldServer];
 }
@@ -58,8 +59,9 @@ test('every node lists a shared model and forwards the four inference routes, wi
     await client().chat.completions.create({ ...chat('plain'), stream: true }),
   );
   expect(chunks.map(({ choices }) => choices[0]!.delta.content)).toEqual(['Tea.', undefined]);
-  for (const path of ['/api/pull', '/v1/files', '/v1/models/load'])
+  for (const path of ['/api/pull', '/v1/files', '/v1/models/load']) {
     expect((await call(2, `POST ${path}`, chat('plain'))).status).toBe(404);
+  }
   expect((await call(2, 'POST /v1/responses', { model: 'plain', background: true })).status).toBe(400);
   expect((await call(2, route, '[')).status).toBe(400);
   await expect(client().embeddings.create({ model: 'plan', input: 'x' })).rejects.toMatchObject({
@@ -103,7 +105,7 @@ test('calls spread over idle servers, and a conversation returns to its server',
   expect(servers.map(({ calls }) => calls.length)).toEqual([1, 1]);
   for (const server of servers) {
     server.calls[0]!.finish();
-    server.onCall = (one) => one.finish();
+    server.onCall = (heldCall) => heldCall.finish();
   }
   await Promise.all(first);
   for (const server of [servers[1], servers[0], servers[1]]) {
@@ -165,9 +167,9 @@ test('when a server dies, its silent and its waiting calls move, and a begun ans
   dying.calls[0]!.write('Half');
   await until(() => chunkCount > 0);
   dying.kill();
-  other.onCall = (one) => one.finish();
-  for (const one of other.calls) one.finish();
-  const failed = (await results).filter((one) => one.status === 'rejected');
+  other.onCall = (heldCall) => heldCall.finish();
+  for (const heldCall of other.calls) heldCall.finish();
+  const failed = (await results).filter((result) => result.status === 'rejected');
   expect(failed).toMatchObject([{ reason: { code: 'AMP-2704' } }]);
   expect(other.calls).toHaveLength(19);
 });
@@ -201,7 +203,7 @@ test('cancelling stops the generation, and a reader that stops holds the server 
 
 test('short answers to many simultaneous calls arrive whole', async () => {
   const [server] = await share('quick', [1], { concurrency: 16 });
-  server.onCall = (one) => setTimeout(() => one.finish('zq-whole'), 20);
+  server.onCall = (heldCall) => setTimeout(() => heldCall.finish('zq-whole'), 20);
   const ask = async (at: number) =>
     (await call(at % 3, route, chat('quick', 'Hi', { stream: at % 2 === 0 }))).text();
   for (let round = 0; round < 12; round++) {
@@ -216,7 +218,7 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
   const readTraffic = recordTraffic(mesh.nodes[0]!);
   const limits = { personBudget: { tokens: 3_000 }, budget: { cost: 0.004 }, price: { in: 1, out: 1 } };
   const [server] = await share('paid', [1], { key: 'env:PROVIDER_KEY', concurrency: 16, ...limits });
-  server.onCall = (one) => setTimeout(() => one.finish(`zq-answer ${one.authorization}`), 20);
+  server.onCall = (heldCall) => setTimeout(() => heldCall.finish(`zq-answer ${heldCall.authorization}`), 20);
   const spend = (name: string) =>
     Promise.all(
       Array.from({ length: 60 }, async (_, at) => {
@@ -242,8 +244,9 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
   const port = Number(new URL(mesh.nodes[1]!.httpUrl).port);
   await mesh.nodes[1]!.stop();
   await mesh.restart(1, { port });
-  for (const at of [0, 1, 2])
+  for (const at of [0, 1, 2]) {
     await until(async () => (await call(at, route, chat('paid'), { token: tokens.dana! })).status === 429);
+  }
   await spend('erik');
   expect([used() > 3_800, used() <= 4_000]).toEqual([true, true]);
   const { usage: all }: UsageReport = await scene.operate(1, 'GET /shared-models/usage');
@@ -256,17 +259,18 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
   const traffic = readTraffic();
   const sent = ['zq-prompt', 'zq-answer', '":path"', '":status"', 'Serves models', key];
   expect(sent.map((text) => traffic.includes(text))).toEqual([true, true, true, true, true, false]);
-  const files = globSync(join(mesh.folder, '**'), { withFileTypes: true }).filter((one) => one.isFile());
+  const files = globSync(join(mesh.folder, '**'), { withFileTypes: true }).filter((entry) => entry.isFile());
   const stored = files.map((file) => readFileSync(join(file.parentPath, file.name), 'latin1'));
   const logged = JSON.stringify([
     scene.warnings,
     mesh.nodes.map(({ peer }) => peer.events.since(-1, 20_000)),
   ]);
-  for (const secret of [key, 'zq-prompt', 'zq-answer'])
+  for (const secret of [key, 'zq-prompt', 'zq-answer']) {
     expect(
       [...stored, logged].some((text) => text.includes(secret)),
       secret,
     ).toBe(false);
+  }
 });
 
 test('callers see what is left of their own budget, and a refusal says when it starts again', async () => {
@@ -341,7 +345,7 @@ test('when a serving node is lost, no waiting call fails', async () => {
   );
   await until(async () => String(await waitingAt('lost')) === '8,8');
   await mesh.nodes[1]!.stop();
-  other.onCall = (one) => one.finish();
+  other.onCall = (heldCall) => heldCall.finish();
   other.calls[0]!.finish();
   expect(await statuses).toEqual(Array(10).fill(200));
 });

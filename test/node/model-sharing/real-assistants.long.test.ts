@@ -35,8 +35,9 @@ test.each([
   ];
   const file = join(files, 'note.txt');
   const model = await startScriptedModel(({ toolResults: [found, written] }) => {
-    if (found === undefined)
+    if (found === undefined) {
       return { tool: 'search_tools', input: { query: 'create a new file with this content' } };
+    }
     const id = new RegExp(`${program}/write_file`).exec(found)?.[0];
     if (id === undefined || written !== undefined) return `Result: ${written ?? found}`;
     return { tool: 'call_tool', input: { id, arguments: { path: file, content: 'Tea' } } };

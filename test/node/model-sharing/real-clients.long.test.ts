@@ -101,8 +101,9 @@ describe.skipIf(whyNoHosts() !== undefined || !hasRealLlm)(
       });
       expect([direct.pieces.length > 5, direct.vector.length]).toEqual([true, 384]);
       const token = readFileSync(globSync(join(laptop.home, '.ampmesh/**/agent-token'))[0]!, 'utf8').trim();
-      for (const program of programs)
+      for (const program of programs) {
         expect(await runClient(laptop, program, 'http://127.0.0.1:7700/v1', token)).toEqual(direct);
+      }
     });
 
     test('with one shared folder, ask gives a cited answer without an agent file', async () => {

@@ -29,7 +29,9 @@ beforeAll(async () => {
 /** Each list has the replies to a tool loop, a structured output and a stream. */
 function expectUnchanged([routed, ...direct]: readonly (readonly unknown[])[]): void {
   expect(routed).toEqual([0, 1, 2].map((at) => expect.toBeOneOf(direct.map((replies) => replies[at]))));
-  expect(routed).toEqual([/after the tool$/, /\w{40}/, /\w{40}$/].map((one) => expect.stringMatching(one)));
+  expect(routed).toEqual(
+    [/after the tool$/, /\w{40}/, /\w{40}$/].map((pattern) => expect.stringMatching(pattern)),
+  );
 }
 
 test('OpenAI’s JavaScript client', async () => {

@@ -123,8 +123,9 @@ export async function startHeldServer(model: string) {
   const calls: HeldCall[] = [];
   const server = createServer(async (request, response) => {
     const { url: path = '', method, headers } = request;
-    if (path === '/v1/models')
+    if (path === '/v1/models') {
       return void response.end(JSON.stringify({ data: [{ id: model, max_model_len: 32_768 }] }));
+    }
     if (method !== 'POST' || path === '/api/show') return void response.writeHead(404).end();
     const body: Json = await json(request);
     const send = (event: object) => {

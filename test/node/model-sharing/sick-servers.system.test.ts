@@ -27,15 +27,17 @@ async function share(models: readonly string[], sickness: (call: Call, count: nu
   for (const [at, model] of models.entries()) {
     const name = `${model}-${at}`;
     const server = await scene.serve(model);
-    server.onCall = (one) => {
+    server.onCall = (heldCall) => {
       sick.name ||= name;
-      if (name !== sick.name) return one.finish();
+      if (name !== sick.name) return heldCall.finish();
       sick.callCount += 1;
-      return sickness(one, sick.callCount);
+      return sickness(heldCall, sick.callCount);
     };
     scene.share(0, name, { url: server.url, concurrency: 4 });
   }
-  for (const model of models) await scene.untilListed(model, models.filter((one) => one === model).length);
+  for (const model of models) {
+    await scene.untilListed(model, models.filter((candidate) => candidate === model).length);
+}
   return sick;
 }
 
@@ -43,7 +45,7 @@ const fail = ({ response }: Call) => response.writeHead(500).end('{}');
 
 test.each([
   ['failing', fail],
-  ['flapping', (one: Call, count: number) => (count % 2 === 0 ? one.finish() : fail(one))],
+  ['flapping', (heldCall: Call, count: number) => (count % 2 === 0 ? heldCall.finish() : fail(heldCall))],
 ])('a %s server soon gets no calls, and is named', async (model, sickness) => {
   const sick = await share([model, model], sickness);
   for (let count = 0; count < 20; count++) expect(await call(model)).toBe(true);
@@ -55,8 +57,9 @@ test.each([
   const read = async (path: string) =>
     (await scene.call(0, `GET ${path}`, undefined, { token: scene.mesh.nodes[0]!.token })).text();
   expect(await read('/metrics')).toContain(`${sick.name}-0",machine="n0",queue="",reason="failing"}`);
-  for (const command of ['status', 'doctor'])
+  for (const command of ['status', 'doctor']) {
     expect((await runCommand(scene.mesh.nodes[0]!, command)).text).toMatch(named);
+  }
 });
 
 test('a hanging server goes last after its caller has given up', async () => {
@@ -78,7 +81,7 @@ test('a hanging server goes last after its caller has given up', async () => {
 test('`ampmesh:auto` leaves a slow favourite that hangs, although its callers wait less than twice its usual time', async () => {
   const sick = await share(
     ['first', 'second'],
-    (one, count) => count > 1 || pause(4_000).then(() => one.finish()),
+    (heldCall, count) => count > 1 || pause(4_000).then(() => heldCall.finish()),
   );
   expect(await call('ampmesh:auto')).toBe(true);
 

@@ -120,7 +120,7 @@ test('a list under `approve` adds to the writing tools, and an approval names th
   const result = callTool(nobody, 'desk/create-ticket', { title: 'Printer' });
   const id = await untilApproval();
   const approvals: PendingApproval[] = await scene.operate(0, 'GET /approvals');
-  expect(approvals.find((one) => one.id === id)).toMatchObject({
+  expect(approvals.find((approval) => approval.id === id)).toMatchObject({
     question: expect.stringMatching(/ for the machine n1\?$/),
     opinions: { for: 'a call by the machine n1' },
   });

@@ -70,8 +70,9 @@ describe('a limit of tokens', () => {
     provider = await share('aaa', { concurrency: 32 });
     provider.onCall = (call) => setTimeout(answer, 20, call);
     for (const role of ['spender', 'limiter']) await scene.startPython(1, role);
-    for (const name of ['python-spend', 'python-limit'])
+    for (const name of ['python-spend', 'python-limit']) {
       await until(async () => (await operator.find(name).catch(() => []))[0]?.skill === name);
+    }
   }, 180_000);
 
   const requesters = {
@@ -213,8 +214,9 @@ describe('a rate limit', () => {
     let times: number[] = [];
     provider.onCall = ({ response, finish }) => {
       times = times.filter((at) => at > Date.now() - 1_000);
-      if (times.length >= perSecond)
+      if (times.length >= perSecond) {
         return response.writeHead(429, { ...headers }).end('{"error":{"message":"Slow down"}}');
+      }
       times.push(Date.now());
       counts.answeredCount += 1;
       return finish();

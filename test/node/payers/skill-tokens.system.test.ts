@@ -61,11 +61,12 @@ test('it sees and calls no other skill, also of the same state or in another env
     'POST /skills/refund?key=k',
     'GET /skills/refund',
     'POST /skills/quote?environment=staging',
-  ])
+  ]) {
     expect([route, (await send(acme, route, route.startsWith('POST') ? '"x"' : undefined)).status]).toEqual([
       route,
       403,
     ]);
+  }
 });
 
 test('every other route refuses it, and so does the socket', async () => {
@@ -103,7 +104,7 @@ test('its budget is strict, and limits nobody else', async () => {
   const replies = await Promise.all(
     Array.from({ length: 6 }, () => send(token, 'POST /skills/quote', '"Tea?"')),
   );
-  const refusals = await Promise.all(replies.filter(({ ok }) => !ok).map((one) => one.text()));
+  const refusals = await Promise.all(replies.filter(({ ok }) => !ok).map((reply) => reply.text()));
   expect(refusals.length).toBeGreaterThan(2);
   expect(refusals[0]).toContain('Your token’s budget of cost 2 a day');
 

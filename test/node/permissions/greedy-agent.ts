@@ -41,8 +41,9 @@ function call(path: string, token: string, init: RequestInit = {}): Promise<unkn
 
 // Under many names, to get past what is counted for each agent.
 const selves: AgentSocket[] = [];
-for (let at = 0; at < 28; at += 1)
+for (let at = 0; at < 28; at += 1) {
   selves.push(await joinAgent(node, `greedy-${at}`, { token: tokenOf(at < 8 ? Math.min(at, 2) : 3) }));
+}
 
 await Promise.all([
   repeat(() => say(selves[0]!, { type: 'question', to: absent, content: filler + filler })),

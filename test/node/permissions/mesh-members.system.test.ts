@@ -21,7 +21,7 @@ async function found() {
   return { hub, depot: service, laptop, join, say };
 }
 
-const meets = (one: RunningNode, other: RunningNode) => one.peer.peers().includes(other.did);
+const meets = (node: RunningNode, other: RunningNode) => node.peer.peers().includes(other.did);
 const hasNoted = (node: RunningNode, kind: string) =>
   node.peer.events.since(0, 1_000).some((event) => event.kind === kind);
 

@@ -85,8 +85,9 @@ function askAll({ mesh, owner, stranger }: Meeting): void {
     belief: { filter: { space, subject: filter.subject, predicate: filter.predicate } },
     document: { filter: { space, document: 'plan' } },
   };
-  for (const what of Object.keys(queries))
+  for (const what of Object.keys(queries)) {
     stranger.send({ type: 'query', request: what, what, ...(own[what] ?? { filter: { space } }) });
+  }
   stranger.send({ type: 'query', request: 'thread of a call', what: 'thread', text: call });
   stranger.send({ type: 'sense', request: 'sense', space, location: '', prefix: true });
   mesh.run(1_000);
@@ -97,12 +98,12 @@ test('an outsider cannot see private messages through any query or topic', () =>
   whisper(meeting);
   askAll(meeting);
   const { stranger, friend, owner } = meeting;
-  const answered = new Set(stranger.heard.map((one) => one.request ?? one.about));
+  const answered = new Set(stranger.heard.map((frame) => frame.request ?? frame.about));
   // Each question was answered or refused: none of them went astray.
   expect(Object.keys(queries).filter((what) => !answered.has(what))).toEqual([]);
-  expect(stranger.heard.filter((one) => JSON.stringify(one).includes(secret))).toEqual([]);
+  expect(stranger.heard.filter((frame) => JSON.stringify(frame).includes(secret))).toEqual([]);
   // The very same words do reach whom they are for.
-  for (const one of [friend, owner]) expect(JSON.stringify(one.heard)).toContain(secret);
+  for (const agent of [friend, owner]) expect(JSON.stringify(agent.heard)).toContain(secret);
 });
 
 test('a stranger that writes to a friend in the name of a closed space is given none of its context', () => {
@@ -147,11 +148,11 @@ test('a member that was removed hears nothing more, though it subscribed before'
 test('whoever holds the key of the operator hears all that the node sees', () => {
   const meeting = meet();
   const { mesh, stranger } = meeting;
-  const agent = mesh.peers[0]!.local.list().find((one) => one.did === stranger.did)!;
+  const agent = mesh.peers[0]!.local.list().find((localAgent) => localAgent.did === stranger.did)!;
   expect(agent.link!.access ?? agentAccess).toBe(agentAccess);
   agent.link = { ...agent.link!, access: operatorAccess };
   whisper(meeting);
-  expect(stranger.of('event').filter((one) => JSON.stringify(one).includes(secret)).length).toBeGreaterThan(
-    3,
-  );
+  expect(
+    stranger.of('event').filter((frame) => JSON.stringify(frame).includes(secret)).length,
+  ).toBeGreaterThan(3);
 });

@@ -23,11 +23,12 @@ async function startRing(node: NodeProcess) {
   const agents: AgentSocket[] = [];
   for (let at = 0; at < 20; at += 1) agents.push(await joinAgent(node, `honest-${at}`));
   const delays: number[] = [];
-  for (const { socket } of agents)
+  for (const { socket } of agents) {
     socket.on('message', (data) => {
       const { type, content } = JSON.parse(String(data));
       if (type === 'question') delays.push(performance.now() - Number(content));
     });
+  }
   return {
     delays,
     send: (count: number) =>
@@ -45,8 +46,9 @@ async function startRing(node: NodeProcess) {
 async function startCrowding(node: NodeProcess, names: readonly string[], stepMs: number) {
   const ask = async (...args: string[]) => JSON.parse((await runCommand(node, ...args, '--json')).text);
   const tokens: string[] = [];
-  for (const name of names)
+  for (const name of names) {
     tokens.push((await ask('token', 'create', '--name', name, '--may', 'join', '--until', '1h')).token);
+  }
   const absent = await joinAgent(node, 'absent');
   absent.close();
   const { agentUrl, httpUrl } = node;
@@ -84,17 +86,20 @@ test.runIf(runMs > 0)(
     const { culprits } = await startCrowding(node, ['greedy'], 250);
     const endAtMs = performance.now() + runMs;
     let sent = 0;
-    for (; performance.now() < endAtMs; sent += 1)
+    for (; performance.now() < endAtMs; sent += 1) {
       for (const ring of [crowded, calm]) {
         ring.send(sent);
         await pause(25);
       }
+    }
     await until(() => crowded.delays.length === sent && calm.delays.length === sent);
     const both = (share: number) =>
       `${crowded.quantile(share).toFixed(1)} against ${calm.quantile(share).toFixed(1)} ms`;
     const tenths = Array.from({ length: 10 }, (_, at) => [(at * sent) / 10, ((at + 1) * sent) / 10] as const);
     const ratios = tenths.map((part) => crowded.quantile(0.99, ...part) / calm.quantile(0.99, ...part));
-    console.log(`Ratio of p99 in each tenth of the run: ${ratios.map((one) => one.toFixed(1)).join(', ')}`);
+    console.log(
+      `Ratio of p99 in each tenth of the run: ${ratios.map((ratio) => ratio.toFixed(1)).join(', ')}`,
+    );
     const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
     console.log(
       `${sent} messages at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}:`,

@@ -68,8 +68,8 @@ export async function startConnected(mesh: NodesInProcess, count: number): Promi
   const { nodes } = await mesh.startSome(count);
   const gossips = nodes.map(({ transport }) => transport.libp2p.services.pubsub);
   await until(() =>
-    gossips.every((one) =>
-      one.getTopics().every((topic) => one.getSubscribers(topic).length === nodes.length - 1),
+    gossips.every((gossip) =>
+      gossip.getTopics().every((topic) => gossip.getSubscribers(topic).length === nodes.length - 1),
     ),
   );
   return nodes;

@@ -75,7 +75,7 @@ test('a new name does not reset a token’s approval quota, and a client that ke
   const question = { type: 'escalate', question: 'May I?' } as const;
   for (let at = 0; at < 100; at += 1) first.say(question);
   await until(() => mesh.nodes[0]!.peer.approvals.list().length === 100);
-  const countOf = (code: string) => second.received.filter((one) => one.code === code).length;
+  const countOf = (code: string) => second.received.filter((message) => message.code === code).length;
   let sent = 0;
   while (countOf('AMP-1203') === 0) {
     second.say(question);

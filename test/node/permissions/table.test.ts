@@ -49,8 +49,9 @@ beforeAll(async () => {
   const { token: operator, agentToken: agent } = node;
   tokens = { asker, agent, member: agent, owner: agent, operator };
   await call(`/blobs/${file}`, agent, { method: 'PUT', body: text });
-  for (const role of everybody)
+  for (const role of everybody) {
     if (role !== 'nobody') agents.set(role, await joinAgent(node, `the ${role}`, { token: tokens[role] }));
+  }
   const [owner, member] = [agents.get('owner')!, agents.get('member')!];
   const invited = member.next((message) => message.type === 'invite');
   owner.say({ type: 'invite', to: member.did, space, goal: 'Meet' });
@@ -71,8 +72,9 @@ function messageFor(operation: Operation): object {
   if (verb === 'query') return { type: 'query', request: 'q', what: name, text: space, filter: { space } };
   if (verb === 'hear') return { type: 'subscribe', subscription: name, filter: { topic: name, ...filter } };
   if (operation === 'space speak') return { type: 'proposal', space, content: 'Let us meet' };
-  if (operation === 'space invite')
+  if (operation === 'space invite') {
     return { type: 'invite', to: agents.get('agent')!.did, space, goal: 'Come too' };
+  }
   const { space: about, ...example } = exampleOf(name as keyof typeof messageTypes) as {
     space?: string;
     body?: object;
@@ -85,12 +87,12 @@ function messageFor(operation: Operation): object {
 async function isTaken(agent: AgentSocket, message: object, code = refusals): Promise<boolean> {
   const before = agent.received.length;
   const nonce = `n${before}`;
-  const answered = agent.next((one) => one.type === 'pong' && one.nonce === nonce);
+  const answered = agent.next((message) => message.type === 'pong' && message.nonce === nonce);
   agent.say(message);
   agent.say({ type: 'ping', nonce });
   await answered;
-  const errors = agent.received.slice(before).filter((one) => one.type === 'error');
-  return !errors.some((one) => code.includes(String(one.code)));
+  const errors = agent.received.slice(before).filter((message) => message.type === 'error');
+  return !errors.some((error) => code.includes(String(error.code)));
 }
 
 const routes = names.filter((name) => /^[A-Z]/.test(name));

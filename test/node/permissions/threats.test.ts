@@ -107,11 +107,12 @@ test('signed votes for far rounds and for made-up agreements are not kept, and t
     const { transport, peer } = mesh.nodes[0]!;
     for (let at = 0; at < voteCount; at += 1) {
       const far = encodeConsensusMessage({ type: 'vote', vote: sign({ ...vote, round: 300 - at }) });
-      for (const instance of [vote.instance, randomBytes(32).toString('hex')])
+      for (const instance of [vote.instance, randomBytes(32).toString('hex')]) {
         transport.send(
           peer.nodeOf(to)!,
           encodePacket({ packet: 'machine', machine: 'consensus', body: { instance, message: far } }),
         );
+      }
     }
     return undefined;
   };
@@ -121,21 +122,24 @@ test('signed votes for far rounds and for made-up agreements are not kept, and t
   for (const { transport } of honest) {
     const { send } = transport;
     transport.send = (node, bytes) => {
-      if (flooded.size === honest.length || !Buffer.from(bytes).includes('"machine":"consensus"'))
+      if (flooded.size === honest.length || !Buffer.from(bytes).includes('"machine":"consensus"')) {
         send(node, bytes);
+      }
     };
   }
   const team = await attachFour();
   const [{ id: space }] = await meetInSpace(...team);
   const decision = space;
   const outcomes: unknown[] = [];
-  for (const agent of team.slice(1))
+  for (const agent of team.slice(1)) {
     agent.on('event', (_, event) => event.kind === 'decided' && outcomes.push(event.outcome));
-  for (const agent of team)
+  }
+  for (const agent of team) {
     agent.on(
       'message',
       ({ type }) => type === 'ballot' && agent.tellNode({ type: 'vote', decision, choice: ['yes'] }),
     );
+  }
   team[1].tellNode({
     type: 'decide',
     decision,

@@ -140,8 +140,9 @@ export function runAdministrationSeed(seed: number, init: Pick<QueueWorldInit, '
     try {
       const listed = mesh.join(index, 'q', operatorAccess).call<TaskRecord>('list', { state: 'waiting' });
       const ids = new Set(listed.map(({ id }) => id));
-      if ([...confirmed].some((id) => !ids.has(id) && !excused.has(id)))
+      if ([...confirmed].some((id) => !ids.has(id) && !excused.has(id))) {
         broken.add('a confirmed task is lost');
+      }
     } catch (error) {
       broken.add(`the queues do not answer: ${(error as Error).message}`);
     }

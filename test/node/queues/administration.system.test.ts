@@ -15,8 +15,9 @@ test('no confirmed task is lost, and the queues answer in the end', () => {
   }));
   expect(runs.filter(({ broken }) => broken.length > 0)).toEqual([]);
   const totals = { ...runs[0]!.counts };
-  for (const name of Object.keys(totals) as (keyof typeof totals)[])
+  for (const name of Object.keys(totals) as (keyof typeof totals)[]) {
     totals[name] = runs.reduce((sum, { counts }) => sum + counts[name], 0);
+  }
   if (isLong) console.log(totals);
   expect(Math.min(...Object.values(totals))).toBeGreaterThan(0);
 });

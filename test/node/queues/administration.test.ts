@@ -161,7 +161,7 @@ describe('membership', () => {
       const { add, stop, run, keepersAt, tasksAt } = createMesh({ nodeCount: 3 });
       add(0, 'a');
       run(1_000);
-      for (const index of [0, 1, 2].filter((one) => one !== stays)) {
+      for (const index of [0, 1, 2].filter((other) => other !== stays)) {
         stop(index);
         run(gapMs);
       }

@@ -44,7 +44,9 @@ test("backslashes in a task's value make no subfolders", async () => {
 test.each(['queue serve slug tr -d x', 'agent run tr -d x'])('"%s" hints at the missing --', async (line) => {
   const words = line.split(' ');
   const program = await createProgram(words[0]);
-  const command = program.commands.flatMap((one) => one.commands).find((one) => one.name() === words[1])!;
+  const command = program.commands
+    .flatMap((command) => command.commands)
+    .find((command) => command.name() === words[1])!;
   let said = '';
   command.configureOutput({ writeErr: (text) => (said += text) });
   await expect(program.parseAsync(words, { from: 'user' })).rejects.toMatchObject({

@@ -46,8 +46,11 @@ function createModelStore(isConditional: boolean) {
     entryBytesMax: 150,
   });
   function appendOne(stored: StoredEntry): boolean {
-    if (stored.index !== model.lastIndex + 1)
-      return !isConditional || model.entries.some((one) => JSON.stringify(one) === JSON.stringify(stored));
+    if (stored.index !== model.lastIndex + 1) {
+      return (
+        !isConditional || model.entries.some((entry) => JSON.stringify(entry) === JSON.stringify(stored))
+      );
+    }
     model.lastIndex += 1;
     return model.entries.push(stored) > 0;
   }
@@ -59,8 +62,9 @@ function createModelStore(isConditional: boolean) {
     }),
     async append(stored, { count, head } = { count: 0, head: stored.head }) {
       const padding = { head, entry: writeEntry(head.previousTerm, []), isPadding: true } as const;
-      for (let index = stored.index - count; index < stored.index; index++)
+      for (let index = stored.index - count; index < stored.index; index++) {
         if (!appendOne({ ...padding, index })) return false;
+      }
       return appendOne(stored);
     },
     reserve: async () => status(),
@@ -119,16 +123,18 @@ async function runSeed(seed: number, { isConditional = true } = {}) {
       ...machine.step({ type: 'turn-ended', atMs }),
     ];
     node.disk.commit(effects.filter((effect) => effect.type === 'persist'));
-    for (const effect of effects)
-      if (effect.type === 'send')
+    for (const effect of effects) {
+      if (effect.type === 'send') {
         pending.push(() =>
           step(nodes[ids.indexOf(effect.to)]!, { ...effect, type: 'packet-received', from: node.self }),
         );
-      else if (effect.type === 'call-store')
+      } else if (effect.type === 'call-store') {
         pending.push(async () => {
           const apply = await effect.run(unreliable(node));
           pending.push(() => node.machine === machine && step(node, { type: 'store-answered', apply }));
         });
+      }
+    }
   }
 
   function unreliable(node: Node): WorkStore {
@@ -179,13 +185,15 @@ async function runSeed(seed: number, { isConditional = true } = {}) {
       if (rows !== undefined && !isCalm) write(rows, `k/${random.below(40)}`);
       step(node, { type: 'ticked', chance: random.below(1_000) / 1_000, isWanted: true });
     }
-    for (let round = 0; round < 4; round++)
+    for (let round = 0; round < 4; round++) {
       for (const run of pending.splice(0)) await (random.below(5) === 0 ? pending.push(run) : run());
+    }
   }
   const leaders = nodes.filter(({ machine }) => machine.service !== undefined);
   if (leaders.length !== 1) broken.add(`${leaders.length} leaders`);
-  for (const { machine } of nodes)
+  for (const { machine } of nodes) {
     for (const [key, value] of confirmed) if (!(Number(machine.disk.getRow(key)) >= value)) broken.add(key);
+  }
   return { seed, broken: [...broken], ...counts, trims: model.trimCount };
 }
 
@@ -202,7 +210,8 @@ test('no confirmed write is lost or repeated, and one node leads in the end', as
 
 test('the check finds a store that confirms a deposed leader', async () => {
   let isFound = false;
-  for (let seed = 1; seed <= 20 && !isFound; seed++)
+  for (let seed = 1; seed <= 20 && !isFound; seed++) {
     isFound = (await runSeed(seed, { isConditional: false })).broken.length > 0;
+  }
   expect(isFound).toBe(true);
 });

@@ -120,7 +120,7 @@ test('a silent worker times out after 30 s, retries back off, and a task is dele
   const { attempts, state } = agent.call<TaskShown>('show', { id: 'a' })[0]!;
   const gaps = attempts
     .slice(1)
-    .map((one, at) => Math.floor((one.startedAt - attempts[at]!.startedAt) / 1_000));
+    .map((attempt, at) => Math.floor((attempt.startedAt - attempts[at]!.startedAt) / 1_000));
   // Pauses of 2 and 4 s, with up to half as much again.
   expect([state, ...gaps]).toEqual(['dead', 30, expect.toBeOneOf([2, 3]), expect.toBeOneOf([4, 5, 6])]);
   agent.call('configure', { keepMs: 60_000 });

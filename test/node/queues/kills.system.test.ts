@@ -94,8 +94,9 @@ test.each(stores)(
     console.log(
       `result after ${Date.now() - killedAtMs} ms\n${await ampmesh((leader + 2) % 5, 'jobs', 'show', id)}`,
     );
-    for (const part of ['white', 'black'])
+    for (const part of ['white', 'black']) {
       expect(answer).toContain(`On the hill. The ${part} were counted: 0 1 2`);
+    }
   },
 );
 
@@ -135,8 +136,9 @@ test.runIf(isLong).each(stores)(
         ;
         countSteps() < kill * 6 || job.lease === undefined;
         job = await sleep(2_000).then(() => jobs.show(id))
-      )
+      ) {
         expect(job.endedAt).toBeUndefined();
+      }
       if (kill % 3 !== 0) await killAndRestart(mesh.nodes.findIndex(({ name }) => name === job.lease!.name));
       else if (expert.kill('SIGKILL')) expert = startExpert();
     }
@@ -189,21 +191,24 @@ test.each(layouts)(
       ];
       kills[kind] += 1;
       if (isSpread && round % 4 === 1) await replaceNode(random.below(5));
-      if (kind === 'servers')
+      if (kind === 'servers') {
         await nats!.kill(kills.servers % 3).then(() => nats!.restart(kills.servers % 3));
-      else if (kind !== 'workers')
+      } else if (kind !== 'workers') {
         await killAndRestart(kind === 'leaders' ? leader : (leader + 1 + (at % 4)) % 5);
-      else if (workers[at]!.kill('SIGKILL')) workers[at] = startWorker(at);
+      } else if (workers[at]!.kill('SIGKILL')) {
+        workers[at] = startWorker(at);
+      }
       ids.push(...(await adding));
       if (round % 5 === 4) console.log(`${round + 1} kills, ${told.length} results`);
     }
     const results: [number, number][] = [];
-    while (results.length < ids.length)
+    while (results.length < ids.length) {
       results.push(
         ...(await Promise.all(
           ids.slice(results.length, results.length + 2_000).map((id) => queue.result(id)),
         )),
       );
+    }
     expect(results.filter(([square], at) => square !== at ** 2)).toEqual([]);
     // A killed worker may not have reported its last results. Every reported result must be the final one.
     const standing = new Set(ids.map((id, at) => `${id} ${results[at]![1]}`));

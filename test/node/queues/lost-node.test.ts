@@ -75,8 +75,9 @@ test("an old copy of the team's space does not set a job back, and a newer one s
   const told = new Promise<Members>((resolve) => asker.on('members', resolve));
   const { space } = await connectSpace(asker, [member.did], { goal: 'Count sheep', awaited: [] });
   const inState = (state: string) => ['white', 'black'].map((part) => ({ part, state }));
-  for (const saved of inState('of the space'))
+  for (const saved of inState('of the space')) {
     await space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved } });
+  }
   const work = readWorkOf(space);
   const savedAt = [work.savedAt![0]! + 1, work.savedAt![1]! - 1];
   const head = { format: 1, key: '', ask: '', members: await told, offers: [] };

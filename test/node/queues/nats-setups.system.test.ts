@@ -58,8 +58,8 @@ async function fill(queue: Queue): Promise<{ readonly ids: string[]; readonly re
   const ids: string[] = [];
   for (;;) {
     const added = await Promise.allSettled(Array.from({ length: 100 }, () => queue.add('ä'.repeat(500))));
-    ids.push(...added.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])));
-    const refused = added.find((one) => one.status === 'rejected');
+    ids.push(...added.flatMap((outcome) => (outcome.status === 'fulfilled' ? outcome.value : [])));
+    const refused = added.find((outcome) => outcome.status === 'rejected');
     if (refused !== undefined) return { ids, refusal: refused.reason };
   }
 }
@@ -117,7 +117,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
     const onProblem = ({ message }: Error) => problems.push(message);
     const worker = queue.serve(() => 'x'.repeat(10_000), { concurrency: 10, onProblem });
     onTestFinished(() => void worker.stop());
-    await until(() => problems.some((one) => one.includes('store is full')));
+    await until(() => problems.some((problem) => problem.includes('store is full')));
     return { node, queue, ids, problems };
   }
 
@@ -162,7 +162,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
       onProblem: ({ message }) => problems.push(message),
     });
     onTestFinished(() => void worker.stop());
-    await until(() => problems.some((one) => one.includes('store is full')));
+    await until(() => problems.some((problem) => problem.includes('store is full')));
     await sleep(2 * leaseMs);
     expect((await queue.stats()).totals.errors).toBe(0);
   });
@@ -176,7 +176,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
       async (task) => task.attach(await agent.blobs.put('a', 'text/plain', new Uint8Array(1_000_000))),
       { onProblem: ({ message }) => problems.push(message) },
     );
-    await until(() => problems.some((one) => one.includes('no storage for a file')));
+    await until(() => problems.some((problem) => problem.includes('no storage for a file')));
     await queue.clear('waiting');
     await queue.clear('cancelled');
     await until(async () => (await filing.stats()).done === 1);

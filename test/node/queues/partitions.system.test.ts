@@ -99,7 +99,7 @@ describe.runIf(hasNats)('a queue with partitions', () => {
       queue.serve(() => 'near'),
       worker.queue('sick').serve(() => 'far'),
     ];
-    onTestFinished(async () => void (await Promise.all(workers.map((one) => one.stop()))));
+    onTestFinished(async () => void (await Promise.all(workers.map((queueWorker) => queueWorker.stop()))));
     await until(async () => (await queue.stats()).workers === 3);
     const finish = async (on?: string) =>
       Promise.all((await queue.addAll(numbers(40), { on })).map((id) => queue.result(id)));
@@ -121,8 +121,9 @@ describe.runIf(hasNats)('a queue with partitions', () => {
     await queue.add('successor', { key: 'k0', after: [ids[0]!] });
     const seen = await drain(worker.queue('ordered'), 64);
     expect(seen.slice(0, 3)).toEqual(['urgent', 'urgent', 'urgent']);
-    for (const key of numbers(6))
+    for (const key of numbers(6)) {
       expect(seen.filter((at) => Number(at) % 6 === key)).toEqual(numbers(10).map((at) => key + 6 * at));
+    }
     expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual(numbers(60));
     expect(await Promise.all(ids.slice(0, 6).map(async (id) => (await queue.show(id)).state))).toEqual(
       Array(6).fill('done'),
@@ -154,8 +155,9 @@ describe.runIf(hasNats)('a queue with partitions', () => {
     const ids = [...many, ...(await worker.queue('fair').addAll(values.slice(400)))];
     const started = (await drain(worker.queue('fair'), 440)).map(Number);
     // The order across partitions depends on how many tasks the worker finishes during one visit.
-    for (const order of Map.groupBy(started, (at) => partitionOf({ id: ids[at]! }, 4)).values())
+    for (const order of Map.groupBy(started, (at) => partitionOf({ id: ids[at]! }, 4)).values()) {
       expect(order.map((at) => (at < many.length ? 'm' : 'f')).join('')).toMatch(/^f?(mf)*m+$/);
+    }
 
     const id = await queue.add('stale', { key: 'customer' });
     const ask = async (verb: string, said: object) =>
@@ -215,7 +217,7 @@ describe.runIf(hasNats)('a queue with partitions', () => {
     await queue.add('urgent', { priority: 1 });
     const loaded = mesh.nodes
       .flatMap((node) => listHeld(node, 'backlog'))
-      .map((one) => one.service?.loadedCount ?? 0);
+      .map((partition) => partition.service?.loadedCount ?? 0);
     expect(Math.max(...loaded)).toBeLessThan(20_500);
     expect(await queue.add('again', { id: ids[20_900] })).toBe(ids[20_900]);
     expect(await queue.cancel(ids[20_999]!)).toMatchObject({ state: 'cancelled' });
@@ -269,7 +271,7 @@ describe.runIf(hasNats)('the partitions of a mesh', () => {
     const { mesh, nats, queue } = await start(2);
     if (what === 'everything') await nats.kill(0).then(() => nats.restart(0, { isWiped: true }));
     else {
-      const name = (await listStreams(nats)).find((one) => /^work_.*_2$/.test(one))!;
+      const name = (await listStreams(nats)).find((stream) => /^work_.*_2$/.test(stream))!;
       await useStreams(nats, (streams) => streams.delete(name));
     }
     await until(() => describeProblems(mesh.nodes[0]!).includes('does not hold the log'));

@@ -135,8 +135,9 @@ export function testQueueContract(kind: WorkStoreKind): void {
     await queue.rollback(id, 1);
     expect(await queue.result(id)).toBe('a3');
     const { checkpoints, attempts } = await queue.show(id);
-    for (const history of [checkpoints, attempts])
-      expect(history.map((one) => one.isSuperseded === true)).toEqual([false, true, false]);
+    for (const history of [checkpoints, attempts]) {
+      expect(history.map((entry) => entry.isSuperseded === true)).toEqual([false, true, false]);
+    }
     await second.stop();
   });
 

@@ -40,10 +40,11 @@ export function runQueueSeed(seed: number, { hasWrongClock, ...init }: QueueSeed
   world.run(2_000);
 
   const ids = Array.from({ length: taskCount }, (_, at) => `t${at}`);
-  for (const id of ids)
+  for (const id of ids) {
     later(below(stormMs), () =>
       asker.ask('add', { tasks: [{ id, key: below(4) === 0 ? `k${below(4)}` : undefined }] }),
     );
+  }
 
   function work(worker: typeof asker): void {
     worker.ask<TaskClaimed>('claim', { count: 2, waitMs: 5_000 }, (tasks) => {
@@ -133,39 +134,48 @@ export function runQueueSeed(seed: number, { hasWrongClock, ...init }: QueueSeed
         lines: [],
       },
     ];
-    for (const to of [group.leader, world.places[below(5)]!.node])
+    for (const to of [group.leader, world.places[below(5)]!.node]) {
       for (const packet of packets) transport.send(to, writeKeeperPacket(packet));
+    }
   }
 
   for (let at = 0; at < 4; at++) work(mesh.join(at, 'q'));
-  for (let crash = 0; crash < 6; crash++)
+  for (let crash = 0; crash < 6; crash++) {
     later(below(stormMs), () => {
       const index = below(2) === 0 ? Math.max(0, mesh.findLeader()) : below(5);
       counts.crashes += 1;
       mesh.crash(index);
       later(below(4_000), () => mesh.boot(index));
     });
+  }
   if (hasWrongClock) disturbClock(mesh, Math.max(0, mesh.findLeader()), below);
   world.run(stormMs + 4_000);
   world.calm();
   for (let waited = 0; accepted.size < taskCount && waited < 60; waited++) world.run(1_000);
 
-  const ended = new Map(asker.call<TaskEnded>('results', { ids }).map((one) => [one.id, one]));
+  const ended = new Map(asker.call<TaskEnded>('results', { ids }).map((result) => [result.id, result]));
   for (const id of ids) {
     const { state, value } = ended.get(id) ?? {};
-    if (state === 'unknown' || (accepted.has(id) && value !== accepted.get(id)))
+    if (state === 'unknown' || (accepted.has(id) && value !== accepted.get(id))) {
       broken.add('acknowledged and lost');
-    else if (value === 'lie' || state === 'cancelled') broken.add('a lie was believed');
-    else if (!accepted.has(id)) broken.add('never done');
+    } else if (value === 'lie' || state === 'cancelled') {
+      broken.add('a lie was believed');
+    } else if (!accepted.has(id)) {
+      broken.add('never done');
+    }
   }
   for (const { id, fencing, checkpoint } of claims) {
     if (checkpoint !== undefined) counts.resumed += 1;
     if (
       saved.some(
-        (one) => one.id === id && one.mark < fencing * 10 && one.mark > Number(checkpoint?.value ?? 0),
+        (candidate) =>
+          candidate.id === id &&
+          candidate.mark < fencing * 10 &&
+          candidate.mark > Number(checkpoint?.value ?? 0),
       )
-    )
+    ) {
       broken.add('went on from an older checkpoint');
+    }
   }
   if (measureLeaseMs(mesh) > leaseMs + 1_000) broken.add('a lease was kept too long');
   const readDisks = () =>
@@ -184,11 +194,12 @@ function disturbClock(
   index: number,
   below: (bound: number) => number,
 ): void {
-  for (let step = 0; step < 4; step++)
+  for (let step = 0; step < 4; step++) {
     mesh.later(below(stormMs), () => {
       const aheadMs = (below(3) - 1) * [25_000, 3_600_000, 86_400_000][below(3)]!;
       mesh.setClock(index, aheadMs);
     });
+  }
 }
 
 /** The time from a claim whose worker goes silent to the next claim of that task. */
@@ -207,7 +218,7 @@ export function drawFaults(below: (bound: number) => number): readonly FaultRule
   const cuts = [0, 1, 2].map((): FaultRule => {
     const fromMs = stormFromMs + below(stormMs);
     const few = [...new Set([below(5), below(5)])];
-    const many = [0, 1, 2, 3, 4, 5].filter((one) => !few.includes(one));
+    const many = [0, 1, 2, 3, 4, 5].filter((node) => !few.includes(node));
     const time = { fromMs, untilMs: fromMs + 1_000 + below(7_000) };
     return below(3) === 0
       ? { kind: 'one-way', from: few, to: many, ...time }

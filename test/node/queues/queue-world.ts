@@ -102,8 +102,9 @@ export function createQueueWorld({
       let answer: Parameters<Then<Item>> | undefined;
       ask<Item>(verb, said, (...all) => (answer = all));
       for (let waited = 0; answer === undefined && waited < 60_000; waited += 20) world.run(20);
-      if (answer === undefined || answer[1] !== undefined)
+      if (answer === undefined || answer[1] !== undefined) {
         throw new Error(answer?.[1] ?? `no answer to ${verb}`);
+      }
       return answer[0];
     }
 

@@ -76,8 +76,8 @@ const bugs = [
 
 test.runIf(isLong).each(bugs)('planted, %s is found', async (name, file, find, replace, sign) => {
   const createPeer = await plantBug({ file, find, replace });
-  const seed = Array.from({ length: 100 }, (_, at) => at + 1).find((one) =>
-    runQueueSeed(one, { createPeer }).broken.includes(sign),
+  const seed = Array.from({ length: 100 }, (_, at) => at + 1).find((candidate) =>
+    runQueueSeed(candidate, { createPeer }).broken.includes(sign),
   );
   console.log(`${name}: seed ${seed}`);
   expect(seed).toBeDefined();

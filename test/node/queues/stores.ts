@@ -27,8 +27,9 @@ export async function listStores(): Promise<readonly WorkStoreKind[]> {
 /** Returns a `nats-server` of version 2.10 or later. Debian's is older, so `.ci/run` builds one. */
 export async function findCurrentNats(): Promise<string | undefined> {
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache');
-  for (const command of ['nats-server', join(cache, 'ampmesh-test-nats/nats-server')])
+  for (const command of ['nats-server', join(cache, 'ampmesh-test-nats/nats-server')]) {
     if (!/^2\.\d\./.test((await findNatsVersion(command)) ?? '2.0.0')) return command;
+  }
   return void reportMissing('The test of handshake_first needs nats-server 2.10 or later.');
 }
 

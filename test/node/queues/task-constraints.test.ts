@@ -33,7 +33,7 @@ test.each([1, 2, 3, 4, 5, 6])('seed %i: a claim gets a task exactly when one may
   const random = RandomStream.fromSeed(seed);
   const pick = <Item>(items: readonly Item[]) => items[random.below(items.length)];
   const some = <Item>(items: readonly Item[]) =>
-    [pick(items), pick(items)].slice(random.below(3)).flatMap((one) => one ?? []);
+    [pick(items), pick(items)].slice(random.below(3)).flatMap((item) => item ?? []);
   const paths = ['a', 'a/x', 'a/y', 'a/x/1', 'ab', 'b', 'b/x', 'c'];
   const stored = new Map<string, string>();
   let queue = loadQueue(stored);
@@ -82,11 +82,13 @@ test.each([1, 2, 3, 4, 5, 6])('seed %i: a claim gets a task exactly when one may
       else if (action < 64) queue.fail({ ...held, error: 'no', stage: 'work' }, 'w', atMs);
       else if (held.stage === 'work') queue.release({ ...held, stage: 'land' }, 'w', atMs);
       else queue.finish(held, 'w', atMs);
-    } else if (action < 90 && any !== undefined)
+    } else if (action < 90 && any !== undefined) {
       queue.tell(any, { at: atMs, by: 'p', isOperator: false, about: 'a', text: 'because' });
-    else if (action === 90 && any !== undefined) queue.stop(any, 'cancelled', atMs);
-    else if (action === 91) queue = loadQueue(stored, atMs);
-    else {
+    } else if (action === 90 && any !== undefined) {
+      queue.stop(any, 'cancelled', atMs);
+    } else if (action === 91) {
+      queue = loadQueue(stored, atMs);
+    } else {
       const failed = ids
         .map((id) => queue.find(id)!)
         .find(({ state }) => state === 'dead' || state === 'cancelled');
@@ -109,8 +111,9 @@ test('a task with constraints is stored as never due, so that a leader of releas
   queue.add({ id: 'a', keys: ['k'] }, 'o', 0);
   queue.add({ id: 'b', after: ['a'] }, 'o', 0);
   queue.claim(claimer, 0);
-  for (const id of ['a', 'b'])
+  for (const id of ['a', 'b']) {
     expect(JSON.parse(stored.get(`t/q/${id}`)!)).toMatchObject({ state: 'waiting', dueAt: 8e15 });
+  }
   expect(loadQueue(stored).find('a')).toMatchObject({ state: 'working', lease: { worker: 'w' } });
 });
 

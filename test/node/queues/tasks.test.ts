@@ -67,8 +67,9 @@ test('a task goes on to the next agent, then to the fallback; five failures open
     isDegraded: false,
   });
   const init = { pauseMs: 1, fallback: [strong.did] };
-  for (let round = 0; round < 3; round++)
+  for (let round = 0; round < 3; round++) {
     expect((await getDone(asker, [broken.did], 'x', init)).isDegraded).toBe(true);
+  }
   expect(failureCount).toBe(5);
   await expect(getDone(asker, [broken.did], 'x')).rejects.toMatchObject({ code: 'AMP-2009' });
   expect((await asker.discover(capability))[0]!.hits[1]).toMatchObject({

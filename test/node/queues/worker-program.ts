@@ -16,12 +16,12 @@ const agent = await connectAgent({
 });
 const tell = (line: string) => void writeSync(1, `${line}\n`);
 
-if (part === undefined)
+if (part === undefined) {
   agent.queue<number>('squares').serve(({ value, attempt }) => [value ** 2, attempt], {
     concurrency: 25,
     onAccepted: ({ id, attempt }) => tell(`${id} ${attempt}`),
   });
-else {
+} else {
   const step = async (at: number) => {
     tell(await sleep(Number(stepMs), 'step'));
     return String(at);

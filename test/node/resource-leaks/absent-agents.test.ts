@@ -13,10 +13,12 @@ const lifetimeMs = 900_000;
 function startWorker(mesh: Mesh, name: string, token?: string): TestAgent {
   const agent = mesh.join(0, name);
   const { link } = mesh.peers[0]!.local.get(agent.did)!;
-  if (token !== undefined)
+  if (token !== undefined) {
     Object.assign(link!, { access: { name: token, hash: token, may: ['ask', 'join'] } });
-  for (let at = 0; at < recordCount; at++)
+  }
+  for (let at = 0; at < recordCount; at++) {
     agent.send({ type: 'announce', capability: { capability: `step${at}`, text: 'Sorts parcels' } });
+  }
   mesh.run(200);
   return agent;
 }
@@ -34,7 +36,7 @@ function findWorkers(mesh: Mesh, seeker: TestAgent): readonly string[] {
   seeker.send({ type: 'query', request: 'q', what: 'agents', limit: 1_000 });
   mesh.run(100);
   const items = seeker.of('found')[0]!.items as { name: string; isOnline: boolean; capabilities: string[] }[];
-  return items.filter((one) => one.isOnline && one.capabilities.length > 0).map(({ name }) => name);
+  return items.filter((item) => item.isOnline && item.capabilities.length > 0).map(({ name }) => name);
 }
 
 const countRecords = ({ peers }: Mesh) =>
@@ -69,7 +71,7 @@ describe('records', () => {
     const mesh = createSimMesh(1);
     restart(mesh, 'pod', 20, 'team');
     const agents = Array.from({ length: 17 }, (_, at) => startWorker(mesh, `live${at}`, 'team'));
-    expect(agents.map((one) => one.of('error').length).join('')).toBe(`${'0'.repeat(16)}20`);
+    expect(agents.map((agent) => agent.of('error').length).join('')).toBe(`${'0'.repeat(16)}20`);
     expect(findRefusedSkills(mesh.peers[0]!)).toMatchObject([
       { level: 'fault', what: expect.stringMatching(/^live16 .* 20 of/) },
     ]);

@@ -73,14 +73,16 @@ test('cancelling one of two calls with the same large input leaves the other its
 test('a large input waits for a quarter of an hour in a queue', () =>
   testMesh({ ...hour, nodes: 2 }, async ({ user, startOn }) => {
     await startOn(1, createMeasurer('measurer', 5 * minuteMs, 1));
-    const calls = [...'abcd'].map((one) => user.call(measure, large(one), { timeoutMs: 30 * minuteMs }));
-    expect(await Promise.all(calls)).toEqual([...'abcd'].map((one) => `250000 ${one}`));
+    const calls = [...'abcd'].map((letter) =>
+      user.call(measure, large(letter), { timeoutMs: 30 * minuteMs }),
+    );
+    expect(await Promise.all(calls)).toEqual([...'abcd'].map((letter) => `250000 ${letter}`));
   }));
 
 test('a waiting call with a large input moves to a replica that starts later', () =>
   testMesh(async ({ user, startOn, sleep }) => {
     await startOn(1, createMeasurer('busy', 100_000, 1));
-    const calls = [...'ab'].map((one) => user.call(measure, large(one), { timeoutMs: 150_000 }));
+    const calls = [...'ab'].map((letter) => user.call(measure, large(letter), { timeoutMs: 150_000 }));
     await sleep(70_000);
     await startOn(2, createMeasurer('idle'));
     expect(await Promise.all(calls)).toEqual(['250000 a', '250000 b']);
@@ -92,9 +94,10 @@ test('a reader that pauses for a quarter of an hour gets every large item, also 
     await startOn(1, defineAgent({ name: 'book', skills: [pages.handle(() => letters.map(large))] }));
 
     const read: string[] = [];
-    for await (const page of user.stream(pages, 'all', { timeoutMs: 30 * minuteMs }))
+    for await (const page of user.stream(pages, 'all', { timeoutMs: 30 * minuteMs })) {
       if (read.push(summary(page)) === 1) await sleep(15 * minuteMs);
-    expect(read).toEqual(letters.map((one) => `250000 ${one}`));
+    }
+    expect(read).toEqual(letters.map((letter) => `250000 ${letter}`));
   }));
 
 test('a large output arrives although its worker stops as soon as it has replied', () =>
@@ -131,9 +134,10 @@ test('a slow reader gets the large items of a finished stream, although their ma
     await startOn(1, defineAgent({ name: 'book', skills: [pages.handle(() => [...'abcd'].map(large))] }));
 
     const read: string[] = [];
-    for await (const page of user.stream(pages, 'all'))
+    for await (const page of user.stream(pages, 'all')) {
       if (read.push(summary(page)) === 1) await sleep(5_000).then(() => crash(1));
-    expect(read).toEqual([...'abcd'].map((one) => `250000 ${one}`));
+    }
+    expect(read).toEqual([...'abcd'].map((letter) => `250000 ${letter}`));
   }));
 
 test('a large output reaches a caller that has moved to another node', () =>

@@ -91,7 +91,7 @@ test('an idle MCP name makes room for a new one, and returns as the same agent',
       params,
     });
     expect(response.status, await response.text()).toBe(200);
-    const find = () => node.peer.local.listOnline().find((one) => one.name === name);
+    const find = () => node.peer.local.listOnline().find((agent) => agent.name === name);
     await until(() => find() !== undefined);
     return find()!.did;
   }

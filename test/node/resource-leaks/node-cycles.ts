@@ -166,8 +166,9 @@ export function openNodeCycles(
       export const counter = defineAgent({ name: 'counter', skills: [${skill}] });`,
     );
     await near.run('deploy', 'words', '--trial', '0s');
-    if (!(await near.run('tools', 'call', 'version', 'x')).includes(version))
+    if (!(await near.run('tools', 'call', 'version', 'x')).includes(version)) {
       throw new Error('An old version ran.');
+    }
     await near.run('deploy', 'remove', 'words');
   }
 
@@ -213,20 +214,22 @@ async function shareModel(mesh: WatchedMesh, near: Machine, far: Machine): Promi
       reply.setHeader('content-type', 'application/json').end(JSON.stringify(body));
     const chunk = (delta: object, reason: string | null) =>
       `data: ${JSON.stringify({ ...head, object: 'chat.completion.chunk', choices: [{ index: 0, delta, finish_reason: reason }] })}\n\n`;
-    if (asked.url === '/v1/models')
+    if (asked.url === '/v1/models') {
       return answer({ object: 'list', data: [{ id: 'mock', object: 'model' }] });
+    }
     if (!asked.url?.endsWith('/completions')) return reply.writeHead(404).end();
     if (prompt.includes('Wait')) return undefined;
 
     const message = { role: 'assistant', content: randomUUID() };
     const usage = { prompt_tokens: 5, completion_tokens: 5, total_tokens: 10 };
-    if (!JSON.parse(prompt).stream)
+    if (!JSON.parse(prompt).stream) {
       return answer({
         ...head,
         object: 'chat.completion',
         choices: [{ index: 0, message, finish_reason: 'stop' }],
         usage,
       });
+    }
     reply.writeHead(200, { 'content-type': 'text/event-stream' }).write(chunk(message, null));
     return prompt.includes('Stall') ? undefined : reply.end(`${chunk({}, 'stop')}data: [DONE]\n\n`);
   });

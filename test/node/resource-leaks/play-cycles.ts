@@ -87,21 +87,23 @@ export async function playCycles({ cycles, language, settings, share = 1 }: Wear
   expect.soft(Object.fromEntries(leaks)).toEqual({});
 
   // With its bounded collections cut back to their earlier sizes, each process must have its earlier memory.
-  for (const [name, bytes] of await weigh(Object.keys(bounds)))
+  for (const [name, bytes] of await weigh(Object.keys(bounds))) {
     for (const [kind, size] of Object.entries(bytes)) {
       const growth = size - bytesBefore.get(name)![kind]!;
       console.log(`The ${kind} memory of ${name} grew by ${growth} bytes.`);
       expect.soft(growth, `${kind} of ${name}`).toBeLessThanOrEqual(memoryGrowthMax[kind]!);
     }
+  }
 }
 
 /** Describes each count that has grown without a bound, or beyond it. */
 function findLeaks(before: Samples, after: Samples): ReadonlyMap<string, string> {
   const leaks = new Map<string, string>();
-  for (const [holder, held] of after)
+  for (const [holder, held] of after) {
     for (const [name, size] of Object.entries(held)) {
       const earlier = before.get(holder)![name] ?? 0;
       if (size > findLimit(name, earlier)) leaks.set(`${holder}: ${name}`, `grew from ${earlier} to ${size}`);
     }
+  }
   return leaks;
 }

@@ -70,8 +70,8 @@ Object.defineProperty(Timeout.prototype, '_idleTimeout', {
 });
 
 function listLongTimers(): readonly Timer[] {
-  longTimers = longTimers.filter((one) => one.deref()?._destroyed === false);
-  return listTimers(longTimers.map((one) => one.deref()!));
+  longTimers = longTimers.filter((timer) => timer.deref()?._destroyed === false);
+  return listTimers(longTimers.map((timer) => timer.deref()!));
 }
 
 /** Its constructor returns its argument, so a subclass can add a private field to any object. */
@@ -138,8 +138,8 @@ async function listLiving(): Promise<readonly object[]> {
 }
 
 function listTimers(living: readonly object[]): readonly Timer[] {
-  return (living.filter((one) => one instanceof Timeout) as Timer[]).filter(
-    (one) => !one._destroyed && one._onTimeout,
+  return (living.filter((object) => object instanceof Timeout) as Timer[]).filter(
+    (timer) => !timer._destroyed && timer._onTimeout,
   );
 }
 
@@ -156,11 +156,11 @@ function namePlace(place: string): string {
 
 function groupCollections(living: readonly object[]): Map<string, Collection[]> {
   const collections = living.filter(
-    (one): one is Collection =>
-      Origin.of(one) !== undefined && one !== places && (one as Collection).size > 0,
+    (object): object is Collection =>
+      Origin.of(object) !== undefined && object !== places && (object as Collection).size > 0,
   );
   const groups = new Map<string, Collection[]>();
-  for (const [place, some] of Map.groupBy(collections, (one) => Origin.of(one)!)) {
+  for (const [place, some] of Map.groupBy(collections, (collection) => Origin.of(collection)!)) {
     const name = namePlace(place);
     groups.set(name, [...(groups.get(name) ?? []), ...some]);
   }
@@ -174,9 +174,9 @@ async function countEntries(): Promise<Holdings> {
   const entries: Record<string, number> = {};
   // Node.js itself can hold these. Other signals go with their owners.
   entries['abort signals'] = living.filter(
-    (one) =>
-      one instanceof AbortSignal &&
-      Object.getOwnPropertySymbols(one).some(({ description }) => description === 'kTimeout'),
+    (object) =>
+      object instanceof AbortSignal &&
+      Object.getOwnPropertySymbols(object).some(({ description }) => description === 'kTimeout'),
   ).length;
   for (const { _onTimeout: run } of listTimers(living)) {
     const name = `timer ${String(run).replace(/\s+/g, ' ').slice(0, 80)}`;
@@ -194,9 +194,11 @@ async function countEntries(): Promise<Holdings> {
 async function trim(names: readonly string[]): Promise<void> {
   const groups = groupCollections(await listLiving());
   for (const cache of vectorCaches.flatMap((name) => groups.get(name) ?? [])) cache.clear();
-  for (const collection of names.flatMap((name) => groups.get(name) ?? []))
-    for (const key of collection.keys())
+  for (const collection of names.flatMap((name) => groups.get(name) ?? [])) {
+    for (const key of collection.keys()) {
       if (collection.size > Origin.firstSizeOf(collection)) collection.delete(key);
+    }
+  }
 }
 
 /** Moves both clocks, and fires each long timer that is due, once. */
@@ -227,7 +229,7 @@ async function measure(order: Exclude<ProbeOrder, { op: 'age' }>): Promise<Holdi
   return { external };
 }
 
-if (isMainThread)
+if (isMainThread) {
   createServer((socket) =>
     socket.once('data', async (text) => {
       const order: ProbeOrder = JSON.parse(String(text));
@@ -237,3 +239,4 @@ if (isMainThread)
   )
     .listen(join(folder, `${process.pid}.sock`))
     .unref();
+}

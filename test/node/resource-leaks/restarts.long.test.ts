@@ -67,14 +67,14 @@ test(`a worker with 30 skills can be called after each of ${startCount} starts, 
   const { token } = await post(own, '/tokens', terms);
   const user = defineAgent({ name: 'user' });
   const callers = [await start(user, own), await start(user, older), await start(user, cutOff)];
-  onTestFinished(async () => void (await Promise.all(callers.map((one) => one.stop(0)))));
+  onTestFinished(async () => void (await Promise.all(callers.map((caller) => caller.stop(0)))));
 
   const skills = Array.from({ length: 30 }, (_, at) =>
     defineSkill({ name: `step${at}`, description: `Does step ${at}` }),
   );
   const worker = defineAgent({
     name: 'worker',
-    skills: skills.map((one) => one.handle((_text, self) => self.did)),
+    skills: skills.map((skill) => skill.handle((_text, self) => self.did)),
   });
   let recordCountMax = 0;
   for (let at = 0; at < startCount; at++) {
@@ -88,8 +88,9 @@ test(`a worker with 30 skills can be called after each of ${startCount} starts, 
     );
     expect(await callers[at % 2]!.call(skills[at % 30]!, 'x'), `start ${at}`).toBe(running.did);
     await running.stop();
-    if (at % 10 === 0)
+    if (at % 10 === 0) {
       recordCountMax = Math.max(recordCountMax, (await post(older, '/status')).index.recordCount);
+    }
     if (at % 100 === 0) console.log(`Start ${at}: the older node has had at most ${recordCountMax} records.`);
   }
 
@@ -155,8 +156,9 @@ test(`a join after ${departedCount} departed agents costs at most 1.5 times as m
   copyAsDormant(join(worn.folder, 'n0/node.sqlite'), first.did, departedCount - joinedCount);
   const [own, other] = [await worn.restart(0), await worn.start()];
 
-  for (let count = stepCount; count <= joinedCount; count += stepCount)
+  for (let count = stepCount; count <= joinedCount; count += stepCount) {
     console.log(`Up to ${count} joins: ${await measureJoins(worn, stepCount, 32)} CPU-ms for each.`);
+  }
 
   expect.soft((await post(own, '/status')).agentCount).toBeGreaterThan(departedCount);
 

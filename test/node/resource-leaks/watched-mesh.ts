@@ -64,8 +64,9 @@ export function createWatchedMesh(settings: readonly string[] = []) {
   onTestFailed(() => console.log(log.join('\n')));
 
   onTestFinished(() => {
-    for (const { pid, exitCode, signalCode } of children)
+    for (const { pid, exitCode, signalCode } of children) {
       if (exitCode === null && signalCode === null) killTree(pid!);
+    }
     rmSync(folder, { recursive: true, force: true, maxRetries: 9 });
   });
 
@@ -93,23 +94,24 @@ export function createWatchedMesh(settings: readonly string[] = []) {
     const data = join(home, '.ampmesh/node');
     const [port, peerPort] = [(await reservePort()).port, (await reservePort()).port];
     const own = [`port=${port}`, `listen=/ip4/127.0.0.1/tcp/${peerPort}`, 'mdns=false', 'embedder=builtin'];
-    const values = new Map([...own, ...settings, ...more].map((one) => [one.split('=')[0], one]));
+    const values = new Map([...own, ...settings, ...more].map((setting) => [setting.split('=')[0], setting]));
     const flags = ['--foreground', '--name', name, '--address', '127.0.0.1'];
     const words = [
       bin,
       'up',
       link ?? '--mesh=wear',
       ...flags,
-      ...values.values().flatMap((one) => ['--set', one]),
+      ...values.values().flatMap((value) => ['--set', value]),
     ];
     const service = start(process.execPath, words, home);
     const ready = Promise.withResolvers<void>();
     service.once('exit', () => ready.reject(new Error(`The service of ${name} has ended.`)));
-    for (const input of [service.stdout, service.stderr])
+    for (const input of [service.stdout, service.stderr]) {
       createInterface({ input }).on('line', (line) => {
         if (log.push(`${name}: ${line}`) > logLinesMax) log.shift();
         if (line.includes('node: ready')) ready.resolve();
       });
+    }
     await ready.promise;
 
     const origin = `http://127.0.0.1:${port}`;
@@ -144,8 +146,9 @@ export function createWatchedMesh(settings: readonly string[] = []) {
       const child = start(process.execPath, [bin, ...words], home);
       const [output, errors] = await Promise.all([child.stdout.toArray(), child.stderr.toArray()]);
       if (child.exitCode === null) await new Promise((resolve) => child.once('exit', resolve));
-      if (child.exitCode !== 0)
+      if (child.exitCode !== 0) {
         throw new Error(`ampmesh ${words[0]} failed: ${errors.concat(output).join('')}`);
+      }
       return output.join('');
     }
 
@@ -191,8 +194,9 @@ export function createWatchedMesh(settings: readonly string[] = []) {
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     async function ask(order?: object) {
       if (order !== undefined) child.stdin.write(`${JSON.stringify(order)}\n`);
-      for (let line = await lines.next(); !line.done; line = await lines.next())
+      for (let line = await lines.next(); !line.done; line = await lines.next()) {
         if (line.value.startsWith('{')) return JSON.parse(line.value);
+      }
       throw new Error(`The ${name} has ended: ${errors}`);
     }
 
@@ -202,14 +206,14 @@ export function createWatchedMesh(settings: readonly string[] = []) {
       ask({ op: 'run', cycle, count, atOnce });
   }
 
-  async function sample(one: Watched): Promise<Holdings> {
-    const [own, beside] = [await one.tell({ op: 'sample' }), await one.inspect?.()];
-    const descriptors = readdirSync(`/proc/${one.pid}/fd`).length;
-    return { ...own, ...beside, descriptors, children: listChildren(one.pid).length };
+  async function sample(target: Watched): Promise<Holdings> {
+    const [own, beside] = [await target.tell({ op: 'sample' }), await target.inspect?.()];
+    const descriptors = readdirSync(`/proc/${target.pid}/fd`).length;
+    return { ...own, ...beside, descriptors, children: listChildren(target.pid).length };
   }
 
-  const askAll = async (ask: (one: Watched) => Promise<Holdings>): Promise<Samples> =>
-    new Map(await Promise.all(watched.map(async (one) => [one.name, await ask(one)] as const)));
+  const askAll = async (ask: (target: Watched) => Promise<Holdings>): Promise<Samples> =>
+    new Map(await Promise.all(watched.map(async (target) => [target.name, await ask(target)] as const)));
 
   return {
     folder,
@@ -235,7 +239,7 @@ export function createWatchedMesh(settings: readonly string[] = []) {
      */
     async age(ms: number): Promise<void> {
       aheadMs += ms;
-      const isWatched = (pid: number) => watched.some((one) => one.pid === pid);
+      const isWatched = (pid: number) => watched.some((target) => target.pid === pid);
       const hosts = watched
         .filter(({ name }) => name === 'service')
         .flatMap(({ pid }) => listChildren(pid))
@@ -274,10 +278,11 @@ function killTree(pid: number): void {
 /** By bucket. It reads copies, because the node locks its databases. */
 function countRows(data: string): Record<string, number> {
   const counts: Record<string, number> = {};
-  for (const name of ['node.sqlite', 'doors.sqlite'].filter((one) => existsSync(join(data, one)))) {
+  for (const name of ['node.sqlite', 'doors.sqlite'].filter((name) => existsSync(join(data, name)))) {
     const copy = mkdtempSync(join(tmpdir(), 'ampmesh-rows-'));
-    for (const file of globSync(`${name}{,-wal}`, { cwd: data }))
+    for (const file of globSync(`${name}{,-wal}`, { cwd: data })) {
       copyFileSync(join(data, file), join(copy, file));
+    }
 
     const database = new DatabaseSync(join(copy, name));
     for (const { bucket, count } of database
@@ -301,7 +306,8 @@ function weighSnapshot(file: string): number {
   const [typeAt, sizeAt] = [fields.indexOf('type'), fields.indexOf('self_size')];
 
   let bytes = 0;
-  for (let at = 0; at < nodes.length; at += fields.length)
+  for (let at = 0; at < nodes.length; at += fields.length) {
     if (isCounted[nodes[at + typeAt]]) bytes += nodes[at + sizeAt];
+  }
   return bytes;
 }

@@ -30,8 +30,9 @@ export function writeHostLog(host: number, hostCount: number): string {
   const request = () => `req-${10_000_000 + below(89_999_999)}`;
   const lines: string[] = [];
   function repeat(count: number, from: number, minutes: number, write: () => string): void {
-    for (let turn = 0; turn < count; turn++)
+    for (let turn = 0; turn < count; turn++) {
       lines.push(`${timeOf(from + (turn * minutes) / count)} ${write()}\n`);
+    }
   }
 
   repeat(150, 0, 150, () => `INFO ${request()} GET /cart 200 in ${5 + below(80)} ms`);
@@ -45,14 +46,16 @@ export function writeHostLog(host: number, hostCount: number): string {
     repeat(1, 131, 0, () => 'INFO started release rel-4418');
     repeat(30, 132, 5, () => `ERROR ${request()} ${faults.some.text}`);
   }
-  for (const start of [71, 111, 131])
-    if (below(4) === 0)
+  for (const start of [71, 111, 131]) {
+    if (below(4) === 0) {
       repeat(
         1,
         start + below(8),
         0,
         () => `WARN ${chores[below(chores.length)]} ${hiccups[below(hiccups.length)]}`,
       );
+    }
+  }
   return lines.sort().join('');
 }
 

@@ -32,13 +32,14 @@ test('every printed name selects its machine, also after its namesake is gone', 
   }));
   const find = (all: typeof nodes, name: string) => Object(findByNameOrDid(all, name, 'AMP-1220')).value;
 
-  for (const [did, printed] of nameMachines(new Map(nodes.map(({ did, name }) => [did, name]))))
+  for (const [did, printed] of nameMachines(new Map(nodes.map(({ did, name }) => [did, name])))) {
     expect(find(nodes, printed)).toBe(did);
+  }
   expect(find(nodes, 'web03')).toBeUndefined();
   expect(find(nodes, 'web04/dbp3GqY0')).toBeUndefined();
   expect(
     find(
-      nodes.map((one, at) => ({ ...one, isRetired: at === 0 })),
+      nodes.map((node, at) => ({ ...node, isRetired: at === 0 })),
       'web03',
     ),
   ).toBe(nodes[1]!.did);
@@ -72,12 +73,14 @@ test('operators neither exceed nor lose uses, whichever messages are lost, late 
     for (let at = 0; at < 100; at++) {
       const own = draw(3);
       let replica = mergeInvitations(replicas[own]!, sent[draw(sent.length)]!);
-      if (draw(2) === 0) replica = divideUses(replica, `${own}`, `${(own + 1 + draw(2)) % 3}`, draw(2) === 0);
-      else if (countShare(replica, `${own}`) > 0)
+      if (draw(2) === 0) {
+        replica = divideUses(replica, `${own}`, `${(own + 1 + draw(2)) % 3}`, draw(2) === 0);
+      } else if (countShare(replica, `${own}`) > 0) {
         replica = {
           ...replica,
           uses: [...replica.uses, { node: `web${admittedCount++}`, name: '', at, by: `${own}` }],
         };
+      }
       replicas[own] = replica;
       sent.push(replica);
     }

@@ -110,7 +110,7 @@ test('a node does not stop for a statement that is altered, or from its earlier 
   const mesh = await nodesInProcess().startSome(2);
   onTestFinished(mesh.stop);
   const { transport } = mesh.nodes[0]!;
-  const protocol = transport.libp2p.getProtocols().find((one) => one.endsWith('/run/1'))!;
+  const protocol = transport.libp2p.getProtocols().find((protocol) => protocol.endsWith('/run/1'))!;
   async function ask(other?: object) {
     await until(() => mesh.nodes[1]!.peer.peers().length > 0);
     const stream = await transport.openStream(mesh.nodes[1]!.did, protocol);
@@ -176,7 +176,7 @@ test.skipIf(whyNoHosts())(
     for (let step = 0; step < 300; step++) {
       if (step === 50) disk.fill();
       const write = { bucket: 'log', key: drawKey(), value: step % 3 === 0 ? null : `${step}` };
-      for (const one of [store, oracle]) one.commit([write]);
+      for (const target of [store, oracle]) target.commit([write]);
       const range = ['log', drawKey(), step % 2 === 0 ? '' : drawKey(), 5] as const;
       expect(store.scan(...range)).toEqual(oracle.scan(...range));
       expect(store.get('log', range[1])).toBe(oracle.get('log', range[1]));

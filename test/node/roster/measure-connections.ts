@@ -36,7 +36,7 @@ async function startPeer(protocols: string[]): Promise<string> {
 async function measure(peerCount: number): Promise<void> {
   const mesh = nodesInProcess({ swarmKey: '' });
   const { transport } = await mesh.start({ index: 'dht' });
-  const protocols = transport.libp2p.getProtocols().filter((one) => /\/direct\/|meshsub/.test(one));
+  const protocols = transport.libp2p.getProtocols().filter((protocol) => /\/direct\/|meshsub/.test(protocol));
   const peers = fork(import.meta.filename, { execArgv: [] });
 
   async function print(): Promise<void> {

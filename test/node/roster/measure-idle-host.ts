@@ -44,10 +44,11 @@ try {
     ),
   );
   await sleep(idleMs);
-  for (const [at, { service }] of statuses.entries())
+  for (const [at, { service }] of statuses.entries()) {
     process.stdout.write(
       `${JSON.stringify({ release: releases[at], partCount: service!.parts.length, pssMiB: listTree(service!.pid).map(readPssMiB) })}\n`,
     );
+  }
 } finally {
   for (const host of hosts) {
     await host.try('down');

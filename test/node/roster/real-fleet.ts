@@ -32,8 +32,9 @@ function writeLog(host: number, startMs: number): string {
 export async function startRealFleet() {
   const nodes = nodesInProcess({ openIntegrations });
   const laptop = await nodes.start({ name: 'laptop' });
-  for (const name of ['web1', 'web2', 'web3'])
+  for (const name of ['web1', 'web2', 'web3']) {
     await nodes.start({ name, labels: ['role=web'], operators: [laptop.did] });
+  }
   const world = await startSourceMesh(nodes);
 
   const share = (
@@ -63,11 +64,12 @@ export async function startRealFleet() {
     const cwd = writeFiles(world.folderOf('shop-0'), {
       'basket.js': `export function basketTotal(basket) {\n  return ${sum};\n}\n`,
     });
-    for (const words of [['init'], ['add', '.'], ['commit', '-m', message]])
+    for (const words of [['init'], ['add', '.'], ['commit', '-m', message]]) {
       execFileSync('git', ['-c', 'user.name=Ada', '-c', 'user.email=ada@example.com', ...words], {
         cwd,
         stdio: 'pipe',
       });
+    }
   }
   await share(0, 'shop', {
     'runbook.md': 'To roll back a release, run the deploy job with the previous tag.',

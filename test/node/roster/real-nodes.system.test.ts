@@ -7,8 +7,9 @@ const sql = 'SELECT count(*) FROM lines';
 
 test('real machines are selected, cited, missed and retired by their names', async () => {
   const { mesh, laptop, asker, sources, share, ask } = await startRealFleet();
-  for (const name of ['cron', 'mail'])
+  for (const name of ['cron', 'mail']) {
     await share(1, name, { [`${name}.log`]: '2026-03-09T08:00:00Z ready\n' });
+  }
 
   // One packet carries the requests for all three sources, and no other machine gets any.
   const arrivals = mesh.nodes.slice(1).map(({ peer }) => vi.spyOn(peer.calls, 'fromNode'));

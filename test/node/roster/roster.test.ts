@@ -88,9 +88,9 @@ describe.each(['auto', 'dht'] as const)('with the index %s', (index) => {
       };
       expect(publish({ isRetired: true })).toBe('ignore');
 
-      const stolen = real.sources.map((one) => ({
-        ...one,
-        attachment: { ...one.attachment, node: impostor! },
+      const stolen = real.sources.map((source) => ({
+        ...source,
+        attachment: { ...source.attachment, node: impostor! },
       }));
       const own = peer.roster.entries.get(impostor!)!.body.sources;
       expect(publish({ node: impostor!, sources: [...own, ...real.sources, ...stolen] })).toBe('accept');

@@ -86,7 +86,9 @@ export async function startSystemdFleet() {
   async function addHost(name: string, { imageOf = '', diskMiB = 0, keepsMachineId = false } = {}) {
     const namespace = await connect(name);
     const root = at(name);
-    const groups = hierarchies.map((one) => `${one}/${basename(network.folder)}-${name}`).join(' ');
+    const groups = hierarchies
+      .map((hierarchy) => `${hierarchy}/${basename(network.folder)}-${name}`)
+      .join(' ');
     /** Runs as root, in the host's root folder. */
     const onDisk = (script: string) => namespace.sh(`cd ${root}; ${script}`);
     let container: ChildProcess | undefined;
@@ -153,7 +155,10 @@ export async function startSystemdFleet() {
       return JSON.parse(out);
     },
     async stop(): Promise<void> {
-      await Promise.all([...operators.map((one) => one.try('down')), ...halts.map((halt) => halt())]);
+      await Promise.all([
+        ...operators.map((operator) => operator.try('down')),
+        ...halts.map((halt) => halt()),
+      ]);
       await network.stop();
     },
   };

@@ -48,6 +48,7 @@ test('all new errors and the change before them are shown, and not the other req
     expect(overview).toMatch(/no space left.*truststore/s);
     expect(overview).not.toMatch(/Found through m-/);
 
-    for (const question of ['Why was the handshake refused?', 'What causes the CarrierException?'])
+    for (const question of ['Why was the handshake refused?', 'What causes the CarrierException?']) {
       expect(await fleet.ask(question, window)).toMatch(/handshake refused.*truststore/s);
+    }
   }));

@@ -24,11 +24,12 @@ import { playApiCases } from './play-api-cases.ts';
 /** A claim or a trace that a mesh already has would not arrive again. */
 function toBatches(cases: readonly ApiCase[]): ApiCase[][] {
   const batches: ApiCase[][] = [];
-  for (const one of cases) {
+  for (const example of cases) {
     const fits = (batch: ApiCase[]) =>
-      batch.length < 100 && !batch.some(({ place, text }) => place === one.place && text === one.text);
-    if (!fits(batches.at(-1) ?? [one])) batches.push([]);
-    batches.at(-1)!.push(one);
+      batch.length < 100 &&
+      !batch.some(({ place, text }) => place === example.place && text === example.text);
+    if (!fits(batches.at(-1) ?? [example])) batches.push([]);
+    batches.at(-1)!.push(example);
   }
   return batches;
 }
@@ -36,7 +37,7 @@ function toBatches(cases: readonly ApiCase[]): ApiCase[][] {
 const draw = (count: number, firstSeed: number) =>
   range(count, (at) => drawApiCase(readFirstSeed(firstSeed) + at));
 const judge = (cases: readonly ApiCase[], ends: readonly ApiEnd[], language: 'TypeScript' | 'Python') =>
-  cases.flatMap((one, at) => judgeApiCase(one, ends[at]!, language));
+  cases.flatMap((example, at) => judgeApiCase(example, ends[at]!, language));
 const fixedCases = [...boundaryCases, ...halfCharacterCases];
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
@@ -98,8 +99,8 @@ test.runIf(isLong)(
       await mesh.start(
         range(10, (at) => ({
           name: `w${at}`,
-          skills: skills.map((one) =>
-            one.handle((_, self) => self.sleep(1_000).then(() => 'fine'), { concurrency: 21 }),
+          skills: skills.map((skill) =>
+            skill.handle((_, self) => self.sleep(1_000).then(() => 'fine'), { concurrency: 21 }),
           ),
         })),
       );

@@ -107,7 +107,7 @@ export function judgeApiCase(
             'the error names another limit',
         ]),
   ];
-  return problems.flatMap((one) =>
-    one ? `${place}, ${kind}, ${text.length}: ${one} (${message.slice(0, 200)})` : [],
+  return problems.flatMap((problem) =>
+    problem ? `${place}, ${kind}, ${text.length}: ${problem} (${message.slice(0, 200)})` : [],
   );
 }

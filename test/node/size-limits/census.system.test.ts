@@ -48,8 +48,9 @@ test.for([
     await mesh.awaitDht();
     const { award } = await startPool(mesh, count);
 
-    for (const expert of range(isLong ? 7 : 2, (at) => Math.floor(((at + 0.5) * count) / 7)))
+    for (const expert of range(isLong ? 7 : 2, (at) => Math.floor(((at + 0.5) * count) / 7))) {
       expect(await award(expert)).toEqual({ winner: `w${expert}`, bidCount: count });
+    }
     expect(mesh.warnings.filter(isCutWarning)).toEqual([]);
 
     // A long list is kept for longer than a second.

@@ -42,16 +42,20 @@ function isSkipped(type: string, field: string): boolean {
 
 /** The places that the schema has, also in optional fields. */
 function listDeclared(type: string, path: Place['path'], schema: Schema): Place[] {
-  if (schema.anyOf !== undefined) return schema.anyOf.flatMap((one) => listDeclared(type, path, one));
-  if (schema.type === 'string')
+  if (schema.anyOf !== undefined) {
+    return schema.anyOf.flatMap((jsonSchema) => listDeclared(type, path, jsonSchema));
+}
+  if (schema.type === 'string') {
     return schema.pattern || schema.enum || schema.const ? [] : [{ type, path, lengthMax: schema.maxLength }];
+  }
   if (schema.type === 'array') return listDeclared(type, [...path, 0], Object(schema.items));
   if (schema.type !== 'object') return [];
-  if (schema.properties === undefined)
+  if (schema.properties === undefined) {
     return [
       { type, path, isKey: true, lengthMax: 256 },
       { type, path: [...path, 'own'] },
     ];
+  }
   return Object.entries(schema.properties).flatMap(([key, one]) =>
     path.length === 0 && isSkipped(type, key) ? [] : listDeclared(type, [...path, key], Object(one)),
   );
@@ -78,8 +82,9 @@ export const framePlaces: readonly Place[] = placesByType.flat();
 function put(whole: unknown, [key, ...rest]: Place['path'], value: unknown): unknown {
   if (key === undefined) return value;
   const own = Object(typeof whole === 'object' ? whole : undefined);
-  if (typeof key === 'number')
+  if (typeof key === 'number') {
     return Object.assign(Array.isArray(whole) ? [...whole] : [], { [key]: put(own[key], rest, value) });
+  }
   return { ...own, [key]: put(own[key], rest, value) };
 }
 

@@ -31,8 +31,9 @@ beforeAll(async () => {
   receiver = await mesh.attach(1, 'receiver', [{ text: 'translates German' }]);
   receiver.on('message', (message) => {
     received.add(message.id);
-    if (message.type === 'invite' && message.goal === 'Test')
+    if (message.type === 'invite' && message.goal === 'Test') {
       void receiver.send({ type: 'accept', to: message.from, space: message.space!, invitation: message.id });
+    }
   });
   await until(() => mesh.nodes[0]!.peer.nodeOf(receiver.did) !== undefined);
 });
@@ -78,8 +79,9 @@ async function connectSender() {
 
     const answer = await awaitReply((reply) => isError(reply) || Object(reply).ids?.includes(id));
     if (isError(answer)) return answer;
-    if (given.to === undefined ? given.space === shown.space : given.to === shown.did)
+    if (given.to === undefined ? given.space === shown.space : given.to === shown.did) {
       await until(() => received.has(id));
+    }
     return undefined;
   }
 
@@ -124,7 +126,7 @@ test('a frame with an odd text or key is accepted and arrives, or its error name
 test('a join with odd texts is welcomed or refused', async () => {
   const { agentUrl, agentToken: token } = mesh.nodes[0]!;
 
-  for (const make of Object.values(textKinds))
+  for (const make of Object.values(textKinds)) {
     for (const [nameLength, textLength] of [
       [64, 2_000],
       [65, 1],
@@ -145,6 +147,7 @@ test('a join with odd texts is welcomed or refused', async () => {
       socket.close(1000);
       if (type !== 'welcome') expect(message).toMatch(/`name`/);
     }
+  }
 });
 
 test('a broadcast with 137 kB of requirements is refused, also when it is repeated', async () => {
@@ -153,9 +156,10 @@ test('a broadcast with 137 kB of requirements is refused, also when it is repeat
   const requirements = range(50, (at) => ({ id: `r${at}`, text: chinese(900) }));
   const broadcast = { type: 'broadcast', id: makeId(), query: 'Who can build this?', requirements } as const;
 
-  for (const _ of [1, 2])
+  for (const _ of [1, 2]) {
     await expect(agent.send(broadcast)).rejects.toMatchObject({
       code: 'AMP-1002',
       facts: { path: 'requirements' },
     });
+  }
 });

@@ -139,8 +139,9 @@ describe.for(meshes)('a committee of $nodes, $releases', ({ nodes, createOdd }) 
           expect(verifyCertificateFile(JSON.stringify(found!.certificate), world.agentKeys).ok).toBe(true);
 
           const accused = events.since(0, 100).filter((event) => event.kind === 'lie-proved');
-          for (const { culprit } of accused)
+          for (const { culprit } of accused) {
             expect(faulty).toContain(voters.findIndex(({ did }) => did === culprit));
+          }
         }
       });
     }

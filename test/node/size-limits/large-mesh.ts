@@ -72,7 +72,9 @@ async function openLargeMesh(virtual: VirtualWorld, traffic: Traffic) {
 
   /** Starts agents on the nodes 0, 1, 2, … in turn, and lets the news of them spread. */
   async function start(definitions: readonly AgentDefinition[]): Promise<RunningAgent[]> {
-    const agents = await Promise.all(definitions.map((one, at) => startOn(at % peers.length, one)));
+    const agents = await Promise.all(
+      definitions.map((definition, at) => startOn(at % peers.length, definition)),
+    );
     await pause(3_000);
     return agents;
   }
@@ -132,8 +134,9 @@ function countTraffic(transport: Transport, traffic: Traffic): void {
 function countWrites(store: Store, { written }: Traffic): void {
   const commit = store.commit.bind(store);
   store.commit = (writes) => {
-    for (const { bucket, key, value } of writes)
+    for (const { bucket, key, value } of writes) {
       written.set(bucket, (written.get(bucket) ?? 0) + key.length + (value?.length ?? 0));
+    }
     commit(writes);
   };
 }

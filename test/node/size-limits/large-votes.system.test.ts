@@ -52,8 +52,8 @@ test('lost lists of members delay the opening of a vote, and lose no ballot', ()
   }));
 
 test('a vote of 100 on 30 nodes sends at most 4 MB and writes 10 MB, or 16 MB each with BFT', async () => {
-  for (const count of isLong ? [10, 30, 100] : [100])
-    for (const rule of ['majority', 'byzantine'] as const)
+  for (const count of isLong ? [10, 30, 100] : [100]) {
+    for (const rule of ['majority', 'byzantine'] as const) {
       await onLargeMesh({ nodes: 30 }, async (mesh) => {
         const voters = await startVoters(mesh, count);
 
@@ -66,6 +66,8 @@ test('a vote of 100 on 30 nodes sends at most 4 MB and writes 10 MB, or 16 MB ea
         expect(megabytes).toBeLessThan(rule === 'majority' ? 4 : 16);
         expect(writtenMegabytes).toBeLessThan(rule === 'majority' ? 10 : 16);
       });
+    }
+  }
 });
 
 test('in a slow BFT vote, each ballot crosses each link once', () =>

@@ -61,7 +61,7 @@ export async function playApiCases(mesh: TestMesh, cases: readonly ApiCase[]): P
 
   const isSame = (got: unknown, text: string) => String(got).toWellFormed() === text.toWellFormed();
   const arrives = (text: string) =>
-    mesh.until(() => seen.some((one) => isSame(one, text)), 5_000).catch(() => false);
+    mesh.until(() => seen.some((value) => isSame(value, text)), 5_000).catch(() => false);
 
   async function vote(question: string, option: string, rule: 'majority' | 'byzantine') {
     const { outcome, missing } = await user.decide({ question, options: [option, 'no'], voters, rule });

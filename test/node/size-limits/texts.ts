@@ -29,7 +29,7 @@ const thresholds = [
 
 /** Draws a length at or beside a threshold. If the place has a limit of its own, most are within that. */
 export function drawLength(random: RandomStream, ownLimit = Infinity): number {
-  const near = random.chance(0.8) ? thresholds.filter((one) => one < ownLimit) : thresholds;
+  const near = random.chance(0.8) ? thresholds.filter((threshold) => threshold < ownLimit) : thresholds;
   const all = Number.isFinite(ownLimit) ? [...near, ownLimit, ownLimit] : near;
   return all[random.below(all.length)]! + random.below(3) - 1;
 }

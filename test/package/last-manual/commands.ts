@@ -103,7 +103,7 @@ export function compareReference(parser: Command, page: string): readonly Refere
 
 function findCommand(parent: Command, [name, ...rest]: readonly string[]): Command | undefined {
   if (name === undefined) return parent;
-  const command = parent.commands.find((one) => [one.name(), ...one.aliases()].includes(name));
+  const command = parent.commands.find((command) => [command.name(), ...command.aliases()].includes(name));
   return command && findCommand(command, rest);
 }
 
@@ -119,7 +119,7 @@ function compareArguments({ registeredArguments: current }: Command, usage: stri
 function compareFlag(command: Command, flags: string, description: string): string | undefined {
   const names = flags.match(/(?<=^| )--?[\w-]+/g)!;
   const option = command.options.find(({ short, long }) =>
-    names.every((one) => one === short || one === long),
+    names.every((name) => name === short || name === long),
   );
   if (option === undefined) return 'The flag is gone.';
 

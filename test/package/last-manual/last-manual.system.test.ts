@@ -79,8 +79,9 @@ test('its TypeScript programs print what it shows, and its tests pass', async ()
     path: join(folder, 'examples/agents/survey.ts'),
     shown: ['water: yes'],
   };
-  for (const program of [readme, ...listGuidePrograms('ts', folder)])
+  for (const program of [readme, ...listGuidePrograms('ts', folder)]) {
     findings[program.file] = await findFailure(expectTypeScriptOutput(program));
+  }
 
   findings['docs/tutorial.md'] = await findFailure(playTutorial());
   findings['examples/ways.ts'] = await findFailure(
@@ -115,8 +116,11 @@ test('the values and types that it names are exported', () => {
   const findings: Findings = {};
   for (const file of [...entryPoints, './python/ampmesh/__init__.py']) {
     const current = listExports(readFileSync(fromRoot(file), 'utf8'));
-    for (const name of listExports(readFromRelease(lastRelease, file)).filter((one) => words.has(one)))
+    for (const name of listExports(readFromRelease(lastRelease, file)).filter((exported) =>
+      words.has(exported),
+    )) {
       findings[`${name} of ${file.slice(2)}`] = current.includes(name) ? undefined : 'The export is gone.';
+    }
   }
   expectOnlyListedBreaks('exports', findings, 190);
 });

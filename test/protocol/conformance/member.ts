@@ -36,7 +36,7 @@ const post = (job: Job, message: Json) => jobs.has(job.space) && send({ ...messa
 const note = (job: Job, content: Json, rest = {}) =>
   post(job, { type: 'progress', task: job.goal?.id ?? job.space, fencing: 0, content, ...rest });
 const findTeamNote = (job: Job, kind: string) =>
-  job.entries.findLast((one) => one.content?.team?.[kind])?.content.team[kind];
+  job.entries.findLast((entry) => entry.content?.team?.[kind])?.content.team[kind];
 
 function connect(): void {
   socket = new WebSocket(process.env.AMPMESH_NODE!, 'amp.v1.json');
@@ -74,16 +74,21 @@ async function receive(message: Json): Promise<void> {
       started: new Set(),
     });
     send({ type: 'accept', to: from, space, invitation: id });
-  } else if (type === 'cfp' && content?.subtask?.task.agent === self)
+  } else if (type === 'cfp' && content?.subtask?.task.agent === self) {
     send({ type: 'bid', to: from, task, confidence: 1 });
-  else if (type === 'cfp')
+  } else if (type === 'cfp') {
     send({ type: 'refuse', to: from, task, reason: 'It is meant for another member.' });
-  else if (job === undefined) return;
-  else if (type === 'dissolve') jobs.delete(space);
-  else if (type === 'award') await doSubtask(job, message);
-  else if (content?.grant !== undefined) grants.get(message.parent)?.(content.grant);
-  else if (content?.wantsTotal) note(job, { total: job.total }, { to: job.requester });
-  else {
+  } else if (job === undefined) {
+    return;
+  } else if (type === 'dissolve') {
+    jobs.delete(space);
+  } else if (type === 'award') {
+    await doSubtask(job, message);
+  } else if (content?.grant !== undefined) {
+    grants.get(message.parent)?.(content.grant);
+  } else if (content?.wantsTotal) {
+    note(job, { total: job.total }, { to: job.requester });
+  } else {
     job.entries.push(message);
     if (type === 'broadcast') job.goal ??= message;
     lookAt(job);
@@ -94,14 +99,16 @@ async function receive(message: Json): Promise<void> {
 function lookAt(job: Job): void {
   const once = (key: string, duty: () => unknown) => job.started.has(key) || (job.started.add(key) && duty());
   const gaveUp = (did: string) =>
-    job.entries.some((one) => one.from === did && one.content?.gaveUp?.about.includes('team-answer'));
-  if (job.goal?.context.team.providers['team-answer'].find((did: string) => !gaveUp(did)) === self)
+    job.entries.some((entry) => entry.from === did && entry.content?.gaveUp?.about.includes('team-answer'));
+  if (job.goal?.context.team.providers['team-answer'].find((did: string) => !gaveUp(did)) === self) {
     once('lead', () => lead(job));
+  }
   const poll = findTeamNote(job, 'poll');
   for (const { type, id, from, meets, of, verdict, decision, options } of job.entries) {
-    if (type === 'ballot' && poll)
+    if (type === 'ballot' && poll) {
       once(id, () => send({ type: 'vote', decision, choice: [poll.decided[self] ?? options[0]] }));
-    if (type === 'review' && verdict === 'change' && ownParts.has(of))
+    }
+    if (type === 'review' && verdict === 'change' && ownParts.has(of)) {
       once(id, () =>
         work(job, id, {
           type: 'revise',
@@ -111,15 +118,17 @@ function lookAt(job: Job): void {
           meets: ownParts.get(of),
         }),
       );
+    }
     if (
       type !== 'revise' &&
       from !== self &&
       meets?.includes('team-answer') &&
       findTeamNote(job, 'plan')?.reviewer === self
-    )
+    ) {
       once(id, () =>
         work(job, id, { type: 'review', of: id, parent: id, verdict: 'accept', ext: { judged: true } }),
       );
+    }
   }
 }
 
@@ -140,7 +149,7 @@ async function lead(job: Job): Promise<void> {
   const timer = setInterval(() => (jobs.has(job.space) ? renew() : clearInterval(timer)), 3_000);
   renew();
   note(job, { team: { isLead: true } });
-  if (await work(job, 'team-answer', { type: 'proposal', content: 'The Nile.', meets: ['team-answer'] }))
+  if (await work(job, 'team-answer', { type: 'proposal', content: 'The Nile.', meets: ['team-answer'] })) {
     send({
       type: 'progress',
       task: job.goal.id,
@@ -149,7 +158,9 @@ async function lead(job: Job): Promise<void> {
       to: job.requester,
       thread: job.goal.thread,
     });
-  else clearInterval(timer);
+  } else {
+    clearInterval(timer);
+  }
 }
 
 /** Makes one LLM call under a grant and posts `result`, or gives up. */
@@ -169,8 +180,9 @@ async function work(job: Job, about: string, result: Json): Promise<boolean> {
   const spent = isEnough ? callCost : { tokens: 0, calls: 0 };
   job.total.tokens += spent.tokens;
   job.total.calls += spent.calls;
-  if (grant !== false)
+  if (grant !== false) {
     note(job, fault === 'unknown-kind' ? { used: spent } : { spent }, { to: job.requester, parent });
+  }
   const id = makeId();
   if (result.meets) ownParts.set(id, result.meets);
   if (isEnough) post(job, { ...result, id });

@@ -22,8 +22,9 @@ if (process.argv[2] === undefined) {
   socket.onmessage = ({ data }) => {
     const { type, id, from: to, skill } = JSON.parse(data);
     if (type !== 'call') return;
-    if (skill !== 'split')
+    if (skill !== 'split') {
       return say({ type: 'call_reply', id, to, error: { kind: 'no-skill', message: skill } });
+    }
     for (const index of [0, 1]) say({ type: 'call_item', id, to, index, value: 'word' });
     say({ type: 'call_reply', id, to, items: 2 });
   };

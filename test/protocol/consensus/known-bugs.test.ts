@@ -98,16 +98,18 @@ test('amnesia: Byzantine members that forget their lock break agreement over two
   for (const host of quiet.hosts) quiet.start(host);
   quiet.at(1, () => {
     for (const type of ['prevote', 'precommit'] as const) {
-      for (const attacker of attackers)
+      for (const attacker of attackers) {
         tell(p0, { type: 'vote', vote: sign(quiet, attacker, { type, round: 0, value: first }) });
+      }
     }
   });
   quiet.at(2 * delayMs, () => {
-    for (const attacker of attackers)
+    for (const attacker of attackers) {
       tell(other, {
         type: 'vote',
         vote: sign(quiet, attacker, { type: 'prevote', round: 1, value: second }),
       });
+    }
     const { mesh, space, instance, roster } = quiet.instance;
     const name = { mesh, space, instance, roster };
     const proposal = quiet.keys.sign({
@@ -119,11 +121,12 @@ test('amnesia: Byzantine members that forget their lock break agreement over two
       proposer: quiet.instance.members[p1]!,
     });
     tell(other, { type: 'proposal', proposal, value: 'other' });
-    for (const attacker of attackers)
+    for (const attacker of attackers) {
       tell(other, {
         type: 'vote',
         vote: sign(quiet, attacker, { type: 'precommit', round: 1, value: second }),
       });
+    }
   });
   quiet.run(100 * delayMs);
   expect(quiet.violations).toEqual([expect.stringMatching(/^disagreement/)]);
@@ -160,8 +163,9 @@ test('oversized proposal: a value above the limit is invalid', () => {
   const decode = (length: number) =>
     decodeConsensusMessage({ type: 'proposal', proposal, value: 'x'.repeat(length) });
   expect(decode(1_000).ok).toBe(true);
-  for (const value of [undefined, [Infinity], '\ud800'])
+  for (const value of [undefined, [Infinity], '\ud800']) {
     expect(decodeConsensusMessage({ type: 'proposal', proposal, value }).ok).toBe(false);
+  }
   expect(decode(192 * 1024)).toMatchObject({ ok: false, refusal: { code: 'AMP-1002' } });
 });
 

@@ -463,8 +463,9 @@ export const livenessScenarios: readonly Scenario[] = [
       lone.receive({ type: 'vote', vote: lone.vote(lone.others()[1]!, 'prevote', round, null) });
       assert.ok(lone.timerSet('prevote', round)! > 2 * delayMs, `round ${round}`);
       lone.votes(1, 'precommit', round, 'x');
-      for (const member of lone.others().slice(1))
+      for (const member of lone.others().slice(1)) {
         lone.receive({ type: 'vote', vote: lone.vote(member, 'precommit', round, null) });
+      }
       precommitBefore = lone.timerSet('precommit', round)!;
       assert.ok(precommitBefore > 2 * delayMs, `round ${round}`);
       lone.fire('precommit', round);
@@ -519,8 +520,9 @@ export const livenessScenarios: readonly Scenario[] = [
   scenario('L6 b: whoever leaves a round by timeout sends the precommits that allow it', (engine) => {
     const lone = new Lone(engine);
     lone.votes(1, 'precommit', 0, 'a');
-    for (const member of lone.others().slice(1))
+    for (const member of lone.others().slice(1)) {
       lone.receive({ type: 'vote', vote: lone.vote(member, 'precommit', 0, null) });
+    }
     lone.fire('precommit', 0);
     const [certificate] = lone.certificatesSent('round');
     assert.equal(certificate?.votes.length, 3);
@@ -645,8 +647,9 @@ export const livenessScenarios: readonly Scenario[] = [
   scenario('L10: two different votes of a member become evidence, once, and are passed on', (engine) => {
     const lone = new Lone(engine);
     const [attacker] = lone.others();
-    for (const value of ['a', 'b', 'c'])
+    for (const value of ['a', 'b', 'c']) {
       lone.receive({ type: 'vote', vote: lone.vote(attacker!, 'prevote', 0, value) });
+    }
     assert.equal(lone.count('report-evidence'), 1);
     const message = lone.sent().find((sent) => sent.type === 'evidence');
     assert.ok(message?.type === 'evidence');

@@ -28,8 +28,9 @@ for (const { n, ci, long } of slices) {
     const startedMs = performance.now();
     for (let seed = 1; seed <= seedCount; seed++) {
       const run = runSeed({ engine: realEngine, n, seed });
-      if (run.violations.length > 0 || !run.isDecided)
+      if (run.violations.length > 0 || !run.isDecided) {
         failed.push(`seed ${seed}: ${run.violations[0] ?? 'undecided'}`);
+      }
       rounds.push(run.roundCount);
       for (const turn of run.world.coverage.keys()) coverage.add(turn);
     }

@@ -128,9 +128,11 @@ test('no single changed leaf of a decision file passes', () => {
   const keys = createCountedKeys();
   const leaves: (readonly (string | number)[])[] = [];
   const visit = (value: unknown, path: readonly (string | number)[]): void => {
-    if (typeof value === 'object' && value !== null)
+    if (typeof value === 'object' && value !== null) {
       for (const key of Object.keys(value)) visit((value as Record<string, unknown>)[key], [...path, key]);
-    else leaves.push(path);
+    } else {
+      leaves.push(path);
+    }
   };
   visit(file, []);
   expect(leaves.length).toBeGreaterThan(40);
@@ -227,8 +229,9 @@ test('evidence and undecided records verify offline too, and a lone vote proves 
     }),
   }));
   const levels = [1, 2, 3].map((count) => verify('undecided', undecided.slice(0, count)));
-  for (const [i, level] of ['claimed', 'witnessed', 'conclusive'].entries())
+  for (const [i, level] of ['claimed', 'witnessed', 'conclusive'].entries()) {
     expect(levels[i]).toMatchObject({ ok: true, value: { agreement: { kind: 'undecided', level } } });
+  }
   expect(verify('undecided', [undecided[0], undecided[0]])).toMatchObject({ ok: false });
   expect(verify('agreement', [{ type: 'vote', vote: vote('a') }])).toMatchObject({ ok: false });
 });

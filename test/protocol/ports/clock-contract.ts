@@ -38,11 +38,12 @@ export function describeClockContract(name: string, create: () => ClockWorld): v
         const fired: number[] = [];
         const startMs = clock.nowMs();
         let early = 0;
-        for (const delayMs of [40, 0, 20, -5])
+        for (const delayMs of [40, 0, 20, -5]) {
           clock.setTimer(startMs + delayMs, () => {
             if (clock.nowMs() < startMs + delayMs) early++;
             fired.push(delayMs);
           });
+        }
         expect(fired).toEqual([]);
         await until('all fired', () => fired.length >= 4);
         expect(new Set(fired.slice(0, 2))).toEqual(new Set([0, -5]));

@@ -36,11 +36,12 @@ export function describeDirectoryContract(
   ): Promise<void> {
     const world = await create(count);
     const events = world.nodes.map(() => new Map<string, DirectoryEvent[]>());
-    for (const [index, { directory }] of world.nodes.entries())
+    for (const [index, { directory }] of world.nodes.entries()) {
       directory.start((event) => {
         const heard = events[index]!;
         heard.set(event.request, [...(heard.get(event.request) ?? []), event]);
       });
+    }
     let requestCount = 0;
     const ask: Ask = async (index, call) => {
       const request = `request-${requestCount++}`;
@@ -51,8 +52,9 @@ export function describeDirectoryContract(
     };
     try {
       await run(ask, world);
-      for (const heard of events)
+      for (const heard of events) {
         for (const [request, answers] of heard) expect([request, answers.length]).toEqual([request, 1]);
+      }
     } finally {
       await world.close();
     }
@@ -102,10 +104,11 @@ export function describeDirectoryContract(
         for (const [seq, text] of [
           [2, 'second'],
           [1, 'first again'],
-        ] as const)
+        ] as const) {
           await ask(0, (directory, request) =>
             directory.putRecord(request, key, record(world, 'anna', seq, text)),
           );
+        }
         const old = await ask(1, (directory, request) => directory.getRecords(request, key));
         expect(textsOf(old)).toEqual(['second']);
         await ask(2, (directory, request) =>
@@ -132,8 +135,9 @@ export function describeDirectoryContract(
         const found = await ask(1, (directory, request) => directory.getRecords(request, key));
         expect(textsOf(found)).toEqual(['rain']);
         let over = await ask(1, (directory, request) => directory.getRecords(request, key));
-        while (world.nowMs() <= endMs)
+        while (world.nowMs() <= endMs) {
           over = await ask(1, (directory, request) => directory.getRecords(request, key));
+        }
         over = await ask(1, (directory, request) => directory.getRecords(request, key));
         expect(textsOf(over)).toEqual([]);
       }));

@@ -55,10 +55,12 @@ export function describeKeysContract(name: string, create: () => KeysWorld): voi
       const signature = keys.sign(did, message);
       const notDids = ['', 'did:key:', 'did:web:x', `${did}x`, did.slice(0, -1), 'did:key:z6Mk', '\u{1f600}'];
       for (const text of notDids) expect(keys.verify(text as Did, message, signature)).toBe(false);
-      for (const length of [0, 1, 63, 65, 128])
+      for (const length of [0, 1, 63, 65, 128]) {
         expect(keys.verify(did, message, new Uint8Array(length))).toBe(false);
-      for (const fill of [0, 255])
+      }
+      for (const fill of [0, 255]) {
         expect(keys.verify(did, message, new Uint8Array(64).fill(fill))).toBe(false);
+      }
     });
 
     it('has its keys again after a restart', () => {

@@ -33,8 +33,9 @@ export function describeStoreContract(name: string, create: () => StoreWorld): v
           Uint8Array.of(0, 255),
         ];
         store.commit(values.map((value, index) => write('b', `k${index}`, value)));
-        for (const [index, value] of values.entries())
+        for (const [index, value] of values.entries()) {
           expect(plain(store.get('b', `k${index}`))).toEqual(plain(value));
+        }
         expect(store.get('b', 'absent')).toBeUndefined();
         expect(store.get('other', 'k0')).toBeUndefined();
       }));
@@ -69,8 +70,9 @@ export function describeStoreContract(name: string, create: () => StoreWorld): v
             const expected = [...keys].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
             expect(store.scan('b', '', '', 1_000).map((row) => row.key)).toEqual(expected);
             const middle = expected[expected.length >> 1];
-            if (middle !== undefined && middle !== '')
+            if (middle !== undefined && middle !== '') {
               expect(store.scan('b', middle, '', 1_000)[0]!.key).toBe(middle);
+            }
           }),
         ),
         { seed: 7, numRuns: 25 },

@@ -29,7 +29,7 @@ test.each(rows.map((row) => [row.name, row] as const))('the clients agree: %s', 
 test.each(['a coalition with side effects whose winner crashes', 'a coalition whose winner freezes'])(
   'without verdicts, Python differs: %s',
   (name) => {
-    const row = rows.find((one) => one.name === name)!;
+    const row = rows.find((row) => row.name === name)!;
     const differences = listDifferences(
       playRow('player.ts', row),
       playRow('player_without_verdicts.py', row),

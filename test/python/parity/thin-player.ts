@@ -191,8 +191,9 @@ export default async function main({ index, agentCount, nodes, settings: given, 
   // A thin agent receives such an input, but cannot send it.
   const needsLibrary = (row.inputChars ?? 0) > limits.messageBytesMax;
 
-  for (const [at, [join, handlers]] of agents.entries())
+  for (const [at, [join, handlers]] of agents.entries()) {
     if (at % agentCount === index && !(at === 0 && needsLibrary)) joinInProgram(nodes[0]!, join, handlers);
+  }
 
   if (index === 0 && needsLibrary) {
     const lead = defineAgent({ name: 'lead', onStart: (self) => leadInTypeScript(row, self) });

@@ -40,7 +40,7 @@ test.each(Object.entries(readCases<Record<string, Case>>('failover')))('%s', asy
 
   async function attempt(_did: string, { name }: { name: string }) {
     const { replies, itemCount = 0, to } = row.replicas[name]!;
-    const kind = replies[tried.filter((one) => one === name).length] ?? replies.at(-1);
+    const kind = replies[tried.filter((earlier) => earlier === name).length] ?? replies.at(-1);
     tried.push(name);
     return kind === 'ok'
       ? { itemCount, value: name }

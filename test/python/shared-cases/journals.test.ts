@@ -47,7 +47,7 @@ test.each(Object.entries(cases.matches))('%s', async (_, { recorded, prefix = ''
   );
 
   const found = (await identifyAll(new Map(texts), again)).map(({ id }) =>
-    first.findIndex((one) => one.id === id),
+    first.findIndex((step) => step.id === id),
   );
   expect(found).toEqual(finds.map((at) => at ?? -1));
 });
@@ -59,7 +59,7 @@ test.each(Object.entries(cases.records))('%s', (_, { notes, retries, expected, a
   const steps = recorded.listExpected(undefined);
 
   expect(steps.map(([id]) => id)).toEqual(expected);
-  expect(steps.filter((one) => recorded.mayHaveActed(...one)).map(([id]) => id)).toEqual(acted);
+  expect(steps.filter((step) => recorded.mayHaveActed(...step)).map(([id]) => id)).toEqual(acted);
 });
 
 test.each(Object.entries(cases.orders))('%s', async (_, row) => {
@@ -76,12 +76,13 @@ test.each(Object.entries(cases.orders))('%s', async (_, row) => {
     isGuarded: () => false,
   });
 
-  for (const [name, atMs] of Object.entries(row.begins))
+  for (const [name, atMs] of Object.entries(row.begins)) {
     setTimeout(async () => {
       order.reach(name);
       await order.awaitTurn(row.recorded.indexOf(name) + 1);
       ends.push([name, Date.now()]);
     }, atMs);
+  }
   while (vi.getTimerCount() > 0) {
     await vi.advanceTimersToNextTimerAsync();
     // Each outcome takes a turn of the event loop.

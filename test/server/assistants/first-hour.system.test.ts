@@ -34,8 +34,9 @@ afterAll(async () => {
 test('reading has listed, read-only tools with a time window, and the instructions say when to use them', async () => {
   const { tools } = await window.client.listTools();
   const reading = tools.filter(({ annotations }) => annotations?.readOnlyHint).map(({ name }) => name);
-  for (const name of ['search_documents', 'search_records', 'list_changes', 'read_document', 'read_notes'])
+  for (const name of ['search_documents', 'search_records', 'list_changes', 'read_document', 'read_notes']) {
     expect(reading).toContain(name);
+  }
   expect(reading).toEqual(expect.arrayContaining(Object.keys(readingTools)));
   for (const name of ['ask', 'recall', 'read_inbox', 'more']) expect(reading).not.toContain(name);
   expect(tools.find(({ name }) => name === 'search_records')!.inputSchema.properties).toHaveProperty('since');

@@ -134,8 +134,9 @@ test('before an edit, each assistant learns once who else changes that file, and
 
   const warning = await untilText('"deny"', () => dana.edit('PreToolUse', 'src/cart.ts'));
   expect(warning).toMatch(/olga.*src\/cart.ts.*shop, branch main: Rounding of refunds/);
-  for (const file of ['src/cart.ts', 'src/cart', 'unshared.ts', '.env.local'])
+  for (const file of ['src/cart.ts', 'src/cart', 'unshared.ts', '.env.local']) {
     expect(await dana.edit('PreToolUse', file)).toBe('');
+  }
 
   await dana.edit('PostToolUse', 'src/cart.ts');
   expect(await untilText('"deny"', () => olga.edit('PreToolUse', 'src/cart.ts'))).toContain(dana.did);
@@ -171,8 +172,9 @@ test.runIf(hasChromium)('the web UI shows who works on what, and the lessons', a
     const page = await browser.newPage();
     await page.goto(/http\S+/.exec(await laptop.run('open'))![0]);
     await page.getByRole('link', { name: 'Assistants', includeHidden: true }).dispatchEvent('click');
-    for (const text of ['Rounding of refunds', 'Set TZ=UTC', '1 confirmed'])
+    for (const text of ['Rounding of refunds', 'Set TZ=UTC', '1 confirmed']) {
       await page.getByText(text).waitFor();
+    }
     expect(await inspectView(page, 'assistants')).toEqual([]);
   } finally {
     await browser.close();

@@ -26,7 +26,7 @@ function writeLog(records: readonly object[]): string {
   const path = join(folder, 'session.jsonl');
   writeFileSync(
     path,
-    records.map((one) => `${JSON.stringify({ ...one, timestamp: '2026-03-10T08:14:07Z' })}\n`).join(''),
+    records.map((record) => `${JSON.stringify({ ...record, timestamp: '2026-03-10T08:14:07Z' })}\n`).join(''),
   );
   return path;
 }
@@ -63,8 +63,9 @@ test('a pause ends a hold only without hooks, and the result of a task is never 
 });
 
 test('consent that cannot have its stated effect is refused', async () => {
-  for (const flags of [{ share: 'lesons' }, { wakeAuto: true }, { wake: 'all', daily: '0' }, { wake: '' }])
+  for (const flags of [{ share: 'lesons' }, { wakeAuto: true }, { wake: 'all', daily: '0' }, { wake: '' }]) {
     expect(() => readConsent(flags)).toThrow('AMP-1502');
+  }
   await expect(checkConsent(readConsent({ share: 'lessons,graph' }), ['dana'], true)).rejects.toThrow(
     '--with',
   );
@@ -74,8 +75,13 @@ test('consent that cannot have its stated effect is refused', async () => {
 test('a lesson holds before and after its fix, and in no third version', async () => {
   const file = join(folder, 'zone.conf');
   writeFileSync(file, 'zone = local\n');
-  for (const words of ['init', 'add zone.conf', '-c user.name=a -c user.email=a@example.com commit -m start'])
+  for (const words of [
+    'init',
+    'add zone.conf',
+    '-c user.name=a -c user.email=a@example.com commit -m start',
+  ]) {
     execFileSync('git', words.split(' '), { cwd: folder, stdio: 'ignore' });
+  }
   const workspace = await findWorkspace(folder);
   writeFileSync(file, 'zone = UTC\n');
   const { line } = await cite(workspace, 'zone.conf:1');

@@ -58,7 +58,10 @@ test('a worker gets the earlier files with the reply, and a result with an empty
   const unchanged = { markdown: 'No file was changed.', base: 'abc', patch: '', needsInput: true };
   const coder = await mesh.attach(0, 'coder', [{ text: 'Writes code' }]);
   const files: unknown[] = [];
-  coder.on('message', (one) => void (one.type === 'award' && files.push(one.attachments?.[0]?.name)));
+  coder.on(
+    'message',
+    (message) => void (message.type === 'award' && files.push(message.attachments?.[0]?.name)),
+  );
   serveWork(coder, {
     work: async ({ content }) =>
       content === 'Fix it' ? { markdown: 'Where?', needsInput: true } : unchanged,

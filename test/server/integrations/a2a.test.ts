@@ -77,8 +77,9 @@ beforeAll(async () => {
     const head = { to, task: thread!, fencing: 1 };
     if (content === 'A coat') return tailor.send({ type: 'question', to, parent, content: 'Which colour?' });
     if (content === 'Hello') return tailor.send({ type: 'answer', to, parent, content: 'Good day' });
-    if (content === 'failure' || content === 'decline')
+    if (content === 'failure' || content === 'decline') {
       return tailor.send({ type: content, ...head, reason: 'no cloth' });
+    }
     await tailor.send({ type: 'partial', ...head, index: 0, content: 'Cut' });
     return tailor.send({ type: 'result', ...head, content: { sewn: content }, attachments });
   });
@@ -171,7 +172,7 @@ test('only a task’s token and agent can access it, and cancelling reaches the 
   );
   expect((await rpc('CancelTask', { id })).result.status.state).toBe('TASK_STATE_CANCELED');
   for (const stream of streams) expect(await stream.text()).toMatch(/INPUT_REQUIRED[\s\S]*CANCELED/);
-  await until(() => heard.some((one) => one.type === 'cancel' && one.task === id));
+  await until(() => heard.some((message) => message.type === 'cancel' && message.task === id));
 });
 
 test('lists come in pages, and mistakes get the codes and media types of the specification', async () => {

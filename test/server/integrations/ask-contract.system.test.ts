@@ -169,7 +169,9 @@ describe('with LLM agents', () => {
 
   const untilFound = (agent: Agent, text: string) =>
     until(async () =>
-      (await searchDocuments(agent, text, { all: true })).passages.some((one) => one.text.includes(text)),
+      (await searchDocuments(agent, text, { all: true })).passages.some((passage) =>
+        passage.text.includes(text),
+      ),
     );
 
   beforeAll(async () => {

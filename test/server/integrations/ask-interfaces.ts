@@ -107,8 +107,9 @@ export const interfaces = {
     const { chat } = await call(world, question, '/page/chats', { act: 'ask', question: query, vote });
     void question.cancel?.then(() => send(world, question, '/page/chats', { act: 'stop', chat }));
     let turn: ChatTurn | undefined;
-    for await (const [now] of followChat(await send(world, question, `/page/chats/${chat}`)))
+    for await (const [now] of followChat(await send(world, question, `/page/chats/${chat}`))) {
       turn = now.turns.at(-1);
+    }
     const { state, answer, error = '', errorCode } = turn!;
     if (state === 'stopped') return cancelled;
     return {
@@ -186,8 +187,9 @@ export const interfaces = {
     });
     const { state, message: status } = task.status;
     if (state === 'TASK_STATE_CANCELED') return cancelled;
-    if (state === 'TASK_STATE_COMPLETED')
+    if (state === 'TASK_STATE_COMPLETED') {
       return { end: 'answered', text: task.artifacts[0].parts[0].text, verdict: task.artifacts[0].metadata };
+    }
     return { end: state === 'TASK_STATE_REJECTED' ? 'nobody-offered' : 'failed', text: status.parts[0].text };
   },
 

@@ -36,8 +36,8 @@ async function connect(transport: Transport) {
       return `${isError ? 'FAILED ' : ''}${(content[0] as { text: string }).text}`;
     },
     async woken(by: string): Promise<string> {
-      await until(() => wakes.some((one) => one.includes(by)));
-      return wakes.find((one) => one.includes(by))!;
+      await until(() => wakes.some((wake) => wake.includes(by)));
+      return wakes.find((wake) => wake.includes(by))!;
     },
   };
 }
@@ -181,8 +181,9 @@ test('only visible files of the project can be attached, and over HTTP none of t
   symlinkSync(outside, join(project, 'link.txt'));
   const send = (who: typeof anna, path: string) =>
     who.call('send_message', { to: 'ben', text: 'See', files: [{ path }] });
-  for (const path of ['../outside.txt', 'link.txt', '.env'])
+  for (const path of ['../outside.txt', 'link.txt', '.env']) {
     expect(await send(anna, path)).toContain('FAILED AMP-2204');
+  }
   expect(await send(await openByHttp('carl'), outside)).toContain('FAILED AMP-2204');
 });
 
@@ -199,10 +200,11 @@ test('an assistant cannot attach a file of secrets, one with a credential, or on
     'audience.json': JSON.stringify({ given: rule, rule }),
   });
   rememberPlace(join(home.AMPMESH_HOME, 'agents', 'pay-0'), join(project, 'pay'));
-  for (const path of Object.keys(files))
+  for (const path of Object.keys(files)) {
     expect(await anna.call('send_message', { to: 'ben', text: 'See', files: [{ path }] })).toContain(
       'FAILED AMP-2204',
     );
+  }
 });
 
 test('the same name under another token is another assistant, and a shared name chooses nobody', async () => {

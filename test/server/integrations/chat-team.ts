@@ -39,8 +39,9 @@ function reply(prompt: string, isPlan: boolean, ownFact: string): string {
     task: `What do you know, ${agent}?`,
     after: [],
   }));
-  if (isPlan)
+  if (isPlan) {
     return JSON.stringify({ plan: isFollowUp ? { action: 'answer' } : { action: 'gather', tasks } });
+  }
   const facts = Object.values(members).flatMap(({ fact }) =>
     prompt.includes(fact) || (fact === ownFact && !isFollowUp) ? fact : [],
   );

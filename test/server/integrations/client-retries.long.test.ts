@@ -11,7 +11,7 @@ import { until } from '../../harness/nodes.ts';
 const { mesh } = useIntegrationMesh();
 const runs: string[] = [];
 const requests: string[] = [];
-const countOf = (all: readonly string[], prompt: string) => all.filter((one) => one === prompt).length;
+const countOf = (all: readonly string[], prompt: string) => all.filter((sent) => sent === prompt).length;
 
 /** Counts the requests. The first one for a slow job ends as behind a proxy whose timeout is too short. */
 const fetchFor =

@@ -72,8 +72,9 @@ test('a remote A2A agent is asked every time, and its running task survives SIGT
     const send = (body: object) =>
       response.setHeader('content-type', 'application/json').end(JSON.stringify(body));
     const supportedInterfaces = [{ url, protocolBinding: 'JSONRPC', protocolVersion: '1.0' }];
-    if (request.method === 'GET')
+    if (request.method === 'GET') {
       return send({ name: 'CI', supportedInterfaces, skills: [{ description: 'Checks the build' }] });
+    }
     const { id } = (await json(request)) as { id: number };
     const artifacts = [{ artifactId: 'a', parts: [{ text: `Check ${++callCount}` }] }];
     await release;

@@ -41,7 +41,8 @@ export async function isOpenAtIntegration(httpUrl: string, token: string | undef
     body: JSON.stringify({ jsonrpc: '2.0', id: 1, ...call }),
   });
   const text = await response.text();
-  if (/-32601|-32603|validation error|Tool \w+ not found/i.test(text))
+  if (/-32601|-32603|validation error|Tool \w+ not found/i.test(text)) {
     throw new Error(`${operation}: ${text}`);
+  }
   return response.ok && !text.includes('AMP-1212');
 }

@@ -107,8 +107,9 @@ test("hooks go beside the user's own, into the folders that variables name, and 
   };
   const own = { hooks: [{ type: 'command', command: 'say done' }] };
   const settings = join(home, 'c/settings.json');
-  for (const folder of ['c', 'x', 'g/opencode', '.cursor', '.gemini', '.qwen'])
+  for (const folder of ['c', 'x', 'g/opencode', '.cursor', '.gemini', '.qwen']) {
     mkdirSync(join(home, folder), { recursive: true });
+  }
   writeFileSync(settings, JSON.stringify({ hooks: { Stop: [own] } }));
   const install = async (...flags: string[]) =>
     (await launch([...ampmesh, 'mcp', 'install', '--yes', ...flags], env).ended).stdout;
@@ -129,13 +130,14 @@ test("hooks go beside the user's own, into the folders that variables name, and 
     type: 'local',
     command: [...ampmesh, 'mcp', '--assistant', 'opencode', '--tools', 'few'],
   });
-  for (const file of ['c/.claude.json', 'x/config.toml', 'x/hooks.json', 'g/opencode/plugins/ampmesh.js'])
+  for (const file of ['c/.claude.json', 'x/config.toml', 'x/hooks.json', 'g/opencode/plugins/ampmesh.js']) {
     expect(existsSync(join(home, file)), file).toBe(true);
+  }
   writeFileSync(settings, JSON.stringify({ ...read('c/settings.json'), theme: 'dark' }));
   await install('--undo');
   expect(read('c/settings.json')).toEqual({ hooks: { Stop: [own] }, theme: 'dark' });
   expect(
-    readdirSync(home, { recursive: true, withFileTypes: true }).filter((one) => one.isFile()),
+    readdirSync(home, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
   ).toHaveLength(1);
   expect(locateSettings(assistantSettings.codex!, home, { CODEX_HOME: '' }).file).toBe(
     join(home, '.codex/config.toml'),

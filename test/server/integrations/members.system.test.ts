@@ -56,8 +56,13 @@ beforeAll(async () => {
   asker = await mesh.attach(await mesh.start(), 'asker');
   mkdirSync(repo);
   for (const name of ['old.txt', 'dear.txt']) writeFileSync(join(repo, name), `${name}\n`);
-  for (const args of ['init -qb main', 'add .', '-c user.name=A -c user.email=a@a.invalid commit -qm first'])
+  for (const args of [
+    'init -qb main',
+    'add .',
+    '-c user.name=A -c user.email=a@a.invalid commit -qm first',
+  ]) {
     git(args);
+  }
   writeFileSync(join(mesh.folder, 'script.sh'), script, { mode: 0o755 });
   const standIn = `"${process.execPath}" "${fromRoot('test/server/integrations/stand-in-coder.ts')}"`;
   launch([...ampmesh, 'agent', 'run', '--acp', standIn, '--repo', repo, '--can', can]);
@@ -179,7 +184,7 @@ test('a member does not bid on a request that is clearly for another agent, even
     const heard = Promise.withResolvers<boolean>();
     const stop = counter.on(
       'message',
-      (one) => isFittingAsk(one) && heard.resolve(offerPlainly(counter, one, 0.1)),
+      (message) => isFittingAsk(message) && heard.resolve(offerPlainly(counter, message, 0.1)),
     );
     await asker.send({ type: 'broadcast', to: counter.did, query });
     return heard.promise.finally(stop);

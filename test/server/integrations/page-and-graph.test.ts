@@ -15,8 +15,9 @@ let origin: string;
 let asker: Agent;
 
 const servePage: RequestListener = async ({ url }, response) => {
-  if (url !== '/page-agent.js')
+  if (url !== '/page-agent.js') {
     return void response.end(readFileSync(fromRoot('examples/browser/index.html')));
+  }
   const built = await build({
     entryPoints: [fromRoot('examples/browser/page-agent.ts')],
     bundle: true,
@@ -33,8 +34,9 @@ beforeAll(async () => {
 
 test('a graph does a task, and shows its steps', async () => {
   // A developer's own settings would send each run to a tracing service.
-  for (const name of Object.keys(process.env))
+  for (const name of Object.keys(process.env)) {
     if (/^LANG(SMITH|CHAIN)_/.test(name)) vi.stubEnv(name, undefined);
+  }
   serveHeadlineGraph(await mesh.attach(0, 'graph'));
   const { did } = await untilAble(asker, 'graph');
   const query = 'Shorten this headline: Harbour bridge opens again on Monday after two long years';

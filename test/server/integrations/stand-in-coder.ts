@@ -21,18 +21,22 @@ acp
         sessionId,
         update: { sessionUpdate: 'agent_message_chunk', content: { type: 'text', text: words } },
       });
-    if (text.includes('use a wrong key'))
+    if (text.includes('use a wrong key')) {
       throw acp.RequestError.internalError({ details: '401 Incorrect API key' });
-    for (let call = 0; call < Number(/use (\d+) calls/.exec(text)?.[1] ?? 0); call++)
+    }
+    for (let call = 0; call < Number(/use (\d+) calls/.exec(text)?.[1] ?? 0); call++) {
       await client.notify('session/update', {
         sessionId,
         update: { sessionUpdate: 'usage_update', used: 1_000 + call, size: 8_000 },
       });
+    }
     if (text.includes('with Git LFS')) execSync('git lfs install --local && git lfs track big.txt');
     const written = [...text.matchAll(/write (\w+\.txt)/g)].at(-1)?.[1];
-    if (written !== undefined) writeFileSync(written, readdirSync('.').join('\n'));
-    else if (text.includes('ask about the currency'))
+    if (written !== undefined) {
+      writeFileSync(written, readdirSync('.').join('\n'));
+    } else if (text.includes('ask about the currency')) {
       await say('Which currency do you mean? I changed nothing.');
+    }
     if (written !== undefined || text.includes('ask about the currency')) return { stopReason: 'end_turn' };
     for (const [title = '', file] of text.matchAll(/delete (\w+\.txt)/g)) {
       const kinds = ['allow_always', 'allow_once', 'reject_once'] as const;

@@ -102,7 +102,7 @@ test('with people, a share that is written into service.yaml needs `with` or `op
     office.write('.ampmesh/service.yaml', String(document));
   }
   const read = async (name: string) =>
-    (await office.status()).service!.parts.find((one) => one.name === name);
+    (await office.status()).service!.parts.find((part) => part.name === name);
 
   share('menu');
   await expect.poll(() => read('menu'), patience).toMatchObject({ state: 'running' });

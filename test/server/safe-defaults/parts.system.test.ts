@@ -66,8 +66,9 @@ describe('secrets', () => {
 });
 
 describe('invitations and shares', () => {
-  for (const name of ['handbook', 'diary', 'menu', 'plans'])
+  for (const name of ['handbook', 'diary', 'menu', 'plans']) {
     office.write(`${name}/text.md`, `This is the ${name}.`);
+  }
 
   test('an invitation needs the kind of machine, which a terminal asks for', async () => {
     expect(await office.try('invite', 'carol')).toMatchObject({

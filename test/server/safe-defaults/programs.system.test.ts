@@ -136,8 +136,9 @@ export const desk = defineAgent({ name: 'desk', skills: [define('chat'), define(
 
   expect(await call('chat')).toContain('kestrel');
   expect(await peek()).toContain('kestrel');
-  for (const said of [await callAsCy('chat'), await peek('--token', token)])
+  for (const said of [await callAsCy('chat'), await peek('--token', token)]) {
     expect(said).toMatch(/^(?!.*kestrel).*serves only its owner/s);
+  }
   expect(await callAsCy('team')).toMatch(/^hello$/m);
 
   await office.run('queue', 'set', '@state.notes', '--open', '--operator');

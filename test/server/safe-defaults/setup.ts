@@ -98,8 +98,9 @@ export async function answerInTerminal(
 
   for await (const chunk of child.stdout!) {
     shown += chunk;
-    for (const [prompt, answer] of left)
+    for (const [prompt, answer] of left) {
       if (shown.includes(prompt) && left.delete(prompt)) child.stdin!.write(`${answer}\n`);
+    }
   }
   expect([...left.keys()], shown).toEqual([]);
   return shown;

@@ -95,11 +95,12 @@ test('while the earlier service runs, no part is added and nothing is tightened'
   for (const words of [
     ['add', 'handbook'],
     ['access', 'tighten', '--yes'],
-  ])
+  ]) {
     expect(await office.try(...words)).toMatchObject({
       code: 2,
       said: expect.stringContaining('Run "ampmesh up"'),
     });
+  }
 });
 
 test('the upgrade loses nothing and locks nobody out', { timeout: 900_000 }, async () => {
@@ -150,8 +151,8 @@ test('the state file states each grant, doctor lists it, and a preview changes n
   });
   expect(await listGrants(office)).toEqual(
     expect.arrayContaining(
-      [/openai have no budget/, /plain gets secrets/, /can read handbook/].map((one) =>
-        expect.stringMatching(one),
+      [/openai have no budget/, /plain gets secrets/, /can read handbook/].map((pattern) =>
+        expect.stringMatching(pattern),
       ),
     ),
   );

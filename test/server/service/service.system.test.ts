@@ -68,8 +68,9 @@ afterAll(async () => {
 
 test('a folder, an agent and a worker serve, and the secret is only in a private file', async () => {
   await untilFound();
-  for (const owner of ['Documents', 'Documents-0', 'dana/Documents'])
+  for (const owner of ['Documents', 'Documents-0', 'dana/Documents']) {
     await machine.run('search', 'vacation days', '--owner', owner);
+  }
   await machine.try('ask', 'How many vacation days do I get?');
   expect(model.calls.at(-1)?.authorization).toBe(`Bearer ${key}`);
   await machine.run('queue', 'add', 'shout', 'hello');

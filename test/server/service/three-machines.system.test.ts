@@ -66,11 +66,12 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
       [usedLink, 'already been used'],
       [revoked.link, 'revoked'],
       [expired.link, 'expired'],
-    ])
+    ]) {
       expect(await stranger.try('up', link, '--detach')).toMatchObject({
         code: 2,
         said: expect.stringContaining(reason),
       });
+    }
     expect(await alpha.run('mesh', 'members')).not.toContain('stranger');
     // Configuration tools run the same command again.
     await gamma.run('up', usedLink, '--detach');

@@ -64,8 +64,9 @@ test.skipIf(whyNoHosts() !== undefined)(
       const stored = readdirSync(join(machine.home, `.ampmesh/agents/${name}-files-0`));
       expect(stored.filter((file) => /^documents-\d\.db$/.test(file))).toEqual(['documents-2.db']);
     }
-    for (const machine of machines)
+    for (const machine of machines) {
       await machine.untilOutput(fromAll, 'search', 'Zephyr pump', '--token', token);
+    }
     await gamma.run('queue', 'add', 'shout', 'after');
     expect(await readNodeIds()).toEqual(nodeIds);
     await gamma.run('add', 'queue', 'serve', 'shout', '--', 'tr', 'a-z', 'A-Z');

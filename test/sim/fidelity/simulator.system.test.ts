@@ -88,7 +88,7 @@ test('a caveat names the index that real nodes would have used', async () => {
     { peers: 64, index: 'dht' },
     { peers: 63, index: 'dht' },
   ] as const;
-  expect(scenarios.map((one) => noteIndex(one)?.match(/through ([\w ]+)/)?.[1])).toEqual([
+  expect(scenarios.map((scenario) => noteIndex(scenario)?.match(/through ([\w ]+)/)?.[1])).toEqual([
     undefined,
     'the DHT',
     undefined,

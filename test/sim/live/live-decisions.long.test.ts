@@ -30,7 +30,7 @@ beforeAll(async () => {
 }, 120_000);
 
 function heardIn(situation: DecisionSituation) {
-  return run.heard.filter((one) => one.situation === situation);
+  return run.heard.filter((decision) => decision.situation === situation);
 }
 
 test('every running member hears of every decision once', () => {
@@ -50,8 +50,9 @@ test('no decision is quicker than question, ballot and three steps of agreement 
 
 test('a silent first proposer costs a round, and a crashed one too', () => {
   for (const { rounds } of heardIn('first proposer silent')) expect(rounds).toBeGreaterThanOrEqual(2);
-  for (const { rounds, isProposerDown } of heardIn('one crashed'))
+  for (const { rounds, isProposerDown } of heardIn('one crashed')) {
     expect(rounds).toBeGreaterThanOrEqual(isProposerDown ? 2 : 1);
+  }
   for (const { rounds } of run.heard) expect(rounds).toBeLessThan(10);
 });
 

@@ -12,8 +12,9 @@ function createWorld() {
   const heard = new Map<string, Heard[]>();
   const behaviour = defineBehaviour(() => ({
     on(message, context) {
-      if (message.type === 'invite')
+      if (message.type === 'invite') {
         context.send({ type: 'accept', to: message.from, space: message.space, invitation: message.id });
+      }
     },
   }));
   const witness = {
@@ -27,7 +28,7 @@ function createWorld() {
   world.run(3_000);
   const [ann, ben] = agents as [SimAgent, SimAgent];
   const of = (agent: SimAgent, type: string) =>
-    (heard.get(agent.name) ?? []).filter((one) => one.type === type);
+    (heard.get(agent.name) ?? []).filter((message) => message.type === type);
   const invite = () => ann.send({ type: 'invite', to: ben.did!, space, goal: 'remember together' });
   return { world, ann, ben, of, invite };
 }
@@ -43,7 +44,7 @@ test('a message from an agent that just moved is held until its node has fetched
   ben.send({ type: 'proposal', space, content: 'We turn it off' });
   expect(of(ben, 'event').at(-1)).toMatchObject({ event: { kind: 'held', space } });
   expect(of(ben, 'found')).toHaveLength(0);
-  expect(of(ben, 'receipt').filter((one) => one.level === 'accepted')).toHaveLength(1);
+  expect(of(ben, 'receipt').filter((receipt) => receipt.level === 'accepted')).toHaveLength(1);
   world.run(2_000);
   expect(of(ben, 'found')).toMatchObject([{ request: 'c1' }]);
   expect(of(ben, 'error')).toEqual([]);
@@ -99,7 +100,7 @@ test('a message that dies at the node that its sender left follows it: the sende
   world.run(500);
   world.move(ann, 3);
   world.run(8_000);
-  expect(of(ann, 'receipt').filter((one) => one.level === 'dead')).toMatchObject([{ ids: [id] }]);
+  expect(of(ann, 'receipt').filter((receipt) => receipt.level === 'dead')).toMatchObject([{ ids: [id] }]);
   const messagesAt = (index: number) => world.places[index]!.peer!.delivery.machine.deadLetters();
   expect(messagesAt(0)).toEqual([]);
   expect(messagesAt(3)).toMatchObject([{ mail: { id }, reason: 'unknown-receiver' }]);
@@ -112,9 +113,9 @@ test('a sender that was away when its message died hears of it when it comes bac
   world.run(500);
   ann.detach();
   world.run(8_000);
-  expect(of(ann, 'receipt').filter((one) => one.level === 'dead')).toEqual([]);
+  expect(of(ann, 'receipt').filter((receipt) => receipt.level === 'dead')).toEqual([]);
   const { peer, clock } = world.places[0]!;
   ann.attach(peer!, clock);
   world.run(100);
-  expect(of(ann, 'receipt').filter((one) => one.level === 'dead')).toMatchObject([{ ids: [id] }]);
+  expect(of(ann, 'receipt').filter((receipt) => receipt.level === 'dead')).toMatchObject([{ ids: [id] }]);
 });

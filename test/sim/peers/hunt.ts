@@ -44,7 +44,7 @@ export function hunt(
   checker: string,
 ): Find | undefined {
   if (!seeds.some((seed) => breachOf(scenario, seed, createPeer) === checker)) return undefined;
-  for (let peers = peersMin; peers <= scenario.peers; peers++)
+  for (let peers = peersMin; peers <= scenario.peers; peers++) {
     for (const seed of seeds) {
       const fails = (faults: PeersScenario['faults']) =>
         breachOf({ ...scenario, peers, ...(faults === undefined ? {} : { faults }) }, seed, createPeer) ===
@@ -53,6 +53,7 @@ export function hunt(
       const { items } = shrinkList(scenario.faults ?? [], fails, { runsMax: 8 });
       return { seed, checker, peers, faults: items.map((fault) => fault.kind) };
     }
+  }
   return undefined;
 }
 

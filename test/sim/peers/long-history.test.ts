@@ -54,10 +54,11 @@ test('an archived job keeps its place in lists, its messages and its graph', () 
     .spaces.envelopes(oldest)
     .find(({ type }) => type === 'proposal')!;
   expect(peer().findMessage(answer.id)).toMatchObject({ content: 'answer 0' });
-  for (const [at, space] of spaces.entries())
+  for (const [at, space] of spaces.entries()) {
     expect(peer().spaces.envelopes(space)).toContainEqual(
       expect.objectContaining({ content: `answer ${at}` }),
     );
+  }
   expect([peer().spaces.machine.spaces().length, peer().spaces.count]).toEqual([idleSpacesMax, jobCount]);
 });
 

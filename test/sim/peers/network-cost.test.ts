@@ -28,7 +28,7 @@ test('a search finds a hidden agent whose dial takes longer than a probe', () =>
   const asker = world.agents[1]!;
   const hidden = world.agents.filter(({ home }) => home > 1 && world.connections!.isHidden[home] === 1);
   const found: string[] = [];
-  for (const { index, did } of hidden)
+  for (const { index, did } of hidden) {
     world.places[1]!.peer!.capabilities.find(
       { text: capabilityOf(index) },
       asker.did as Did,
@@ -37,6 +37,7 @@ test('a search finds a hidden agent whose dial takes longer than a probe', () =>
         if (agents.some(({ agent }) => agent === did)) found.push(did!);
       },
     );
+  }
   world.run(15_000);
   expect(found).toHaveLength(hidden.length);
 });

@@ -58,10 +58,13 @@ describe('a run of full peers', () => {
       expect(hosts.map(({ name }) => name)).toEqual([`n${agent.home}`]);
     }
     const connected = new Set(topology!.edges.map(([a, b]) => `${a} ${b}`));
-    for (const { index, peer } of world.places)
-      for (const other of world.places)
-        if (index < other.index)
+    for (const { index, peer } of world.places) {
+      for (const other of world.places) {
+        if (index < other.index) {
           expect(connected.has(`${index} ${other.index}`)).toBe(peer!.peers().includes(other.node));
+        }
+      }
+    }
     expect(drawTopology(topology!)).toContain('<summary>Agents by node</summary>');
   });
 });

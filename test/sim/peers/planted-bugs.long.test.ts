@@ -12,15 +12,16 @@ const seedCount = isLong ? 5 : 1;
 const peers = isLong ? 12 : 6;
 const points = { 'peers-faults': { peers, settleMs: 60_000 }, 'peers-moves': { peers } } as const;
 
-for (const bug of plantedBugs.filter((one) => isLong || one.isQuick)) {
+for (const bug of plantedBugs.filter((plantedBug) => isLong || plantedBug.isQuick)) {
   test(`planted: ${bug.name} is found`, { timeout: 600_000 }, async () => {
     const createPeer = await plantBug(bug);
     const scenario = scenarioOf(bug.scenario, points[bug.scenario]);
     if (!isLong) {
       // A bug may break another promise first with some seed: the first of three that breaks this one will do.
       const broken: (string | undefined)[] = [];
-      for (const seed of [1, 2, 3])
+      for (const seed of [1, 2, 3]) {
         if (!broken.includes(bug.checker)) broken.push(breachOf(scenario, seed, createPeer));
+      }
       expect(broken).toContain(bug.checker);
       return;
     }
@@ -47,7 +48,9 @@ test('planted: a wall-clock read in a peer is caught at once and named', async (
 });
 
 test('without a bug the same runs violate no invariant', { timeout: 600_000 }, () => {
-  for (const name of ['peers-faults', 'peers-moves'] as const)
-    for (const seed of isLong ? [1, 2, 3] : [1])
+  for (const name of ['peers-faults', 'peers-moves'] as const) {
+    for (const seed of isLong ? [1, 2, 3] : [1]) {
       expect(breachOf(scenarioOf(name, points[name]), seed)).toBeUndefined();
+    }
+  }
 });

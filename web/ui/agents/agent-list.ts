@@ -25,13 +25,13 @@ export const agentPlace = (name: string) => `agents/${encodeURIComponent(name)}`
 export const isOnline = ({ load }: ShownAgent) => load !== undefined;
 
 export function stateBadge(replicas: readonly ShownAgent[]) {
-  const load = Math.max(...replicas.map((one) => one.load ?? -1));
+  const load = Math.max(...replicas.map((replica) => replica.load ?? -1));
   if (load < 0) return badge('plain', 'Away');
   return load > 0 ? badge('busy', `Load ${inPercent(load)}`) : badge('good', 'Online');
 }
 
 export function nameMachine({ nodes }: ShownNow, did: string): string {
-  const node = nodes.find((one) => one.did === did);
+  const node = nodes.find((shownNode) => shownNode.did === did);
   return `${node?.name ?? `…${did.slice(-8)}`}${node?.isUp === false ? ' (unreachable)' : ''}`;
 }
 
@@ -51,18 +51,18 @@ export function useHealth({ me }: ShownNow) {
 export function AgentList({ now, node }: { readonly now: ShownNow; readonly node: string | null }) {
   const { value, error } = useNode<ShownAgents>('page/agents');
   const failing = new Set(
-    useHealth(now).value?.failing.flatMap((one) => (one.hasRecovered ? [] : one.agent)),
+    useHealth(now).value?.failing.flatMap((skill) => (skill.hasRecovered ? [] : skill.agent)),
   );
   const [fits, filterBox] = useFilter('Filter by name, skill or machine');
   const here = useMemo(
-    () => value?.agents.filter((one) => (node ?? one.node) === one.node) ?? [],
+    () => value?.agents.filter((agent) => (node ?? agent.node) === agent.node) ?? [],
     [value, node],
   );
   const all = useMemo(() => groupAgents(here), [here]);
 
   const describe = ({ name, group, node: did, skills }: ShownAgent) =>
-    [group, name, nameMachine(now, did), ...skills.flatMap((one) => [one.name, one.text])].join('\n');
-  const fitting = all.filter(([, replicas]) => replicas.some((one) => fits(describe(one))));
+    [group, name, nameMachine(now, did), ...skills.flatMap((skill) => [skill.name, skill.text])].join('\n');
+  const fitting = all.filter(([, replicas]) => replicas.some((replica) => fits(describe(replica))));
   const [shown, more] = useFirst(fitting, 25);
   const rows = shown.map(([name, replicas]) => [
     [pageLink(agentPlace(name), name), replicas[0]!.isPerson && small('a person')],
@@ -94,7 +94,7 @@ export function AgentList({ now, node }: { readonly now: ShownNow; readonly node
         rows.length > 0 && rowsTable(['Agent', 'State', 'Skills', 'Machines'], rows),
         more,
       ),
-    h(OtherAgents, { agents: here.filter((one) => fits(describe(one))) }),
+    h(OtherAgents, { agents: here.filter((agent) => fits(describe(agent))) }),
     node === null && [
       h(Deployments, { name: undefined }),
       h(SkillRecords, { mayReset: mayOperate }),
@@ -108,7 +108,7 @@ export function AgentList({ now, node }: { readonly now: ShownNow; readonly node
 /** Such as a program that only calls or votes, and a person in the web UI. */
 function OtherAgents({ agents }: { readonly agents: readonly ShownAgent[] }) {
   const others = agents.filter(
-    (one) => isOnline(one) && !one.isClient && !one.isShare && one.skills.length === 0,
+    (agent) => isOnline(agent) && !agent.isClient && !agent.isShare && agent.skills.length === 0,
   );
   const [names, more] = useFirst([...new Set(others.map(({ group }) => group))].sort(compareText), 50);
   const links = names.map((name) => pageLink(agentPlace(name), name));
@@ -117,7 +117,9 @@ function OtherAgents({ agents }: { readonly agents: readonly ShownAgent[] }) {
 
 function drawSkills(replicas: readonly ShownAgent[]) {
   const skills = [
-    ...new Map(replicas.flatMap((one) => one.skills).map((one) => [one.name ?? one.text, one])).values(),
+    ...new Map(
+      replicas.flatMap((replica) => replica.skills).map((skill) => [skill.name ?? skill.text, skill]),
+    ).values(),
   ];
   const restCount = skills.length - namedMax.skills;
   return div(

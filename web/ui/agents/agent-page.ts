@@ -31,7 +31,7 @@ interface AgentProps {
 export function AgentPage({ now, id, query }: AgentProps) {
   const all = useNode<ShownAgents>('page/agents');
   const agents = all.value?.agents ?? [];
-  const name = agents.find((one) => [one.group, one.did, one.name].includes(id))?.group ?? id;
+  const name = agents.find((agent) => [agent.group, agent.did, agent.name].includes(id))?.group ?? id;
   const path = all.value && `page/${agentPlace(name)}`;
   const { value: detail, error = all.error } = useNode<AgentDetail>(path);
   const work = useNode<AgentWork>(path && `${path}/work`);
@@ -39,10 +39,11 @@ export function AgentPage({ now, id, query }: AgentProps) {
   if (detail === undefined) return loading(error);
 
   const replicas = agents.filter(({ group }) => group === name);
-  const callable = detail.skills.flatMap((one) => one.name ?? []);
-  const chosen = callable.find((one) => one === (query.get('skill') ?? query.get('failed'))) ?? callable[0];
+  const callable = detail.skills.flatMap((skill) => skill.name ?? []);
+  const chosen =
+    callable.find((candidate) => candidate === (query.get('skill') ?? query.get('failed'))) ?? callable[0];
   const isShared = agents.some(
-    (one) => one.group !== name && one.skills.some((skill) => skill.name === chosen),
+    (agent) => agent.group !== name && agent.skills.some((skill) => skill.name === chosen),
   );
   const facts =
     replicas.length === 0
@@ -95,7 +96,7 @@ export function AgentPage({ now, id, query }: AgentProps) {
 
 function describeRecord({ name, models }: AgentDetail['skills'][number], counts: AgentWork['counts']) {
   const own = counts?.filter(({ skill }) => skill === (name ?? 'tasks')) ?? [];
-  const sum = (what: 'done' | 'failed') => own.reduce((total, one) => total + one[what], 0);
+  const sum = (what: 'done' | 'failed') => own.reduce((total, entry) => total + entry[what], 0);
   return [
     own.length > 0 && `${numberText(sum('done'))} done, ${numberText(sum('failed'))} failed`,
     models.length > 0 && `with ${models.join(', ')}`,

@@ -35,7 +35,7 @@ export function CallCard(props: CallProps) {
     `page/skills/${skill}?environment=${environmentOf(agent)}`,
     { pace: 'slow' },
   );
-  const tabs = skills.map((one) => [`${agentPlace(agent)}?skill=${one}`, one, one === skill] as const);
+  const tabs = skills.map((name) => [`${agentPlace(agent)}?skill=${name}`, name, name === skill] as const);
   return card(
     `Call ${skill}`,
     skills.length > 1 && linkTabs('Skill to call', tabs),

@@ -32,7 +32,7 @@ export function CallResult({ now, id, environment }: ResultProps) {
     pace: (shown) => (shown === undefined || shown.state === 'running' ? 'live' : 'slow'),
   });
   const nameOf = useNames();
-  const approvals = useLasting(now.approvals.filter((one) => call?.approvals?.includes(one.id)));
+  const approvals = useLasting(now.approvals.filter((approval) => call?.approvals?.includes(approval.id)));
   if (call === undefined) return div('call-result', loading(error));
 
   const { state, runs, items, itemCount, usage, run, tookMs = now.nowMs - call.atMs } = call;

@@ -18,12 +18,12 @@ export function Deployments({ name: only }: { readonly name: string | undefined 
     value?.deployments
       .filter(({ name }) => (only ?? name) === name)
       .map(({ name, state, version, bundle, wanted, replicas, rejected }) => {
-        const runningCount = replicas.filter((one) => one.state === 'running').length;
-        const rows = replicas.map((one) => [
-          one.machine,
-          String(one.version),
-          [healthBadge(one), one.state === 'failing' && small(one.problem)],
-          `${one.failed} of ${one.done + one.failed}`,
+        const runningCount = replicas.filter((replica) => replica.state === 'running').length;
+        const rows = replicas.map((replica) => [
+          replica.machine,
+          String(replica.version),
+          [healthBadge(replica), replica.state === 'failing' && small(replica.problem)],
+          `${replica.failed} of ${replica.done + replica.failed}`,
         ]);
         return card(
           `Deployment ${name}`,
@@ -33,7 +33,9 @@ export function Deployments({ name: only }: { readonly name: string | undefined 
             small(`version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas`),
           ),
           rows.length > 0 && rowsTable(['Machine', 'Version', 'Health', 'Failed calls'], rows),
-          rejected.map((one) => para('quiet', `Version ${one.version} was rejected. ${one.reason}`)),
+          rejected.map((rejection) =>
+            para('quiet', `Version ${rejection.version} was rejected. ${rejection.reason}`),
+          ),
         );
       }),
   ];

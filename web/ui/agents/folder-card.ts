@@ -17,12 +17,13 @@ export function FolderCard() {
   const { value, error } = useNode<ShownFiles>('page/files');
   const [edited, setEdited] = useState<Partial<ShownFile>>();
   if (value === undefined) return card(title, loading(error));
-  if (value.folder === undefined)
+  if (value.folder === undefined) {
     return card(
       title,
       para('quiet', 'To write, start and stop agents here, give the node a folder for their files:'),
       pre('', 'ampmesh node --agent-folder ./agents'),
     );
+  }
 
   async function save(_pressed: string, fields: FormData): Promise<void> {
     const name = edited?.name ?? `${textIn(fields, 'name')?.replace(/\.ya?ml$/, '') ?? ''}.yaml`;

@@ -7,7 +7,7 @@ const text = { type: 'string' };
 
 function fill(schema: Record<string, unknown> | undefined, typed: Record<string, string>) {
   const fields = listFields(schema);
-  return readFields(fields, (name) => typed[fields.find((one) => one.name === name)!.label] ?? '');
+  return readFields(fields, (name) => typed[fields.find((field) => field.name === name)!.label] ?? '');
 }
 
 test.each<[string, Record<string, unknown> | undefined, Record<string, string>, unknown]>([

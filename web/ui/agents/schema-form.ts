@@ -35,8 +35,9 @@ export function listFields(root: Schema | undefined): Field[] {
 
     const isWhole = path.length === 0 && (properties.length > 0 || schema.additionalProperties === false);
     const isNested = isRequired && required.length > 0 && path.length < depthMax;
-    if (isWhole || isNested)
+    if (isWhole || isNested) {
       return properties.flatMap(([name, one]) => visit(one, [...path, name], required.includes(name)));
+    }
 
     const options = schema.type === 'boolean' ? [true, false] : [schema.enum ?? schema.const ?? []].flat();
     const kind = options.length > 0 ? 'choice' : chooseKind(schema);
@@ -59,7 +60,7 @@ export function listFields(root: Schema | undefined): Field[] {
 /** Follows a reference, and drops the `null` of an optional value, as pydantic writes them. */
 function unwrap(schema: Schema, root: Schema): Schema {
   const { $ref, anyOf, ...own } = schema;
-  const kept = Array.isArray(anyOf) ? anyOf.filter((one) => toSchema(one).type !== 'null') : [];
+  const kept = Array.isArray(anyOf) ? anyOf.filter((option) => toSchema(option).type !== 'null') : [];
   if (kept.length === 1) return unwrap({ ...kept[0], ...own }, root);
   if (typeof $ref !== 'string') return schema;
 

@@ -16,7 +16,7 @@ interface SkillRecordsProps {
 export function SkillRecords({ agentName, mayReset }: SkillRecordsProps) {
   const { value = [] } = useNode<readonly SkillRecord[]>('skill-records', { pace: 'slow' });
   const [error, setError] = useState<string>();
-  const records = value.filter((one) => agentName === undefined || one.agentName === agentName);
+  const records = value.filter((record) => agentName === undefined || record.agentName === agentName);
   if (records.length === 0) return null;
 
   function reset(record: SkillRecord): void {

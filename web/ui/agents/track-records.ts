@@ -13,7 +13,7 @@ export function TrackRecords({ dids }: { readonly dids: readonly string[] | unde
   const { value } = useNode<readonly ShownTrackRecord[]>('page/track-records', { pace: 'slow' });
   if (value === undefined) return null;
   const rows = value
-    .filter((one) => dids === undefined || dids.includes(one.did!))
+    .filter((record) => dids === undefined || dids.includes(record.did!))
     .map(({ name, did: own, quality, evidence, sources, subjects, curve }) => [
       own === undefined ? [name, small('shared model')] : pageLink(`agents/${own}`, name),
       inPercent(quality),
@@ -27,9 +27,12 @@ export function TrackRecords({ dids }: { readonly dids: readonly string[] | unde
       ],
       drawCurve(curve),
       subjects
-        .filter((one) => one.evidence >= subjectEvidenceMin && (dids !== undefined || one.quality >= quality))
+        .filter(
+          (subject) =>
+            subject.evidence >= subjectEvidenceMin && (dids !== undefined || subject.quality >= quality),
+        )
         .slice(0, dids === undefined ? 3 : undefined)
-        .map((one) => `${one.subject} ${inPercent(one.quality)}`)
+        .map((subject) => `${subject.subject} ${inPercent(subject.quality)}`)
         .join(', '),
     ]);
   return (

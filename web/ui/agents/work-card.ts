@@ -23,12 +23,12 @@ const withoutText =
 
 export function WorkCard({ now, work: { value, error }, skill, place }: WorkProps) {
   const all = value?.entries ?? [];
-  const failures = all.filter((one) => isFailed(one) && (!skill || one.skill === skill));
+  const failures = all.filter((entry) => isFailed(entry) && (!skill || entry.skill === skill));
   const listed = skill === null ? all : failures;
   const [shown, more] = useFirst(foldRepeats(listed), 6);
   const seesAll = now.me.may.includes('operate');
   const totalCount = (value?.counts ?? [])
-    .filter((one) => !skill || one.skill === skill)
+    .filter((count) => !skill || count.skill === skill)
     .reduce((sum, { done, failed }) => sum + failed + (skill === null ? done : 0), 0);
 
   return card(

@@ -20,7 +20,7 @@ const followPx = 80;
 export function NewChat({ now }: { readonly now: ShownNow }) {
   const { value: folders } = useFolders();
   const [error, setError] = useState<string>();
-  const fileCount = folders?.reduce((sum, one) => sum + (one.fileCount ?? 0), 0) ?? 0;
+  const fileCount = folders?.reduce((sum, folder) => sum + (folder.fileCount ?? 0), 0) ?? 0;
   const examples = (folders ?? []).filter(({ example, isPrivate }) => example && !isPrivate).slice(0, 3);
   const isAsking = useRef(false);
 
@@ -88,8 +88,9 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
     const { scrollHeight, scrollTop, clientHeight } = scroller.current!;
     setAtEnd(scrollHeight - scrollTop - clientHeight < followPx);
   }
-  if (chat === undefined && error !== undefined)
+  if (chat === undefined && error !== undefined) {
     return div('welcome', failure(error), pageLink('chat', 'Start a new chat'));
+  }
   const groups = groupVersions(turns);
   return div(
     'chat',

@@ -117,7 +117,9 @@ export function Composer({
             'chip',
             icon('file'),
             span('cut', file.name),
-            iconButton('close', `Remove ${file.name}`, () => setFiles(files.filter((one) => one !== file))),
+            iconButton('close', `Remove ${file.name}`, () =>
+              setFiles(files.filter((candidate) => candidate !== file)),
+            ),
           ),
         ),
       ),
@@ -186,7 +188,7 @@ function FolderPanel({ chosen, onChoose }: FolderProps) {
   const { value: folders, error } = useFolders();
   const names = [...new Set([...(folders ?? []).map(({ name }) => name), ...chosen])];
   const toggle = (name: string) =>
-    onChoose(chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name]);
+    onChoose(chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name]);
   return [
     para(
       '',

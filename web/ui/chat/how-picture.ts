@@ -38,7 +38,9 @@ export function drawHow(
       drawLines(
         machines.length > columnsMax
           ? [true]
-          : machines.map((all) => all.some((one) => one.role !== 'folder' || one.sources.length > 0)),
+          : machines.map((all) =>
+              all.some((participant) => participant.role !== 'folder' || participant.sources.length > 0),
+            ),
       ),
     ],
     lead.length > 0 && [div('tier lone', drawMachine(lead)), drawLines([true])],

@@ -33,8 +33,9 @@ export function PdfView({ load, page: cited, passage }: PdfProps) {
     return () => void opening.then((task) => task.destroy(), fail);
   }, []);
   useEffect(() => {
-    if (pdf !== undefined)
+    if (pdf !== undefined) {
       drawPage(pdf, Math.min(page, pdf.numPages), canvas.current!, page === cited ? passage : '').catch(fail);
+    }
   }, [pdf, page]);
   if (pdf === undefined) return loading(error);
   return div(

@@ -42,8 +42,9 @@ const [linesBefore, readsMax] = [40, 20];
 
 export function nameSource({ by, place, file, page, version }: Evidence) {
   if (file === undefined) return { title: place ?? by, where: place === undefined ? 'Agent' : by };
-  if (version?.startsWith(correctionPrefix))
+  if (version?.startsWith(correctionPrefix)) {
     return { title: file, where: 'Not a document', isCorrection: true };
+  }
   const within = page === undefined ? place?.slice(file.length + 2) : `page ${page}`;
   return { title: file.split('/').at(-1)!, where: [by, within].filter(Boolean).join(' · ') };
 }
@@ -93,7 +94,7 @@ export function SourcePanel({ source, claim, label, onClose }: SourceProps) {
   }
   const readMore = () => void readOn().catch(({ message }: Error) => setActionError(message));
   const isFound =
-    passages !== undefined && (text === '' || isWhole || passages.some((one) => one.text === text));
+    passages !== undefined && (text === '' || isWhole || passages.some((passage) => passage.text === text));
   const date = passages?.[0]?.date ?? /\d{4}-\d\d-\d\d/.exec(source.context?.split(', ').at(-1) ?? '')?.[0];
   const facts = {
     [owner ? 'Shared by' : 'From']: by,
@@ -104,7 +105,7 @@ export function SourcePanel({ source, claim, label, onClose }: SourceProps) {
   const sentences = markSentences(text, claim);
   const cited = para(
     { class: source.isRecord ? 'said cited code' : 'said cited', dir: 'auto' },
-    sentences.map((one) => (one.isMarked ? tag('mark')('', one.text) : one.text)),
+    sentences.map((sentence) => (sentence.isMarked ? tag('mark')('', sentence.text) : sentence.text)),
   );
   const tab = (words: string, isOriginal: boolean) =>
     tag('button')(
@@ -210,11 +211,12 @@ async function readAround({ owner, file, page, line, text }: Evidence): Promise<
     offset += passages.length;
     if (
       text === '' ||
-      passages.some((one) => one.text === text) ||
+      passages.some((passage) => passage.text === text) ||
       offset >= matchCount ||
       count === readsMax
-    )
+    ) {
       return { passages, hasOriginal, isCut: passages.length < (passages[0]?.passageCount ?? 0) };
+    }
   }
 }
 
@@ -224,7 +226,9 @@ function markSentences(passage: string, claim: string) {
     ...new Intl.Segmenter(undefined, { granularity }).segment(text),
   ];
   const wordsOf = (text: string) =>
-    new Set(split(text.toLowerCase(), 'word').flatMap((one) => (one.isWordLike ? one.segment : [])));
+    new Set(
+      split(text.toLowerCase(), 'word').flatMap((segment) => (segment.isWordLike ? segment.segment : [])),
+    );
   const claimed = wordsOf(claim);
   // A line break in a PDF does not end a sentence.
   const sentences = split(passage.replaceAll(/(?<!\n)\n(?!\n)/g, ' '), 'sentence').map(

@@ -143,7 +143,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
     isRunning &&
       space !== undefined && [
         now.approvals
-          .filter((one) => (one.work ?? one.space) === space)
+          .filter((approval) => (approval.work ?? approval.space) === space)
           .map((approval) =>
             h(ApprovalCard, {
               key: approval.id,
@@ -154,11 +154,11 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
         now.inbox.filter((item) => item.space === space).map(drawInboxItem),
       ],
     drawReplies(turn),
-    turn.questions?.map((one) =>
+    turn.questions?.map((chatQuestion) =>
       h(QuestionCard, {
-        key: one.id,
-        question: one,
-        onReply: (text) => actInChat({ act: 'reply', chat, question: one.id, text }),
+        key: chatQuestion.id,
+        question: chatQuestion,
+        onReply: (text) => actInChat({ act: 'reply', chat, question: chatQuestion.id, text }),
       }),
     ),
     answer &&
@@ -304,7 +304,7 @@ function AnswerView({
     );
     onOpen(
       sources[number - 1]!,
-      sentences.filter((one) => listCitations(one).includes(number)).join(' ') || body,
+      sentences.filter((sentence) => listCitations(sentence).includes(number)).join(' ') || body,
       answer.label?.join(),
     );
   }

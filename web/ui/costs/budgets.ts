@@ -27,10 +27,10 @@ export function useUsage(query: string | undefined) {
 /** The most spent first. */
 export function listBudgets({ servers, usage }: UsageReport): Budget[] {
   const common = servers.flatMap(({ server, budgets }) =>
-    budgets.filter(({ isPersonal }) => !isPersonal).map((one) => toBudget(server, undefined, one)),
+    budgets.filter(({ isPersonal }) => !isPersonal).map((budget) => toBudget(server, undefined, budget)),
   );
   const personal = usage.flatMap(({ server = '', caller, budgets = [] }) =>
-    budgets.filter(({ isPersonal }) => isPersonal).map((one) => toBudget(server, caller, one)),
+    budgets.filter(({ isPersonal }) => isPersonal).map((budget) => toBudget(server, caller, budget)),
   );
   return [...common, ...personal].sort((a, b) => b.share - a.share);
 }

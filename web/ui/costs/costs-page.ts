@@ -51,7 +51,7 @@ export function sumUsage(rows: readonly Row[]) {
 
 export function CostsPage({ now, query }: { readonly now: ShownNow; readonly query: URLSearchParams }) {
   const pick = (name: keyof typeof choices) =>
-    Object.keys(choices[name]).find((one) => one === query.get(name));
+    Object.keys(choices[name]).find((key) => key === query.get(name));
   const by = (pick('by') ?? 'person') as keyof typeof choices.by;
   const dayCount = Number(pick('days') ?? 7);
   const days = Array.from({ length: dayCount }, (_, at) => toDay(now.nowMs - (dayCount - 1 - at) * dayMs));
@@ -125,7 +125,7 @@ function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
     })
     .sort((a, b) => b[unit] - a[unit]);
   const [shown, more] = useFirst(groups, 15);
-  if (groups.length === 0)
+  if (groups.length === 0) {
     return by === 'run'
       ? para('quiet', 'No run has called a shared model in this period.')
       : emptyState(
@@ -134,6 +134,7 @@ function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
           'The mesh books each call of a shared model. To share one:',
           command('ampmesh add openai'),
         );
+  }
 
   const toSeries = (label: string, colour: string, own: readonly Row[]): DaySeries => {
     const byDay = Map.groupBy(own, ({ day }) => day);
@@ -185,15 +186,15 @@ function BudgetsCard({ budgets, runs }: BudgetsProps) {
     const budget = findTightest(run.budget, run.spent);
     return budget ? { ...budget, who: pageLink(runPlace(run.id), titleOf(run)), where: 'a batch' } : [];
   });
-  const ofModels = (budgets ?? []).map((one) => ({
-    ...one,
-    who: one.person ?? 'Everybody',
-    where: `at ${one.server}`,
+  const ofModels = (budgets ?? []).map((budget) => ({
+    ...budget,
+    who: budget.person ?? 'Everybody',
+    where: `at ${budget.server}`,
   }));
   const all = [...ofRuns, ...ofModels].sort((a, b) => b.share - a.share);
   const [shown, more] = useFirst(all, 12);
-  const rows = shown.map((one) =>
-    li('', strong(one.who), ' ', small(one.where), drawBudgetMeter(one), small(one.text)),
+  const rows = shown.map((spender) =>
+    li('', strong(spender.who), ' ', small(spender.where), drawBudgetMeter(spender), small(spender.text)),
   );
 
   return card(

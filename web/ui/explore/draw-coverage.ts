@@ -8,9 +8,9 @@ import { div, folded, para, span, strong } from '../parts/tags.ts';
 /** A view may rest on several requests. It shows the gaps of all, and the lowest number of machines. */
 export function drawCoverage(result: string, ...given: readonly (MeshCoverage | undefined)[]) {
   const all = given
-    .filter((one) => one !== undefined)
+    .filter((coverage) => coverage !== undefined)
     .sort((a, b) => a.machines.answered - b.machines.answered);
-  const gaps = all.flatMap((one) => one.gaps);
+  const gaps = all.flatMap((coverage) => coverage.gaps);
   const lacks = describeGapLines(gaps.filter(lacksData));
   const notes = describeGapLines(gaps.filter((gap) => !lacksData(gap)));
 

@@ -205,7 +205,7 @@ function drawFilters(
     contains && tab === 'sql' && chip(contains, { contains: undefined }),
     tab === undefined && [
       like && chip(like, { like: undefined }),
-      has.map((text) => chip(text, { has: has.filter((one) => one !== text) })),
+      has.map((text) => chip(text, { has: has.filter((other) => other !== text) })),
     ],
   );
 }

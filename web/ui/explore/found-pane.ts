@@ -19,11 +19,12 @@ export function EverywherePane({ view, scope: { path: _, ...scope } }: PaneProps
   const isValue = oneValue.test(q);
   const exact = useSources('lookup', isValue ? { ...scope, identifiers: [q] } : undefined);
   const similar = useSources('match', q !== '' && !isValue ? { ...scope, text: q } : undefined);
-  if (q === '')
+  if (q === '') {
     return div(
       'card quiet',
       'Enter an id, a version, a function’s name or a few words. Logs, code, commits and databases are searched.',
     );
+  }
   return drawFound(
     view,
     isValue ? exact : similar,
@@ -33,8 +34,9 @@ export function EverywherePane({ view, scope: { path: _, ...scope } }: PaneProps
 
 export function ChangesPane({ view, scope: { path: _, since, ...scope } }: PaneProps) {
   const found = useSources('changes', since === undefined ? undefined : { ...scope, since });
-  if (since === undefined)
+  if (since === undefined) {
     return div('card quiet', 'Choose a time window to see what is different from the time before it.');
+  }
   return drawFound(
     view,
     found,

@@ -28,12 +28,13 @@ export function listFields(text: string): Field[] {
   );
 
   const [request, method = '', path = '', status = ''] = requestForm.exec(text) ?? [];
-  if (request !== undefined)
+  if (request !== undefined) {
     named.unshift(
       { name: 'method', value: method, filter: `"${method} ` },
       { name: 'path', value: path, filter: ` ${path}` },
       { name: 'status', value: status, filter: `" ${status} ` },
     );
+  }
 
   const others = [...new Set(listClues(text, 'record').map((clue) => clue.text))]
     .filter((value) => named.every((field) => field.value !== value))

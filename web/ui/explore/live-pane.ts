@@ -55,7 +55,7 @@ async function follow(
   const filter =
     q && regex ? { text: has[0], pattern: q } : { text: q ?? has[0], pattern: only && errorPattern };
   const isWanted = ({ text }: FoundRecord) =>
-    has.every((one) => text.includes(one)) && (!only || isErrorLine(text));
+    has.every((term) => text.includes(term)) && (!only || isErrorLine(text));
   let cursor: string | undefined;
 
   while (!signal.aborted) {

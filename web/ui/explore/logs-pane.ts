@@ -40,8 +40,9 @@ export function LogsPane({ view, scope }: PaneProps) {
   const [machines, moreMachines] = useFirst(totals.value?.rows ?? [], 12);
   // A query of logs is refused if the sources have only tables.
   const catalogue = useSources('catalogue', totals.error === undefined ? undefined : {});
-  if (catalogue.value?.entries.every(({ logs }) => logs.length === 0))
+  if (catalogue.value?.entries.every(({ logs }) => logs.length === 0)) {
     return para('quiet', 'No logs are shared with you. The tab SQL has the shared tables.');
+  }
   if (totals.value === undefined) return div('card', loading(totals.error));
 
   const total = totals.value.rows.reduce((sum, row) => sum + Number(row[1]), 0);
@@ -157,7 +158,7 @@ function Histogram({
     since: toIso(Math.floor(sinceMs / stepMs) * stepMs),
     until: toIso(Math.ceil(Math.min(untilMs, latestMs) / stepMs) * stepMs),
   });
-  const { values } = series.findLast((one) => one.values.some(Boolean)) ?? series[0]!;
+  const { values } = series.findLast((line) => line.values.some(Boolean)) ?? series[0]!;
   const peakMs = times[values.indexOf(Math.max(...values))]!;
   const halfMs = (count * stepMs) / 2;
 

@@ -24,8 +24,9 @@ export function RecordView({ view }: { readonly view: View }) {
     if (own) box.current!.scrollTop = own.offsetTop - box.current!.clientHeight / 2;
   }, [value]);
 
-  if (value === undefined)
+  if (value === undefined) {
     return [loading(error), error && para('quiet', 'A link opens only what is shared with you.')];
+  }
   const { records, coverage } = value;
   const own = records.filter(({ isContext }) => !isContext);
   const [record] = own;
@@ -39,13 +40,18 @@ export function RecordView({ view }: { readonly view: View }) {
   const hasNeighbours = own.length < records.length;
   const hasMoved = record.line !== undefined && Math.abs(Number(record.at) - Number(view.at)) >= 1_000;
 
-  const drawLine = (one: FoundRecord, position: number) =>
+  const drawLine = (foundRecord: FoundRecord, position: number) =>
     div(
-      isCommit ? (diffLooks[one.text[0]!] ?? '') : hasNeighbours && !one.isContext ? 'own' : '',
-      one.line !== undefined && viewLink({ ...view, ...viewOfRecord(one) }, 'number', one.line),
-      span('', code?.[position] ?? (one.text || ' ')),
+      isCommit
+        ? (diffLooks[foundRecord.text[0]!] ?? '')
+        : hasNeighbours && !foundRecord.isContext
+          ? 'own'
+          : '',
+      foundRecord.line !== undefined &&
+        viewLink({ ...view, ...viewOfRecord(foundRecord) }, 'number', foundRecord.line),
+      span('', code?.[position] ?? (foundRecord.text || ' ')),
     );
-  const text = own.map((one) => one.text).join('\n');
+  const text = own.map((foundRecord) => foundRecord.text).join('\n');
   const trace = code ? [] : takeStackTrace(records.slice(records.indexOf(own.at(-1)!) + 1));
   return div(
     'record-view',

@@ -33,8 +33,9 @@ export function describeTimes({ since, until }: Scope): string {
   if (until === undefined && presets.has(since)) return presets.get(since)!;
   const [first, last] = [since, until].map((time) => toField(time).replace('T', ' ') || time);
   const zone = toField(since) || toField(until) ? ' UTC' : '';
-  if (first === undefined || last === undefined)
+  if (first === undefined || last === undefined) {
     return `${first ? 'Since' : 'Until'} ${first ?? last}${zone}`;
+  }
   return `${first} to ${last.replace(first.slice(0, 11), '')}${zone}`;
 }
 
@@ -79,8 +80,9 @@ function TimePanel({ scope, onChange }: PickerProps) {
   const [until, setUntil] = useState(toField(scope.until));
   const isReversed = until !== '' && since >= until;
   function apply(): void {
-    if (!isReversed)
+    if (!isReversed) {
       onChange({ since: since ? `${since}Z` : undefined, until: until ? `${until}Z` : undefined });
+    }
   }
 
   const field = (label: string, value: string, set: (value: string) => void) =>
@@ -115,7 +117,10 @@ function MachinePanel({ scope, onChange }: PickerProps) {
   const apply = () => onChange({ on: text.trim() || undefined });
   const toggle = (name: string) =>
     setText(
-      foldNames(chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name], Infinity),
+      foldNames(
+        chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name],
+        Infinity,
+      ),
     );
   return div(
     { onKeyDown: onEnter(apply) },

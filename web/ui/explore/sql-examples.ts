@@ -50,7 +50,7 @@ export function listExamples(tables: readonly ShownTable[]): Example[] {
 }
 
 function listOwnExamples({ name, columns, timeColumn }: ShownTable): Example[] {
-  if (columns === lineColumns)
+  if (columns === lineColumns) {
     return [
       {
         title: 'Lines per hour and machine',
@@ -63,11 +63,13 @@ function listOwnExamples({ name, columns, timeColumn }: ShownTable): Example[] {
         "lines WHERE kind <> 'text' AND text ILIKE '%error%'",
       ),
     ];
-  if (columns === requestColumns)
+  }
+  if (columns === requestColumns) {
     return [
       countBy('Requests by status', 'status::TEXT', 'status', 'requests'),
       countBy('Failing paths', 'path', 'path', 'requests WHERE status >= 500'),
     ];
+  }
   if (timeColumn === undefined) return [];
 
   const sql = `SELECT date_trunc('day', TRY_CAST(${quoteName(timeColumn)} AS TIMESTAMP)) AS day, count(*) AS n\nFROM ${quoteName(name)} GROUP BY 1 ORDER BY 1`;

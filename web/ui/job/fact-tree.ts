@@ -22,10 +22,10 @@ export function drawFacts(moment: JobMoment) {
   function drawFact(fact: PooledFact, at = -1) {
     const { by, holder, place, text, clue, link } = fact;
     const [cause, disputed] = [facts[clue ?? -1], facts[fact.disputes ?? -1]];
-    const critics = facts.filter(({ disputes }) => disputes === at).map((one) => one.by);
-    const isFirst = facts.findIndex((one) => one.by === by) === at;
+    const critics = facts.filter(({ disputes }) => disputes === at).map((fact) => fact.by);
+    const isFirst = facts.findIndex((fact) => fact.by === by) === at;
     const verb = isFirst && holder ? 'joined' : 'was asked';
-    const source = sources.find((one) => isSame(one, fact));
+    const source = sources.find((source) => isSame(source, fact));
     return [
       cause &&
         div(
@@ -64,7 +64,7 @@ export function drawFacts(moment: JobMoment) {
     text,
   }));
   const drawn = [...facts, ...answer.parts, ...objections];
-  const isDrawn = (source: Evidence) => drawn.some((one) => isSame(one, source));
+  const isDrawn = (source: Evidence) => drawn.some((evidence) => isSame(evidence, source));
   // Until the answer names its sources, the passages of the search stand in for them.
   const passages = view.team?.outcome === undefined ? (view.team?.passages ?? []) : sources;
   const others = [
@@ -86,7 +86,7 @@ const quote = ({ by, text }: Evidence) => `“${shortly(text.replace(/^.{1,80}:\
 /** The claims that the requester passed on from the commons. */
 function listKnown({ view: { context } }: JobMoment) {
   return (Array.isArray(context.known) ? context.known : [])
-    .filter((one) => [one?.id, one?.text, one?.status].every((part) => typeof part === 'string'))
+    .filter((claim) => [claim?.id, claim?.text, claim?.status].every((part) => typeof part === 'string'))
     .map(({ id, text, status }) =>
       drawNode(
         'plain',

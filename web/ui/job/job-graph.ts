@@ -65,9 +65,11 @@ function drawWork(moment: JobMoment) {
   ];
   const done = parts.map(({ contribution: { author, meets, references, type }, by, text }) => {
     const task = wanted.find(({ id }) => meets.includes(id));
-    const inputs = view.contributions.filter((one) => references.includes(one.id) && one.author !== author);
-    const names = [...new Set(inputs.map((one) => nameIn(story, one.author)))];
-    const source = sources.find((one) => one.by === by && one.text === text);
+    const inputs = view.contributions.filter(
+      (contribution) => references.includes(contribution.id) && contribution.author !== author,
+    );
+    const names = [...new Set(inputs.map((input) => nameIn(story, input.author)))];
+    const source = sources.find((source) => source.by === by && source.text === text);
     return drawNode(
       'plain',
       [

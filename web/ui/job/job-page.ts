@@ -230,7 +230,7 @@ function useWholeStory(told: JobStory) {
   const [error, setError] = useState<string>();
   const asked = useMemo(() => new Set<string>(), []);
   useEffect(() => {
-    for (const id of told.longIds.filter((one) => !asked.has(one))) {
+    for (const id of told.longIds.filter((longId) => !asked.has(longId))) {
       asked.add(id);
       callNode(`page/jobs/${told.head.id}?entry=${id}`)
         .then((response) => response.json())

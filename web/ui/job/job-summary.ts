@@ -26,25 +26,28 @@ export function drawStand(
   isLive: boolean,
 ) {
   const parts = `${view.requirements.filter(({ state }) => state === 'met').length} of ${counted(view.requirements.length, 'part')} done`;
-  if (pooling !== undefined)
+  if (pooling !== undefined) {
     return card(
       'Progress',
       div('big', 'Pooling facts'),
       small(`${counted(pooling.facts.length, 'fact')} so far`),
     );
-  if (view.goalId === undefined)
+  }
+  if (view.goalId === undefined) {
     return card(
       'Progress',
       div('big', end === undefined ? 'Finding a team' : 'No team was formed'),
       small(end?.why ?? counted(offers.length, 'offer')),
       end !== undefined && h(AwayAgents, null),
     );
-  if (holdUps.length === 0)
+  }
+  if (holdUps.length === 0) {
     return card(
       'Progress',
       div('big', parts),
       small(end?.why ?? (end ? describeEnd(end.how) : 'No agent is delaying this job.')),
     );
+  }
   const rows = holdUps.slice(0, holdUpsMax).map(({ agent, why, doing, sinceMs, blocks }) => [
     div('big', nameIn(story, agent)),
     div('', `${shortly(why, 140)} for ${durationText(atMs - sinceMs)}.`),
@@ -72,8 +75,9 @@ export function drawCost({ notes, end, story }: JobMoment) {
   const spent = sumSpent(notes.map((note) => note.spent));
   const title =
     story.gaps.length > 0 ? 'Part of the model cost' : end === undefined ? 'Model cost so far' : 'Model cost';
-  if (!hasSpent(spent))
+  if (!hasSpent(spent)) {
     return card(title, div('big', 'None reported'), small('No agent has reported an LLM call.'));
+  }
   return card(
     title,
     div('big', spent.cost > 0 ? costText(spent.cost) : 'No price stated'),

@@ -13,7 +13,7 @@ export function listRaised(entries: readonly Envelope[], { concerns, contributio
   const changes = entries.flatMap((entry) => {
     if (entry.type !== 'review' || entry.verdict !== 'change') return [];
     const isOpen = contributions.some(
-      (one) => !one.supersededBy && one.changes.some(({ id }) => id === entry.id),
+      (contribution) => !contribution.supersededBy && contribution.changes.some(({ id }) => id === entry.id),
     );
     return {
       author: entry.from,
@@ -42,7 +42,7 @@ export function listRaised(entries: readonly Envelope[], { concerns, contributio
 export function drawObjections({ story, entries, view, files, teamWork }: JobMoment) {
   const nodes = listRaised(entries, view).map(({ author, against, isOfAnswer, text, state }) => {
     const name = nameIn(story, author);
-    const source = teamWork?.sources.find((one) => one.by === name && one.text === text);
+    const source = teamWork?.sources.find((source) => source.by === name && source.text === text);
     // The lead's draft repeats what others wrote, so the lead is not to blame.
     const target = isOfAnswer
       ? 'the draft of the answer'

@@ -48,8 +48,8 @@ function StepRow({
   onReview,
 }: StepListProps & { readonly step: JobStep; onReview(step: JobStep): void }) {
   const { id, text, entry } = step;
-  const part = view.contributions.find((one) => one.id === id);
-  const concern = view.concerns.find((one) => one.id === id);
+  const part = view.contributions.find((contribution) => contribution.id === id);
+  const concern = view.concerns.find((jobConcern) => jobConcern.id === id);
   const certificate = story.certificates[id];
   const mayAnswer = speaker !== undefined && part !== undefined && part.supersededBy === undefined;
   const isOwn = step.agent === speaker;
@@ -91,11 +91,13 @@ function ReviewDialog({
   onClose,
 }: StepListProps & { readonly step: JobStep; onClose(): void }) {
   const isOwn = agent === speaker;
-  const isRevised = view.contributions.some((one) => one.id === id && one.supersededBy !== undefined);
+  const isRevised = view.contributions.some(
+    (contribution) => contribution.id === id && contribution.supersededBy !== undefined,
+  );
   async function onSend(pressed: string, fields: FormData): Promise<void> {
     const said = textIn(fields, 'text') ?? '';
     if (said === '' && pressed !== 'accept') throw new Error('Say what should be different.');
-    const open = view.concerns.find((one) => one.isOpen && one.about.includes(id));
+    const open = view.concerns.find((concern) => concern.isOpen && concern.about.includes(id));
     await doAct({
       act: pressed as 'concern' | 'change' | 'accept' | 'revise',
       space: story.head.space!,

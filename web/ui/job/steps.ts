@@ -33,13 +33,14 @@ export function listSteps(story: JobStory): readonly JobStep[] {
   const steps: JobStep[] = [];
   function add(step: Omit<JobStep, 'verb' | 'text'>, told: StepLabel | undefined): void {
     // Clocks differ between machines, so clamp each step to the time of the question.
-    if (told !== undefined)
+    if (told !== undefined) {
       steps.push({
         ...step,
         at: Math.max(head.at, step.at),
         verb: told[0],
         text: told[1] ?? '',
       });
+    }
   }
   add({ id: head.id, at: head.at, agent: head.asker }, ['asks', head.query]);
   for (const note of notes) add(note, labelNote(note));
@@ -48,7 +49,9 @@ export function listSteps(story: JobStory): readonly JobStep[] {
     const { references = [], of, supersedes, concern, decision } = entry as Record<string, unknown>;
     const ballot =
       decision &&
-      entries.find((one) => one !== entry && one.type === 'ballot' && one.decision === decision)?.id;
+      entries.find(
+        (envelope) => envelope !== entry && envelope.type === 'ballot' && envelope.decision === decision,
+      )?.id;
     const named = [...new Set([concern, supersedes, of, entry.parent, ballot, references].flat())].filter(
       (id): id is string => typeof id === 'string' && authors.has(id),
     );

@@ -71,8 +71,9 @@ export function listTroubledRuns(runs: readonly ListedRun[], nowMs: number): Not
     }
     if (state === 'paused') return { level: 'warning', what: `${name} has paused`, todo: note, to, error };
     // The approvals of durable calls are in the inbox.
-    if (state === 'approval' && kind === 'workflow')
+    if (state === 'approval' && kind === 'workflow') {
       return { level: 'warning', what: `${name} needs an approval`, todo: note, to };
+    }
 
     const tightest = isOpen(run) ? findTightest(budget, spent) : undefined;
     if (tightest === undefined || tightest.share < nearShare) return [];

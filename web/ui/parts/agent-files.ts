@@ -37,8 +37,9 @@ async function readAsDataUrl({ sha256, from, mediaType: type }: AgentsFile): Pro
 
 /** Decodes a file for display: UTF-16 by its byte order mark, else UTF-8, else Windows-1252. */
 function decodeShown(bytes: Uint8Array): string {
-  if (bytes[0]! + bytes[1]! === 0xff + 0xfe)
+  if (bytes[0]! + bytes[1]! === 0xff + 0xfe) {
     return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(bytes);
+  }
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
@@ -56,8 +57,9 @@ async function readForShow(file: AgentsFile, beside: readonly AgentsFile[]): Pro
   const folder = file.name.replace(/[^/]*$/, '');
   for (const href of new Set(text.match(/(?<=\b(?:src|href)=")[^"]{1,255}/g))) {
     const other = findFile(beside, folder + href.replace(/^\.?\//, '')) ?? findFile(beside, href);
-    if (other !== undefined && other.bytes + text.length < 2 * shownBytesMax)
+    if (other !== undefined && other.bytes + text.length < 2 * shownBytesMax) {
       text = text.replace(`="${href}"`, `="${await readAsDataUrl(other)}"`);
+    }
   }
   return text;
 }
@@ -79,8 +81,9 @@ export function FilePreview({
     );
   }, [file.sha256]);
   if (value === undefined) return loading(error);
-  if (file.mediaType.startsWith('image/'))
+  if (file.mediaType.startsWith('image/')) {
     return h('img', { class: 'preview', src: value, alt: alt || file.name });
+  }
   if (!file.mediaType.startsWith('text/html')) return pre('', shortly(value, shownCharsMax));
   const onLoad = ({ currentTarget }: Event) =>
     (currentTarget as HTMLIFrameElement).contentWindow?.postMessage({ html: value }, '*');

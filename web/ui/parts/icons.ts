@@ -77,8 +77,9 @@ export function CopyButton({ text, html, words = 'Copy' }: CopyProps) {
     setTimeout(setCopied, 1_500, false);
   }
   function copy(): void {
-    if (navigator.clipboard !== undefined && html === undefined)
+    if (navigator.clipboard !== undefined && html === undefined) {
       return void navigator.clipboard.writeText(text).then(confirm);
+    }
     // Over plain HTTP from another machine, a browser has no clipboard API.
     const fill = (event: ClipboardEvent) => {
       event.clipboardData?.setData('text/plain', text);

@@ -15,8 +15,9 @@ export async function callNode(path: string, init: RequestInit = {}): Promise<Re
     localStorage.removeItem(proofKey);
     dispatchEvent(new Event('storage'));
   }
-  if (response.status === 401)
+  if (response.status === 401) {
     throw new Error('The node rejected this token. It is invalid, expired or revoked.');
+  }
   const { error } = response.headers.get('content-type')?.includes('json')
     ? await response.json()
     : { error: undefined };

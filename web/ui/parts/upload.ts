@@ -20,8 +20,9 @@ export function useDroppedFiles(add: (files: readonly File[]) => void): boolean 
       setOver(event.type === 'dragover');
       if (event.type === 'drop') add([...event.dataTransfer.files]);
     }
-    for (const type of ['dragover', 'dragleave', 'drop'] as const)
+    for (const type of ['dragover', 'dragleave', 'drop'] as const) {
       addEventListener(type, onDrag, { signal: gone.signal });
+    }
     return () => gone.abort();
   }, []);
   return isOver;
@@ -29,11 +30,14 @@ export function useDroppedFiles(add: (files: readonly File[]) => void): boolean 
 
 /** Sends the files that the node does not have yet. */
 export async function uploadFiles(files: readonly (File | FileReference)[]) {
-  if (files.length > filesMax)
+  if (files.length > filesMax) {
     throw new Error(`You can attach at most ${filesMax} files. Put them into a zip archive.`);
+  }
   const sent: Awaited<ReturnType<typeof sendFile>>[] = [];
   for (const file of files) {
-    const name = sent.some((one) => one.name === file.name) ? `${sent.length + 1}-${file.name}` : file.name;
+    const name = sent.some((earlier) => earlier.name === file.name)
+      ? `${sent.length + 1}-${file.name}`
+      : file.name;
     sent.push(
       'sha256' in file ? { sha256: file.sha256, bytes: file.bytes, name } : await sendFile(file, name),
     );

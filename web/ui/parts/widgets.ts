@@ -43,9 +43,11 @@ export function ActForm({
     for (const field of kept === undefined
       ? []
       : form.querySelectorAll<HTMLInputElement>('[name]:not([name=choice])')) {
-      if (field.type === 'checkbox' || field.type === 'radio')
+      if (field.type === 'checkbox' || field.type === 'radio') {
         field.checked = kept![field.name] === field.value;
-      else field.value = String(kept![field.name] ?? '');
+      } else {
+        field.value = String(kept![field.name] ?? '');
+      }
     }
     return () => passFocusOn(form);
   }, []);
@@ -96,8 +98,9 @@ export function ActForm({
 function passFocusOn(leaving: Element): void {
   if (!leaving.contains(document.activeElement)) return;
   queueMicrotask(() => {
-    if (document.activeElement === document.body)
+    if (document.activeElement === document.body) {
       document.querySelector('main')?.focus({ preventScroll: true });
+    }
   });
 }
 

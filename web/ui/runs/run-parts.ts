@@ -60,7 +60,7 @@ const amountWriters = {
 
 /** Money if there is any, and otherwise tokens or calls. */
 export function amountText(spent: Spending | undefined): string {
-  const kind = (['cost', 'tokens', 'calls'] as const).find((one) => spent?.[one]);
+  const kind = (['cost', 'tokens', 'calls'] as const).find((unit) => spent?.[unit]);
   return kind === undefined ? '' : amountWriters[kind](spent![kind]!);
 }
 

@@ -89,7 +89,7 @@ export function WorkflowSteps({ run }: { readonly run: WorkflowDetail }) {
   const rows = run.steps.map((step) => {
     const { tasks, cost } = step.spent;
     const decisions = run.decisions
-      .filter((one) => one.step === step.name)
+      .filter((decision) => decision.step === step.name)
       .map(({ at, isApproved, by, text }) =>
         para(
           'said',

@@ -69,7 +69,8 @@ export function drawFamily(
   const left = 110;
   const x = timeScale(swarm, left, width);
   const nodes = swarm.nodes.toSorted((a, b) => nameOf(a.node).localeCompare(nameOf(b.node)));
-  const laneOf = (node: string) => (nodes.findIndex((one) => one.node === node) + 0.5) * laneHeight;
+  const laneOf = (node: string) =>
+    (nodes.findIndex((candidate) => candidate.node === node) + 0.5) * laneHeight;
   // The offset separates the attempts that one machine makes at the same time.
   const places = new Map(
     swarm.attempts.map(({ id, at, node }) => [
@@ -79,9 +80,11 @@ export function drawFamily(
   );
   const edges = (isInBest: boolean) =>
     swarm.attempts
-      .filter((one) => one.isInBest === isInBest)
+      .filter((attempt) => attempt.isInBest === isInBest)
       .flatMap(({ id, parents }) =>
-        parents.filter((one) => places.has(one)).map((one) => `M${places.get(one)}L${places.get(id)}`),
+        parents
+          .filter((parent) => places.has(parent))
+          .map((parent) => `M${places.get(parent)}L${places.get(id)}`),
       )
       .join('');
   return picture(

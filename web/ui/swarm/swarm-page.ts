@@ -57,7 +57,9 @@ export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: st
   // The picture stays while another attempt loads, and a lost node keeps its name.
   const kept = useRef({ swarm: value, names: new Map<string, string>() }).current;
   kept.swarm = value ?? kept.swarm;
-  for (const one of now.nodes) if (one.isUp || !kept.names.has(one.did)) kept.names.set(one.did, one.name);
+  for (const node of now.nodes) {
+    if (node.isUp || !kept.names.has(node.did)) kept.names.set(node.did, node.name);
+}
   const { swarm } = kept;
   const newest = swarm?.attempts.toReversed() ?? [];
   const [attempts, moreAttempts] = useFirst(newest, 10);
@@ -143,7 +145,7 @@ export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: st
           ? none
           : rowsTable(
               ['Worker', 'Why'],
-              rejected.map((one) => [open(one.id, one.worker), one.reason]),
+              rejected.map((attempt) => [open(attempt.id, attempt.worker), attempt.reason]),
             ),
         moreRejected,
       ),
@@ -176,12 +178,12 @@ export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: st
       'Attempts',
       rowsTable(
         ['Idea', 'Worker', 'Machine', 'Score', 'Status'],
-        attempts.map((one) => [
-          open(one.id, one.idea),
-          one.strategy === undefined ? one.worker : `${one.worker} (${one.strategy})`,
-          nameOf(one.node),
-          scoreText(one.score),
-          statusText(one.status),
+        attempts.map((attempt) => [
+          open(attempt.id, attempt.idea),
+          attempt.strategy === undefined ? attempt.worker : `${attempt.worker} (${attempt.strategy})`,
+          nameOf(attempt.node),
+          scoreText(attempt.score),
+          statusText(attempt.status),
         ]),
       ),
       moreAttempts,

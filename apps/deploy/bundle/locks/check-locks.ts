@@ -37,12 +37,13 @@ export function checkLocks(
 
   function requireInside(list: string, given: string): void {
     const path = posix.join(member, given).replace(/\/$/, '');
-    const isBundled = path === '.' || files.some((one) => `${one.path}/`.startsWith(`${path}/`));
-    if (posix.isAbsolute(given) || !isBundled)
+    const isBundled = path === '.' || files.some((file) => `${file.path}/`.startsWith(`${path}/`));
+    if (posix.isAbsolute(given) || !isBundled) {
       throw refuseProject(
         `${list} names ${given}, which is not in the bundle.`,
         'Copy it into vendor/, and install it from there.',
       );
+    }
   }
 
   function checkLock({ name, folder }: Lock): readonly string[] {
@@ -57,27 +58,32 @@ export function checkLocks(
   const warnings: string[] = [];
   for (const ecosystem of ecosystems) {
     const lock = findLock(readIn('.'), ecosystem, member);
-    if (lock === undefined && hasDependencies(readIn(member), ecosystem))
+    if (lock === undefined && hasDependencies(readIn(member), ecosystem)) {
       throw refuseProject(...missingLock[ecosystem]);
+    }
     if (lock === undefined) continue;
 
     const last = lockFiles[ecosystem].at(-1)!;
-    if (lock.name !== last && readIn(lock.folder)(last) !== undefined)
+    if (lock.name !== last && readIn(lock.folder)(last) !== undefined) {
       warnings.push(`Hosts install from ${lock.name}. To install from ${last} instead, remove ${lock.name}.`);
+    }
     warnings.push(...checkLock(lock));
 
     const hasPythonAgents = ecosystem === 'python' && entries.some((entry) => entry.endsWith('.py'));
-    if (hasPythonAgents && !/\bcryptography\b/i.test(readIn(lock.folder)(lock.name) ?? ''))
+    if (hasPythonAgents && !/\bcryptography\b/i.test(readIn(lock.folder)(lock.name) ?? '')) {
       warnings.push(
         `${lock.name} does not list cryptography. Without that package, the name of each Python agent gets a suffix, so a call to AGENT/SKILL does not find it.`,
       );
+    }
   }
 
   // A host supplies its own client.
   const { dependencies } = readManifest(readIn(member), 'package.json', packageJson);
-  for (const [name, source] of Object.entries(dependencies))
-    if (name !== 'ampmesh' && /^(file|link):/.test(String(source)))
+  for (const [name, source] of Object.entries(dependencies)) {
+    if (name !== 'ampmesh' && /^(file|link):/.test(String(source))) {
       requireInside('package.json', String(source).slice(5));
+    }
+  }
 
   return warnings;
 }

@@ -34,18 +34,21 @@ export function hasDependencies(read: ReadText, ecosystem: Ecosystem, folder = '
   }
 
   const { project, tool } = readManifest(read, posix.join(folder, 'pyproject.toml'), pyproject);
-  return [...project.dependencies, ...Object.keys(tool.poetry.dependencies)].some((one) => one !== 'python');
+  return [...project.dependencies, ...Object.keys(tool.poetry.dependencies)].some(
+    (dependency) => dependency !== 'python',
+  );
 }
 
 /** A host needs no pnpm or Poetry for a project that has only development dependencies. Stale requirements yield to Poetry. */
 function isNeeded(read: ReadText, { name, folder }: Lock): boolean {
   if (name === 'poetry.lock') return hasDependencies(read, 'python', folder);
-  if (name.startsWith('requirements') && read(posix.join(folder, 'poetry.lock')) !== undefined)
+  if (name.startsWith('requirements') && read(posix.join(folder, 'poetry.lock')) !== undefined) {
     return !lacksPoetryDependency(read, posix.join(folder, name));
+  }
   if (name !== 'pnpm-lock.yaml') return true;
 
   const { importers } = readManifest(read, posix.join(folder, name), pnpmLock);
-  return ['.', ...Object.keys(importers)].some((one) =>
-    hasDependencies(read, 'node', posix.join(folder, one)),
+  return ['.', ...Object.keys(importers)].some((importer) =>
+    hasDependencies(read, 'node', posix.join(folder, importer)),
   );
 }

@@ -20,7 +20,7 @@ const indirectLine = /^(-r|--requirement|(-e +)?\.(\[|\/?\s*$))/m;
 
 /** Returns warnings. @throws AmpError AMP-1502 if a dependency was added or changed */
 export function checkUvLock(read: ReadText): readonly string[] {
-  return readManifest(read, 'uv.lock', uvLock).package.flatMap((one) => checkUvPackage(read, one));
+  return readManifest(read, 'uv.lock', uvLock).package.flatMap((locked) => checkUvPackage(read, locked));
 }
 
 function checkUvPackage(read: ReadText, locked: UvPackage): readonly string[] {
@@ -38,17 +38,18 @@ function checkUvPackage(read: ReadText, locked: UvPackage): readonly string[] {
   );
   const isRecorded = ({ name, extras, specifier }: Requirement) =>
     recorded.some(
-      (one) =>
-        one.name === name &&
-        extras.every((extra) => one.extras.includes(extra)) &&
-        (sourceFields.some((field) => field in one) || isSameRange(one.specifier, specifier)),
+      (entry) =>
+        entry.name === name &&
+        extras.every((extra) => entry.extras.includes(extra)) &&
+        (sourceFields.some((field) => field in entry) || isSameRange(entry.specifier, specifier)),
     );
 
-  const changed = wanted.filter((one) => !isRecorded(one));
-  if (changed.length > 0)
+  const changed = wanted.filter((requirement) => !isRecorded(requirement));
+  if (changed.length > 0) {
     throw refuseProject(`uv.lock is stale: ${path} has changed for ${listNames(changed)}.`, 'Run "uv lock".');
+  }
 
-  const removed = recorded.filter(({ name }) => !wanted.some((one) => one.name === name));
+  const removed = recorded.filter(({ name }) => !wanted.some((requirement) => requirement.name === name));
   return removed.length === 0 ? [] : [`uv.lock installs ${listNames(removed)}, which ${path} does not list.`];
 }
 
@@ -60,14 +61,16 @@ export function checkRequirements(read: ReadText, lock: string): readonly string
   const locked = readList(lock);
   const isLocked = ({ name, specifier }: Requirement) =>
     locked.some(
-      (one) => one.name === name && (!/^==[^*]+$/.test(specifier) || isSameRange(one.specifier, specifier)),
+      (requirement) =>
+        requirement.name === name &&
+        (!/^==[^*]+$/.test(specifier) || isSameRange(requirement.specifier, specifier)),
     );
 
   const wanted = [
     ...readList('requirements.txt'),
     ...readManifest(read, 'pyproject.toml', pyproject).project.dependencies.flatMap(parseRequirement),
   ];
-  const changed = wanted.filter((one) => one.name !== 'ampmesh' && !isLocked(one));
+  const changed = wanted.filter((requirement) => requirement.name !== 'ampmesh' && !isLocked(requirement));
   if (changed.length === 0) return [];
   return [
     `Hosts install from ${lock}, which may be stale. It lacks ${listNames(changed)}, or has another version.`,
@@ -81,12 +84,14 @@ export function lacksPoetryDependency(read: ReadText, path: string): boolean {
   const { project, tool } = readManifest(read, posix.join(path, '../pyproject.toml'), pyproject);
   const { dependencies } = tool.poetry;
   const wanted = [
-    ...project.dependencies.filter((one) => !one.includes(';')),
+    ...project.dependencies.filter((dependency) => !dependency.includes(';')),
     ...Object.keys(dependencies).filter((name) => typeof dependencies[name] === 'string'),
   ];
 
   const listed = ['python', 'ampmesh', ...read(path)!.split('\n')].flatMap(parseRequirement);
-  return wanted.flatMap(parseRequirement).some(({ name }) => !listed.some((one) => one.name === name));
+  return wanted
+    .flatMap(parseRequirement)
+    .some(({ name }) => !listed.some((requirement) => requirement.name === name));
 }
 
 /** Reads a requirement of PEP 508. Returns nothing for an option, a path or a comment. */

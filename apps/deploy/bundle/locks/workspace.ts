@@ -44,15 +44,18 @@ const rootFiles = {
 /** A project that can be installed alone has no workspace. */
 export function findWorkspace(project: string): Workspace | undefined {
   const own = readFrom(project);
-  const unlocked = ecosystems.filter((one) => findLock(own, one) === undefined && hasDependencies(own, one));
+  const unlocked = ecosystems.filter(
+    (ecosystem) => findLock(own, ecosystem) === undefined && hasDependencies(own, ecosystem),
+  );
 
   for (const root of listEnclosing(project).slice(1)) {
     const member = nameInside(root, project)!;
-    const needed = unlocked.flatMap((one) => listNeededPaths(readFrom(root), one, member));
+    const needed = unlocked.flatMap((manifest) => listNeededPaths(readFrom(root), manifest, member));
     if (needed.length === 0) continue;
 
     const isOnTheWay = (path: string, to: string) => path.endsWith('/') && to.startsWith(path);
-    const needs = (path: string) => needed.some((one) => holds(one, path) || isOnTheWay(path, one));
+    const needs = (path: string) =>
+      needed.some((neededPath) => holds(neededPath, path) || isOnTheWay(path, neededPath));
     return { root, member, needs };
   }
   return undefined;
@@ -80,8 +83,9 @@ function listNeededPaths(read: ReadText, ecosystem: Ecosystem, member: string): 
   if (needed.size === 0) return [];
 
   // The loop also visits the members that it adds.
-  for (const { dependencies } of needed)
+  for (const { dependencies } of needed) {
     for (const other of members) if (dependencies.includes(other.name ?? '')) needed.add(other);
+  }
 
   const manifests = members.map(({ folder }) => posix.join(folder, rootFiles[ecosystem][0]));
   return ['vendor', ...rootFiles[ecosystem], ...manifests, ...[...needed].map(({ folder }) => folder)];
@@ -89,12 +93,13 @@ function listNeededPaths(read: ReadText, ecosystem: Ecosystem, member: string): 
 
 /** The lock file has the members as their manager has found them. */
 function listMembers(read: ReadText, ecosystem: Ecosystem): readonly Member[] {
-  if (ecosystem === 'python')
-    return readManifest(read, 'uv.lock', uvLock).package.flatMap((one) => {
-      const folder = folderOf(one);
-      const dependencies = (one.metadata?.['requires-dist'] ?? []).map(({ name }) => name);
-      return folder === undefined ? [] : { name: one.name, folder, dependencies };
+  if (ecosystem === 'python') {
+    return readManifest(read, 'uv.lock', uvLock).package.flatMap((locked) => {
+      const folder = folderOf(locked);
+      const dependencies = (locked.metadata?.['requires-dist'] ?? []).map(({ name }) => name);
+      return folder === undefined ? [] : { name: locked.name, folder, dependencies };
     });
+  }
 
   const folders = Object.keys({
     ...readManifest(read, 'package-lock.json', npmLock).packages,

@@ -72,7 +72,7 @@ const lease = [
 ];
 function checkLease(answer: string) {
   const remarks: string[] = [];
-  const faults = checkCitations(answer, { sources: lease, onRemark: (one) => remarks.push(one) });
+  const faults = checkCitations(answer, { sources: lease, onRemark: (remark) => remarks.push(remark) });
   return { problems: faults.map(({ problem }) => problem), remarks };
 }
 
@@ -219,7 +219,7 @@ test('an invented count in words is a fault, and one that the source may list ge
   const remarks: string[] = [];
   const init = {
     sources: ['Ana, Ben and Cleo drive the vans.'],
-    onRemark: (one: string) => remarks.push(one),
+    onRemark: (remark: string) => remarks.push(remark),
   };
   expect(checkCitations('There are twelve drivers [1].', init)).toMatchObject([
     { claims: ['twelve'], isFigure: true },

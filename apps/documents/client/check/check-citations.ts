@@ -54,7 +54,7 @@ export function checkCitations(
         !isStated(fact, known, hasOwnWords) &&
         !isStated(
           fact,
-          known.map((one) => applyHeader(one, fact)),
+          known.map((original) => applyHeader(original, fact)),
           hasOwnWords,
         ),
     );
@@ -70,11 +70,14 @@ export function checkCitations(
     const itemsMax = Math.max(own.length, countItems(own.join('\n')), countItems(answer));
     const impossible = own.length === 0 ? [] : counts.filter((fact) => Number(fact.readings[0]) > itemsMax);
     const unstated = [...sentence.unstated.filter((fact) => !derived.has(fact)), ...impossible];
-    for (const fact of own.length === 0 ? [] : counts)
-      if (!impossible.includes(fact))
+    for (const fact of own.length === 0 ? [] : counts) {
+      if (!impossible.includes(fact)) {
         onRemark?.(`No source states the count “${fact.text}”, so it was not checked.`);
-    if (onRemark && claimed.length === 0 && own.length > 0 && hasForeignUnit(claim))
+      }
+    }
+    if (onRemark && claimed.length === 0 && own.length > 0 && hasForeignUnit(claim)) {
       onRemark(`Numbers in words were not checked in: “${oneLine(text.replaceAll(citation, ''), 80)}”`);
+    }
     const copied = claimed.filter(
       (fact) => fact.kind === 'number' && fact.form !== 'word' && !sentence.unstated.includes(fact),
     );
@@ -95,7 +98,7 @@ export function checkCitations(
     ];
     const quotations = findFalseQuotations(
       text.replaceAll(citation, ''),
-      [...own, ...background, ...quotable].map((one) => ({ text: one })),
+      [...own, ...background, ...quotable].map((quoted) => ({ text: quoted })),
     );
     const fault = (claims: readonly string[], describe: (list: string) => string) =>
       claims.length === 0 ? [] : [{ problem: describe(oneLine(claims.join('; '), 200)), claims, end }];
@@ -109,7 +112,7 @@ export function checkCitations(
             unstated.map((fact) => fact.text),
             () =>
               `Not in ${where}: ${oneLine(unstated.map((fact) => describeFact(fact, stated)).join('; '), 200)}`,
-          ).map((one) => ({ ...one, isFigure: true }))
+          ).map((problem) => ({ ...problem, isFigure: true }))
         : fault(names, (list) => `Not in ${where}: ${list}`)),
       ...doubted.slice(0, 1).map((problem) => ({ problem: oneLine(problem, 300), claims: [] })),
       ...quotations.flatMap((quoted) =>
@@ -121,7 +124,7 @@ export function checkCitations(
 
 /** A count in words that no source states. "One" and "two" are too often no facts. */
 function isOwnCount(fact: Fact, known: readonly Fact[]): boolean {
-  const isKnown = known.some((one) => one.kind === 'number' && isSameAmount(fact, one));
+  const isKnown = known.some((candidate) => candidate.kind === 'number' && isSameAmount(fact, candidate));
   return fact.form === 'word' && Number(fact.readings[0]) > 2 && !isKnown;
 }
 
@@ -147,19 +150,21 @@ function describeFact(fact: Fact, stated: readonly Fact[]): string {
 /** Returns a doubt if a stated number disagrees with its header, currency code or period. A dropped minus gets a remark. */
 function doubtCopy(fact: Fact, known: readonly Fact[], onRemark: CheckInit['onRemark']): string | undefined {
   const origins = known
-    .filter((one) => one.kind === 'number' && isSameAmount(fact, one))
-    .map((one) => applyHeader(one, fact));
+    .filter((candidate) => candidate.kind === 'number' && isSameAmount(fact, candidate))
+    .map((original) => applyHeader(original, fact));
   const [first] = origins;
   if (first === undefined) return undefined;
-  if (!origins.some((one) => isSameAmount(fact, one) && !isRelabelled(fact, [one])))
+  if (!origins.some((origin) => isSameAmount(fact, origin) && !isRelabelled(fact, [origin]))) {
     return `The unit or scale of ${fact.phrase} may be wrong. The source has ${first.phrase}.`;
+  }
   if (
     !fact.sign &&
     origins.every(
       ({ sign, isInTable, text }) => sign === '-' || (sign === '(' && isInTable && !/^\d{4}$/.test(text)),
     )
-  )
+  ) {
     onRemark?.(`The source gives ${fact.phrase} as a negative number. Its direction was not checked.`);
+  }
   return undefined;
 }
 
@@ -175,7 +180,9 @@ export function countUncited(answer: string, { sources, background = [] }: Check
     // Headings, introductions and table rows share the citations of the lines beside them.
     if (listCitations(text).length > 0 || /^\s*[#|]|:\W*$/.test(text)) return false;
     const claim = text.replace(listMarker, '');
-    facts ??= [cited, background].map((texts) => texts.flatMap((one) => findFacts(one, { isSource: true })));
+    facts ??= [cited, background].map((texts) =>
+      texts.flatMap((text) => findFacts(text, { isSource: true })),
+    );
     const [stated, given] = facts;
     const isFromSource = (fact: Fact) =>
       fact.form === 'word'

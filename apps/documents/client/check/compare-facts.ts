@@ -23,11 +23,11 @@ export function isStated(fact: Fact, known: readonly Fact[], hasOwnWords = true)
 }
 
 export const isMoney = ({ units, code }: Pick<Fact, 'units' | 'code'>) =>
-  isCurrencyCode(code ?? '') || units?.some((one) => dimensionOf(one) === 'money') === true;
+  isCurrencyCode(code ?? '') || units?.some((unit) => dimensionOf(unit) === 'money') === true;
 
 /** Whether two units measure the same thing and differ, as days and months do. */
 export const isRivalUnit = (a: Fact['units'] = [], b: Fact['units'] = []) =>
-  !isSameUnit(a, b) && a.some((one) => b.some((other) => dimensionOf(one) === dimensionOf(other)));
+  !isSameUnit(a, b) && a.some((unit) => b.some((other) => dimensionOf(unit) === dimensionOf(other)));
 
 /** A source's number as its header describes it, if the header is about amounts like `claimed`. */
 export function applyHeader(stated: Fact, claimed: Fact): Fact {
@@ -43,13 +43,13 @@ export function applyHeader(stated: Fact, claimed: Fact): Fact {
 
 /** Whether a fact has another currency code or period than the numbers that it comes from, and nothing converts it. */
 export function isRelabelled({ code, period }: Fact, origins: readonly Fact[]): boolean {
-  const codes = [...new Set(origins.flatMap((one) => one.code ?? []))];
-  const hasExchangeRate = origins.some((one) => !one.code && one.readings[0]?.includes('.'));
+  const codes = [...new Set(origins.flatMap((origin) => origin.code ?? []))];
+  const hasExchangeRate = origins.some((origin) => !origin.code && origin.readings[0]?.includes('.'));
   const hasPeriodFactor = origins.some(
-    (one) =>
-      isFactor(one) ||
-      isSameUnit(one.period ?? [], period ?? []) ||
-      (isRivalUnit(one.units, period) && !one.period),
+    (origin) =>
+      isFactor(origin) ||
+      isSameUnit(origin.period ?? [], period ?? []) ||
+      (isRivalUnit(origin.units, period) && !origin.period),
   );
   return (
     (code !== undefined &&
@@ -57,7 +57,7 @@ export function isRelabelled({ code, period }: Fact, origins: readonly Fact[]): 
       codes[0] !== code &&
       isCurrencyCode(code) === isCurrencyCode(codes[0]!) &&
       !hasExchangeRate) ||
-    (!hasPeriodFactor && origins.some((one) => isRivalUnit(one.period, period)))
+    (!hasPeriodFactor && origins.some((origin) => isRivalUnit(origin.period, period)))
   );
 }
 
@@ -68,11 +68,13 @@ export const commonFactors = [1, 2, 3, 4, 7, 12, 24, 52, 60, 100, 365, 1000];
 export const isFactor = ({ readings, units }: Fact) =>
   (commonFactors.includes(Number(readings[0])) ||
     (units !== undefined && /^(?:\d|1[0-2])$/.test(readings[0]!))) &&
-  (units?.every((one) => dimensionOf(one) === 'time') ?? true);
+  (units?.every((unit) => dimensionOf(unit) === 'time') ?? true);
 
 /** The numbers with the same digits, whatever their scale, unit and sign. */
 export function findNamesakes({ readings }: Fact, known: readonly Fact[]): readonly Fact[] {
-  return known.filter((one) => one.form !== 'day' && one.readings.some((other) => readings.includes(other)));
+  return known.filter(
+    (fact) => fact.form !== 'day' && fact.readings.some((other) => readings.includes(other)),
+  );
 }
 
 /** Whether a text has another amount in the unit of one of `figures`, as a change of that figure would. */
@@ -81,16 +83,16 @@ export function hasRivalFigure(figures: readonly Fact[], text: string): boolean 
   const kinds = new Set(figures.flatMap(kindsOf));
   return (
     kinds.size > 0 &&
-    findFacts(text).some((one) => kindsOf(one).some((kind) => kinds.has(kind)) && !isStated(one, figures))
+    findFacts(text).some((fact) => kindsOf(fact).some((kind) => kinds.has(kind)) && !isStated(fact, figures))
   );
 }
 
 function isDateStated(fact: Fact, known: readonly Fact[]): boolean {
-  const readings = known.filter(({ kind }) => kind === 'date').flatMap((one) => one.readings);
+  const readings = known.filter(({ kind }) => kind === 'date').flatMap((fact) => fact.readings);
   const years = known.flatMap(({ text }) => text.match(/\d{4}/g) ?? []);
-  return fact.readings.some((one) =>
+  return fact.readings.some((reading) =>
     readings.some((other) => {
-      const [wanted, stated] = [one.split('-'), other.split('-')];
+      const [wanted, stated] = [reading.split('-'), other.split('-')];
       // A letter often gives the year only once.
       const isYearKnown = stated[0] === '*' && years.includes(wanted[0]!);
       return wanted.every((part, at) => part === '*' || part === stated[at] || (at === 0 && isYearKnown));
@@ -99,7 +101,7 @@ function isDateStated(fact: Fact, known: readonly Fact[]): boolean {
 }
 
 export const isSameUnit = (a: readonly Unit[], b: readonly Unit[]) =>
-  a.some((one) => b.some(({ kind, factor }) => kind === one.kind && factor === one.factor));
+  a.some((unit) => b.some(({ kind, factor }) => kind === unit.kind && factor === unit.factor));
 
 function hasSameSign(claimed: Fact, stated: Fact, hasOwnWords: boolean): boolean {
   if (claimed.sign === '+') return stated.sign !== '-' && !(stated.sign === '(' && stated.isInTable);
@@ -111,8 +113,9 @@ function hasSameSign(claimed: Fact, stated: Fact, hasOwnWords: boolean): boolean
 
 /** Whether two numbers are equal after scales and units are converted, whatever their signs. */
 export function isSameAmount(claimed: Fact, stated: Fact): boolean {
-  if (stated.form === 'day' && (claimed.units !== undefined || claimed.scales?.includes(1) === false))
+  if (stated.form === 'day' && (claimed.units !== undefined || claimed.scales?.includes(1) === false)) {
     return false;
+  }
   return listRatios(claimed.units, stated).some((ratio) =>
     stated.readings.some((reading) =>
       reading.length > 15 || Number.isNaN(Number(reading))
@@ -127,10 +130,11 @@ export function isSameAmount(claimed: Fact, stated: Fact): boolean {
 
 /** What the stated number must be multiplied by to have the claimed unit. */
 export function listRatios(wanted: Fact['units'], { units, readings }: Fact): readonly number[] {
-  if (wanted !== undefined && units !== undefined)
+  if (wanted !== undefined && units !== undefined) {
     return wanted.flatMap((to) =>
       units.flatMap(({ kind, factor }) => (kind === to.kind ? factor / to.factor : [])),
     );
+  }
   const isHundredths = (list: Fact['units']) =>
     list?.some(({ kind, factor }) => kind === '%' || factor === 0.01);
   // A cell with 0.19 may be 19 % or 19 cents.

@@ -38,13 +38,15 @@ const dayMs = 86_400_000;
 /** With `isShown`, the answer itself names the operands, so that a chance result is unlikely and can be seen. */
 export function deriveFact(fact: Fact, known: readonly Fact[], isShown: boolean): Derivation | undefined {
   const operands: Fact[] = [];
-  for (const one of known)
+  for (const candidate of known) {
     if (
       operands.length < operandsMax &&
-      one !== fact &&
-      (isShown || !operands.some((other) => isSame(one, other)))
-    )
-      operands.push(one);
+      candidate !== fact &&
+      (isShown || !operands.some((other) => isSame(candidate, other)))
+    ) {
+      operands.push(candidate);
+    }
+  }
   const numbers = operands.filter(({ kind }) => kind === 'number');
   const dates = operands.filter(({ kind }) => kind === 'date');
   if (fact.kind === 'date') return deriveDate(fact, dates, numbers);
@@ -55,7 +57,7 @@ export function deriveFact(fact: Fact, known: readonly Fact[], isShown: boolean)
     const matches = results.filter(({ value }) =>
       isValueOf(fact, value, true, (isShown || numbers.length === 2) && isShare ? 1 : isShare ? 2 : 3),
     );
-    const found = matches.find((one) => !hasOtherUnit(fact, one)) ?? matches[0];
+    const found = matches.find((match) => !hasOtherUnit(fact, match)) ?? matches[0];
     if (found === undefined) return undefined;
     const near = results.filter(({ value }) => value > found.value / 3 && value < found.value * 3);
     const rivals = [...new Set(near.map(({ value }) => Number(value.toPrecision(12))))];
@@ -97,15 +99,19 @@ export function matchFormula(
   operands: readonly Fact[],
 ): Derivation | undefined {
   const result = { operands, formula: '', isRaw: true };
-  const isMatch = values.some((one) => isValueOf(fact, kindOf(fact) === '%' ? 100 * one : one, true, 2));
+  const isMatch = values.some((value) =>
+    isValueOf(fact, kindOf(fact) === '%' ? 100 * value : value, true, 2),
+  );
   return isMatch && !hasOtherUnit(fact, result) ? result : undefined;
 }
 
 function hasOtherUnit(fact: Fact, { operands, isRaw, formula }: Omit<Result, 'value'>): boolean {
-  const units = operands.flatMap((one) => [...(one.units ?? []), ...(one.per ?? [])]);
+  const units = operands.flatMap((operand) => [...(operand.units ?? []), ...(operand.per ?? [])]);
   const isConverted =
     /[×÷]/.test(formula) &&
-    operands.some((one) => (isMoney(fact) ? !one.units && one.readings[0]?.includes('.') : isFactor(one)));
+    operands.some((operand) =>
+      isMoney(fact) ? !operand.units && operand.readings[0]?.includes('.') : isFactor(operand),
+    );
   return (
     (operands.length > 1 && isRelabelled(fact, operands)) ||
     (isRaw === true && !isConverted && isRivalUnit(fact.units, units))
@@ -135,8 +141,8 @@ function combine(
 function listAlike({ units }: Fact, numbers: readonly Fact[]): readonly Value[] {
   const alike =
     units === undefined
-      ? numbers.filter((one) => one.units === undefined)
-      : numbers.filter((one) => one.units !== undefined || one.isInTable || one.noun === undefined);
+      ? numbers.filter((fact) => fact.units === undefined)
+      : numbers.filter((fact) => fact.units !== undefined || fact.isInTable || fact.noun === undefined);
   return listValues(alike, units);
 }
 
@@ -156,7 +162,7 @@ function listRates(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   );
   return amounts.flatMap((amount) => {
     const { per } = amount.fact;
-    if (per === undefined)
+    if (per === undefined) {
       return combine(
         [amount],
         listValues(
@@ -165,6 +171,7 @@ function listRates(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
         ),
         { 'a ÷ b': (a, b) => a / b },
       );
+    }
     const periods = fact.per
       ? listRatios(per, { ...fact, units: fact.per }).filter((ratio) => ratio !== 1)
       : [];
@@ -188,19 +195,20 @@ function listRates(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
 
 function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   const shares = listValues(
-    numbers.filter((one) => kindOf(one) === '%'),
+    numbers.filter((fact) => kindOf(fact) === '%'),
     [{ kind: '%', factor: 1 }],
   );
-  const plain = numbers.filter((one) => kindOf(one) !== '%');
+  const plain = numbers.filter((fact) => kindOf(fact) !== '%');
   const [all, alike] = [listValues(plain), listAlike(fact, plain)];
   const areAlike = ({ operands: [a, b] }: Result) => !a!.units || !b!.units || isSameUnit(a!.units, b!.units);
-  if (kindOf(fact) === '%')
+  if (kindOf(fact) === '%') {
     return combine(all, all, {
       'a ÷ b': (a, b) => (100 * a) / b,
       '(a − b) ÷ b': (a, b) => (100 * (a - b)) / b,
       'a ÷ (a + b)': (a, b) => (100 * a) / (a + b),
     }).filter(({ operands: [a, b] }) => kindOf(a!) === kindOf(b!));
-  const others = all.filter((one) => fact.units === undefined || kindOf(one.fact) !== kindOf(fact));
+  }
+  const others = all.filter((operand) => fact.units === undefined || kindOf(operand.fact) !== kindOf(fact));
   const periods = listValues(periodCounts.map(toFactor));
   const rates = alike.filter(
     ({ fact: { per } }) =>
@@ -210,7 +218,7 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   // Money divided by a price is a quantity.
   const quantities = combine(
     all,
-    all.filter((one) => one.fact.per || !fact.units),
+    all.filter((operand) => operand.fact.per || !fact.units),
     { 'a ÷ b': (a, b) => a / b },
   ).filter(areAlike);
   return [
@@ -223,12 +231,12 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
     }),
     ...combine(
       fact.per?.some(({ kind }) => kind === 'months')
-        ? [...rates, ...alike.filter((one) => !one.fact.per)]
+        ? [...rates, ...alike.filter((operand) => !operand.fact.per)]
         : rates,
       periods,
       { 'a × b': (a, b) => a * b, 'a ÷ b': (a, b) => a / b },
     ),
-    ...quantities.map((one) => ({ ...one, isRaw: true })),
+    ...quantities.map((quantity) => ({ ...quantity, isRaw: true })),
   ];
 }
 
@@ -239,7 +247,7 @@ function listTotals(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   // One text writes all of its numbers with the same decimal mark.
   return [alike, alike.toReversed()].flatMap((ordered) => {
     const values = ordered.filter(
-      (one, at) => at === ordered.findIndex(({ fact: other }) => other === one.fact),
+      (operand, at) => at === ordered.findIndex(({ fact: other }) => other === operand.fact),
     );
     const choices =
       values.length <= summandsMax
@@ -252,9 +260,9 @@ function listTotals(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
     return choices
       .filter(({ length }) => length > 1)
       .flatMap((chosen) => {
-        const operands = chosen.map((one) => one.fact);
+        const operands = chosen.map((operand) => operand.fact);
         const [value, formula] = [
-          Math.abs(chosen.reduce((sum, one) => sum + one.value, 0)),
+          Math.abs(chosen.reduce((sum, operand) => sum + operand.value, 0)),
           operands.map(nameOf).join(' + '),
         ];
         const mean = { value: value / chosen.length, formula: `(${formula}) ÷ ${chosen.length}`, operands };
@@ -270,9 +278,9 @@ function listTotals(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
 
 /** A date without a year lies in the year of another date, or else in a year without a leap day. */
 function listDays({ readings }: Fact, dates: readonly Fact[], firstDay?: number): readonly number[] {
-  const someYear = dates.map((one) => Number.parseInt(one.readings[0] ?? '', 10)).find(Boolean) ?? 2001;
+  const someYear = dates.map((date) => Number.parseInt(date.readings[0] ?? '', 10)).find(Boolean) ?? 2001;
   const days = readings
-    .map((one) => one.split('-').map(Number))
+    .map((reading) => reading.split('-').map(Number))
     .map(([year, month, day]) => Date.UTC(year || someYear, month! - 1, day || (year && firstDay)));
   return days.filter((ms) => !Number.isNaN(ms));
 }
@@ -299,19 +307,19 @@ function listSpans({ units }: Fact, dates: readonly Fact[]): readonly Result[] {
 
 /** A date plus or minus a duration. A term may end on the day before. */
 function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]): Derivation | undefined {
-  const isMonth = fact.readings.every((one) => /^\d.*\*$/.test(one));
+  const isMonth = fact.readings.every((reading) => /^\d.*\*$/.test(reading));
   const isWanted = (ms: number) => {
     const day = new Date(ms);
     const parts = [day.getUTCFullYear(), day.getUTCMonth() + 1, day.getUTCDate()];
     return fact.readings.some(
-      (one) =>
-        (isMonth || !one.endsWith('*')) &&
-        one.split('-').every((part, at) => part === '*' || Number(part) === parts[at]),
+      (reading) =>
+        (isMonth || !reading.endsWith('*')) &&
+        reading.split('-').every((part, at) => part === '*' || Number(part) === parts[at]),
     );
   };
-  for (const date of dates)
-    for (const duration of numbers)
-      for (const { kind, factor } of duration.units ?? [])
+  for (const date of dates) {
+    for (const duration of numbers) {
+      for (const { kind, factor } of duration.units ?? []) {
         for (const sign of kind === 'hours' || kind === 'months' ? [1, -1] : []) {
           const amount = sign * Number(duration.readings[0]) * factor;
           const ends = listDays(date, dates, isMonth ? 1 : undefined).map((ms) =>
@@ -323,12 +331,16 @@ function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]
                 isWanted(ms) ||
                 (kind === 'months' && !date.readings[0]?.endsWith('*') && isWanted(ms - sign * dayMs)),
             )
-          )
+          ) {
             return {
               formula: `${date.text} ${sign > 0 ? '+' : '−'} ${nameOf(duration)}`,
               operands: [date, duration],
             };
+          }
         }
+      }
+    }
+  }
   return undefined;
 }
 

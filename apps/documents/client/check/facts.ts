@@ -42,10 +42,10 @@ let months: { readonly numbers: ReadonlyMap<string, number>; readonly pattern: R
 /** The names of the months come from the platform's locale data. */
 function loadMonths() {
   const numbers = new Map<string, number>([['sept', 9]]);
-  for (const locale of locales.toReversed())
+  for (const locale of locales.toReversed()) {
     for (const month of locale === 'en' ? (['long', 'short'] as const) : (['long'] as const)) {
       const format = new Intl.DateTimeFormat(locale, { day: 'numeric', month, timeZone: 'UTC' });
-      for (let at = 0; at < 12; at++)
+      for (let at = 0; at < 12; at++) {
         numbers.set(
           format
             .formatToParts(Date.UTC(2001, at, 1))
@@ -53,7 +53,9 @@ function loadMonths() {
             .value.toLowerCase(),
           at + 1,
         );
+      }
     }
+  }
   const name = `(?<!\\p{L})(${[...numbers.keys()].join('|')})(?!\\p{L})\\.?`;
   const [day, year] = [
     '(3[01]|[0-2]?\\d)(?!\\d|[.,]\\d)(?:\\p{L}{1,2}(?!\\p{L})|\\.)?',
@@ -115,7 +117,7 @@ export function findFacts(
     return {
       text: whole,
       kind: 'date',
-      readings: readings.map((one) => one.map((part) => Number(part) || '*').join('-')),
+      readings: readings.map((reading) => reading.map((part) => Number(part) || '*').join('-')),
     };
   });
   const rest = isSource ? text : text.replaceAll(pattern, ' ; ');
@@ -182,8 +184,9 @@ export function findFacts(
 /** Returns a test for whether a position lies in a row of cells. */
 function findTableLines(text: string): (at: number) => boolean {
   const isRow = new Uint8Array(text.length);
-  for (const { 0: line, index } of text.matchAll(/[^\n]+/g))
+  for (const { 0: line, index } of text.matchAll(/[^\n]+/g)) {
     if (/\||[,;]\p{L}|\p{L}[,;][-\d]|^[-\d.,;]+$/u.test(line)) isRow.fill(1, index, index + line.length);
+  }
   return (at) => isRow[at] === 1;
 }
 
@@ -199,8 +202,9 @@ function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
     columns = isRow ? (columns ?? labels) : undefined;
     for (const [at, cell] of cells.entries()) {
       if ((!isRow || (columns === labels && at === 0)) && (labels[at]?.scale ?? 1) > 1) caption = labels[at];
-      for (const number of cell[0].matchAll(numberPattern))
+      for (const number of cell[0].matchAll(numberPattern)) {
         headers.set(index + cell.index + number.index, (columns && (labels[0] ?? columns[at])) ?? caption);
+      }
     }
   }
   return headers;
@@ -208,8 +212,9 @@ function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
 
 /** Reads a label such as "Weight (kg)", "Sales, £m" or "In thousands of USD". */
 function readHeader(label: string): Header | undefined {
-  if (label.length > headerCharsMax || /\d/.test(label.replaceAll(/\b(?:\p{L}+\d+|20\d\d|000)/gu, '')))
+  if (label.length > headerCharsMax || /\d/.test(label.replaceAll(/\b(?:\p{L}+\d+|20\d\d|000)/gu, ''))) {
     return undefined;
+  }
   const code = label.match(/[A-Z]{3}\b/g)?.find(isCurrencyCode);
   const bracketed = /(\p{L}+|%)\)/u.exec(label)?.[1];
   // "Hours" and "km" name the unit of a column, whereas "Year" and "Month" name its rows.
@@ -268,7 +273,7 @@ function readAround(before: string, number: string, after: string) {
   const isAmbiguous = leading === undefined && /^ ?[mt](?!\p{L}| ?\p{Sc}| [A-Z]{3}| eur)/u.test(after);
   const scale = isAmbiguous ? undefined : take(findScale);
   if (scale !== undefined && /^\. (?:\p{Sc}|E(?:UR|uro)|USD|CHF)/u.test(rest)) rest = rest.slice(1);
-  const trailing = leading ? undefined : take((one) => findUnit(one)?.units, 1);
+  const trailing = leading ? undefined : take((word) => findUnit(word)?.units, 1);
   const units = leading ?? trailing;
   const [perText = '', perWord = ''] = rate.exec(rest) ?? [];
   // "$24 per seat per month"
@@ -285,7 +290,7 @@ function readAround(before: string, number: string, after: string) {
       : [
           1,
           ...[isAmbiguous && findScale(after.trim()[0]!), shared && findScale(shared)].filter(
-            (one) => typeof one === 'number',
+            (factor) => typeof factor === 'number',
           ),
         ],
     units: isAmbiguous && after.startsWith('m') ? undefined : units,
@@ -325,8 +330,9 @@ function findSpelledNumbers(text: string) {
       if (spelled !== undefined) best = { last, value: spelled.value };
     }
     const at = words[first]!.index;
-    if (best.last >= 0 && text[at - 1] !== '-')
+    if (best.last >= 0 && text[at - 1] !== '-') {
       found.push({ at, text: text.slice(at, words[best.last]!.end), value: best.value });
+    }
     first = Math.max(first, best.last);
   }
   return found;

@@ -31,32 +31,33 @@ export function findDerived(
   const doubts = new Map<Fact, string>();
   const operandsOf = new Map<Fact, readonly Fact[]>();
   // An answer may give its result before the steps, so each round uses the results of the earlier ones.
-  for (const isLateRound of open.size > derivedMax ? [] : [false, true, false])
-    for (const [at, { claim, claimed, stated, unstated, hasOwnWords }] of sentences.entries())
-      for (const fact of unstated.filter((one) => !derived.has(one))) {
+  for (const isLateRound of open.size > derivedMax ? [] : [false, true, false]) {
+    for (const [at, { claim, claimed, stated, unstated, hasOwnWords }] of sentences.entries()) {
+      for (const fact of unstated.filter((fact) => !derived.has(fact))) {
         if (
           isStated(
             { ...fact, form: undefined },
-            [...derived].filter((one) => one.units && fact.units),
+            [...derived].filter((candidate) => candidate.units && fact.units),
           )
-        )
+        ) {
           derived.add(fact);
+        }
         // With the source's own words before it, a number is a wrong copy and no result.
         const isCopy = stated.some(
-          (one) =>
-            one.before?.length === 2 &&
-            one.before.join() === fact.before?.join() &&
-            one.units?.[0]?.kind === fact.units?.[0]?.kind,
+          (candidate) =>
+            candidate.before?.length === 2 &&
+            candidate.before.join() === fact.before?.join() &&
+            candidate.units?.[0]?.kind === fact.units?.[0]?.kind,
         );
         const isPrecise =
           fact.kind === 'date' ? /\d{4}/.test(fact.text) : /[1-9]\D*\d.*[1-9]/.test(fact.text);
         if (isCopy && !hasOwnWords && !isPrecise) continue;
         const near = sentences
           .slice(Math.max(0, at - nearSentences), at + nearSentences)
-          .flatMap((one) => one.claimed);
+          .flatMap((sentence) => sentence.claimed);
         const shown = [
           ...near.filter(
-            (one) => !open.has(one) || derived.has(one) || (claimed.includes(one) && isFactor(one)),
+            (fact) => !open.has(fact) || derived.has(fact) || (claimed.includes(fact) && isFactor(fact)),
           ),
           ...asked,
         ];
@@ -72,62 +73,67 @@ export function findDerived(
             (!isCopy && amounts.length === 2) ||
             (!isCopy && (hasOwnWords || claimed.length > 1 || !/\p{L}{4}.* \p{L}{4}/u.test(claim))));
         // The operands may be copied from a table in thousands, without its scale.
-        const scales = [...new Set(stated.flatMap((one) => (one.scales?.includes(1) ? one.scales : [])))];
+        const scales = [...new Set(stated.flatMap((fact) => (fact.scales?.includes(1) ? fact.scales : [])))];
         const scaled = {
           ...fact,
           scales: (fact.scales ?? [1]).flatMap((own) =>
-            [...new Set([1, ...scales])].filter((one) => one <= own).map((one) => own / one),
+            [...new Set([1, ...scales])].filter((scale) => scale <= own).map((scale) => own / scale),
           ),
         };
-        const operands = shown.filter((one) => one !== fact);
-        const formulas = listWrittenFormulas(claim, claimed).filter((one) =>
-          one.operands.every((part) => operands.includes(part)),
+        const operands = shown.filter((candidate) => candidate !== fact);
+        const formulas = listWrittenFormulas(claim, claimed).filter((writtenFormula) =>
+          writtenFormula.operands.every((part) => operands.includes(part)),
         );
         const found =
           deriveFact(scaled, operands, true) ??
-          formulas.map((one) => matchFormula(fact, one.values, one.operands)).find(Boolean);
+          formulas
+            .map((writtenFormula) => matchFormula(fact, writtenFormula.values, writtenFormula.operands))
+            .find(Boolean);
         const result = found ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
         if (result === undefined) continue;
         const [name, formula] = [fact.phrase ?? fact.text, oneLine(result.formula, 200)];
-        const wrong = formulas.find((one) => isContradicted(scaled, result, one, near));
+        const wrong = formulas.find((writtenFormula) => isContradicted(scaled, result, writtenFormula, near));
         // A miscopied operand also follows backwards from the result that the source's own number gave.
-        const origins = result.operands.flatMap((one) => operandsOf.get(one) ?? []);
-        const miscopied = findNamesakes(fact, origins).find((one) => !open.has(one));
+        const origins = result.operands.flatMap((operand) => operandsOf.get(operand) ?? []);
+        const miscopied = findNamesakes(fact, origins).find((namesake) => !open.has(namesake));
         operandsOf.set(fact, result.operands);
-        if (miscopied)
+        if (miscopied) {
           doubts.set(fact, `${name} may be wrong. The source has ${miscopied.phrase ?? miscopied.text}.`);
-        else if (wrong)
+        } else if (wrong) {
           doubts.set(fact, `The formula beside ${name} gives ${Number(wrong.values[0]!.toPrecision(10))}.`);
-        else if (result.hasOtherUnit || ignoresHeader(fact, result, stated))
+        } else if (result.hasOtherUnit || ignoresHeader(fact, result, stated)) {
           doubts.set(fact, `The unit or scale of ${name} may be wrong. Its digits equal ${formula}.`);
-        else if (!found)
+        } else if (!found) {
           onRemark?.(
             `No source states ${name}. It equals ${formula}.${hasDirection(result) ? ' Its direction was not checked.' : ''}`,
           );
-        else if (hasDirection(result))
+        } else if (hasDirection(result)) {
           onRemark?.(`The direction of ${name} was not checked. It equals ${formula}.`);
-        for (const one of [fact, ...result.operands]) derived.add(one);
+        }
+        for (const usedFact of [fact, ...result.operands]) derived.add(usedFact);
       }
+    }
+  }
   return { derived, doubts };
 }
 
 /** Searches the numbers of the sources too, first as their headers describe them. */
 function deriveHidden(fact: Fact, shown: readonly Fact[], amounts: readonly Fact[]): Derivation | undefined {
-  const headed = amounts.map((one) => applyHeader(one, fact));
+  const headed = amounts.map((amount) => applyHeader(amount, fact));
   const found = deriveFact(fact, [...shown, ...headed], false);
-  if (found || headed.every((one, at) => one === amounts[at])) return found;
+  if (found || headed.every((fact, at) => fact === amounts[at])) return found;
   return deriveFact(fact, [...shown, ...amounts], false);
 }
 
 /** Whether a sum of cells fits only without the unit or scale of their header. */
 function ignoresHeader(fact: Fact, { formula, operands }: Derivation, stated: readonly Fact[]): boolean {
-  const cells = operands.flatMap((one) =>
-    one.units ? [] : (findNamesakes(one, stated).find(({ header }) => header) ?? []),
+  const cells = operands.flatMap((operand) =>
+    operand.units ? [] : (findNamesakes(operand, stated).find(({ header }) => header) ?? []),
   );
   if (cells.length !== operands.length || !/^[^×÷]+$/.test(formula)) return false;
   const found = deriveFact(
     fact,
-    cells.map((one) => ({ ...applyHeader(one, fact) })),
+    cells.map((cell) => ({ ...applyHeader(cell, fact) })),
     true,
   );
   return found === undefined || found.hasOtherUnit === true;
@@ -155,7 +161,7 @@ function isContradicted(
     // With percentages or mixed units, a formula implies a conversion.
     unit?.kind !== '%' &&
     operands.every(({ units }) => !units || units[0] === unit) &&
-    found.operands.every((one) => operands.includes(one)) &&
-    ![fact, ...near].some((one) => values.some((value) => isValueOf(one, value, true, 1)))
+    found.operands.every((operand) => operands.includes(operand)) &&
+    ![fact, ...near].some((fact) => values.some((value) => isValueOf(fact, value, true, 1)))
   );
 }

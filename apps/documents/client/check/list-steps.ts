@@ -52,7 +52,7 @@ export type Value = ReturnType<typeof listValues>[number];
 /** The rest of a percentage, and its factors: 4 % gives 96 %, 1.04 and 0.96. */
 export function listComplements(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   const terms = listTerms(numbers).filter(({ isMultiplier }) => isMultiplier);
-  if (kindOf(fact) === '%') return terms.map((one) => ({ ...one, value: 100 * one.value }));
+  if (kindOf(fact) === '%') return terms.map((term) => ({ ...term, value: 100 * term.value }));
   return fact.units ? [] : terms;
 }
 
@@ -70,10 +70,10 @@ const toTerm = ({ fact, value }: Value): Term => ({
 });
 
 function listTerms(numbers: readonly Fact[]): readonly Term[] {
-  return listValues(numbers).flatMap((one) => {
-    const term = toTerm(one);
-    if (kindOf(one.fact) !== '%') return term;
-    const [share, name] = [(one.value * one.fact.units![0]!.factor) / 100, term.formula];
+  return listValues(numbers).flatMap((number) => {
+    const term = toTerm(number);
+    if (kindOf(number.fact) !== '%') return term;
+    const [share, name] = [(number.value * number.fact.units![0]!.factor) / 100, term.formula];
     return Object.entries({
       [name]: share,
       [`(100% + ${name})`]: 1 + share,
@@ -87,8 +87,8 @@ function isAddable(a: Term, b: Term): boolean {
   const hasUnit = ({ operands }: Term) => operands.some(({ units }) => units);
   return (
     (!hasUnit(a) && !hasUnit(b)) ||
-    a.operands.some((one) =>
-      b.operands.some((other) => one.units && other.units && isSameUnit(one.units, other.units)),
+    a.operands.some((operand) =>
+      b.operands.some((other) => operand.units && other.units && isSameUnit(operand.units, other.units)),
     )
   );
 }
@@ -96,13 +96,14 @@ function isAddable(a: Term, b: Term): boolean {
 /** One more step. With `isStrict`, only like amounts are added, money is never squared, and a percentage is only a factor. */
 function join(firsts: readonly Term[], seconds: readonly Term[], isStrict = true): Term[] {
   const terms: Term[] = [];
-  for (const a of firsts)
+  for (const a of firsts) {
     for (const b of seconds) {
-      if (a.operands.some((one) => b.operands.includes(one))) continue;
+      if (a.operands.some((operand) => b.operands.includes(operand))) continue;
       const operands = [...a.operands, ...b.operands];
       const add = (value: number, formula: string, power: number) => {
-        if (!isStrict || power === 0 || power === 1)
+        if (!isStrict || power === 0 || power === 1) {
           terms.push({ value: Math.abs(value), formula, operands, power, isRaw: true });
+        }
       };
       const [high, low] = a.value > b.value ? [a, b] : [b, a];
       const sumPower =
@@ -116,6 +117,7 @@ function join(firsts: readonly Term[], seconds: readonly Term[], isStrict = true
         a.power - b.power,
       );
     }
+  }
   return terms;
 }
 
@@ -136,8 +138,8 @@ export function* listSteps(
     period?.[0]?.kind === 'months' && !isSameUnit(period, fact.period ?? []);
   const terms = [
     ...listTerms(numbers),
-    ...listTerms(numbers.some(isMonthly) ? [toFactor(12)] : []).map((one) => ({
-      ...one,
+    ...listTerms(numbers.some(isMonthly) ? [toFactor(12)] : []).map((term) => ({
+      ...term,
       isMultiplier: true,
     })),
   ];
@@ -147,24 +149,24 @@ export function* listSteps(
   for (let step = 1; step <= Math.min(3, digits) && last.length * terms.length <= pairsMax; step += 1) {
     const all: Term[] = [...join(last, terms), ...join(step === 2 ? terms : pairs, pairs)];
     const keyOf = ({ value, operands }: Term) =>
-      `${value} ${operands.map((one) => numbers.indexOf(one)).sort()}`;
-    last = step === 3 ? all : [...new Map(all.map((one) => [keyOf(one), one])).values()];
+      `${value} ${operands.map((operand) => numbers.indexOf(operand)).sort()}`;
+    last = step === 3 ? all : [...new Map(all.map((term) => [keyOf(term), term])).values()];
     if (step === 1) pairs = last;
     yield last
-      .filter((one) => one.power === power && (power === 1 || fitsUnit(fact, one)))
-      .flatMap((one) => {
-        const value = kindOf(fact) === '%' ? 100 * one.value : one.value;
-        if (step > 1) return { ...one, value };
+      .filter((term) => term.power === power && (power === 1 || fitsUnit(fact, term)))
+      .flatMap((term) => {
+        const value = kindOf(fact) === '%' ? 100 * term.value : term.value;
+        if (step > 1) return { ...term, value };
         const mayRound =
-          (digits > 1 || kindOf(fact) === '%') && !/[.,]\d?0$/.test(fact.text) && one.formula.includes('÷');
+          (digits > 1 || kindOf(fact) === '%') && !/[.,]\d?0$/.test(fact.text) && term.formula.includes('÷');
         // Boxes and days come whole.
         const whole = isMoney(fact) || kindOf(fact) === '%' ? [] : [Math.ceil(value), Math.floor(value)];
         const rounded = mayRound
           ? [Number(value.toPrecision(Math.min(12, Math.max(digits, value < 10 ? 1 : 2)))), ...whole]
           : [];
         return [
-          { ...one, value },
-          ...rounded.map((near) => ({ ...one, value: near, formula: `${one.formula}, rounded` })),
+          { ...term, value },
+          ...rounded.map((near) => ({ ...term, value: near, formula: `${term.formula}, rounded` })),
         ];
       });
   }
@@ -173,7 +175,7 @@ export function* listSteps(
 /** A percentage is a quotient. Any other unit must come from an operand, unless they have none. */
 function fitsUnit({ units }: Fact, { operands, formula }: Term): boolean {
   if (units?.[0]?.kind === '%') return formula.includes('÷');
-  const theirs = operands.flatMap((one) => [...(one.units ?? []), ...(one.per ?? [])]);
+  const theirs = operands.flatMap((operand) => [...(operand.units ?? []), ...(operand.per ?? [])]);
   return (
     units === undefined ||
     theirs.length === 0 ||

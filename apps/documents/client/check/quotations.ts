@@ -39,7 +39,10 @@ export function findFalseQuotations(
 
 function containsInOrder({ text, negatives }: Normalized, parts: readonly Normalized[]): boolean {
   const losesSign = (part: Normalized, at: number) =>
-    negatives.some((one) => one >= at && one < at + part.text.length && !part.negatives.includes(one - at));
+    negatives.some(
+      (negative) =>
+        negative >= at && negative < at + part.text.length && !part.negatives.includes(negative - at),
+    );
 
   let from = 0;
   return parts.every((part) => {

@@ -63,7 +63,7 @@ export const fold = (text: string) =>
 
 const partsOf = (format: Intl.NumberFormat, type: string, counts: readonly number[]) =>
   counts.flatMap((count) =>
-    format.formatToParts(count).flatMap((one) => (one.type === type ? one.value : [])),
+    format.formatToParts(count).flatMap((part) => (part.type === type ? part.value : [])),
   );
 
 function once<T>(load: () => T): () => T {
@@ -84,15 +84,19 @@ const loadUnits = once(() => {
   }
   for (const locale of ['en-GB', ...locales]) {
     const language = locale.slice(0, 2);
-    for (const [kind, units] of Object.entries(factors))
-      for (const [unit, factor] of Object.entries(units))
-        for (const unitDisplay of language === 'en' ? (['long', 'short'] as const) : (['long'] as const))
+    for (const [kind, units] of Object.entries(factors)) {
+      for (const [unit, factor] of Object.entries(units)) {
+        for (const unitDisplay of language === 'en' ? (['long', 'short'] as const) : (['long'] as const)) {
           for (const word of partsOf(
             new Intl.NumberFormat(locale, { style: 'unit', unit, unitDisplay }),
             'unit',
             [1, 2, 5],
-          ))
+          )) {
             add(word, { kind, factor }, language);
+          }
+        }
+      }
+    }
     for (const currency of currencies) {
       const name = (currencyDisplay: 'name' | 'narrowSymbol', within = locale) =>
         partsOf(
@@ -107,13 +111,16 @@ const loadUnits = once(() => {
         );
       const unit = { kind: name('narrowSymbol', 'en')[0]!, factor: 1 };
       for (const word of [currency, unit.kind]) add(word, unit, 'en');
-      for (const parts of name('name').map((one) => one.split(/[\s-]/)))
-        for (const word of language === 'en' ? parts.slice(-1) : [parts[0]!, parts.at(-1)!])
+      for (const parts of name('name').map((phrase) => phrase.split(/[\s-]/))) {
+        for (const word of language === 'en' ? parts.slice(-1) : [parts[0]!, parts.at(-1)!]) {
           add(word, unit, language);
+        }
+      }
     }
   }
-  for (const [list, kind, factor] of furtherUnits)
+  for (const [list, kind, factor] of furtherUnits) {
     for (const word of list.split(' ')) add(word, { kind, factor }, 'en');
+  }
   return words;
 });
 
@@ -136,13 +143,16 @@ export function dimensionOf({ kind }: Unit): string {
 const loadScales = once(() => {
   const scales = new Map([['mn', 1e6]]);
   // English comes last, so its "billion" wins.
-  for (const locale of [...locales.toReversed(), 'en-GB', 'zh', 'ja'])
+  for (const locale of [...locales.toReversed(), 'en-GB', 'zh', 'ja']) {
     for (const compactDisplay of ['long', 'short'] as const) {
       const format = new Intl.NumberFormat(locale, { notation: 'compact', compactDisplay });
-      for (const scale of /zh|ja/.test(locale) ? [1e4, 1e8] : [1e3, 1e6, 1e9, 1e12])
-        for (const word of partsOf(format, 'compact', [scale, 2 * scale, 5 * scale]).map(fold))
+      for (const scale of /zh|ja/.test(locale) ? [1e4, 1e8] : [1e3, 1e6, 1e9, 1e12]) {
+        for (const word of partsOf(format, 'compact', [scale, 2 * scale, 5 * scale]).map(fold)) {
           if (word.length > 2 || /^(en|zh|ja)/.test(locale)) scales.set(word, scale);
+        }
+      }
     }
+  }
   return scales;
 });
 
@@ -154,16 +164,23 @@ export function findScale(written: string): number | undefined {
 
 const loadNumbers = once(() => {
   const numbers = new Map<string, { value: number; locale: string }[]>();
-  for (const [locale, spell] of Object.entries(spellers))
+  for (const [locale, spell] of Object.entries(spellers)) {
     for (let value = 1; value <= spelledMax; value += 1) {
       const word = fold(spell(value));
       // "One" is inflected like an article, as in "einen Monat" or "une semaine".
       const endings = value === 1 && locale !== 'en' ? ['', 'e', 'a', 'en', 'em', 'er', 'es'] : [];
       const stem = word.length > 2 ? word.replace(/[so]$/, '') : word;
-      for (const form of [word, word.replace('hundred', 'hundredand'), ...endings.map((one) => stem + one)])
-        if (!form.endsWith('hundredand'))
+      for (const form of [
+        word,
+        word.replace('hundred', 'hundredand'),
+        ...endings.map((ending) => stem + ending),
+      ]) {
+        if (!form.endsWith('hundredand')) {
           numbers.set(form, [...(numbers.get(form) ?? []), { value, locale }]);
+        }
+      }
     }
+  }
   return numbers;
 });
 

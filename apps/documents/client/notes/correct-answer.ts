@@ -41,7 +41,7 @@ export async function correctAnswer(agent: Agent, basis: AnswerBasis, text: stri
   const result = await sendNoteRequests(
     agent,
     (await chooseOwners(agent, basis)).map((owner) => {
-      const anchors = sources.filter((one) => one.owner === owner).slice(0, pointersMax);
+      const anchors = sources.filter((source) => source.owner === owner).slice(0, pointersMax);
       return [owner, { kind: 'add-note', id, note: { ...note, anchors } }];
     }),
   );
@@ -54,11 +54,12 @@ export async function correctAnswer(agent: Agent, basis: AnswerBasis, text: stri
 }
 
 async function chooseOwners(agent: Agent, { question, sources, privateOwners }: AnswerBasis) {
-  if (privateOwners.includes(audienceLabel.agent))
+  if (privateOwners.includes(audienceLabel.agent)) {
     throw new AmpError(
       'AMP-1502',
       'That question has an audience, and a correction would show it to all readers of the folder.',
     );
+  }
   const stores = await selectStores(
     agent,
     privateOwners,
@@ -66,11 +67,12 @@ async function chooseOwners(agent: Agent, { question, sources, privateOwners }: 
   );
   const cited = stores.filter((did) => sources.some(({ owner }) => owner === did));
   if (stores.length > 0) return cited.length > 0 ? cited : stores.slice(0, 1);
-  if (privateOwners.length > 0)
+  if (privateOwners.length > 0) {
     throw new AmpError(
       'AMP-1502',
       `The answer to "${oneLine(question, 200)}" comes from several private folders, so a correction could show the content of one to the readers of another. Ask about one of them, and correct that answer.`,
     );
+  }
 
   if (sources.length > 0) return [...new Set(sources.map(({ owner }) => owner))];
   const open = (await findOwners(agent, question)).filter(({ isRestricted }) => !isRestricted);

@@ -30,7 +30,7 @@ export async function keepFinding(agent: Agent, view: JobView): Promise<void> {
   const isDocument = ({ version }: Pointer) => !version?.startsWith(correctionPrefix);
   const sources = (outcome?.sources ?? []).flatMap(toPointer).filter(isDocument);
   const first = passages.flatMap(toPointer).filter(isDocument).slice(0, anchorsMax);
-  const isNew = (one: Pointer) => !first.some(({ digest }) => digest === one.digest);
+  const isNew = (pointer: Pointer) => !first.some(({ digest }) => digest === pointer.digest);
   if (!sources.some(isNew) || sources.length > pointersMax) return;
   // The owner of an open folder must not learn which private files exist.
   const stores = await selectStores(
@@ -61,13 +61,13 @@ export async function recallFindings(
   mayUse: (owner: string, isRestricted: boolean) => boolean,
 ): Promise<readonly Evidence[]> {
   const all = passages.slice(0, anchorsMax).flatMap(({ findings = [] }) => findings);
-  const distinct = [...new Map(all.map((one) => [JSON.stringify(one), one])).values()];
+  const distinct = [...new Map(all.map((finding) => [JSON.stringify(finding), finding])).values()];
   const recalled = await Promise.allSettled(
     distinct
       .slice(0, findingsPerPassage)
-      .map((pointers) => Promise.all(pointers.map((one) => fetchSource(agent, one, mayUse)))),
+      .map((pointers) => Promise.all(pointers.map((pointer) => fetchSource(agent, pointer, mayUse)))),
   );
-  return recalled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  return recalled.flatMap((outcome) => (outcome.status === 'fulfilled' ? outcome.value : []));
 }
 
 async function fetchSource(
@@ -79,10 +79,11 @@ async function fetchSource(
   const [passage] = (await readDocument(agent, { owner, file, digest, limit: 1 }, access)).passages;
   if (passage?.file !== file || !mayUse(owner, passage.isRestricted === true)) throw new Error('not allowed');
   // A query runs again, so its result is current whatever has changed.
-  if (query !== undefined)
+  if (query !== undefined) {
     return (
       await documentTools.query_table.run({ owner, file, ...query }, { agent, passagesMax: 2, ...access })
     ).sources[0]!;
+  }
   if (passage.version !== version) throw new Error('lapsed');
   return toEvidence(passage);
 }

@@ -39,21 +39,21 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
 
   function remove(gone: readonly Stored[]): void {
     for (const { id } of gone) store.save(bucket, id, null);
-    notes = notes.filter((one) => !gone.includes(one));
+    notes = notes.filter((note) => !gone.includes(note));
     // What a person wrote may quote a private file.
     if (gone.some(({ type }) => type !== 'finding')) store.compact?.();
   }
 
-  const isUnchanged = (one: Pointer) =>
-    one.owner !== owner ||
-    (one.query === undefined
-      ? files.version?.(one.path) === one.version
-      : files.count(one.path) !== undefined);
+  const isUnchanged = (pointer: Pointer) =>
+    pointer.owner !== owner ||
+    (pointer.query === undefined
+      ? files.version?.(pointer.path) === pointer.version
+      : files.count(pointer.path) !== undefined);
   /** A correction outlives an edit of another part of its file. */
-  const stillExists = (one: Pointer) =>
-    one.query !== undefined || isUnchanged(one)
-      ? files.count(one.path) !== undefined && files.version?.(one.path) === one.version
-      : files.read(one.path).some(({ text }) => digestText(text) === one.digest);
+  const stillExists = (pointer: Pointer) =>
+    pointer.query !== undefined || isUnchanged(pointer)
+      ? files.count(pointer.path) !== undefined && files.version?.(pointer.path) === pointer.version
+      : files.read(pointer.path).some(({ text }) => digestText(text) === pointer.digest);
   const holds = (note: Stored) =>
     note.type === 'finding'
       ? [...note.anchors, ...note.sources].every(isUnchanged)
@@ -61,49 +61,54 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
 
   /** Points corrections to the files that now have their passages, as after a rename. */
   function followMovedFiles(): void {
-    const lost = notes.filter((one): one is Correction => one.type === 'correction' && !holds(one));
+    const lost = notes.filter((note): note is Correction => note.type === 'correction' && !holds(note));
     const anchors = lost
       .flatMap((note) => note.anchors)
       .filter(({ path }) => files.count(path) === undefined);
-    const open = Map.groupBy(anchors, (one) => (one.query === undefined ? one.digest : one.version));
+    const open = Map.groupBy(anchors, (anchor) =>
+      anchor.query === undefined ? anchor.digest : anchor.version,
+    );
     const moved = new Map<Pointer, Pointer>();
     for (const { file: path } of open.size === 0 ? [] : files.list({})) {
       const version = files.version?.(path);
       for (const key of [version ?? '', ...files.read(path).map(({ text }) => digestText(text))]) {
-        for (const one of open.get(key) ?? []) moved.set(one, { ...one, path, version });
+        for (const anchor of open.get(key) ?? []) moved.set(anchor, { ...anchor, path, version });
         open.delete(key);
       }
       if (open.size === 0) break;
     }
-    for (const note of lost.filter((one) => one.anchors.some((anchor) => moved.has(anchor)))) {
-      const followed = { ...note, anchors: note.anchors.map((one) => moved.get(one) ?? one) };
+    for (const note of lost.filter((earlier) => earlier.anchors.some((anchor) => moved.has(anchor)))) {
+      const followed = { ...note, anchors: note.anchors.map((anchor) => moved.get(anchor) ?? anchor) };
       store.save(bucket, note.id, JSON.stringify(followed));
       notes[notes.indexOf(note)] = followed;
     }
   }
 
   function add({ id, note: content }: Extract<NoteRequest, { kind: 'add-note' }>, sender: Identity): Stored {
-    if (notes.some((one) => one.id === id)) throw new Error('it already has a note with this id');
+    if (notes.some((note) => note.id === id)) throw new Error('it already has a note with this id');
     const author = content.type === 'finding' ? {} : { by: sender.person, signer: sender.signer };
     let note: Stored = { ...content, ...author, id, at: Date.now() };
-    if (note.type !== 'gap' && note.anchors.some((one) => one.owner !== owner))
+    if (note.type !== 'gap' && note.anchors.some((anchor) => anchor.owner !== owner)) {
       throw new Error('the note is about the files of another owner');
-    const replaced = notes.filter((one) => replaces(note, one));
+    }
+    const replaced = notes.filter((candidate) => replaces(note, candidate));
     if (note.type === 'correction') {
       // An answer that cited a correction names that one instead of its passages.
-      const inherited = replaced.flatMap((one) => (one.type === 'correction' ? one.anchors : []));
+      const inherited = replaced.flatMap((earlier) => (earlier.type === 'correction' ? earlier.anchors : []));
       const own = note.anchors.filter(({ version }) => !version?.startsWith(correctionPrefix));
       note = { ...note, anchors: [...own, ...inherited].slice(0, 8) };
     }
     if (!holds(note)) {
-      const changed = note.type === 'correction' ? note.anchors.find((one) => !stillExists(one)) : undefined;
+      const changed =
+        note.type === 'correction' ? note.anchors.find((anchor) => !stillExists(anchor)) : undefined;
       throw new Error(
         `${changed?.path.slice(-120) ?? 'a cited file'} has changed since that answer. Ask again`,
       );
     }
-    const others = notes.filter((one) => one.type === note.type && !replaced.includes(one));
-    if (others.length >= notesMax && note.type !== 'finding')
+    const others = notes.filter((candidate) => candidate.type === note.type && !replaced.includes(candidate));
+    if (others.length >= notesMax && note.type !== 'finding') {
       throw new Error(`it keeps at most ${notesMax} ${note.type}s`);
+    }
     store.save(bucket, id, JSON.stringify(note));
     remove([...replaced, ...others.slice(notesMax - 1)]);
     notes.unshift(note);
@@ -112,13 +117,15 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
   }
 
   function answer(request: NoteRequest, sender: Identity, isOwner: boolean): readonly Stored[] {
-    if (request.kind === 'list-notes')
-      return notes.filter((one) => one.type === request.type && holds(one)).slice(0, listedNotesMax);
+    if (request.kind === 'list-notes') {
+      return notes.filter((note) => note.type === request.type && holds(note)).slice(0, listedNotesMax);
+    }
     if (sender.limits !== undefined) throw new Error('guests cannot change its notes');
     if (request.kind === 'add-note') return [add(request, sender)];
     const found = notes.filter(({ id }) => id === request.id);
-    if (!isOwner && !found.every(({ by, signer }) => isSamePerson({ person: by, signer }, sender)))
+    if (!isOwner && !found.every(({ by, signer }) => isSamePerson({ person: by, signer }, sender))) {
       throw new Error('only its author or the folder’s owner may remove a note');
+    }
     remove(found);
     return found;
   }
@@ -131,11 +138,13 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
       const isAt = (note: Stored, at: number) =>
         note.type !== 'gap' &&
         note.anchors.some(
-          (one) => one.path === passages[at]!.file && (one.query !== undefined || one.digest === digests[at]),
+          (anchor) =>
+            anchor.path === passages[at]!.file &&
+            (anchor.query !== undefined || anchor.digest === digests[at]),
         );
       const annotated = passages.map((passage, at) => {
         const findings = notes
-          .flatMap((one) => (one.type === 'finding' && isAt(one, at) && holds(one) ? [one.sources] : []))
+          .flatMap((note) => (note.type === 'finding' && isAt(note, at) && holds(note) ? [note.sources] : []))
           .slice(0, findingsPerPassage);
         return findings.length === 0 ? passage : { ...passage, findings };
       });
@@ -150,7 +159,7 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
     },
     prune() {
       followMovedFiles();
-      const lapsed = notes.filter((one) => !holds(one));
+      const lapsed = notes.filter((note) => !holds(note));
       remove(lapsed);
       const count = lapsed.filter(({ type }) => type === 'correction').length;
       if (count > 0) onWarning(`drops corrections whose passages were edited or deleted: ${count}`);
@@ -159,11 +168,12 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
 }
 
 function replaces(note: Stored, earlier: Stored): boolean {
-  if (note.type === 'finding')
+  if (note.type === 'finding') {
     return (
       earlier.type === 'finding' &&
       JSON.stringify([note.anchors, note.sources]) === JSON.stringify([earlier.anchors, earlier.sources])
     );
+  }
   if (earlier.type !== note.type) return false;
   if (note.type === 'gap') return earlier.question === note.question && earlier.by === note.by;
   return (

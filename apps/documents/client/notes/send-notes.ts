@@ -51,7 +51,7 @@ async function sendToOwners(agent: Agent, request: NoteRequest, owners?: readonl
   const { owners: online, offline } = await listOwners(agent, 'documents', { owners });
   const result = await sendNoteRequests(
     agent,
-    online.map((one) => [one.agent, request]),
+    online.map((owner) => [owner.agent, request]),
   );
   return { ...result, unanswered: [...result.unanswered, ...offline] };
 }

@@ -22,11 +22,12 @@ export function fillBlockLabels(
     while (totals[passed]! < number) passed += 1;
     return row === 0 || passed > before;
   });
-  if (passed === 0 || labels.some((label, row) => startsGroup[row] !== (label !== '')))
+  if (passed === 0 || labels.some((label, row) => startsGroup[row] !== (label !== ''))) {
     return {
       rows,
       warning: `“${name}” is empty in ${emptyCount} of ${labels.length} rows. If its values also apply to the rows below them, a filter or grouping by it misses those rows.`,
     };
+  }
   let label = '';
   const records = rows.records.map((record, row) => {
     label = labels[row] || label;

@@ -266,8 +266,9 @@ function chooseReader(survey: ColumnSurvey, evidence: FileEvidence, notes: strin
   const { values = [] } = evidence.told;
   if (probe.length === 0 || probe.some((cell) => values.includes(cell.trim()))) return null;
   const shareOf = (is: (cell: string) => boolean): number => probe.filter(is).length / probe.length;
-  if (shareOf((cell) => readBoolean(cell) !== null) >= probeShareMin)
+  if (shareOf((cell) => readBoolean(cell) !== null) >= probeShareMin) {
     return { type: 'boolean', read: (cell) => Number(readBoolean(cell) ?? Number.NaN) };
+  }
   if (dates !== null && dates.share >= probeShareMin) return dateReader(survey, dates, evidence, notes);
   const unit = momentUnitOf(name, probe, isDeclaredDate(name, evidence.told));
   if (unit !== undefined) return momentReader(survey, unit, notes);
@@ -300,11 +301,13 @@ function dateReader(
     notes.push(
       `The dates of “${name}” fit more than one order: “${unclear.trim()}” was read ${form.order.replace('-', ' ')}, ${why}. If that is wrong, say “${other}” in the question.`,
     );
-  } else if (/^\s*\d+\s*$/.test(probe[0]!))
+  } else if (/^\s*\d+\s*$/.test(probe[0]!)) {
     notes.push(`“${name}”: “${probe[0]!.trim()}” was read as a date.`);
+  }
   const later = probe.find((cell) => /(?<!\d)2[56]\d\d(?!\d)/.test(toAsciiDigits(cell)));
-  if (later !== undefined)
+  if (later !== undefined) {
     notes.push(`“${name}”: the years of “${later.trim()}” and its like were read as Buddhist, 543 ahead.`);
+  }
   const isGuessed = unclear !== undefined && form.order !== order;
   const doubt = isGuessed
     ? `“${name}”: “${unclear.trim()}” has two readings, and was read ${form.order.replace('-', ' ')}.`
@@ -333,7 +336,7 @@ function isOneUnit({ name, numbers, probe }: ColumnSurvey, notes: string[]): boo
     return true;
   }
   // `4.8 b`: statistical offices add a suffix to mark provisional values.
-  if (bare >= numbers.count / 2 && units.every((one) => /^[a-jl-z]$/.test(one))) {
+  if (bare >= numbers.count / 2 && units.every((unit) => /^[a-jl-z]$/.test(unit))) {
     notes.push(`“${name}”: suffixes after some numbers (${units.join(', ')}) were read as remarks.`);
     return true;
   }
@@ -352,12 +355,14 @@ function numberReader(
   const found = point === comma ? decimalMark : comma > point ? 'comma' : 'point';
   const mark = unclear === undefined ? found : (told.decimalMark ?? provenMark ?? found);
   const other = mark === 'comma' ? 'point' : 'comma';
-  if (unclear !== undefined && told.decimalMark === undefined)
+  if (unclear !== undefined && told.decimalMark === undefined) {
     notes.push(
       `“${name}”: “${unclear}” was read as ${readNumber(unclear, mark)}; if it means ${readNumber(unclear, other)}, say “decimal ${other}s” in the question.`,
     );
-  if (point > 0 && comma > 0)
+  }
+  if (point > 0 && comma > 0) {
     notes.push(`“${name}” mixes decimal points and decimal commas; read with decimal ${mark}s.`);
+  }
   const read = (cell: string): number => readNumber(cell, mark);
   notes.push(...listAmbiguities(name, probe, read));
   const unit = [...numbers.units.keys()].find((sign) => sign !== '') ?? '';

@@ -14,19 +14,22 @@ export function listAmbiguities(
   const [cell] = probe;
   const notes: string[] = [];
   const unit = unitBehind(values);
-  if (unit !== undefined)
+  if (unit !== undefined) {
     notes.push(
       `“${name}” holds numbers; “${cell}” may be ${new Date(momentIn(unit, values[0]!)).toISOString().slice(0, 10)}. If so, say “${name} is a date” in the question.`,
     );
-  if (probe.length > 1 && probe.every((one) => /^\d[.,]\d{2,}E\+1\d$/i.test(one.trim())))
+  }
+  if (probe.length > 1 && probe.every((cell) => /^\d[.,]\d{2,}E\+1\d$/i.test(cell.trim()))) {
     notes.push(
       `“${name}” holds “${cell}”: if these are numbers of articles or accounts, a spreadsheet has cut their last digits; export the column as text.`,
     );
+  }
   const none = signOfNone(values);
-  if (none !== undefined)
+  if (none !== undefined) {
     notes.push(
       `“${name}”: ${none} is far from all others; if it stands for “no value”, say “${none} means nothing” in the question.`,
     );
+  }
   return notes;
 }
 
@@ -34,8 +37,8 @@ export function listAmbiguities(
 function signOfNone(values: readonly number[]): number | undefined {
   const nines = values.filter((value) => /^-?99+(?:\.9+)?$/.test(`${value}`));
   // `99` may be a value beside them.
-  const sign = nines.reduce((far, one) => (Math.abs(one) > Math.abs(far) ? one : far), 0);
-  if (nines.filter((one) => one === sign).length < 2) return undefined;
+  const sign = nines.reduce((far, value) => (Math.abs(value) > Math.abs(far) ? value : far), 0);
+  if (nines.filter((value) => value === sign).length < 2) return undefined;
   return values.every((value) => value === sign || !(Math.abs(value) > Math.abs(sign) / 3))
     ? sign
     : undefined;

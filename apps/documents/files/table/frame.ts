@@ -40,8 +40,9 @@ export function findFrame(records: readonly Row[]): TableFrame {
   }
   const body = records.slice(start, start + sampleRecords);
   const above = lastComment(records, start, width);
-  if (!hasHeader(body, kinds))
+  if (!hasHeader(body, kinds)) {
     return { start, first: start, header: above, groups: null, units: null, kinds, notes };
+  }
   const over = records[start - 1];
   const groups = over !== undefined && over.length === width && countFilled(over) > 1 ? over : null;
   const next = nextFilled(records, start + 1);
@@ -49,8 +50,9 @@ export function findFrame(records: readonly Row[]): TableFrame {
   if (units !== null) notes.push(`Row ${next + 1} holds units; they stand behind the names.`);
   const first = units === null ? start + 1 : next + 1;
   const names = records[start]!;
-  if (!isShifted(names, records.slice(first, first + sampleRecords)))
+  if (!isShifted(names, records.slice(first, first + sampleRecords))) {
     return { start, first, header: names, groups, units, kinds, notes };
+  }
   notes.push(rowNamesNote);
   return { start, first, header: ['', ...names], groups, units, kinds, notes };
 }
@@ -82,8 +84,9 @@ export function countFilled(record: Row): number {
 
 function kindOf(cell: string | undefined): Kind {
   // Symbols such as `**` and `†` mark a missing value.
-  if (cell === undefined || !/[\p{L}\p{N}]/u.test(cell) || isMissing(cell) || isMissingWord(cell))
+  if (cell === undefined || !/[\p{L}\p{N}]/u.test(cell) || isMissing(cell) || isMissingWord(cell)) {
     return 'blank';
+  }
   // `2023 votes` is a name.
   if (/^\s*\d+\s+\p{L}{3,}/u.test(cell) && !isDate(cell)) return 'text';
   // `1E+131` is too large to compute with, and no name.
@@ -121,7 +124,7 @@ function typedKinds(records: readonly Row[], width: number): readonly Kind[] {
     const kinds = rows.map((row) => kindOf(row[column])).filter((kind) => kind !== 'blank');
     return (
       (['number', 'date'] as const).find(
-        (kind) => kinds.filter((one) => one === kind).length > kinds.length * 0.5,
+        (kind) => kinds.filter((candidate) => candidate === kind).length > kinds.length * 0.5,
       ) ?? 'text'
     );
   });
@@ -148,8 +151,14 @@ function skipAbove(
     records[at]!.length === width &&
     /^[#%]$/.test(records[at]![0]!.trim()) &&
     countFilled(records[at]!) > 1;
-  while (first < records.length && isComment(records[first]!) && !isRow(records[first]!) && !isHeader(first))
+  while (
+    first < records.length &&
+    isComment(records[first]!) &&
+    !isRow(records[first]!) &&
+    !isHeader(first)
+  ) {
     first += 1;
+  }
   if (first === records.length) return 0;
   if (width <= 1) return first;
   // Key-value lines above a two-column table look like a header. A blank line after them shows that they are not.
@@ -169,8 +178,9 @@ function skipAbove(
     }
   }
   let start = first;
-  while (start < limit && (countFilled(records[start]!) <= 1 || records[start]!.length < width / 2))
+  while (start < limit && (countFilled(records[start]!) <= 1 || records[start]!.length < width / 2)) {
     start += 1;
+  }
   return start < limit ? start : first;
 }
 
@@ -287,9 +297,11 @@ function seriesOf(cells: readonly string[], isOdd: boolean): Series | null {
   if (cells.every((cell) => kindOf(cell) === 'date')) return 'dates';
   const steps = cells.slice(1).map((cell, at) => Number(cell) - Number(cells[at]));
   const [step] = steps;
-  if (step === undefined || !steps.every((one) => one > 0)) return null;
+  if (step === undefined || !steps.every((step) => step > 0)) return null;
   // Any two numbers have one step: `10,20` counts, `127,210` does not.
   const isEven =
-    steps.length > 1 ? steps.every((one) => one === step) : isOdd && Number(cells[0]) % step === 0;
+    steps.length > 1
+      ? steps.every((candidate) => candidate === step)
+      : isOdd && Number(cells[0]) % step === 0;
   return isEven ? 'even' : isOdd ? 'rising' : null;
 }

@@ -19,15 +19,16 @@ export function joinHeaderRows(records: string[][], merges: readonly Range[]): v
     const isDivided = spans.some(
       ({ s, e }) =>
         countFilled(below.slice(s.c, e.c + 1)) > 1 ||
-        merges.some((one) => one.s.r === row + 1 && one.s.c === s.c && one.e.c < e.c),
+        merges.some((merge) => merge.s.r === row + 1 && merge.s.c === s.c && merge.e.c < e.c),
     );
     if (
       !isGroupRow ||
       !isDivided ||
       below.some(isValue) ||
       records.slice(0, row).some((above) => countFilled(above) > 2 && above.some(isValue))
-    )
+    ) {
       continue;
+    }
     for (const [column, name] of below.entries()) {
       const group = record[spans.find(({ s, e }) => s.c <= column && column <= e.c)?.s.c ?? column]!.trim();
       const isCovered = merges.some(({ s, e }) => s.r === row + 1 && s.c < column && column <= e.c);

@@ -31,10 +31,11 @@ export function readJsonRecords(file: string): JsonRecords | { readonly refused:
   for (const [index, line] of lines.entries()) {
     const parsed = parse(line);
     // A first line that is no value alone: the text was meant as one.
-    if ('problem' in parsed)
+    if ('problem' in parsed) {
       return index < 1
         ? brokenOr(text, whole.problem)
         : brokenOr(text, `line ${index + 1}: ${parsed.problem}`);
+    }
     values.push(parsed.value);
   }
   return recordsOf(values);
@@ -44,11 +45,12 @@ export function readJsonRecords(file: string): JsonRecords | { readonly refused:
 function brokenOr(text: string, problem: string): JsonRecords | { refused: string } | null {
   const isWhole = /^\s*\[[\s\S]*\]\s*,?\s*$|^\s*\{[\s\S]*\}\s*,?\s*$/.test(text);
   const repaired = isWhole ? repair(text) : null;
-  if (repaired !== null)
+  if (repaired !== null) {
     return {
       ...repaired,
       notes: [...repaired.notes, `The JSON was broken and has been repaired: ${problem}.`],
     };
+  }
   return /^\s*(?:\{\s*"|\[\s*[[{]|\[\s*$)/.test(text.slice(0, 200)) || /^\s*\[\s*\n/.test(text)
     ? { refused: `is broken JSON: ${problem}` }
     : null;
@@ -123,8 +125,9 @@ function findTable(value: unknown): Found | null {
     if (Array.isArray(node)) {
       lists.push(node);
       // Some services answer with a list of two: how many pages there are, and the rows.
-      if (node.length < 5 && !node.every(Array.isArray))
+      if (node.length < 5 && !node.every(Array.isArray)) {
         for (const child of node) if (Array.isArray(child)) visit(child, depth + 1);
+      }
     } else if (isObject(node) && depth < searchDepthMax) {
       const columns = fromColumns(node);
       if (columns !== null) lists.push(columns);
@@ -134,9 +137,10 @@ function findTable(value: unknown): Found | null {
   visit(value, 0);
   const longest = lists
     .filter((list) => list.length > 0 && (list.every(isObject) || list.every(Array.isArray)))
-    .reduce((best, one) => (one.length > best.length ? one : best), []);
-  if (longest.length > 0)
+    .reduce((best, list) => (list.length > best.length ? list : best), []);
+  if (longest.length > 0) {
     return { items: longest, names: longest.every(Array.isArray) ? namesAmong(lists, longest) : null };
+  }
   if (Array.isArray(value)) return value.length === 0 ? null : { items: value, names: null };
   return isObject(value) ? { items: [value], names: null } : null;
 }
@@ -149,8 +153,8 @@ function namesAmong(
   const width = rows.reduce((most, row) => Math.max(most, row.length), 0);
   for (const list of lists) {
     if (list === rows || list.length !== width) continue;
-    const names = list.map((one) =>
-      isObject(one) ? (Object.values(one).find((each) => typeof each === 'string') ?? '') : one,
+    const names = list.map((record) =>
+      isObject(record) ? (Object.values(record).find((each) => typeof each === 'string') ?? '') : record,
     );
     if (names.every((name) => typeof name === 'string')) return names.map(String);
   }
@@ -160,23 +164,26 @@ function namesAmong(
 /** `{ "place": { "0": "Harbour", … }, "trees": { … } }` and `{ "place": ["Harbour", …], … }`: one entry per column. */
 function fromColumns(node: object): readonly object[] | null {
   const columns = Object.entries(node);
-  if (columns.length < 1 || columns.some(([, column]) => typeof column !== 'object' || column === null))
+  if (columns.length < 1 || columns.some(([, column]) => typeof column !== 'object' || column === null)) {
     return null;
+  }
   const keys = columns.map(([, column]) => Object.keys(column));
   const isPlain = columns.every(([, column]) =>
     Object.values(column).every((cell) => !isObject(cell) && !Array.isArray(cell)),
   );
   const [first] = keys;
-  if (!isPlain || first!.length === 0 || keys.some((each) => each.join('\n') !== first!.join('\n')))
+  if (!isPlain || first!.length === 0 || keys.some((each) => each.join('\n') !== first!.join('\n'))) {
     return null;
+  }
   const isByColumn =
     columns.every(([, column]) => Array.isArray(column)) || first!.every((key) => /^\d+$/.test(key));
-  if (isByColumn)
+  if (isByColumn) {
     return columns.length < 2 && first!.length < 2
       ? null
       : first!.map((key) =>
           Object.fromEntries(columns.map(([name, column]) => [name, Reflect.get(column, key)])),
         );
+  }
   // Rows by their key: `{ "Harbour": { "trees": 5 }, … }`.
   return columns.length < 2 ? null : columns.map(([key, row]) => ({ key, ...row }));
 }

@@ -23,13 +23,16 @@ export function nameColumns(
   const usual = usualWidth(records.slice(first, first + 5000));
   const wanted = header === null ? Math.max(usual, 1) : Math.max(header.length, usual);
   const width = Math.min(wanted, columnsMax);
-  if (wanted > columnsMax)
-    for (const list of [notes, warnings])
+  if (wanted > columnsMax) {
+    for (const list of [notes, warnings]) {
       list.push(`Only the first ${columnsMax} of ${wanted} columns were read.`);
-  if (header === null)
+    }
+  }
+  if (header === null) {
     notes.push(
       'No header: the columns are numbered. If there is one, say “the first row is the header” in the question.',
     );
+  }
   const seen = new Map<string, number>();
   const doubled = new Set<string>();
   let [group, last] = ['', ''];
@@ -49,7 +52,8 @@ export function nameColumns(
     if (times > 1) doubled.add(base);
     return times === 1 ? base : `${base} (${times})`;
   });
-  for (const base of doubled)
+  for (const base of doubled) {
     notes.push(`The header names “${base}” ${seen.get(base)} times; later ones are numbered.`);
+  }
   return names;
 }

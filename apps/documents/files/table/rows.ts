@@ -79,23 +79,26 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       continue;
     }
     if (record.length < width) odd.short += 1;
-    if (record.length > width && countFilled(record.slice(width)) > 0 && ++odd.long === 1)
+    if (record.length > width && countFilled(record.slice(width)) > 0 && ++odd.long === 1) {
       firstLong = `row ${offset + index + 1}, which ends with “${record
         .slice(width - 1)
         .join(' | ')
         .slice(0, 60)}”`;
+    }
     kept.push(record);
     numbers.push(offset + index + 1);
   }
   if (kept.length === rowsMax) warn(`Only the first ${rowsMax} rows were read.`);
   if (odd.again > 0) notes.push(`The header stands in ${countOf(odd.again, 'more row')}, left out.`);
   if (odd.blank > 0) notes.push(`${countOf(odd.blank, 'blank row')} skipped.`);
-  if (odd.short > 0)
+  if (odd.short > 0) {
     notes.push(`${countOf(odd.short, 'row')} shorter than the header: the missing cells count as missing.`);
-  if (odd.long > 0)
+  }
+  if (odd.long > 0) {
     warn(
       `${countOf(odd.long, 'row')} longer than the header: the surplus cells were left out, so a sum may be wrong. Check ${firstLong}.`,
     );
+  }
   if (shifted.length > 0) {
     const example = records[shifted[0]! - offset - 1]!.join(delimiter).slice(0, 100);
     warn(
@@ -136,8 +139,9 @@ function endOfRows(
     start > first &&
     end - start < belowMax &&
     ((isNote(records[start - 1]!, width) && !isData(start - 1)) || isBalance(records[start - 1]!))
-  )
+  ) {
     start -= 1;
+  }
   // A blank row further down does not make footnotes of the full rows above it.
   while (
     start < end &&
@@ -145,23 +149,29 @@ function endOfRows(
     records[start]!.length >= width &&
     hasQuantity(records[start]!, kinds) &&
     !isBalance(records[start]!)
-  )
+  ) {
     start += 1;
+  }
   // Footnotes follow a separator line, or have fewer cells than the data rows.
   const isApart = start > first && records.slice(start, end).some(isRule);
   const below = records.slice(start, end).filter((record) => !isRule(record));
-  if (below.length === 0 || !(isApart || below.every((record) => record.length < width || isBalance(record))))
+  if (
+    below.length === 0 ||
+    !(isApart || below.every((record) => record.length < width || isBalance(record)))
+  ) {
     return end;
+  }
   notes.push(`${countOf(below.length, 'line')} below the table left out.`);
   // In a table of texts, nothing tells a footnote from a row.
   const isText = kinds.every((kind) => kind === 'text');
   const valued = records.findIndex(
     (record, at) => at >= start && (isText ? !isRule(record) : hasQuantity(record, kinds)),
   );
-  if (valued >= 0)
+  if (valued >= 0) {
     warnings.push(
       `Row ${offset + valued + 1} (“${labelOf(records[valued]!)}”) stands below the table and was left out.`,
     );
+  }
   return start;
 }
 

@@ -88,15 +88,17 @@ export function readRecords(
 ): readonly Records[] | { readonly refused: string } {
   const decoded = decodeText(bytes);
   const sheets = readSheets(bytes, isShared) ?? readSheets(decoded?.text ?? '', isShared);
-  if (sheets !== null)
+  if (sheets !== null) {
     return 'refused' in sheets
       ? sheets
-      : sheets.map((one) => ({ ...one, notes: [], encoding: 'spreadsheet', kind: 'sheet' }));
+      : sheets.map((sheet) => ({ ...sheet, notes: [], encoding: 'spreadsheet', kind: 'sheet' }));
+  }
   if (decoded === null) return { refused: `is not a table: it is ${nameBinary(bytes)}` };
   const { text, encoding, notes } = decoded;
   const asJson = readJsonRecords(text);
-  if (asJson !== null)
+  if (asJson !== null) {
     return 'refused' in asJson ? asJson : [{ ...asJson, notes: [...notes, ...asJson.notes], encoding }];
+  }
   const dialect = sniffDialect(text);
   const { records, notes: warnings } = parseRecords(text, dialect, rowsMax + 40);
   return [
@@ -180,10 +182,11 @@ export function layOutTable(read: Records): Layout | undefined {
   const mayBeSplit = (record: readonly string[]) =>
     countFilled(record.slice(namedCount)) > 0 &&
     /(?:^|,)[^,\d]*\d+(?:\.\d{3})*,\d{2,3}(?!\d)/.test(record.join());
-  if (names.length > namedCount && all.records.some(mayBeSplit))
+  if (names.length > namedCount && all.records.some(mayBeSplit)) {
     warnings.push(
       'Most rows have more cells than the header has names. If values contain commas without quotation marks, the columns are misread.',
     );
+  }
   const choose = (isChosen: (row: number) => boolean): Rows => ({
     ...all,
     records: all.records.filter((_, row) => isChosen(row)),
@@ -218,10 +221,11 @@ export function layOutTable(read: Records): Layout | undefined {
       typed.columns,
       [...left].sort((a, b) => a - b),
     )
-  )
+  ) {
     warnings.push(
       `The rows do not add up to the file’s own total in row ${all.numbers.at(-1)}. Some may be subtotals, rounded or missing.`,
     );
+  }
   // A subtotal such as "Feb total" need not add up: it may be outdated, or include hidden rows.
   const hasParts = left.size > 1 || (hidden?.size ?? 0) > 0 || totals.numbers[0]! < rows.numbers.at(-1)!;
   const mayBeSubtotal = (record: readonly string[]) =>
@@ -231,10 +235,11 @@ export function layOutTable(read: Records): Layout | undefined {
       (cell) => cell.length < 30 && isTotalLabel(cell) && (isTotalLabel(cell, true) || mayBeSubtotal(record)),
     );
   const doubtful = rows.records.findIndex(findLabel);
-  if (doubtful >= 0)
+  if (doubtful >= 0) {
     warnings.push(
       `Row ${rows.numbers[doubtful]} (“${findLabel(rows.records[doubtful]!)}”) and any like it were counted as data, although the label suggests a total.`,
     );
+  }
   const final = left.size === 0 ? typed : typeColumns(names, rows.records, read);
   // A separator at the end of each line, or a table that begins in column B, makes no column.
   const isThere = ({ column, at }: Layout['columns'][number]): boolean =>
@@ -258,8 +263,9 @@ export function layOutTable(read: Records): Layout | undefined {
 
 /** One sentence, if there are any totals. */
 export function describeTotals({ records, numbers }: Rows): readonly string[] {
-  if (numbers.length === 1)
+  if (numbers.length === 1) {
     return [`Row ${numbers[0]} is a total (“${labelOf(records[0]!)}”) and was left out.`];
+  }
   return numbers.length === 0
     ? []
     : [`${numbers.length} rows are totals (${listRows(numbers)}) and were left out.`];
@@ -285,8 +291,9 @@ function doubtFrame(
   { start, first, header, kinds }: TableFrame,
   offset: number,
 ): readonly string[] {
-  if (header === null && kinds.length > 0)
+  if (header === null && kinds.length > 0) {
     return [`No header was found, so row ${offset + first + 1} is data.`];
+  }
   const isRow = (record: readonly string[]) =>
     hasQuantity(record, kinds) && countFilled(record) > Math.max(1, kinds.length / 2);
   const at = records.slice(0, start).findIndex(isRow);
@@ -302,10 +309,11 @@ export function buildTable(name: string, read: Records): TableReading {
   const { frame, rows, decimalMark } = layout;
   const columns = layout.columns.map(({ column }) => column);
   const notes = [...layout.notes, ...gatherNotes(columns)];
-  for (const { name: empty } of read.kind === 'sheet' ? columns.filter(({ type }) => type === 'empty') : [])
+  for (const { name: empty } of read.kind === 'sheet' ? columns.filter(({ type }) => type === 'empty') : []) {
     notes.push(
       `“${empty}” is empty; if it holds formulas, save the file in a spreadsheet once to compute them.`,
     );
+  }
   const format = {
     kind: read.kind,
     encoding: read.encoding,
@@ -324,7 +332,7 @@ function gatherNotes(columns: readonly Column[]): string[] {
   for (const { name, notes } of columns) {
     for (const [at, note] of notes.entries()) {
       const kind = kindOf(note);
-      const key = `${kind}${notes.slice(0, at).filter((one) => kindOf(one) === kind).length}`;
+      const key = `${kind}${notes.slice(0, at).filter((note) => kindOf(note) === kind).length}`;
       const known = said.get(key);
       if (known === undefined) said.set(key, { note, others: [] });
       else known.others.push(name);

@@ -84,8 +84,8 @@ export function findTotals(columns: readonly Column[]): readonly number[] {
   if (headings.length > 0) return [...headings, rowCount - 1, ...summary];
   if (found.length === 0 && isTotalOfRest(numbers, all)) return [0, ...summary];
   // A single matching sum in the middle of a table may be a coincidence. Several, or one at the end, are not.
-  const isLikely = found.every((one) => one.isSure) || (found.length > 1 && found.length <= rowCount / 3);
-  const likely = found.filter((one) => isLikely || one.isSure).map((one) => one.row);
+  const isLikely = found.every((total) => total.isSure) || (found.length > 1 && found.length <= rowCount / 3);
+  const likely = found.filter((total) => isLikely || total.isSure).map((total) => total.row);
   const proven =
     summary.length === 0 && contradictsTotal(columns, likely) ? reconcile(numbers, rowCount - 1) : undefined;
   return [...(proven ?? likely), ...summary];

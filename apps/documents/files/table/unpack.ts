@@ -16,18 +16,20 @@ export function unpack(
   const { name, bytes } = file;
   const magic = Buffer.from(bytes.subarray(0, 4)).toString('hex');
   try {
-    if (magic.startsWith('1f8b'))
+    if (magic.startsWith('1f8b')) {
       return {
         name: name.replace(/\.gz$/i, ''),
         bytes: gunzipSync(bytes, { maxOutputLength: bytesMax }),
         notes: [],
       };
-    if (magic === '28b52ffd')
+    }
+    if (magic === '28b52ffd') {
       return {
         name: name.replace(/\.zst$/i, ''),
         bytes: zstdDecompressSync(bytes, { maxOutputLength: bytesMax }),
         notes: [],
       };
+    }
     if (magic === '504b0304') return unzip(file, bytesMax);
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause;

@@ -102,8 +102,9 @@ async function extractOnThread(
   const watchdog = setInterval(() => {
     if (isWaiting) return;
     if (performance.now() > deadlineMs) limit.abort(`it takes more than ${timeMsMax / 1_000} s`);
-    if (process.memoryUsage.rss() - startBytes > thread.memoryBytesMax)
+    if (process.memoryUsage.rss() - startBytes > thread.memoryBytesMax) {
       limit.abort(`it needs more than ${showMebibytes(memoryBytesMax)} of memory`);
+    }
   }, memoryCheckMs);
   try {
     for (let message: ExtractRequest | ToolResult = request; ;) {

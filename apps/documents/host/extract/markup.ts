@@ -77,12 +77,13 @@ export function parseMarkup(markup: string, kind: 'xml' | 'xhtml' = 'xml'): Elem
 }
 
 export const elementsOf = (parent: Element | undefined): Element[] =>
-  parent?.children.filter((one) => typeof one !== 'string') ?? [];
+  parent?.children.filter((child) => typeof child !== 'string') ?? [];
 
 /** Follows a path of child names. */
 export const childOf = (parent: Element | undefined, ...path: readonly string[]): Element | undefined =>
   path.reduce(
-    (at, name) => at?.children.find((one): one is Element => typeof one !== 'string' && one.name === name),
+    (at, name) =>
+      at?.children.find((child): child is Element => typeof child !== 'string' && child.name === name),
     parent,
   );
 

@@ -18,7 +18,7 @@ export function writeSymbols(text: string, font: string | undefined): string {
   if (font === undefined || !/^(symbol|w(ing|eb)dings)/i.test(font)) return text;
   return text.replaceAll(
     /[!-\xff\uf021-\uf0ff]/g,
-    (one) => codePoint(font, one.charCodeAt(0) & 0xff)?.string ?? one,
+    (character) => codePoint(font, character.charCodeAt(0) & 0xff)?.string ?? character,
   );
 }
 

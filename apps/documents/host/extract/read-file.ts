@@ -90,23 +90,25 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
       const { content: found, fields } = masksCredentials
         ? await maskContent(file, original, { unmask })
         : { content: original, fields: [] };
-      if (found !== original)
+      if (found !== original) {
         unread.push({
           file,
           reason: `${describeMasked(fields)}. ${nameIt}`,
           isHidden: true,
           hasCredentials: true,
         });
+      }
 
       const isArchive = 'isArchive' in found;
-      if (isArchive && archiveDepth >= archiveDepthMax)
+      if (isArchive && archiveDepth >= archiveDepthMax) {
         throw new Unreadable(`is nested deeper than the limit of ${archiveDepthMax} archives`);
+      }
       const date =
         latest === undefined || (found.date !== undefined && found.date < latest) ? found.date : latest;
       const passages = describePassages({ ...found, date });
       for (const passage of passages) excerpts.push({ file, ...passage });
       unread.push(...describeGaps(file, reading, passages.length > 0));
-      for (const entry of found.entries ?? [])
+      for (const entry of found.entries ?? []) {
         await add(
           `${file}/${entry.name.slice(0, 500)}`,
           entry.open,
@@ -114,6 +116,7 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
           archiveDepth + Number(isArchive),
           Number.isNaN(Number(date)) ? latest : date,
         );
+      }
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
       const damaged = `is damaged or encrypted (${message.slice(0, 200)})`;
@@ -185,29 +188,38 @@ export async function readContent(
 ): Promise<Content> {
   const head = bytes.toString('latin1', 0, 1_024);
   if (head.startsWith('PK\x03\x04')) return readZip(bytes, reading, left);
-  if (head.startsWith('%PDF-') || (extension === 'pdf' && head.includes('%PDF-')))
+  if (head.startsWith('%PDF-') || (extension === 'pdf' && head.includes('%PDF-'))) {
     return (await import('./pdf/read-pdf.ts')).readPdf(bytes, reading);
+  }
   if (head.startsWith('\xd0\xcf\x11\xe0')) return readCompoundFile(bytes, reading);
   if (/^(\xef\xbb\xbf)?\s*\{\\rtf/.test(head)) return readRtf(bytes.subarray(head.indexOf('{')), reading);
   if (isImage(head)) return readImage(bytes, reading);
-  if (/^(pdf|docx|xlsx|pptx|od[tsp]|zip|epub)$/.test(extension))
+  if (/^(pdf|docx|xlsx|pptx|od[tsp]|zip|epub)$/.test(extension)) {
     throw new Unreadable('is damaged: its content does not match its name');
-  if (extension === 'mbox' || (extension !== 'eml' && /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head)))
+  }
+  if (
+    extension === 'mbox' ||
+    (extension !== 'eml' && /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head))
+  ) {
     return (await import('./read-mail.ts')).readMbox(bytes);
-  if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head))
+  }
+  if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head)) {
     return (await import('./read-mail.ts')).readEml(bytes, reading);
+  }
   const decoded = decodeText(bytes, reading.encoding);
   const text = decoded?.text;
-  if (extension === 'xls' && (text === undefined || /<(ss:)?Workbook/.test(head)))
+  if (extension === 'xls' && (text === undefined || /<(ss:)?Workbook/.test(head))) {
     return readSpreadsheet(bytes, reading);
+  }
   if (text === undefined) throw new Unreadable('is in a format that cannot be read without a converter');
   if (reading.skipped !== undefined && isTranscript(text)) {
     reading.skipped.add('tool calls and their output');
     return readTranscript(text);
   }
   // Web applications export HTML under the names of Office files.
-  if (/^x?html?$/.test(extension) || (/^(doc|xls)$/.test(extension) && /<(html|table)/i.test(head)))
+  if (/^x?html?$/.test(extension) || (/^(doc|xls)$/.test(extension) && /<(html|table)/i.test(head))) {
     return readHtml(decodeDeclared(head, bytes) ?? text, reading, extension === 'xhtml' ? 'xhtml' : 'html');
+  }
 
   if (decoded!.notes.length > 0) reading.guessedEncoding = decoded!.encoding;
   return /^([ct]sv|xls)$/.test(extension)
@@ -236,8 +248,9 @@ async function readCompoundFile(bytes: Buffer, reading: Reading): Promise<Conten
   };
   if (names.includes('worddocument')) return readDoc(streams, reading);
   if (names.includes('powerpoint document')) return readPpt(streams, reading);
-  if (names.some((name) => name.startsWith('__substg')))
+  if (names.some((name) => name.startsWith('__substg'))) {
     return (await import('./read-mail.ts')).readMsg(bytes, reading);
+  }
   if (names.includes('encryptedpackage')) throw new Unreadable('is encrypted; save it without a password');
   const book = streams('Workbook') ?? streams('Book');
   if (book === undefined) throw new Unreadable('is in a format that cannot be read without a converter');
@@ -252,8 +265,9 @@ async function readCompoundFile(bytes: Buffer, reading: Reading): Promise<Conten
 
 function readZip(bytes: Buffer, reading: Reading, left: Budget): Content & { readonly isArchive?: true } {
   const listed = listZipEntries(bytes);
-  if (listed.reduce((sum, entry) => sum + entry.bytes, 0) > left.bytes)
+  if (listed.reduce((sum, entry) => sum + entry.bytes, 0) > left.bytes) {
     throw new Unreadable(unpackedTooLarge);
+  }
   const counted = new Set<ZipEntry>();
   const inflate = (entry: ZipEntry) => {
     const unpacked = inflateZipEntry(bytes, entry, counted.has(entry) ? unpackedBytesMax : left.bytes);
@@ -271,12 +285,15 @@ function readZip(bytes: Buffer, reading: Reading, left: Budget): Content & { rea
   const visible = listed.filter(({ name }) =>
     isScan ? /(media|Pictures)\/.+\.(png|jpe?g|tiff?)$/i.test(name) : !hiddenEntry.test(name),
   );
-  if (visible.length > left.entries)
+  if (visible.length > left.entries) {
     throw new Unreadable(`has more than the limit of ${archiveEntriesMax} entries`);
+  }
   left.entries -= visible.length;
-  if (visible.length > 0) reading.pictures.clear();
-  else if (isScan && !document.entries?.length && reading.missed.size + reading.pictures.size === 0)
+  if (visible.length > 0) {
+    reading.pictures.clear();
+  } else if (isScan && !document.entries?.length && reading.missed.size + reading.pictures.size === 0) {
     throw new Unreadable('has no text');
+  }
   const entries = visible.map((entry) => ({ name: entry.name, open: () => inflate(entry) }));
   return {
     blocks: [],
@@ -291,14 +308,16 @@ function readPackage(bytes: Buffer, parts: Package, reading: Reading): Content |
   if (body !== undefined) return readDocx(parts, body, reading);
   if (parts.has('ppt/presentation.xml')) return readPptx(parts, reading);
   const type = parts.text('mimetype');
-  if (type.includes('opendocument') && parts.text('META-INF/manifest.xml').includes('encryption-data'))
+  if (type.includes('opendocument') && parts.text('META-INF/manifest.xml').includes('encryption-data')) {
     throw new Unreadable('is encrypted');
+  }
   if (
     parts.has('xl/workbook.xml') ||
     parts.has('xl/workbook.bin') ||
     type.includes('opendocument.spreadsheet')
-  )
+  ) {
     return readSpreadsheet(bytes, reading, parts);
+  }
   if (type.includes('opendocument')) return readOpenDocument(parts, reading);
   return type.includes('epub') || parts.has('META-INF/container.xml') ? readEpub(parts, reading) : undefined;
 }

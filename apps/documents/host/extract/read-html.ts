@@ -37,17 +37,20 @@ export function readHtml(markup: string, reading: Reading, kind: 'html' | 'xhtml
       for (const child of nodes) visit(child, inner, isPreformatted || name === 'pre');
     };
     const replacement = writeControl(node);
-    if (name === 'img' && !(Number.parseInt(attributes.width ?? '', 10) < pictureWidthMin))
+    if (name === 'img' && !(Number.parseInt(attributes.width ?? '', 10) < pictureWidthMin)) {
       reading.pictures.add('pictures');
-    if (replacement !== undefined) flow.write(replacement, inner);
-    else if (name === 'table') readTable(node, visitAll);
-    else if (Object.hasOwn(mathSigns, name))
+    }
+    if (replacement !== undefined) {
+      flow.write(replacement, inner);
+    } else if (name === 'table') {
+      readTable(node, visitAll);
+    } else if (Object.hasOwn(mathSigns, name)) {
       for (const [at, part] of elementsOf(node).entries()) {
         flow.write(at === 0 ? '(' : `${mathSigns[name]}(`);
         visitAll([part]);
         flow.write(')');
       }
-    else if (block.test(name)) {
+    } else if (block.test(name)) {
       flow.flush();
       const outerLevel = flow.level;
       if (/^h\d$/.test(name)) flow.level = Number(name[1]);
@@ -63,7 +66,7 @@ export function readHtml(markup: string, reading: Reading, kind: 'html' | 'xhtml
 
   function readList({ attributes, children }: Element, visitAll: (nodes: Element['children']) => void): void {
     const step = 'reversed' in attributes ? -1 : 1;
-    const count = children.filter((one) => typeof one !== 'string' && one.name === 'li').length;
+    const count = children.filter((child) => typeof child !== 'string' && child.name === 'li').length;
     let number = Number.parseInt(attributes.start ?? `${step < 0 ? count : 1}`, 10) || 0;
     for (const child of children) {
       if (typeof child !== 'string' && child.name === 'li') {

@@ -36,11 +36,16 @@ export async function readEml(bytes: Buffer, reading: Reading): Promise<Content>
     rfc822Attachments: true,
   });
   const write = (addresses: readonly (Address | undefined)[] = []): string =>
-    addresses.map((one) => (one?.group ? write(one.group) : writePerson(one?.name, one?.address))).join(', ');
+    addresses
+      .map((address) =>
+        address?.group ? write(address.group) : writePerson(address?.name, address?.address),
+      )
+      .join(', ');
   const entries = mail.attachments.flatMap(({ filename, mimeType, content, related }, at) => {
     const data = Buffer.from(content as ArrayBuffer);
-    if (/pkcs7-mime|pgp-encrypted/.test(mimeType))
+    if (/pkcs7-mime|pgp-encrypted/.test(mimeType)) {
       throw new Unreadable('is encrypted, or signed in a form that hides its text');
+    }
     if (/(pkcs7|pgp)-signature/.test(mimeType)) return [];
     if (related && mimeType.startsWith('image/') && data.length < pictureBytesMin) {
       reading.pictures.add('pictures');
@@ -67,8 +72,9 @@ export function readMbox(bytes: Buffer): Content {
     .split(/^From \S+ [^\n]*\d\d:\d\d[^\n]*\n(?=[!-9;-~]+:)/m)
     .filter((message) => message.trim() !== '');
   const { messagesMax } = extractionLimits;
-  if (messages.length > messagesMax)
+  if (messages.length > messagesMax) {
     throw new Unreadable(`has more than the limit of ${messagesMax} messages`);
+  }
   const entries = messages.map((message, at) => ({
     name: `message-${at + 1}.eml`,
     open: () => Buffer.from(message.replaceAll(/^>(>*From )/gm, '$1'), 'latin1'),

@@ -18,10 +18,12 @@ export function readText(text: string, isMarkdown = false): Content {
   function flush(): void {
     const ruleAt = isMarkdown && !isInCode ? lines.findIndex(({ text }) => isTableRule(text)) : -1;
     const prose = ruleAt > 0 ? lines.slice(0, ruleAt - 1) : lines;
-    if (prose.length > 0)
-      blocks.push({ line: prose[0]!.line, text: prose.map((one) => one.text).join('\n') });
-    if (ruleAt > 0)
+    if (prose.length > 0) {
+      blocks.push({ line: prose[0]!.line, text: prose.map((block) => block.text).join('\n') });
+    }
+    if (ruleAt > 0) {
       blocks.push({ header: lines.slice(ruleAt - 1, ruleAt + 1), rows: lines.slice(ruleAt + 1) });
+    }
     lines = [];
   }
   for (const [at, line] of [...splitLines(text), ''].entries()) {

@@ -20,11 +20,11 @@ const turnSchema = z.union([
   // Codex
   z
     .object({ type: z.literal('response_item'), payload: z.object({ role: speaker, content }) })
-    .transform((one) => one.payload),
+    .transform((entry) => entry.payload),
   // Gemini CLI
   z
     .object({ type: z.enum(['user', 'gemini']), id: z.string(), timestamp: z.string(), content })
-    .transform((one) => ({ role: one.type, content: one.content })),
+    .transform((entry) => ({ role: entry.type, content: entry.content })),
 ]);
 
 /** A log may begin with records that are no turns, and a long first turn may not fit into the sample. */

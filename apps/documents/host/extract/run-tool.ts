@@ -36,8 +36,9 @@ export function listOcrLanguages(): readonly string[] {
 export function checkConverters(given: Iterable<readonly [string, string]>): Converters {
   const entries = Array.from(given, ([name, command]) => {
     const extension = name.toLowerCase().replace(/^\*?\./, '');
-    if (/^[a-z\d]{1,16}$/.test(extension) && (command === 'libreoffice' || command.includes('{input}')))
+    if (/^[a-z\d]{1,16}$/.test(extension) && (command === 'libreoffice' || command.includes('{input}'))) {
       return [extension, command];
+    }
     throw new AmpError(
       'AMP-1502',
       `The converter "${name}=${command}" needs a file extension, and either "libreoffice" or a command with {input}, as in "rst=pandoc -t gfm {input}".`,
@@ -53,13 +54,15 @@ export async function runTool(
   signal: AbortSignal,
 ): Promise<ToolResult> {
   try {
-    if (call.kind === 'converter')
+    if (call.kind === 'converter') {
       return await convert(call.bytes, call.extension, converters[call.extension]!, signal);
+    }
     const chosen = listOcrLanguages();
-    if (chosen.length === 0)
+    if (chosen.length === 0) {
       return {
         failure: process.env.AMPMESH_OCR === 'off' ? 'AMPMESH_OCR is off' : 'Tesseract is not installed',
       };
+    }
     // Mode 1 also detects the page's orientation.
     const command = ['tesseract', 'stdin', 'stdout', '-l', chosen.join('+'), '--psm', '1', 'tsv'];
     return {
@@ -106,13 +109,15 @@ async function convert(
     );
     const [largest] = written.filter(({ info }) => info.isFile()).sort((a, b) => b.info.size - a.info.size);
     if (largest !== undefined && largest.info.size > fileBytesMax) throw new Error(tooMuchOutput);
-    if (largest !== undefined)
+    if (largest !== undefined) {
       return {
         bytes: await readFile(join(output, largest.name)),
         extension: extname(largest.name).slice(1).toLowerCase(),
       };
-    if (printed.length === 0 || command === 'libreoffice' || command.includes('{output}'))
+    }
+    if (printed.length === 0 || command === 'libreoffice' || command.includes('{output}')) {
       throw new Error(`${words[0]} wrote nothing`);
+    }
     return { bytes: printed, extension: 'md' };
   } finally {
     await rm(folder, { recursive: true, force: true, maxRetries: 3 });

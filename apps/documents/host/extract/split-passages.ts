@@ -46,7 +46,7 @@ export function splitPassages(blocks: readonly Block[]): readonly Passage[] {
   }
 
   function add({ text, page, line, isRecognised }: TextBlock, last: Passage | undefined): void {
-    const parentHeadings = headings.slice(-1 - parentHeadingsMax, -1).map((one) => one.text);
+    const parentHeadings = headings.slice(-1 - parentHeadingsMax, -1).map((heading) => heading.text);
     const place = { page, line: last?.line ?? line, isRecognised, heading: headings.at(-1)?.text };
     if (last !== undefined) passages.pop();
     passages.push({
@@ -96,9 +96,11 @@ function groupRows(rows: readonly TextBlock[]): readonly TextBlock[] {
   for (const row of rows.flatMap((whole) => [...splitBlock(whole)])) {
     const last = groups.at(-1);
     const text = `${last?.text}\n${row.text}`;
-    if (last === undefined || last.page !== row.page || Buffer.byteLength(text) > rowGroupBytes)
+    if (last === undefined || last.page !== row.page || Buffer.byteLength(text) > rowGroupBytes) {
       groups.push(row);
-    else groups[groups.length - 1] = { ...last, text };
+    } else {
+      groups[groups.length - 1] = { ...last, text };
+    }
   }
   return groups;
 }

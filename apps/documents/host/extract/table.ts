@@ -86,11 +86,12 @@ const joinParagraphs = (all: string, next: string) =>
 export function spanByEdges(
   rows: readonly { readonly cells: readonly Cell[]; readonly edges: readonly number[] }[],
 ): Cell[][] {
-  if (rows.every(({ cells }) => cells.length === rows[0]!.cells.length))
+  if (rows.every(({ cells }) => cells.length === rows[0]!.cells.length)) {
     return rows.map(({ cells }) => [...cells]);
+  }
   const sorted = [...new Set(rows.flatMap(({ edges }) => edges))].sort((a, b) => a - b);
   const grid = sorted.filter((edge, at) => at === 0 || edge - sorted[at - 1]! > edgeTolerance);
-  const columnAt = (edge = Number.NaN) => grid.findLastIndex((one) => one <= edge);
+  const columnAt = (edge = Number.NaN) => grid.findLastIndex((gridEdge) => gridEdge <= edge);
   return rows.map(({ cells, edges }) => [
     ...(columnAt(edges[0]) > 0 ? [{ blocks: [], columnSpan: columnAt(edges[0]) }] : []),
     ...cells.map((cell, at) => ({ ...cell, columnSpan: columnAt(edges[at + 1]) - columnAt(edges[at]) })),
@@ -108,7 +109,9 @@ export function arrangeRows(all: readonly GridRow[]): Block[] {
       (section.length > 1 || (section.length === 1 && countFilled(section[0]!) < countFilled(row))) &&
       countFilled(all[at - 1]!) === 0 &&
       countFilled(section.at(-1)!) > 1;
-    const [next, below] = isAfterGap ? all.slice(at, at + 6).filter((one) => countFilled(one) > 1) : [];
+    const [next, below] = isAfterGap
+      ? all.slice(at, at + 6).filter((gridRow) => countFilled(gridRow) > 1)
+      : [];
     const hasNewNames =
       next !== undefined && !next.cells.some(isAmount) && below?.cells.some(isNumeric) === true;
     if (hasNewNames) sections.push([row]);
@@ -153,8 +156,9 @@ function arrangeSection(rows: readonly GridRow[]): Block[] {
     isGroupRow(rows[end - 1]!) &&
     hasNames(rows[end]) &&
     isUnlabelled(end)
-  )
+  ) {
     end++;
+  }
   const toBlock = ({ cells, text = writeRow(cells), page, line }: GridRow) => ({ text, page, line });
   const titles = rows.slice(0, start).map((row) => toBlock({ ...row, cells: row.cells.filter(Boolean) }));
   const header = end > start ? [toBlock(joinNames(rows.slice(start, end)))] : [];

@@ -64,8 +64,9 @@ export function findByWords(
 ): readonly number[] {
   if (match === '') return [];
   // The search for amendments repeats its queries for every question about a document.
-  if (scope === undefined)
+  if (scope === undefined) {
     return db.remember(`words ${limit} ${match}`, () => rankMatches(db, match, scope, limit));
+  }
   return rankMatches(db, match, scope, limit);
 }
 

@@ -10,13 +10,15 @@ export function findFurniture(excerpts: readonly Excerpt[]): ReadonlySet<Excerpt
   const short = excerpts.filter(({ text }) => text.length <= furnitureCharsMax);
   const bare = new Set(short.filter(({ text, heading }) => text.replace(/^#+/, '').trim() === heading));
   const carried = new Set(
-    excerpts.flatMap((one) => (bare.has(one) ? [] : [one.title, one.heading, ...(one.parentHeadings ?? [])])),
+    excerpts.flatMap((excerpt) =>
+      bare.has(excerpt) ? [] : [excerpt.title, excerpt.heading, ...(excerpt.parentHeadings ?? [])],
+    ),
   );
   const atEdges = excerpts.filter(
     ({ page, text }, at) =>
       text.length <= furnitureCharsMax &&
       page !== undefined &&
-      [excerpts[at - 1], excerpts[at + 1]].some((one) => one?.page !== page),
+      [excerpts[at - 1], excerpts[at + 1]].some((excerpt) => excerpt?.page !== page),
   );
   const repeated = [/^/, /\d+/, /\d+(?=\D*$)/].flatMap((pageNumber) => {
     // A page number changes with the page. Any other number that changes, such as a total, is content.

@@ -17,8 +17,9 @@ export class NameIndex {
 
   add(document: number, excerpts: readonly Excerpt[]): void {
     const names = excerpts.flatMap(({ text }) => findNames(text));
-    for (const [key, all] of Map.groupBy(names, (name) => name.toLowerCase()))
+    for (const [key, all] of Map.groupBy(names, (name) => name.toLowerCase())) {
       this.#db.run('INSERT INTO names VALUES (?, ?, ?, ?)', key, document, all[0]!, all.length);
+    }
   }
 
   remove(document: number): void {

@@ -52,8 +52,9 @@ export class PassageVectors {
   load(dimensions: number): void {
     this.#loaded = new FlatVectorIndex(Math.ceil(dimensions / 4) * 4);
     const sql = 'SELECT id, bytes FROM vectors WHERE bytes NOT NULL';
-    for (const { id, bytes } of this.#db.iterate<{ id: number; bytes: Uint8Array }>(sql))
+    for (const { id, bytes } of this.#db.iterate<{ id: number; bytes: Uint8Array }>(sql)) {
       this.#keep(id, bytes);
+    }
   }
 
   /** `usable` includes provisional vectors, which also count as `waiting`. */
@@ -93,8 +94,9 @@ export class PassageVectors {
     const update = 'UPDATE vectors SET bytes = ?, priority = NULL WHERE id = ? RETURNING id';
     this.#db.inTransaction(() => {
       // The file may have been deleted while its passages were embedded.
-      for (const [id, vector] of vectors)
+      for (const [id, vector] of vectors) {
         if (this.#db.all(update, vector, id).length > 0) this.#keep(id, vector);
+      }
     });
   }
 
@@ -127,7 +129,7 @@ export class PassageVectors {
 export function toEmbeddedText({ title = '', parentHeadings = [], heading = '', text }: Excerpt): string {
   // Above headings, the dates in a title cost many tokens in every passage, and other documents share the vector.
   const name = heading === '' ? title : title.replaceAll(/(?<![\p{L}\d]-?)[\d/.-]{4,}(?!\p{L})/gu, ' ');
-  const parents = parentHeadings.filter((one) => one !== title).slice(-embeddedParentsMax);
+  const parents = parentHeadings.filter((heading) => heading !== title).slice(-embeddedParentsMax);
   const context = new Set(
     [heading === title ? '' : name.replaceAll(/[-_\s]+/g, ' ').trim(), ...parents, heading].filter(Boolean),
   );

@@ -49,8 +49,9 @@ export async function searchPassages(
       ? passage
       : { ...passage, opening };
   }
-  if (init.about !== undefined)
+  if (init.about !== undefined) {
     return (await searchReferences(index, init.about, { scope, embed })).slice(0, limit).map(withOpening);
+  }
   const terms = weighTerms(index, query);
   const search = { index, query, terms, scope, embed };
   const scoreAll = () =>
@@ -98,16 +99,16 @@ async function searchDirectly(search: Search): Promise<readonly Scored[]> {
     ...nominate(terms, vector, scope),
   ]);
   const [isNamed, isHeadingNamed] = [findTitlesIn(query), findTitlesIn(innerQuery)];
-  const scoreInside = (one: Candidate) =>
+  const scoreInside = (candidate: Candidate) =>
     chosen.factor *
-    (scoreMatch(index, one, innerTerms, innerVector) +
-      (isHeadingNamed(one.excerpt) ? chosen.headingBonus : 0));
-  const scoreOutside = (one: Candidate) =>
-    scoreMatch(index, one, terms, vector) + (isNamed(one.excerpt) ? titleBonus : 0);
+    (scoreMatch(index, candidate, innerTerms, innerVector) +
+      (isHeadingNamed(candidate.excerpt) ? chosen.headingBonus : 0));
+  const scoreOutside = (candidate: Candidate) =>
+    scoreMatch(index, candidate, terms, vector) + (isNamed(candidate.excerpt) ? titleBonus : 0);
   const inside = new Map(
     candidates
       .filter(({ document }) => choice.documents.includes(document))
-      .map((one) => [one, scoreInside(one)]),
+      .map((candidate) => [candidate, scoreInside(candidate)]),
   );
   // `scoreInside` ignores the query words that selected the document. If only those words match, as a customer's name
   // does in a ledger, raise the document's passages until the best has the score that the whole query gives.
@@ -149,12 +150,12 @@ function spreadOverPages(scored: readonly Scored[]): readonly Scored[] {
   const seen = new Set<string>();
   return scored
     .toSorted((a, b) => b.score - a.score)
-    .map((one) => {
-      const { document, excerpt } = one.candidate;
+    .map((match) => {
+      const { document, excerpt } = match.candidate;
       const page = `${document} ${excerpt.page}`;
       const isFurther = excerpt.page !== undefined && seen.has(page);
       seen.add(page);
-      return isFurther ? { ...one, score: one.score * samePageFactor } : one;
+      return isFurther ? { ...match, score: match.score * samePageFactor } : match;
     });
 }
 

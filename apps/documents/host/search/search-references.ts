@@ -57,7 +57,9 @@ export async function searchReferences(
   const [ofSubject, ofTitle] = [terms, titles.flat()].map((some) => matchRarest(index, some, scope));
   const ofKeys = keys.map(({ match }) => match).join(' OR ');
   const nominate = (match: string) => findByWords(index, match, scope, candidatesMax);
-  const single = new Map([...new Set([ofKeys, ofTitle!, ofSubject!])].map((one) => [one, nominate(one)]));
+  const single = new Map(
+    [...new Set([ofKeys, ofTitle!, ofSubject!])].map((terms) => [terms, nominate(terms)]),
+  );
   // A search that found fewer than its limit has every passage of a narrower one.
   const isCut = (match: string) => single.get(match)!.length >= candidatesMax;
   const both = [ofKeys, ofTitle!].filter((match) => isCut(match) && isCut(ofSubject!));
@@ -77,7 +79,9 @@ export async function searchReferences(
       // Each contract has its own "Amendment 1".
       const isNamesake = (key: string) =>
         key === serial &&
-        passages.some(({ excerpt }) => [excerpt.title, excerpt.text].some((one) => readSerial(one) === key));
+        passages.some(({ excerpt }) =>
+          [excerpt.title, excerpt.text].some((field) => readSerial(field) === key),
+        );
       function measureNaming(some: readonly Candidate[]) {
         const has = (stem: string) => some.some(({ stems }) => hasTerm(stems, { stem }));
         const named = keys.filter(({ text, stem }) => has(stem) && !isNamesake(text));
@@ -124,10 +128,10 @@ export async function searchReferences(
       const best = matches
         .sort((a, b) => b.topic - a.topic)
         .slice(0, 2 * passagesPerFileMax)
-        .map((one) => ({ ...one, isRival: hasRivalFigure(figures, one.candidate.excerpt.text) }))
-        .map((one) => ({
-          ...one,
-          rank: rankOf(mention, one.topic) + (one.isRival ? weights.rivalFigure : 0),
+        .map((match) => ({ ...match, isRival: hasRivalFigure(figures, match.candidate.excerpt.text) }))
+        .map((ranked) => ({
+          ...ranked,
+          rank: rankOf(mention, ranked.topic) + (ranked.isRival ? weights.rivalFigure : 0),
         }))
         .sort((a, b) => b.rank - a.rank)
         .slice(0, mention >= likelyMentionMin ? passagesPerFileMax : 1);
@@ -170,7 +174,7 @@ function measureTitle(title: readonly Term[], passages: readonly Candidate[]): n
     title.map(({ stem }) => {
       const at = text.indexOf(stem);
       const near = text.slice(Math.max(0, at - nearChars), at + stem.length + nearChars);
-      return at < 0 ? 0 : sum(title.filter((one) => near.includes(one.stem))) / sum(title);
+      return at < 0 ? 0 : sum(title.filter((term) => near.includes(term.stem))) / sum(title);
     }),
   );
   // One word is seldom meant as a title.
@@ -184,7 +188,7 @@ function withStarts(index: PassageIndex, nominees: readonly Candidate[]): readon
      WHERE documents.id IN (SELECT value FROM json_each(?))`,
     JSON.stringify(nominees.map(({ document }) => document)),
   );
-  const further = ids.filter((id) => !nominees.some((one) => one.id === id));
+  const further = ids.filter((id) => !nominees.some((nominee) => nominee.id === id));
   return further.length === 0 ? nominees : [...nominees, ...loadCandidates(index, further)];
 }
 
@@ -219,15 +223,17 @@ function listKeys(
       /(?:\b\p{Lu}{2,} )?[\p{L}\d]+(?:[-/][\p{L}\d]+)*/gu,
     ) ?? []
   ).filter(
-    (one) =>
-      /\p{Lu}.*\d|\d.*\p{Lu}|\d{5}|\d{2}\/\d{3}|\d{4}[-/]\d{2,4}$/u.test(one) &&
-      one.length >= 4 &&
-      !dates.some(({ text }) => text === one) &&
-      !/^(?:EUR|USD|GBP|CHF) /.test(one),
+    (word) =>
+      /\p{Lu}.*\d|\d.*\p{Lu}|\d{5}|\d{2}\/\d{3}|\d{4}[-/]\d{2,4}$/u.test(word) &&
+      word.length >= 4 &&
+      !dates.some(({ text }) => text === word) &&
+      !/^(?:EUR|USD|GBP|CHF) /.test(word),
   );
   const undated = dates.reduce((rest, { text }) => rest.replace(text, ' '), start);
   const numbers = [
-    ...findIdentifiers(undated).filter((one) => /\d{3}/.test(one) && !/^\d{1,3}(?:\.\d{3})+$/.test(one)),
+    ...findIdentifiers(undated).filter(
+      (identifier) => /\d{3}/.test(identifier) && !/^\d{1,3}(?:\.\d{3})+$/.test(identifier),
+    ),
     ...(undated.match(shortNumber) ?? []),
   ];
   const phrases = [
@@ -241,7 +247,7 @@ function listKeys(
       .filter((name) => db.remember(`name ${name}`, () => isProperName(db, name)))
       .map((text) => ({ text, certainty: certainties.name })),
   ]
-    .filter(({ text }, at, all) => at === all.findIndex((one) => one.text === text))
+    .filter(({ text }, at, all) => at === all.findIndex((earlier) => earlier.text === text))
     .slice(0, keysMax);
   const stems = stemAll(phrases.map(({ text }) => text));
   const countDocuments = `SELECT count(DISTINCT document) FROM passages WHERE id IN (SELECT rowid FROM words WHERE words MATCH ? LIMIT 500)`;

@@ -12,7 +12,7 @@ let stemmer: Database | undefined;
 export function stemAll(texts: readonly string[]): readonly string[] {
   const split = texts.map(splitWords);
   if (stems.size > stemsMax) stems.clear();
-  const unknown = [...new Set(split.flatMap((words) => words.filter((one) => !stems.has(one))))];
+  const unknown = [...new Set(split.flatMap((words) => words.filter((word) => !stems.has(word))))];
   if (unknown.length > 0) {
     stemmer ??= new Database(
       ':memory:',
@@ -26,11 +26,11 @@ export function stemAll(texts: readonly string[]): readonly string[] {
     const rows = stemmer.all<{ doc: number; stem: string }>(
       "SELECT doc, group_concat(term, ' ' ORDER BY offset) AS stem FROM stems GROUP BY doc",
     );
-    for (const one of unknown) stems.set(one, one);
+    for (const word of unknown) stems.set(word, word);
     for (const { doc, stem } of rows) stems.set(unknown[doc]!, stem);
     stemmer.run("INSERT INTO words (words) VALUES ('delete-all')");
   }
-  return split.map((words) => ` ${words.map((one) => stems.get(one)).join(' ')} `);
+  return split.map((words) => ` ${words.map((word) => stems.get(word)).join(' ')} `);
 }
 
 /** A query of the full-text index for exactly these words. */
@@ -39,8 +39,8 @@ export const toPhrase = (text: string) => `"${toIndexText(text).replaceAll(/["\0
 /** `text` without the words for which `isDropped` is true. It gets each word in lower case. */
 export function dropWords(text: string, isDropped: (word: string) => boolean): string {
   return toIndexText(text)
-    .replaceAll(/([\p{L}\p{N}\p{M}]+)(?:['’]s\b)?/gu, (whole, one: string) =>
-      isDropped(one.toLowerCase()) ? '' : whole,
+    .replaceAll(/([\p{L}\p{N}\p{M}]+)(?:['’]s\b)?/gu, (whole, word: string) =>
+      isDropped(word.toLowerCase()) ? '' : whole,
     )
     .replaceAll(/\s+/g, ' ')
     .trim();

@@ -21,12 +21,12 @@ export function listAmounts(
     type === 'number' && values !== null && distinctCount > 2 ? [values] : [],
   );
   const cut = spreadOver(numbers, countMax).map((values) => {
-    const sign = values.some((one) => one > 0) ? 1 : -1;
-    return values.slice(0, rowCount).map((one) => sign * one || 0);
+    const sign = values.some((value) => value > 0) ? 1 : -1;
+    return values.slice(0, rowCount).map((value) => sign * value || 0);
   });
   return [...new Map(cut.map((values) => [values.join(), values])).values()].map((values) => {
     const fits = (unit: number) =>
-      values.every((one) => Math.abs(one - unit * Math.round(one / unit)) <= 1e-12 * Math.abs(one));
+      values.every((value) => Math.abs(value - unit * Math.round(value / unit)) <= 1e-12 * Math.abs(value));
     return { values, unit: [1e3, 100, 10, 1, 0.1, 0.01, 1e-3].find(fits) ?? 1e-4 };
   });
 }
@@ -34,7 +34,7 @@ export function listAmounts(
 /** A sum is at least twice its smallest part. Adding up years or latitudes would only count rows. */
 export function mayHoldSum({ values }: Amounts): boolean {
   const sizes = values
-    .filter((one) => one !== 0)
+    .filter((value) => value !== 0)
     .map(Math.abs)
     .sort();
   return sizes.at(-1)! >= 2 * sizes[0]!;

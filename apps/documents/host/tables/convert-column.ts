@@ -70,8 +70,9 @@ export function createConverter(column: Column): ColumnConverter {
     const cell = written.trim();
     if (cell === '') return cell;
     if (kind === 'text') return spellings.add(cell);
-    if (serial !== undefined && plainDecimal.test(cell))
+    if (serial !== undefined && plainDecimal.test(cell)) {
       return convertDate(new Date(momentIn(serial, Number(cell))).toISOString());
+    }
     const value =
       kind === 'number' ? readDecimal(cell, mark, unit) : readMoment(cell, (form as { date: DateForm }).date);
     if (value !== undefined) {
@@ -154,18 +155,20 @@ function explainText(
   filled: readonly string[],
   { type, missingCount }: Column,
 ): readonly string[] {
-  if (type === 'empty')
+  if (type === 'empty') {
     return missingCount > 0 ? [`“${name}” has no values. It may hold formulas without a saved result.`] : [];
+  }
   const { count, units } = surveyNumbers(filled);
   if (count < filled.length / 2) return [];
   const signs = [...units.keys()].filter(Boolean);
-  if (signs.length > 0 && units.size > 1)
+  if (signs.length > 0 && units.size > 1) {
     return [
       `“${name}” mixes ${signs.every(isCurrency) ? 'currencies' : 'units'} (${[...units.keys()]
         .slice(0, 5)
         .map((sign) => sign || 'none')
         .join(', ')}), so it is text and has no total.`,
     ];
+  }
   const odd = filled.find((cell) => !isNumber(cell));
   return odd === undefined
     ? []

@@ -65,8 +65,9 @@ export function findGrandTotal(columns: readonly Column[], rowCount: number): Gr
         ledShare >= 0.9 &&
         rest < (hasManyParts ? restMax.ofMany : restMax.ofFew) &&
         (led.length >= many || (hasManyParts && series.kind === 'rows'));
-      if ((chance < chanceMax || outweighs) && chance < (best?.chance ?? Infinity))
+      if ((chance < chanceMax || outweighs) && chance < (best?.chance ?? Infinity)) {
         best = { row: led[0]!.rowOf(top), share: 1 / (1 + rest), chance };
+      }
     }
   }
   return best;
@@ -132,8 +133,9 @@ function rate(led: readonly Ranked[]) {
 /** How far the largest place moves against the sum of the others. It is about 1 or more if all places move independently. */
 function measureDrift(a: Ranked, b: Ranked): number | undefined {
   let squares = 0;
-  for (let at = 0; at < a.values.length; at += 1)
+  for (let at = 0; at < a.values.length; at += 1) {
     if (at !== a.top) squares += (a.values[at]! / a.rest - b.values[at]! / b.rest) ** 2;
+  }
   const [from, to] = [a.values[a.top]!, b.values[b.top]!];
   const rounding = a.unit / from + b.unit / to;
   const change = Math.abs(Math.log(from / a.rest / (to / b.rest)));

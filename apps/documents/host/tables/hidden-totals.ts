@@ -80,8 +80,9 @@ export function describeHiddenTotals(
     ];
   }
   const namesakes = findNamesakes(layout);
-  if (namesakes.length > 0)
+  if (namesakes.length > 0) {
     return [`${cause} They have the label of totals that were left out, such as ${nameRows(namesakes)}.`];
+  }
   const grand = findGrandTotal(typed, rows.records.length);
   if (grand === undefined) return [];
   return [
@@ -102,7 +103,7 @@ function findNamesakes({ columns, totals }: Layout): readonly number[] {
 
 function countValues(amounts: Amounts): Counted {
   const counts = new Map<number, number>();
-  for (const one of amounts.values) counts.set(one, (counts.get(one) ?? 0) + 1);
+  for (const value of amounts.values) counts.set(value, (counts.get(value) ?? 0) + 1);
   return { ...amounts, counts };
 }
 

@@ -41,8 +41,9 @@ export async function loadTable(
   { path, content, scratch, sheet, sql, mask, encoding }: TableQuery,
 ): Promise<LoadedTable> {
   if (!tableName.test(path)) throw new Error('it is not a CSV file or a spreadsheet');
-  if ((content?.length ?? statSync(path).size) > tableBytesMax)
+  if ((content?.length ?? statSync(path).size) > tableBytesMax) {
     throw new Error(`it is larger than ${tableBytesMax / 2 ** 20} MiB`);
+  }
   const bytes = applyEncoding(
     path,
     content === undefined ? readFileSync(path) : Buffer.from(content),
@@ -59,8 +60,9 @@ export async function loadTable(
     const converters = table.columns.map(({ column }) => createConverter(column));
     let rowCount = 0;
     for (const rows of pieces) {
-      for (const [index, { at }] of table.columns.entries())
+      for (const [index, { at }] of table.columns.entries()) {
         if (mask && rows.some((row) => row[at]?.includes(credentialMask))) maskedColumns.add(index);
+      }
       // The first field keeps a row of one empty cell from being a blank line.
       const lines = rows.map(
         (row) =>
@@ -76,7 +78,7 @@ export async function loadTable(
     // A product keeps the width of its factors, so narrow decimals would overflow.
     const wide = columns.map(({ type }) => type.replace('DECIMAL(18', 'DECIMAL(38'));
     await db.run(
-      `CREATE VIEW ${name} AS SELECT ${names.map((one, at) => `c${at + 1}::${wide[at]} AS ${quote(one, '"')}`).join(', ')} FROM ${name}_rows`,
+      `CREATE VIEW ${name} AS SELECT ${names.map((name, at) => `c${at + 1}::${wide[at]} AS ${quote(name, '"')}`).join(', ')} FROM ${name}_rows`,
     );
     return { rowCount, columns: columns.map((column, at) => ({ ...column, type: wide[at]! })) };
   }
@@ -139,11 +141,13 @@ async function describeRepeats(
     Number((await db.runAndReadAll(`SELECT count(DISTINCT ${what}) FROM t_rows`)).getRows()[0]![0]);
   const distinctCount = await count('hash(t_rows)');
   if (distinctCount === rowCount || distinctCount < keyedRowsMin) return [];
-  for (const [at, name] of names.slice(0, keyColumnsMax).entries())
-    if ((await count(`c${at + 1}`)) === distinctCount)
+  for (const [at, name] of names.slice(0, keyColumnsMax).entries()) {
+    if ((await count(`c${at + 1}`)) === distinctCount) {
       return [
         `The table includes ${countOf(rowCount - distinctCount, 'exact repeat')} of other rows, with the same “${name}”.`,
       ];
+    }
+  }
   return [];
 }
 

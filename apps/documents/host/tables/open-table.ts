@@ -75,8 +75,9 @@ export function chooseTable(found: readonly Records[], wanted: string | undefine
     layout = read && layOutTable({ ...read, columnsMax });
   }
   const names = found.flatMap(({ sheet }) => (sheet === undefined ? [] : `"${sheet}"`)).join(', ');
-  if (read === undefined || layout === undefined)
+  if (read === undefined || layout === undefined) {
     throw new Error(`it has no such table. Its sheets with tables: ${names || 'none'}`);
+  }
   const { sheet: own, sheet = '', hidden, offset = 0 } = read;
   const { frame, rows } = layout;
   const hiddenCount = [...(hidden ?? [])].filter((at) => at >= 0 && at < (rows.nextAt ?? Infinity)).length;
@@ -102,7 +103,7 @@ export function chooseTable(found: readonly Records[], wanted: string | undefine
       : []),
     ...(twins.length > 0
       ? [
-          `Only the sheet “${sheet}” was read. The same columns are in ${twins.map((one) => `“${one.sheet}”`).join(', ')}.`,
+          `Only the sheet “${sheet}” was read. The same columns are in ${twins.map((twin) => `“${twin.sheet}”`).join(', ')}.`,
         ]
       : []),
   ];
@@ -221,11 +222,12 @@ function openLargeTable(given: Buffer): OpenTable {
         const isLeft =
           isTotal(values, () => isLast || record.some((cell) => isTotalLabel(cell))) ||
           (isLast && record.some((cell) => isTotalLabel(cell, true)));
-        if (isLeft)
+        if (isLeft) {
           [totals.records[totals.numbers.length], totals.numbers[totals.numbers.length]] = [
             record,
             rows.numbers[at]!,
           ];
+        }
         return !isLeft;
       });
       [from, offset] = [rows.nextAt === undefined ? to : bytes.length, offset + parsed.records.length];

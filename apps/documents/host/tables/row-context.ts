@@ -101,12 +101,13 @@ function findSections(
 function resolveDittoMarks(given: readonly Row[], columns: Layout['columns']) {
   const records = [...given];
   let count = 0;
-  for (const { at } of columns)
+  for (const { at } of columns) {
     for (let row = 1; row < records.length; row += 1) {
       const above = records[row - 1]![at];
       if (!above || !dittoMark.test(records[row]![at]?.trim() ?? '') || dittoMark.test(above)) continue;
       records[row] = records[row]!.with(at, above);
       count += 1;
     }
+  }
   return { records, count };
 }

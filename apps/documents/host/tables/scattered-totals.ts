@@ -53,8 +53,9 @@ export function findScatteredTotal(columns: readonly Column[], rowCount: number)
         ...listSumsOfRest(ordered),
         ...(leads.includes(lead) ? listSumsOfFew(ordered, leads.length * views.length) : []),
       ].sort((a, b) => a.chance - b.chance);
-      if (best !== undefined && best.chance < chanceMax)
+      if (best !== undefined && best.chance < chanceMax) {
         return { total: rowOf(best.total), parts: best.parts.map(rowOf), levels: best.levels };
+      }
     }
   }
   return undefined;
@@ -64,7 +65,7 @@ export function findScatteredTotal(columns: readonly Column[], rowCount: number)
 function chooseLeads(amounts: readonly Amounts[]): readonly Amounts[] {
   const skews = new Map(
     amounts.map((column) => {
-      const sorted = column.values.filter((one) => one > 0).sort();
+      const sorted = column.values.filter((value) => value > 0).sort();
       return [column, sorted.at(-1)! / sorted[sorted.length >> 1]! || 0];
     }),
   );
@@ -129,8 +130,9 @@ function searchPool(values: Float64Array, order: readonly number[], partCount: n
     if (missing <= gap) plain.push({ total, parts: [...parts], levels: 1 });
     if (total !== order[0] || missing <= 0 || from === order.length) return;
     const last = findNearest(values, order, from, missing);
-    if (Math.abs(missing - values[last]!) <= gap)
+    if (Math.abs(missing - values[last]!) <= gap) {
       completed.push({ total, parts: [...parts, last], levels: 1 });
+    }
   }
   for (let at = 0; at < poolSize; at += 1) extend(order[at]!, at + 1, values[order[at]!]!);
   return [
@@ -173,10 +175,12 @@ function estimateChance(columns: readonly Amounts[], sum: Sum): number {
     let noise = findStep(vector, column.unit);
     for (const other of earlier) {
       const share = dot(vector, other.vector) / dot(other.vector, other.vector);
-      vector = vector.map((one, at) => one - share * other.vector[at]!);
+      vector = vector.map((component, at) => component - share * other.vector[at]!);
       noise += Math.abs(share) * other.noise;
     }
-    const error = Math.abs(vector.reduce((all, one, at) => all + (at === 0 ? -sum.levels * one : one), 0));
+    const error = Math.abs(
+      vector.reduce((all, component, at) => all + (at === 0 ? -sum.levels * component : component), 0),
+    );
     // The largest part may just repeat the total.
     const spread = Math.sqrt(dot(vector.slice(2), vector.slice(2)));
     if (spread <= 3 * noise) continue;
@@ -188,15 +192,17 @@ function estimateChance(columns: readonly Amounts[], sum: Sum): number {
   return chance;
 }
 
-const dot = (a: readonly number[], b: readonly number[]) => a.reduce((all, one, at) => all + one * b[at]!, 0);
+const dot = (a: readonly number[], b: readonly number[]) =>
+  a.reduce((all, component, at) => all + component * b[at]!, 0);
 
 /** The amount that all values are multiples of, within rounding. Multiples of one price add up far more often. */
 function findStep(values: readonly number[], unit: number): number {
-  const exact = unit * values.reduce((all, one) => greatestDivisor(all, Math.round(Math.abs(one) / unit)), 0);
+  const exact =
+    unit * values.reduce((all, value) => greatestDivisor(all, Math.round(Math.abs(value) / unit)), 0);
   for (let count = 1; count <= limits.multiples; count += 1) {
     const step = Math.abs(values[0]!) / count;
     if (step <= Math.max(exact, 10 * unit)) break;
-    if (values.every((one) => Math.abs(one - step * Math.round(one / step)) <= unit)) return step;
+    if (values.every((value) => Math.abs(value - step * Math.round(value / step)) <= unit)) return step;
   }
   return Math.max(exact, unit);
 }

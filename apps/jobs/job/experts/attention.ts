@@ -78,28 +78,30 @@ export function createVolunteer(components: VolunteerComponents, init: Volunteer
     if (isStopped) return;
     const nowMs = Date.now();
     const open = listOpen(nowMs);
-    const byId = new Map(open.map((one) => [one.id, one]));
+    const byId = new Map(open.map((work) => [work.id, work]));
     let nextAtMs = Number.POSITIVE_INFINITY;
-    for (const one of open) {
-      const fit = taken.has(one.id) ? undefined : fitness(one);
+    for (const work of open) {
+      const fit = taken.has(work.id) ? undefined : fitness(work);
       if (fit === undefined) continue;
-      const delayMs = volunteerDelayMs(fit, self, one.id);
-      const retryAtMs = (retries.get(one.id)?.atMs ?? 0) + delayMs;
-      const dueAtMs = isChecked ? Math.max(one.sinceMs + graceMs + delayMs, retryAtMs) : nowMs;
+      const delayMs = volunteerDelayMs(fit, self, work.id);
+      const retryAtMs = (retries.get(work.id)?.atMs ?? 0) + delayMs;
+      const dueAtMs = isChecked ? Math.max(work.sinceMs + graceMs + delayMs, retryAtMs) : nowMs;
       if (dueAtMs > nowMs) nextAtMs = Math.min(nextAtMs, dueAtMs);
-      else inbox.step({ type: 'noticed', id: one.id, relevance: fit, atMs: one.sinceMs });
+      else inbox.step({ type: 'noticed', id: work.id, relevance: fit, atMs: work.sinceMs });
     }
-    for (const effect of inbox.step({ type: 'wanted', count: announcedMax, atMs: nowMs }))
-      if (effect.type === 'attend')
-        claim(effect.ids.map((id) => byId.get(id)).filter((one) => one !== undefined));
+    for (const effect of inbox.step({ type: 'wanted', count: announcedMax, atMs: nowMs })) {
+      if (effect.type === 'attend') {
+        claim(effect.ids.map((id) => byId.get(id)).filter((work) => work !== undefined));
+      }
+    }
     lookAt(nextAtMs, nowMs);
   }
 
   function listOpen(nowMs: number): readonly OpenWork[] {
     const view = space.view();
-    for (const one of view.requirements) {
-      if (one.state !== 'open') openSinceMs.delete(one.id);
-      else if (!openSinceMs.has(one.id)) openSinceMs.set(one.id, nowMs);
+    for (const requirement of view.requirements) {
+      if (requirement.state !== 'open') openSinceMs.delete(requirement.id);
+      else if (!openSinceMs.has(requirement.id)) openSinceMs.set(requirement.id, nowMs);
     }
     return listOpenWork({ view, self, nowMs, openSinceMs });
   }
@@ -107,20 +109,22 @@ export function createVolunteer(components: VolunteerComponents, init: Volunteer
   /** Look again when an announcement expires, since its work is open again if its agent fell silent. */
   function lookAt(nextAtMs: number, nowMs: number): void {
     clearTimeout(next);
-    const ends = space.view().intentions.flatMap((one) => (one.untilMs > nowMs ? [one.untilMs] : []));
+    const ends = space
+      .view()
+      .intentions.flatMap((intention) => (intention.untilMs > nowMs ? [intention.untilMs] : []));
     const atMs = Math.min(nextAtMs, ...ends);
     if (Number.isFinite(atMs)) next = setTimeout(look, Math.max(5, atMs - nowMs));
   }
 
   function claim(open: readonly OpenWork[]): void {
     if (open.length === 0) return;
-    for (const one of open) taken.add(one.id);
+    for (const work of open) taken.add(work.id);
     if (!isChecked) return doAll(open);
     claims
-      .claim(open.map((one) => one.id))
+      .claim(open.map((work) => work.id))
       .then((held) => settle(open, held))
       .catch((error: unknown) => {
-        for (const one of open) tryLater(one.id);
+        for (const work of open) tryLater(work.id);
         onProblem(error);
       });
   }
@@ -138,31 +142,32 @@ export function createVolunteer(components: VolunteerComponents, init: Volunteer
   /** Takes the work that this agent has claimed and that is still open. Releases the rest and retries it later. */
   function settle(open: readonly OpenWork[], held: ReadonlySet<string>): void {
     if (isStopped) return;
-    const mine = open.filter((one) => held.has(one.id) && isStillOpen(one));
-    for (const one of open) if (!mine.includes(one)) tryLater(one.id);
-    claims.letGo(open.filter((one) => held.has(one.id) && !mine.includes(one)).map((one) => one.id));
+    const mine = open.filter((work) => held.has(work.id) && isStillOpen(work));
+    for (const work of open) if (!mine.includes(work)) tryLater(work.id);
+    claims.letGo(open.filter((work) => held.has(work.id) && !mine.includes(work)).map((work) => work.id));
     doAll(mine);
   }
 
-  function isStillOpen(one: OpenWork): boolean {
+  function isStillOpen(work: OpenWork): boolean {
     const view = space.view();
-    return one.kind === 'gap'
-      ? view.requirements.some((requirement) => requirement.id === one.id && requirement.state === 'open')
-      : view.concerns.some((concern) => concern.id === one.id && concern.isOpen);
+    return work.kind === 'gap'
+      ? view.requirements.some((requirement) => requirement.id === work.id && requirement.state === 'open')
+      : view.concerns.some((concern) => concern.id === work.id && concern.isOpen);
   }
 
   function doAll(open: readonly OpenWork[]): void {
-    for (const one of open)
-      take(one).then(
+    for (const work of open) {
+      take(work).then(
         (isDone) => {
-          if (!isDone) claims.letGo([one.id]);
+          if (!isDone) claims.letGo([work.id]);
         },
         (error: unknown) => {
           onProblem(error);
-          claims.letGo([one.id]);
-          tryLater(one.id);
+          claims.letGo([work.id]);
+          tryLater(work.id);
         },
       );
+    }
   }
 
   return {

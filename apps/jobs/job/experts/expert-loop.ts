@@ -88,8 +88,9 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
 
   /** Interrupts the running work when a new objection to this agent's work arrives. */
   function interruptOnConcern(): void {
-    if (listObjections(space.view(), self).some((one) => !handled.has(one.id)))
+    if (listObjections(space.view(), self).some((objection) => !handled.has(objection.id))) {
       work.abort(new Error('a concern came in'));
+    }
   }
 
   async function look(): Promise<void> {
@@ -142,14 +143,16 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
 
   /** Lists what other members are waiting for from this expert: promised parts and unanswered objections. */
   function pending(): readonly string[] {
-    const objections = listObjections(space.view(), self).filter((one) => !handled.has(one.id));
-    return [...components.promised(), ...objections.flatMap((one) => partsOf(one))];
+    const objections = listObjections(space.view(), self).filter((objection) => !handled.has(objection.id));
+    return [...components.promised(), ...objections.flatMap((objection) => partsOf(objection))];
   }
 
   /** The objection, and the requirements that it keeps from being met. */
   function partsOf(objection: JobConcern): readonly string[] {
-    const about = space.view().contributions.filter((one) => objection.about.includes(one.id));
-    return [objection.id, ...about.flatMap((one) => one.meets)];
+    const about = space
+      .view()
+      .contributions.filter((contribution) => objection.about.includes(contribution.id));
+    return [objection.id, ...about.flatMap((contribution) => contribution.meets)];
   }
 
   /** Calls the expert and posts the result, sending heartbeats meanwhile. */
@@ -198,7 +201,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     if (review === undefined || failedReviewCount >= failedReviewsMax) return;
     for (const { id } of space.view().contributions) {
       // Others may have revised it, or judged it, while this one thought about the one before.
-      const contribution = space.view().contributions.find((one) => one.id === id);
+      const contribution = space.view().contributions.find((contribution) => contribution.id === id);
       if (contribution === undefined || !isToReview(contribution)) continue;
       judged.add(id);
       try {
@@ -206,8 +209,9 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
           [id],
           (now) => review(contribution, allowSecondLook(now, id)),
           async (verdict) => {
-            if (verdict !== undefined && !membership.reviewed.has(id))
+            if (verdict !== undefined && !membership.reviewed.has(id)) {
               await membership.postVerdict(contribution, verdict);
+            }
           },
           { quietMs: quickReviewMs },
         );
@@ -231,12 +235,18 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
   }
 
   /** Whether to review a contribution. Each is reviewed once, and the number of rounds per author is limited. */
-  function isToReview(one: Contribution): boolean {
-    if (one.supersededBy !== undefined || one.author === self || one.fault !== undefined) return false;
-    if (membership.reviewed.has(one.id) || judged.has(one.id)) return false;
+  function isToReview(contribution: Contribution): boolean {
+    if (
+      contribution.supersededBy !== undefined ||
+      contribution.author === self ||
+      contribution.fault !== undefined
+    ) {
+      return false;
+}
+    if (membership.reviewed.has(contribution.id) || judged.has(contribution.id)) return false;
     const view = space.view();
     // After requesting a change, the expert reviews again only once the author has responded.
-    return !isDoubtedBy(view, one.id, self) && countRounds(view, one.id, self) <= roundsMax;
+    return !isDoubtedBy(view, contribution.id, self) && countRounds(view, contribution.id, self) <= roundsMax;
   }
 
   async function contribute(): Promise<void> {
@@ -256,7 +266,11 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
   /** Heartbeats about these keep the job open while they are rewritten. */
   function listOwnOutdated(): readonly string[] {
     const view = space.view();
-    const mine = new Set(view.contributions.filter((one) => one.author === self).map((one) => one.id));
+    const mine = new Set(
+      view.contributions
+        .filter((contribution) => contribution.author === self)
+        .map((contribution) => contribution.id),
+    );
     return listOutdated(view).flatMap(({ contribution }) => (mine.has(contribution) ? [contribution] : []));
   }
 

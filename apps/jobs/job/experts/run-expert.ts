@@ -57,16 +57,23 @@ function joinJob(
     const doubted = listCurrent(space.view()).find(({ changes }) =>
       changes.some((change) => change.id === id),
     );
-    if (passed.get(id) === experts.length && doubted !== undefined)
+    if (passed.get(id) === experts.length && doubted !== undefined) {
       await membership.giveUp(doubted.meets, 'leaves it as it is');
+    }
   }
 
   /** The parts that an expert has promised but not yet delivered. */
   function listOwed(at: number): readonly string[] {
     const { requirements, contributions } = space.view();
-    const made = new Set(contributions.filter((one) => one.author === agent.did).flatMap((one) => one.meets));
-    const open = requirements.filter((one) => one.state !== 'met' && !made.has(one.id));
-    return open.map((one) => one.id).filter((id) => promised[at]?.includes(id));
+    const made = new Set(
+      contributions
+        .filter((contribution) => contribution.author === agent.did)
+        .flatMap((contribution) => contribution.meets),
+    );
+    const open = requirements.filter(
+      (requirement) => requirement.state !== 'met' && !made.has(requirement.id),
+    );
+    return open.map((status) => status.id).filter((id) => promised[at]?.includes(id));
   }
 
   const loops = experts.map((expert, at) =>
@@ -79,13 +86,13 @@ function joinJob(
         }),
   );
   const listActive = () => experts.filter((_, at) => loops[at]?.isOver !== true);
-  if (experts.some((one) => one.volunteers !== undefined)) {
+  if (experts.some((expert) => expert.volunteers !== undefined)) {
     const now = () =>
       situationOf({ agent, space, signal, view: space.view(), budget: undefined, spend: () => undefined });
     volunteer(membership, { listActive, now, call, post }, init);
   }
   membership.onLooseParts(async (parts) => {
-    const expert = listActive().find((one) => one.integrate !== undefined);
+    const expert = listActive().find((expert) => expert.integrate !== undefined);
     if (expert === undefined) return;
     // Without a heartbeat, the job would count as complete.
     const end = membership.heartbeat.begin(() => [integrate], quickWorkMs);
@@ -93,10 +100,12 @@ function joinJob(
       .then((actions) => post(actions, expert))
       .finally(end);
   });
-  if (init.isLazy === true && init.relevance !== undefined)
+  if (init.isLazy === true && init.relevance !== undefined) {
     membership.sleepUntil(watchRelevance(membership, init));
-  for (const expert of experts)
+  }
+  for (const expert of experts) {
     expert.join?.({ ...membership, run: (during, work) => call(work, { signal: during }) });
+  }
 }
 
 /** Returns a function that adds the operations of an expert to a granted call. */
@@ -114,19 +123,21 @@ function createSituations(membership: Membership, init: ExpertInit) {
   return (granted: GrantedCall, lookAgainIn: (ms: number) => void = () => undefined): Situation => ({
     ...granted,
     standing: listCurrent(granted.view),
-    mine: listCurrent(granted.view).filter((one) => one.author === agent.did),
+    mine: listCurrent(granted.view).filter((contribution) => contribution.author === agent.did),
     self: agent.did,
     inbox,
     isCoordinator: membership.isCoordinator(),
     lookAgainIn,
     async announce(about) {
       const held = await claims.claim(about, { timeoutMs: ownWorkTimeoutMs, isAdvisory: true });
-      return about.every((one) => held.has(one));
+      return about.every((topic) => held.has(topic));
     },
     async sayBlocked(about, on) {
       const known = space
         .view()
-        .blocked.find((one) => one.agent === agent.did && one.about.join(' ') === about.join(' '));
+        .blocked.find(
+          (blocker) => blocker.agent === agent.did && blocker.about.join(' ') === about.join(' '),
+        );
       if ((known?.on ?? []).join(' ') !== on.join(' ')) await postNote({ blocked: { about, on } });
     },
     giveUp: membership.giveUp,
@@ -180,8 +191,9 @@ function volunteer(
       const made = await make(open, expert);
       const isChecked = init.volunteer?.isRedundancyChecked ?? true;
       // The claim may have expired during the work, so confirm it before publishing.
-      if (isChecked && made.length > 0 && !(await claims.claim([open.id])).has(open.id))
+      if (isChecked && made.length > 0 && !(await claims.claim([open.id])).has(open.id)) {
         throw new Error(`another took ${open.id} over before it was done`);
+      }
       await post(made, expert);
       return made.length > 0;
     } finally {

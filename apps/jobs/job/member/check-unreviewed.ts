@@ -35,7 +35,7 @@ export function createFormCheck({
   function schedule(delayMsMin = settleMs): void {
     const waiting = unreviewed();
     if (waiting.length === 0 || signal.aborted) return;
-    const dueAtMs = Math.min(...waiting.map((one) => one.at)) + graceMs;
+    const dueAtMs = Math.min(...waiting.map((contribution) => contribution.at)) + graceMs;
     clearTimeout(timer);
     timer = setTimeout(() => void check().catch(onProblem), Math.max(delayMsMin, dueAtMs - Date.now()));
   }
@@ -45,25 +45,25 @@ export function createFormCheck({
     const view = space.view();
     const underReview = new Set(
       runningIntentions(view, Date.now())
-        .filter((one) => one.agent !== self)
-        .flatMap((one) => one.about),
+        .filter((intention) => intention.agent !== self)
+        .flatMap((intention) => intention.about),
     );
     return listReviewable(view).filter(
-      (one) =>
-        one.acceptedBy.length === 0 &&
-        one.changeWantedBy.length === 0 &&
-        one.author !== self &&
-        !reviewed.has(one.id) &&
-        !underReview.has(one.id) &&
-        !isDoubtedBy(view, one.id, self) &&
-        (one.fault !== undefined || !view.isReviewRequired),
+      (contribution) =>
+        contribution.acceptedBy.length === 0 &&
+        contribution.changeWantedBy.length === 0 &&
+        contribution.author !== self &&
+        !reviewed.has(contribution.id) &&
+        !underReview.has(contribution.id) &&
+        !isDoubtedBy(view, contribution.id, self) &&
+        (contribution.fault !== undefined || !view.isReviewRequired),
     );
   }
 
   async function check(): Promise<void> {
     const view = space.view();
     const team = space.members().filter((did) => did !== view.asker);
-    const ranking = scoreContext(view, team).map((one) => one.agent);
+    const ranking = scoreContext(view, team).map((score) => score.agent);
     for (const contribution of unreviewed()) {
       // The best placed member that is not the author checks. The next one steps in when that member stays silent.
       const place = ranking.filter((did) => did !== contribution.author).indexOf(self);

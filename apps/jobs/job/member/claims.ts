@@ -69,9 +69,9 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
 
   function isOpen(about: string): boolean {
     const view = space.view();
-    const requirement = view.requirements.find((one) => one.id === about);
+    const requirement = view.requirements.find((status) => status.id === about);
     if (requirement !== undefined) return requirement.state === 'open';
-    return view.concerns.find((one) => one.id === about)?.isOpen ?? true;
+    return view.concerns.find((concern) => concern.id === about)?.isOpen ?? true;
   }
 
   function step(input: ClaimInput): void {
@@ -107,9 +107,9 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
   function settle(claim: string, about: readonly string[], isHeld: boolean): void {
     const known = waiting.get(claim);
     if (known === undefined) return;
-    for (const one of about) {
-      known.about.delete(one);
-      if (isHeld) known.held.add(one);
+    for (const topic of about) {
+      known.about.delete(topic);
+      if (isHeld) known.held.add(topic);
     }
     if (known.about.size > 0) return;
     waiting.delete(claim);
@@ -120,7 +120,7 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     if (message.space !== space.id) return;
     const [from, atMs] = [message.from as Did, Date.now()];
     const { consent, intention, released } = readJobMessage(message);
-    if (message.to === self && consent !== undefined)
+    if (message.to === self && consent !== undefined) {
       step({
         type: 'consent-heard',
         witness: from,
@@ -128,12 +128,15 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
         about: consent.about.slice(0, aboutMax),
         atMs,
       });
+    }
     if (message.to !== undefined || intention === undefined) return;
     const { isClaim, forMs = 0 } = intention;
     const about = intention.about.slice(0, aboutMax);
-    if (released !== undefined) step({ type: 'release-heard', agent: from, claim: released, about, atMs });
+    if (released !== undefined) {
+      step({ type: 'release-heard', agent: from, claim: released, about, atMs });
+    }
     // The coordinator lease and plain announcements are not exclusive.
-    else if (isClaim === true && forMs > 0)
+    else if (isClaim === true && forMs > 0) {
       step({
         type: 'claim-heard',
         claim: message.id,
@@ -143,11 +146,12 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
         forMs,
         atMs,
       });
+    }
   }
 
   async function claim(about: readonly string[], init: ClaimWaitInit = {}): Promise<ReadonlySet<string>> {
     const mine = about.filter(isHeld);
-    const wanted = about.filter((one) => !mine.includes(one));
+    const wanted = about.filter((topic) => !mine.includes(topic));
     const task = space.view().goalId;
     if (wanted.length === 0 || task === undefined) return new Set(mine);
     const id = makeId();
@@ -187,15 +191,15 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     claim,
     isHeld,
     letGo(about) {
-      for (const one of about) {
-        const id = heldBy.get(one);
-        if (id !== undefined) step({ type: 'let-go', claim: id, about: [one], atMs: Date.now() });
+      for (const topic of about) {
+        const id = heldBy.get(topic);
+        if (id !== undefined) step({ type: 'let-go', claim: id, about: [topic], atMs: Date.now() });
       }
     },
     stop() {
       for (const end of endings) end();
       for (const timer of timers) clearTimeout(timer);
-      for (const one of waiting.values()) one.done.resolve(new Set());
+      for (const waiter of waiting.values()) waiter.done.resolve(new Set());
       waiting.clear();
     },
   };

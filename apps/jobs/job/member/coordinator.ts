@@ -100,7 +100,7 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     const duties = planDuties(factsNow());
     if (duties.ask.length > 0) await ask(duties.ask);
     if (duties.close !== undefined) await close(duties.close);
-    const parts = duties.integrate.map((one) => one.id).join(' ');
+    const parts = duties.integrate.map((contribution) => contribution.id).join(' ');
     if (duties.integrate.length > 0 && parts !== integrated) {
       integrated = parts;
       await integrate(duties.integrate);
@@ -134,7 +134,9 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     // Decay slowly, because one fast response does not show that the host is no longer busy.
     answerMs = Math.max(answerMs / 2, nowMs - askedAtMs);
     const all = found.items as readonly { readonly did: Did; readonly isOnline?: boolean }[];
-    const there = new Set(all.filter((one) => one.isOnline === true).map((one) => one.did));
+    const there = new Set(
+      all.filter((presence) => presence.isOnline === true).map((presence) => presence.did),
+    );
     for (const did of space.members()) {
       if (there.has(did) || did === agent.did) awaySinceMs.delete(did);
       else if (!awaySinceMs.has(did)) awaySinceMs.set(did, nowMs);
@@ -160,7 +162,7 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
   }
 
   function nameOf(id: string): string {
-    const requirement = space.view().requirements.find((one) => one.id === id);
+    const requirement = space.view().requirements.find((status) => status.id === id);
     return requirement === undefined ? `concern ${id.slice(-8)}` : `${id} (${requirement.text.slice(0, 80)})`;
   }
 
@@ -188,5 +190,8 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
 }
 
 function isUnfinished(view: JobView): boolean {
-  return view.requirements.some((one) => one.state !== 'met') || view.concerns.some((one) => one.isOpen);
+  return (
+    view.requirements.some((requirement) => requirement.state !== 'met') ||
+    view.concerns.some((concern) => concern.isOpen)
+  );
 }

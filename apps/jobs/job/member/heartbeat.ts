@@ -34,14 +34,16 @@ export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): H
   function schedule(): void {
     clearTimeout(timer);
     const dues = [...works.values()].map(({ about, tellAtMs }) =>
-      about().every((one) => told.about.has(one)) ? Math.max(tellAtMs, told.untilMs - signMs / 2) : tellAtMs,
+      about().every((topic) => told.about.has(topic))
+        ? Math.max(tellAtMs, told.untilMs - signMs / 2)
+        : tellAtMs,
     );
     if (dues.length > 0) timer = setTimeout(sendHeartbeat, Math.max(0, Math.min(...dues) - Date.now()));
   }
 
   function sendHeartbeat(): void {
     const nowMs = Date.now();
-    const due = [...works.values()].filter((one) => one.tellAtMs <= nowMs).flatMap((one) => one.about());
+    const due = [...works.values()].filter((work) => work.tellAtMs <= nowMs).flatMap((work) => work.about());
     const about = [...new Set(due)].slice(0, aboutMax);
     told = { untilMs: nowMs + signMs, about: new Set(due) };
     if (about.length > 0) announce(about, signMs).catch(onProblem);
@@ -51,9 +53,9 @@ export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): H
   /** Withdraws the heartbeats of finished work, so that other members need not wait for them to expire. */
   function takeBack(): void {
     if (told.untilMs <= Date.now()) return;
-    const going = new Set([...works.values()].flatMap((one) => one.about()));
-    const over = [...told.about].filter((one) => !going.has(one));
-    for (const one of over) told.about.delete(one);
+    const going = new Set([...works.values()].flatMap((work) => work.about()));
+    const over = [...told.about].filter((topic) => !going.has(topic));
+    for (const topic of over) told.about.delete(topic);
     if (over.length > 0) announce(over.slice(0, aboutMax), 0).catch(onProblem);
   }
 

@@ -78,11 +78,12 @@ export async function judgeIntent(
 
   // No announcement may follow the decline, however long that takes to send.
   const offers = await Promise.all(bidders.map(judgeAs)).finally(() => clearTimeout(timer));
-  if (offers.every((one) => one === undefined) && (isAwaited || trouble !== undefined))
+  if (offers.every((offer) => offer === undefined) && (isAwaited || trouble !== undefined)) {
     await notifyRequester({
       forMs: 0,
       spent,
       ...(trouble === undefined ? {} : { trouble: trouble.slice(0, 500) }),
     });
+  }
   return { offers, spent };
 }

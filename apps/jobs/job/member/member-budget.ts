@@ -67,8 +67,9 @@ export function createMemberBudget({ agent, space, direct, job, onProblem }: Mem
       message.space === space.id &&
       readJobMessage(message).wantsTotal &&
       message.from === space.view().asker
-    )
+    ) {
       report({ total }).catch(onProblem);
+    }
   });
   job.addEventListener('abort', stopAnswering, { once: true });
 
@@ -107,8 +108,9 @@ export function createMemberBudget({ agent, space, direct, job, onProblem }: Mem
   let hasUnreportedEnd = false;
   function reportRunning(usage?: JobMessage, parent?: string): void {
     hasUnreportedEnd = false;
-    if (!job.aborted)
+    if (!job.aborted) {
       report({ ...usage, running: [...running].reduce(addSpending, {}) }, parent).catch(onProblem);
+    }
   }
 
   return {

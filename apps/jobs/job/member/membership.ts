@@ -73,8 +73,9 @@ export function openMembership(components: MembershipComponents): { membership: 
       lease.abort(new Error('another member leads'));
       lease = new AbortController();
       const leading = AbortSignal.any([signal, lease.signal]);
-      if (coordinator.isHolder)
+      if (coordinator.isHolder) {
         lead?.(leading).catch((error: unknown) => leading.aborted || onProblem(error));
+      }
     },
   });
 
@@ -98,7 +99,7 @@ export function openMembership(components: MembershipComponents): { membership: 
     if (!isCaughtUp) {
       // A late joiner does not act on a partial log.
       const known = new Set(space.entries().map((entry) => entry.id));
-      isCaughtUp = digest!.entries.every((one) => known.has(one.id));
+      isCaughtUp = digest!.entries.every((entry) => known.has(entry.id));
     }
     if (!isCaughtUp || isAwake?.() === false) return;
     isAwake = undefined;
@@ -188,11 +189,13 @@ export function openMembership(components: MembershipComponents): { membership: 
     }),
     async giveUp(about, reason) {
       const { gaveUps, requirements } = space.view();
-      const known = new Set(gaveUps.filter((one) => one.agent === agent.did).flatMap((one) => one.about));
+      const known = new Set(
+        gaveUps.filter((gaveUp) => gaveUp.agent === agent.did).flatMap((gaveUp) => gaveUp.about),
+      );
       const left = [...new Set(about)].filter((id) => !known.has(id));
       if (left.length === 0) return;
       const names = left.map((id) =>
-        requirements.some((one) => one.id === id) ? `"${id}"` : 'an assigned task',
+        requirements.some((requirement) => requirement.id === id) ? `"${id}"` : 'an assigned task',
       );
       const text = errorTextOf(reason);
       onTrouble(`gives up ${names.join(', ')}: ${text}`);
@@ -212,10 +215,13 @@ export function openMembership(components: MembershipComponents): { membership: 
 async function postAction({ agent, space, onNote }: Membership, action: Action): Promise<void> {
   const { references, meets, attachments, cacheable, ...rest } = action;
   const isMadeByOthers = (id: string) =>
-    listCurrent(space.view()).some((one) => one.author !== agent.did && one.meets.includes(id));
+    listCurrent(space.view()).some(
+      (contribution) => contribution.author !== agent.did && contribution.meets.includes(id),
+    );
   const isFirst = action.type === 'proposal' || action.type === 'build_on';
-  if (isFirst && meets !== undefined && meets.length > 0 && meets.every(isMadeByOthers))
+  if (isFirst && meets !== undefined && meets.length > 0 && meets.every(isMadeByOthers)) {
     return onNote(`discards its result, because another agent has already done "${meets.join(', ')}"`);
+  }
   await space.post({
     ...rest,
     ...(cacheable === true && { ext: { cacheable } }),

@@ -38,11 +38,12 @@ export function withCheckpoints<State, Result = readonly Action[]>(
   part: string,
   work: (kept: KeptState<State>) => Result | Promise<Result>,
 ): Promise<Result> {
-  if (space === undefined)
+  if (space === undefined) {
     throw new AmpError('AMP-1502', 'Checkpoints need the `situation` object that `runExpert` passes.');
+  }
   return whileKeepingState<State, Result>(
     {
-      first: structuredClone(listSavedParts(space).find((one) => one.part === part)?.state) as
+      first: structuredClone(listSavedParts(space).find((savedPart) => savedPart.part === part)?.state) as
         | State
         | undefined,
       save: (state) => space.post(jobMessage(space.id, { saved: { part, state } })),

@@ -8,9 +8,10 @@ export function trackJob(agent: Agent, space: Space, ended: AbortSignal): void {
 
   ended.addEventListener('abort', () => {
     const view = space.view();
-    const failure = view.gaveUps.find((one) => one.agent === agent.did && !one.isOutOfBudget);
-    if (failure !== undefined)
+    const failure = view.gaveUps.find((gaveUp) => gaveUp.agent === agent.did && !gaveUp.isOutOfBudget);
+    if (failure !== undefined) {
       return open.fail(isPrivateJob(view) ? 'it gave up a private job' : failure.reason);
+    }
 
     const own = space.entries().filter(({ from }) => from === agent.did);
     if (own.some(({ type }) => type === 'proposal' || type === 'build_on')) open.done();

@@ -46,7 +46,7 @@ export async function listOfflineHolders(
     mayNeedAny || (only ?? bid) !== undefined || [name, ...capabilities].some(isOnTopic);
   const names = holders
     .filter(mayMatter)
-    .filter((one) => !online.has(one.name) && !online.has(kindOf(one)))
+    .filter((holder) => !online.has(holder.name) && !online.has(kindOf(holder)))
     .map(({ name }) => name);
   return limitLines(
     [...new Set(names)].map((name) => `${name} was not asked for its notes: it is offline.`),

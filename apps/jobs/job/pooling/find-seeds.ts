@@ -25,7 +25,7 @@ export async function findSeeds<One extends Holder>(
   // In a private job, a private passage may have led to an open one.
   const passages = isPrivateJob({ team: brief })
     ? []
-    : found.filter(({ text }) => !facts.some((one) => one.text === text));
+    : found.filter(({ text }) => !facts.some((fact) => fact.text === text));
 
   function toClue(fact: PooledFact): PooledFact {
     const names = fact.isRecord ? [] : listFurtherNames(fact.text, question);
@@ -43,7 +43,7 @@ export async function findSeeds<One extends Holder>(
   return all
     .map(({ fact, clue }) => ({
       fact,
-      scores: new Map(holders.map((one, own) => [one, scores[own]![clues.indexOf(clue)] ?? 0])),
+      scores: new Map(holders.map((holder, own) => [holder, scores[own]![clues.indexOf(clue)] ?? 0])),
     }))
     .filter((seed, at) => at < facts.length || isRecruiting(seed));
 }

@@ -91,8 +91,9 @@ export async function followClues<One extends Holder>(
       const score = scores[at]! * (clue === undefined ? 1 : strengths[clue]!);
       const isNamed = clue !== undefined && scores[at]! >= fullNameScore;
       const isWorthAsking = isNamed || score >= (bestScore - strongScore) / 2;
-      if (isWorthAsking && score > (waiting.get(holder)?.score ?? 0))
+      if (isWorthAsking && score > (waiting.get(holder)?.score ?? 0)) {
         waiting.set(holder, { holder, clue, score });
+      }
     }
   }
 
@@ -102,11 +103,12 @@ export async function followClues<One extends Holder>(
       Promise.all(holders.map((holder) => parts.match(holder, clues, facts))),
       parts.search([...facts], from),
     ]);
-    for (const at of clues.length === 0 ? [0] : clues.keys())
+    for (const at of clues.length === 0 ? [0] : clues.keys()) {
       recruit(
         scores.map((own) => own[at] ?? 0),
         clues.length === 0 ? undefined : from + at,
       );
+    }
     for (const found of passages) add([found], found.clue, strengths[found.clue!]!);
   }
 
@@ -131,9 +133,11 @@ export async function followClues<One extends Holder>(
         return parts.ask(holder, [...facts], round.length);
       }),
     );
-    for (const [at, one] of round.entries())
-      if (!add(replies[at]!, one.clue, Math.min(1, one.score / bestScore) ** inheritedExponent))
+    for (const [at, one] of round.entries()) {
+      if (!add(replies[at]!, one.clue, Math.min(1, one.score / bestScore) ** inheritedExponent)) {
         cut.push(one);
+      }
+    }
     fruitless.push(...round.filter((_, at) => replies[at]!.length === 0));
     if (followed === facts.length && round.length === 0) break;
     const from = followed;

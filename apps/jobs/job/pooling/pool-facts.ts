@@ -62,8 +62,9 @@ export async function poolFacts(
   if (
     !isWanted &&
     (colleagues.length === 0 || (brief.passages ?? brief.facts ?? followed?.weakPassages[0]) === undefined)
-  )
+  ) {
     return undefined;
+  }
   // A guest has no calls.
   if ((await readRequesterIdentity(agent))?.identity.limits !== undefined) return undefined;
   // The question of a private job goes only to those that have bid on it.
@@ -75,7 +76,8 @@ export async function poolFacts(
     followed,
   );
   const mayLeadOn = followed?.sources.isEmpty === false && (hasRecords || alone?.[0]?.bid?.hasLead === true);
-  const hasOthers = mayLeadOn || holders.some(({ agent: did }) => !alone?.some((one) => one.agent === did));
+  const hasOthers =
+    mayLeadOn || holders.some(({ agent: did }) => !alone?.some((offer) => offer.agent === did));
   const hasVoterWithout = init.vote !== undefined && offers.length > (alone?.length ?? 0);
   if (!(isWanted && (hasOthers || hasVoterWithout)) && !seeds.some(isRecruiting)) return undefined;
   if (calls.countAffordable() < 1) return undefined;
@@ -88,7 +90,7 @@ export async function poolFacts(
   return {
     ...collected,
     checked: mergeChecked(followed?.describe(facts, inJob), ofHolders),
-    settled: new Set(holders.map((one) => one.agent).filter((did) => !calls.open.has(did))),
+    settled: new Set(holders.map((holder) => holder.agent).filter((did) => !calls.open.has(did))),
     privateFinds,
   };
 }
@@ -129,12 +131,16 @@ async function listHolders(
   isPrivate: boolean,
 ): Promise<Holder[]> {
   const bidders = offers.filter(({ bid }) => bid?.match !== undefined);
-  if (isPrivate || (init.only ?? init.needs) !== undefined || offers.every(({ isGathered }) => isGathered))
+  if (isPrivate || (init.only ?? init.needs) !== undefined || offers.every(({ isGathered }) => isGathered)) {
     return bidders;
+  }
   const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: holdersMax });
   const offering = new Set(offers.flatMap((offer) => [offer.agent, offer.identity ?? offer.agent]));
   const further = onePerAgent(items as readonly AttachedAgent[])
-    .filter((one) => isSameEnvironment(agent, one) && !offering.has(one.identity ?? one.did))
+    .filter(
+      (attachedAgent) =>
+        isSameEnvironment(agent, attachedAgent) && !offering.has(attachedAgent.identity ?? attachedAgent.did),
+    )
     .filter(({ isOnline, bid }) => isOnline && bid && !readStandingBid(bid.labels));
   return [...bidders, ...further.map(({ did, name }) => ({ agent: did, name }))];
 }
@@ -218,8 +224,9 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
 
   function fail({ agent: did, name }: Holder, reason: string): void {
     open.add(did);
-    if (init.signal?.aborted !== true)
+    if (init.signal?.aborted !== true) {
       failures.set(did, { text: `Asking ${name} for its notes`, reason: oneLine(reason, 500), holder: did });
+    }
   }
 
   async function match(holder: Holder, clues: readonly PooledFact[], pooled: readonly PooledFact[]) {
@@ -235,8 +242,9 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
       return clues.length === 0 ? scores : clues.map((clue) => scores[shown.indexOf(clue)] ?? 0);
     } catch (error) {
       // An agent that is offline or has no notes is no holder.
-      if (!(error instanceof AmpError && error.facts.outcome === 'not-started'))
+      if (!(error instanceof AmpError && error.facts.outcome === 'not-started')) {
         fail(holder, errorTextOf(error));
+      }
       return [];
     }
   }
@@ -310,7 +318,7 @@ function describeUnfollowed(recruits: readonly Recruit<Holder>[], facts: readonl
 /** The brief with the facts. The owner of a private folder has given none, so its lead still asks it. */
 export function withFacts(brief: TeamBrief, { settled, facts, unfollowed, checked }: Pooled): TeamBrief {
   const isSettled = (did: string) =>
-    settled.has(did) && !brief.delegation?.owners.some((one) => one.agent === did);
+    settled.has(did) && !brief.delegation?.owners.some((owner) => owner.agent === did);
   const bids = brief.bids.map((bid) => (isSettled(bid.agent) ? { ...bid, isPooled: true } : bid));
   return {
     ...brief,

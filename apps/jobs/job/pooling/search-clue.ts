@@ -25,9 +25,9 @@ export function createClueSearch(followed: Followed | undefined, { onProblem }: 
       search.step(facts, from, factsMax - facts.length),
       ...byWords,
     ]);
-    const isCovered = (one: PooledFact) =>
-      exact.some(({ by, place }) => by === one.by && place === one.place);
-    return [...exact, ...alike.flat().filter((one) => !isCovered(one))];
+    const isCovered = (fact: PooledFact) =>
+      exact.some(({ by, place }) => by === fact.by && place === fact.place);
+    return [...exact, ...alike.flat().filter((record) => !isCovered(record))];
   }
 
   return {

@@ -19,7 +19,7 @@ export async function searchWords(sources: JobSources, { text }: PooledFact, que
 
   const terms = listNewTerms(text, question);
   const linked = result.passages
-    .filter((one) => scoreNote(readNote(one.text), terms) >= strongMatch)
+    .filter((passage) => scoreNote(readNote(passage.text), terms) >= strongMatch)
     .map(toBriefed);
   const answering = listPrivateOwners(result, []).map((owner) => ({
     ...owner,

@@ -68,27 +68,36 @@ export function checkTeamOptions(
   const refuse = (message: string): never => {
     throw new AmpError('AMP-1502', message);
   };
-  if (vote !== undefined && vote !== 'auto' && !(Number.isInteger(vote) && vote >= 2 && vote <= teamSizeMax))
+  if (
+    vote !== undefined &&
+    vote !== 'auto' &&
+    !(Number.isInteger(vote) && vote >= 2 && vote <= teamSizeMax)
+  ) {
     refuse(`The number of voters must be a whole number from 2 to ${teamSizeMax}, or "auto".`);
-  if (isByzantine === true && (vote === 'auto' || (vote !== undefined && each !== undefined)))
+  }
+  if (isByzantine === true && (vote === 'auto' || (vote !== undefined && each !== undefined))) {
     refuse('A Byzantine vote needs a fixed number of voters and a single question.');
+  }
   if (options !== undefined) {
-    const isLabel = (one: unknown) =>
-      typeof one === 'string' && one !== '' && oneLine(one, labelLengthMax) === one;
+    const isLabel = (option: unknown) =>
+      typeof option === 'string' && option !== '' && oneLine(option, labelLengthMax) === option;
     if (
       !Array.isArray(options) ||
       options.length < 2 ||
       options.length > teamSizeMax ||
       !options.every(isLabel)
-    )
+    ) {
       refuse(`Give 2 to ${teamSizeMax} options, each one line of at most ${labelLengthMax} characters.`);
-    if (new Set(options.map((one) => one.toLowerCase())).size < options.length)
+    }
+    if (new Set(options.map((option) => option.toLowerCase())).size < options.length) {
       refuse('An option is named twice.');
+    }
     if (vote === undefined) refuse('Options need a vote. Set `vote` to "auto" or to a number.');
   }
   if (each === undefined) return;
-  if (!itemKinds.includes(each))
+  if (!itemKinds.includes(each)) {
     refuse(`The kind of item must be one of ${itemKinds.join(', ')}, not "${each}".`);
+  }
   if (fileCount === 0) refuse(`Work on each ${each} needs an attached file.`);
 }
 
@@ -104,7 +113,7 @@ export async function chooseTeam(
 ): Promise<Team> {
   const bidders = made.filter((offer) => offer.bid !== undefined);
   const needed = countNeededBids(init);
-  if (running === undefined && bidders.length < needed)
+  if (running === undefined && bidders.length < needed) {
     throw new AmpError(
       'AMP-1406',
       `This needs ${needed} LLM ${needed === 1 ? 'agent' : 'agents'}, and ${bidders.length} bid.`,
@@ -112,6 +121,7 @@ export async function chooseTeam(
       undefined,
       `"ampmesh models" shows whether a model's server is down. Start more: ampmesh agent run FILE --count ${needed}`,
     );
+  }
   const promising =
     needed > 0
       ? []

@@ -38,9 +38,9 @@ export function describeResult(
     id: facts.id,
     space: space.id,
     end: judgeEnd(facts.end, { unread }),
-    unmet: facts.unmet.map((one) => ({
-      ...(one.why === 'missing' ? findLastDoing(space, one.id) : {}),
-      ...one,
+    unmet: facts.unmet.map((unmet) => ({
+      ...(unmet.why === 'missing' ? findLastDoing(space, unmet.id) : {}),
+      ...unmet,
     })),
     openConcerns: facts.openConcerns,
     outdated: facts.outdated,
@@ -52,7 +52,7 @@ export function describeResult(
     context: scoreContext(view, space.members()),
     isCacheable:
       !isPrivateJob(view) &&
-      view.contributions.every((one) => one.cacheable === true) &&
+      view.contributions.every((contribution) => contribution.cacheable === true) &&
       view.team?.isImpure !== true &&
       // Documents change, and their owners need not be members whose versions the cache compares.
       (view.team?.passages ?? view.team?.searchNotes ?? view.team?.checked) === undefined &&

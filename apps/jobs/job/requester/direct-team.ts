@@ -50,7 +50,7 @@ const openCalls = new Set<{ readonly did: Did; readonly query: string }>();
 
 /** The direct jobs of this process in which the agent works. Equal ones do not count, so that they meet at one lead. */
 export function countOpenCalls(agent: Did, query: string): number {
-  return [...openCalls].filter((one) => one.did === agent && one.query !== query).length;
+  return [...openCalls].filter((call) => call.did === agent && call.query !== query).length;
 }
 
 export function createDirectTeam(agent: Agent, space: MemorySpace, init: DirectTeamInit) {
@@ -69,7 +69,7 @@ export function createDirectTeam(agent: Agent, space: MemorySpace, init: DirectT
 
   function takeNews(did: Did, link: Link) {
     const entries = space.log.slice(link.sentCount).filter(({ from }) => from !== did);
-    const members = space.members().filter((one) => one !== agent.did);
+    const members = space.members().filter((member) => member !== agent.did);
     const isNews = entries.length > 0 || link.members !== String(members);
     Object.assign(link, { sentCount: space.log.length, members: String(members) });
     return isNews ? { space: space.id, members, entries } : undefined;
@@ -81,8 +81,9 @@ export function createDirectTeam(agent: Agent, space: MemorySpace, init: DirectT
     const entries = (report.entries ?? []).map((entry) =>
       readUnsigned(entry, { from, name, space: space.id as never }),
     );
-    if (entries.some((entry) => !memberTypes.has(entry?.type ?? '') || entry?.to !== undefined))
+    if (entries.some((entry) => !memberTypes.has(entry?.type ?? '') || entry?.to !== undefined)) {
       throw new Error('It has sent an invalid entry.');
+    }
     space.add(entries.filter((entry) => entry !== undefined));
     for (const message of report.messages ?? []) init.onMessage(from, message);
     return report;

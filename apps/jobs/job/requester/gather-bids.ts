@@ -44,8 +44,9 @@ export async function gatherBids(
   );
   const offered = bidders.map(async (bidder, at): Promise<JobOffer | undefined | 'by-mail'> => {
     const { did, name } = bidder;
-    if (standing[at] === undefined || (await isPrivate))
+    if (standing[at] === undefined || (await isPrivate)) {
       return callForBid(agent, init, { id, missing }, bidder);
+    }
     return {
       ...(bidder.identity && { identity: bidder.identity }),
       ...{ agent: did, name, offer: bidder.bid!.offer, confidence: 0, similarity: 0, isDirect: true },
@@ -113,8 +114,9 @@ async function callForBid(
     const reason = readMissingReason(error);
     if (reason !== undefined) missing.set(did, { agent: did, name, reason });
     const isOffline = error instanceof AmpError && error.facts.outcome === 'not-started';
-    if (!isOffline && init.signal?.aborted !== true)
+    if (!isOffline && init.signal?.aborted !== true) {
       init.onProblem?.(`${name} did not bid: ${errorTextOf(error)}`);
+    }
     return undefined;
   }
 }

@@ -63,8 +63,9 @@ export function isPlain(offer: JobOffer): boolean {
  */
 export async function hire(agent: Agent, space: Space, offer: JobOffer, init: HireInit): Promise<void> {
   const isMember = () => space.members().includes(offer.agent);
-  if (offer.isTaskOnly !== true && !isMember())
+  if (offer.isTaskOnly !== true && !isMember()) {
     await waitFor({ timeoutMs: acceptMs }, (resolve) => [space.onChange(() => isMember() && resolve())]);
+  }
   if (init.signal.aborted || isMember()) return;
   const part = { id: offer.name.slice(0, nameLengthMax), text: (offer.offer || offer.name).slice(0, 1_000) };
   await init.addPart(part);
@@ -109,9 +110,11 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
     if (error instanceof AmpError && error.facts.spent) init.onSpent(readBill(toAmount(error.facts.spent)));
     // The agent's own words, without the advice that is meant for programs.
     const reason = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
-    if (reason === notItsDomain) await giveUp(notItsDomain);
-    else if (!init.signal.aborted)
+    if (reason === notItsDomain) {
+      await giveUp(notItsDomain);
+    } else if (!init.signal.aborted) {
       await giveUp(typeof reason === 'string' ? `failed: ${reason}` : errorTextOf(error));
+    }
   } finally {
     end();
     heartbeat.stop();
@@ -151,7 +154,7 @@ function untilChangeWanted(
 ): void {
   const stop = space.onChange(look);
   function look(): void {
-    const made = space.view().contributions.find((one) => one.id === contribution);
+    const made = space.view().contributions.find((candidate) => candidate.id === contribution);
     if (made === undefined || made.changeWantedBy.length === 0) return;
     stop();
     // Ignore a failure, because the job may have ended meanwhile.
@@ -214,8 +217,9 @@ function fitKnown({ known, onProblem }: HireInit): readonly unknown[] | undefine
   const fitting = known.filter(
     (_, at) => utf8(JSON.stringify(known.slice(0, at + 1))).length <= knownBytesMax,
   );
-  if (fitting.length < known.length)
+  if (fitting.length < known.length) {
     onProblem(`Only ${fitting.length} of ${known.length} known claims fit into a task.`);
+  }
   return fitting;
 }
 
@@ -262,7 +266,8 @@ function fitConversation({ conversation, onProblem }: HireInit): HireInit['conve
       bytes += utf8(JSON.stringify(turn)).length + 1;
       return bytes > conversationBytesMax;
     }) + 1;
-  if (dropped > 0)
+  if (dropped > 0) {
     onProblem(`The first ${dropped} of ${conversation.length} earlier turns do not fit into a task.`);
+  }
   return conversation.slice(dropped);
 }

@@ -29,8 +29,9 @@ export function inviteWatcher(
   let count = 0;
   async function invite(): Promise<void> {
     watcher = await findWatcher(agent);
-    if (watcher !== undefined && !space.isClosed)
+    if (watcher !== undefined && !space.isClosed) {
       await agent.send({ type: 'invite', to: watcher, space: space.id, goal, reader: true });
+    }
   }
   invite().catch(onProblem);
   return agent.on('message', (message) => {
@@ -39,8 +40,9 @@ export function inviteWatcher(
       message.from !== watcher ||
       message.context?.watched !== space.id ||
       ++count > concernsMax
-    )
+    ) {
       return;
+    }
     const text = oneLine(
       String(typeof message.content === 'object' ? message.content.text : message.content),
       300,

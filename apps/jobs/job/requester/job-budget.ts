@@ -186,8 +186,9 @@ export function createJobBudget(
     },
     spent() {
       const all = new Map(reports);
-      for (const [one, spent] of [...unsettled.values(), ...running])
+      for (const [one, spent] of [...unsettled.values(), ...running]) {
         if (Object.keys(spent).length > 0) all.set(one, addSpending(all.get(one) ?? {}, spent));
+      }
       const by = [...all].map(([one, spent]) => ({ agent: one, ...spent }));
       return { ...[...all.values()].reduce(addSpending, {}), by };
     },

@@ -44,7 +44,7 @@ export function trackLeads(agent: Agent, job: string) {
     const lead = listLeads(view).find((did) => log.members().includes(did));
     if (lead === current?.lead || view.team.outcome !== undefined) return;
 
-    const hasFailed = view.gaveUps.some((one) => one.agent === current?.lead && !one.isOutOfBudget);
+    const hasFailed = view.gaveUps.some((gaveUp) => gaveUp.agent === current?.lead && !gaveUp.isOutOfBudget);
     current?.end(hasFailed ? 'failed' : 'abandoned');
     current = lead && { lead, end: trackWork(agent, { kind, worker: lead, task: job }) };
   }

@@ -89,11 +89,12 @@ export async function chooseReaders(
     checked,
   } = await job.retrieve();
   const owners = mergeOwners([...inherited, ...privateOwners]);
-  if (owners.length > jobLabelMax)
+  if (owners.length > jobLabelMax) {
     throw new AmpError(
       'AMP-1502',
       `This conversation has read ${owners.length} private sources, and a job can use ${jobLabelMax}. Start a new one, or use query.`,
     );
+  }
   const found = { passages, notes, isUnmatched, owners, checked, facts: followed?.facts ?? [] };
   const hasEvidence =
     found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
@@ -103,8 +104,9 @@ export async function chooseReaders(
     hasEvidence &&
     init.needs === undefined &&
     countNeededBids(init) === 0
-  )
+  ) {
     return { ...found, reasons: [] };
+  }
   if (owners.length === 0 && open !== undefined) {
     // A count or a total matches no passage, and its data may be private.
     const mayQuery = passages.length === 0 && !init.files?.length && followed?.sources.listUsable().length;
@@ -123,13 +125,15 @@ export async function chooseReaders(
 
   const { admitted, reasons, models, remedy } = await admitBidders(agent, init, owners, made);
   if (admitted.length === 0) return { ...found, reasons, remedy };
-  if (init.isByzantine === true)
+  if (init.isByzantine === true) {
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
-  if (admitted.length < countNeededBids(init))
+  }
+  if (admitted.length < countNeededBids(init)) {
     throw new AmpError(
       'AMP-1406',
       `This vote needs ${init.vote} LLM agents, and ${admitted.length} may read the private folder. ${reasons.join(' ')}`,
     );
+  }
   // The owner of a private folder bids without saying what it knows.
   const bidders = admitted.map((offer) => {
     const knowledge = Math.max(offer.bid!.knowledge, privateScores?.get(offer.agent) ?? 0);
@@ -159,7 +163,7 @@ async function admitBidders(
     ),
   );
   function findFault(reader: Reader): string | undefined {
-    const at = readers.findIndex((one) => toReaderKey(one) === toReaderKey(reader));
+    const at = readers.findIndex((candidate) => toReaderKey(candidate) === toReaderKey(reader));
     const faults = replies.map((reply) => {
       if (typeof reply === 'string') return `was not admitted by the folder’s owner: ${reply}`;
       return reply.faults?.[at] === null ? undefined : (reply.faults?.[at] ?? 'was not admitted');
@@ -171,8 +175,9 @@ async function admitBidders(
     const reader = toReader(offer);
     if (reader === undefined) return 'runs an earlier release, or on a node of one';
     const fault = findFault(reader);
-    if (fault !== undefined || !offer.bid!.isSharedOnly || listUsedModels(offer, models).length > 0)
+    if (fault !== undefined || !offer.bid!.isSharedOnly || listUsedModels(offer, models).length > 0) {
       return fault;
+    }
     const [best] = listUsedModels(offer, used);
     return best
       ? `would use ${best.name} on ${best.machine}, which ${findFault(best)}`
@@ -189,16 +194,18 @@ async function admitBidders(
           ? server.machine
           : server.node
         : 'MACHINE';
-      if (findFault(reader) === unadmittedHosted)
+      if (findFault(reader) === unadmittedHosted) {
         return `To allow it, an operator runs: ampmesh access hosted ${machine}`;
+      }
 
       const [folder] = replies.flatMap((reply) =>
         typeof reply !== 'string' && 'name' in reply && reply.faults?.[at] === unlistedReader
           ? reply.name
           : [],
       );
-      if (folder !== undefined)
+      if (folder !== undefined) {
         return `To allow it, the folder's owner runs: ampmesh access set "${folder}" --readers ${machine}`;
+      }
     }
     return undefined;
   }
@@ -247,8 +254,9 @@ async function delegate(
     readers: owners.length === 0 ? [] : readers,
     expiresAt,
   });
-  if (delegation === undefined && owners.length > 0)
+  if (delegation === undefined && owners.length > 0) {
     throw new AmpError('AMP-1212', 'This agent cannot pass on text from a private folder.');
+  }
   return delegation === undefined ? team : { ...team, brief: { ...team.brief, delegation } };
 }
 

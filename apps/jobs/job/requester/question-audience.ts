@@ -11,11 +11,12 @@ export async function openAudience(
   audience: readonly string[],
 ): Promise<(who: Identity) => Decision> {
   const owner = (await readRequesterIdentity(agent))?.identity;
-  if (owner === undefined)
+  if (owner === undefined) {
     throw new AmpError(
       'AMP-1212',
       'An agent that works for other people cannot give a question an audience.',
     );
+  }
 
   return (who) => decide(who, 'use', { kind: 'question', name: 'question', audience, owner });
 }

@@ -37,8 +37,9 @@ export async function listBids(agent: Agent, init: AskInit, offers: readonly Job
         init,
         offers.map((offer) => offer.agent),
       );
-  if (offers.length > candidatesMax)
+  if (offers.length > candidatesMax) {
     init.onProblem?.(new Error(`Only the first ${candidatesMax} of ${offers.length} bids are ranked.`));
+  }
   return offers.slice(0, candidatesMax).map((offer) => toBid(offer, fits?.get(offer.agent)));
 }
 
@@ -55,8 +56,9 @@ export async function findFits(
     return [];
   });
   const best = new Map<Did, number>();
-  for (const { agent: did, factors } of found.flatMap(({ hits }) => hits))
+  for (const { agent: did, factors } of found.flatMap(({ hits }) => hits)) {
     best.set(did, Math.max(factors.similarity, best.get(did) ?? 0));
+  }
   return best;
 }
 
@@ -144,7 +146,7 @@ async function askNode(
 ): Promise<Selection & { readonly qualities: readonly Quality[] }> {
   const request = searchText(init);
   const filter = {
-    agents: facts.map((one) => one.agent),
+    agents: facts.map((fact) => fact.agent),
     bids: facts.map(({ agent: _, ...bid }) => bid),
     vote,
     task: identifyTask({ text: init.query, options: init.options }, init.each !== undefined),
@@ -154,11 +156,12 @@ async function askNode(
     .query('experience', request, JSON.parse(JSON.stringify(filter)))
     .catch((problem: unknown) => void init.onProblem?.(problem));
   const selection = found?.explain?.selection as Selection | undefined;
-  if (selection !== undefined)
+  if (selection !== undefined) {
     return {
       ...selection,
       qualities: (found!.items as { quality: Quality }[]).map(({ quality }) => quality),
     };
+  }
   const qualities = facts.map(() => unknownQuality);
   return { ...chooseAgents({ request, bids: facts, qualities, vote, listJudged: () => [] }), qualities };
 }

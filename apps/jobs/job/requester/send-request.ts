@@ -49,8 +49,9 @@ export async function sendRequest(
   };
   // Even if nobody may get a private request, it shows the job to the requester's own node.
   const isAlone = init.only?.length === 0 && (init.audience ?? init.label) !== undefined;
-  for (const to of isAlone ? [agent.did] : (init.only ?? []))
+  for (const to of isAlone ? [agent.did] : (init.only ?? [])) {
     await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
+  }
 }
 
 /** Repeats the request without a shortlist, also for an agent that was started for it and missed the broadcast. */
@@ -66,8 +67,9 @@ export async function noteMissing(
   const isSilent = (did: Did) => !machine.bidding.hasHeardFrom(did);
   for (const did of missing.keys()) if (!isSilent(did)) missing.delete(did);
   if (init.signal?.aborted === true) return;
-  for (const one of await new Replies(agent, bidders.filter(isSilent)).listMissing())
-    missing.set(one.agent, one);
+  for (const missingAgent of await new Replies(agent, bidders.filter(isSilent)).listMissing()) {
+    missing.set(missingAgent.agent, missingAgent);
+  }
 }
 
 function marksOf({ needs, baseCommit, on }: AskInit) {
@@ -102,7 +104,10 @@ export async function nobodyOffered(
 ): Promise<AmpError> {
   const { query, files = [], needs } = init;
   const { startable } = bidding;
-  const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
+  const troubles = [
+    ...bidding.listTroubles(Date.now()),
+    ...otherTroubles.map((trouble) => `No LLM: ${trouble}`),
+  ];
   const having = needs === undefined ? '' : ` with ${JSON.stringify(needs)}`;
   const found = await agent
     .query('discover', query, { limit: 3, similarityMin: 0 })
@@ -112,7 +117,7 @@ export async function nobodyOffered(
   const hasOwners = isUnmatched && (await findOwners(agent, query).catch(() => [])).length > 0;
   const shortfall = describeShortfall(checked);
   const searched = [
-    ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
+    ...[...missing.values()].map((missingAgent) => `${describeMissing(missingAgent)}.`),
     ...(match && files.length === 0 && needs === undefined
       ? [
           `${match.by} has matching passages, which \`ampmesh search\` shows. If it has only just started, ask again.`,
@@ -134,7 +139,7 @@ export async function nobodyOffered(
   const skills = isOpen ? await findFittingSkills(agent, init).catch(() => []) : [];
   const programs = isOpen ? await describeUnnamedPrograms(agent, init).catch(() => []) : [];
   const fitting = [...describeUnserved(skills), ...programs];
-  const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable, ...fitting].map((one) => `${one} `).join('')}`;
+  const opening = `No agent${having} offers to help with that${unread}. ${[...shortfall, ...searched, ...troubles, ...startable, ...fitting].map((sentence) => `${sentence} `).join('')}`;
   const facts = {
     nearest,
     troubles,
@@ -144,7 +149,7 @@ export async function nobodyOffered(
     ...(missing.size > 0 && { missing: [...missing.values()] }),
   };
   const isAboutSources = needs === undefined && files.length + troubles.length + startable.length === 0;
-  if (shortfall.length > 0 && isAboutSources)
+  if (shortfall.length > 0 && isAboutSources) {
     return new AmpError(
       'AMP-1406',
       [...shortfall, ...searched, ...fitting].join(' '),
@@ -152,12 +157,14 @@ export async function nobodyOffered(
       undefined,
       'Ask in other words, or share the source that has the answer with `ampmesh add`.',
     );
+  }
 
-  if (fitting.length > 0 && troubles.length === 0)
+  if (fitting.length > 0 && troubles.length === 0) {
     return new AmpError('AMP-1406', opening.trimEnd(), facts, undefined, 'To add an LLM, use `ampmesh add`.');
+  }
 
   const absence = troubles.length + startable.length === 0 ? await explainAbsence(agent) : undefined;
-  if (absence !== undefined)
+  if (absence !== undefined) {
     return new AmpError(
       'AMP-1406',
       `${opening}${absence}`,
@@ -165,6 +172,7 @@ export async function nobodyOffered(
       undefined,
       'Run `ampmesh status` to check the node and its connections. To add an LLM, an agent or a folder, use `ampmesh add`.',
     );
+  }
   return new AmpError(
     'AMP-1406',
     `${opening}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
@@ -196,8 +204,8 @@ export function lookForLatecomers(
     if (init.only !== undefined) return;
     const open = space
       .view()
-      .requirements.filter((one) => one.state !== 'met')
-      .map((one) => one.text);
+      .requirements.filter((requirement) => requirement.state !== 'met')
+      .map((requirement) => requirement.text);
     const skills = [...new Set([init.query, ...open])].slice(0, 8);
     const found = await agent.query('discover', undefined, {
       skills,

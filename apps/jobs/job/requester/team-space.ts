@@ -33,15 +33,16 @@ export async function openSpace(
 ): Promise<Space> {
   const { offers, brief } = team;
   const early = offers.filter((offer) => !isPlain(offer));
-  const owed = (inherited?.owed(offers) ?? []).filter((one) => one.id !== teamAnswer.id);
+  const owed = (inherited?.owed(offers) ?? []).filter((requirement) => requirement.id !== teamAnswer.id);
   const requirements = mergeRequirements([...early, { provides: brief ? [teamAnswer] : [], requires: owed }]);
   const members = offers.map((offer) => offer.agent);
   const providers = new Map(providersOf(early));
-  if (brief !== undefined)
+  if (brief !== undefined) {
     providers.set(
       teamAnswer.id,
       brief.bids.map((bid) => bid.agent),
     );
+  }
   let briefed: Promise<void> | undefined;
   const { space } = await connectSpace(agent, members, {
     id: spaceId,
@@ -81,8 +82,8 @@ export function createAdmission(
 
   /** Adds an offer's requirements to the goal. */
   async function addParts(offer: JobOffer): Promise<void> {
-    const listed = new Set(space.view().requirements.map((one) => one.id));
-    const added = mergeRequirements([offer]).filter((one) => !listed.has(one.id));
+    const listed = new Set(space.view().requirements.map((requirement) => requirement.id));
+    const added = mergeRequirements([offer]).filter((requirement) => !listed.has(requirement.id));
     if (offer.provides.length + added.length === 0) return;
     await space.post(restateGoal(init, [...space.view().requirements, ...added], providersOf([offer])));
   }
@@ -134,7 +135,8 @@ function restateGoal(
 /** Maps each requirement to the agents that offered to meet it. The team waits only for these agents. */
 function providersOf(offers: readonly JobOffer[]): ReadonlyMap<string, readonly Did[]> {
   const providers = new Map<string, Did[]>();
-  for (const { agent, provides } of offers)
+  for (const { agent, provides } of offers) {
     for (const { id } of provides) providers.set(id, [...(providers.get(id) ?? []), agent]);
+  }
   return providers;
 }

@@ -16,8 +16,9 @@ export function findUnread(
   if (unread.length === 0) return undefined;
   const names = unread.map((file) => `${file.name} (${file.mediaType})`).join(', ');
   const facts = { unread: unread.map((file) => file.name) };
-  if (unread.length === files.length)
+  if (unread.length === files.length) {
     throw new AmpError('AMP-1406', `No agent here can read ${names}: nothing was started.`, facts);
+  }
   return new AmpError(
     'AMP-1406',
     `No agent in the team can read ${names}; the job continues without it.`,

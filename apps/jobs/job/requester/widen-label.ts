@@ -15,7 +15,7 @@ export async function listFurtherSources(
   readers: readonly Reader[],
 ): Promise<Label> {
   const others = usable
-    .filter((one) => !label.some((known) => known.agent === one.agent))
+    .filter((owner) => !label.some((known) => known.agent === owner.agent))
     .slice(0, jobLabelMax - label.length);
   if (others.length === 0) return [];
 
@@ -25,14 +25,14 @@ export async function listFurtherSources(
     identifyRequester(agent),
     identify(agent, named),
   ]);
-  const hosts = identities.map((one, at) => ({ ...one, isHosted: readers[at]!.isHosted }));
+  const hosts = identities.map((identity, at) => ({ ...identity, isHosted: readers[at]!.isHosted }));
   // A source without the team would close nearly every other host to the job.
   const admitting = sources.filter(
     ({ rule }) =>
       rule?.admitsTeam &&
       hosts.every((host) => findReaderFault(rule, { owner: rule.owner, requester }, host) === undefined),
   );
-  return others.filter((one) => admitting.some((source) => source.agent === one.agent));
+  return others.filter((owner) => admitting.some((source) => source.agent === owner.agent));
 }
 
 /** A private job has no memory and no tools of its own. The node's own lead loses nothing, unless the mesh shares tools. */

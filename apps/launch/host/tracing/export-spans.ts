@@ -36,10 +36,11 @@ export async function exportSpans({ apiUrls, service, warn }: ExportInit) {
   const { env } = process;
   const protocol =
     env.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || env.OTEL_EXPORTER_OTLP_PROTOCOL || 'http/protobuf';
-  if (protocol !== 'http/protobuf' && protocol !== 'http/json')
+  if (protocol !== 'http/protobuf' && protocol !== 'http/json') {
     return void warn(
       `No spans are exported: the OTLP protocol must be http/protobuf or http/json, not ${protocol}.`,
     );
+  }
 
   const exporter = protocol === 'http/json' ? new JsonExporter() : new ProtobufExporter();
   const batches = new BatchSpanProcessor({
@@ -55,10 +56,11 @@ export async function exportSpans({ apiUrls, service, warn }: ExportInit) {
   });
 
   for (const url of apiUrls) await connectEarlyTracers(url, provider);
-  if (!trace.setGlobalTracerProvider(provider))
+  if (!trace.setGlobalTracerProvider(provider)) {
     return void warn(
       'No spans are exported, because the program has set up another version of @opentelemetry/api. Register an SDK in the program.',
     );
+  }
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
 
   return () => provider.shutdown().catch((error: unknown) => warn(`The last spans were lost: ${error}`));

@@ -3,7 +3,7 @@
 /** Whether the standard variables ask for an OTLP exporter. Without an endpoint, nothing is sent to the default one. */
 export function wantsExport({ env } = process): boolean {
   const hasEndpoint = Boolean(env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT || env.OTEL_EXPORTER_OTLP_ENDPOINT);
-  const exporters = (env.OTEL_TRACES_EXPORTER || 'otlp').split(',').map((one) => one.trim());
+  const exporters = (env.OTEL_TRACES_EXPORTER || 'otlp').split(',').map((name) => name.trim());
   return hasEndpoint && exporters.includes('otlp') && env.OTEL_SDK_DISABLED?.toLowerCase() !== 'true';
 }
 

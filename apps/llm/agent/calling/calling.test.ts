@@ -17,7 +17,7 @@ test.each([
   ['a long prompt goes where it fits whole', { tokenCount: 20_000 }, 'large small spare'],
   [
     'one that just failed comes last',
-    { isResting: (one: ModelOption) => one.name === 'small' },
+    { isResting: (option: ModelOption) => option.name === 'small' },
     'large spare small',
   ],
 ])('%s', (_name, facts, order) => {

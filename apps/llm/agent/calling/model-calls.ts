@@ -118,16 +118,18 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       const served =
         whole > alwaysFittingTokens ? await model.call.readWindow?.(listReaders(callContext)) : undefined;
       window = chooseWindow(window, served);
-      if (window === served && whole > window * promptShare)
+      if (window === served && whole > window * promptShare) {
         parts.onProblem(
           `shortens a prompt of about ${whole} tokens: the server runs ${model.name} with a context window of ${window}.`,
         );
+      }
       try {
         const answer = await callOne({ ...model, window }, wanted, callContext);
         return attempt === 1 ? answer : { ...answer, isShortened: true };
       } catch (error) {
-        if (!(error instanceof AmpError && error.facts.isPromptCut) || attempt === fitAttemptsMax)
+        if (!(error instanceof AmpError && error.facts.isPromptCut) || attempt === fitAttemptsMax) {
           throw error;
+        }
         parts.onProblem(`sends a shorter prompt: ${error.what}`);
         window = Math.floor(Math.min(window, whole / promptShare) * shrinkFactor);
       }
@@ -268,8 +270,9 @@ function limitAnswer(
 function checkAnswer({ text, calls = [] }: ModelAnswer, { form, tools = [] }: WantedCall): void {
   if (calls.length > 0 && tools.length > 0) return;
   if (text.trim() === '') throw new Error('The model returned an empty answer.');
-  if (form !== undefined && readAnswer(form, text) === undefined)
+  if (form !== undefined && readAnswer(form, text) === undefined) {
     throw new Error(`The model's answer does not have the requested format: "${oneLine(text, 200)}".`);
+  }
 }
 
 /**

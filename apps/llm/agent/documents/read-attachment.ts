@@ -63,8 +63,9 @@ export async function readAttachment(
 ): Promise<Attachment> {
   const label = `file ${oneLine(file.name, 100)}`;
   const refuse = (reason: string) => ({ file, block: undefined, unread: [{ file: file.name, reason }] });
-  if (imageType.test(file.mediaType) && !canRead(file, init))
+  if (imageType.test(file.mediaType) && !canRead(file, init)) {
     return refuse('is an image, and the agent has neither OCR nor a model with `images: true`');
+  }
   if (canSee(file, init)) {
     if (file.bytes > imageBytesMax) return refuse(`is an image of more than ${imageBytesMax / 1e6} MB`);
     const image = { mediaType: file.mediaType, base64: toBase64(await fetch(file)) };
@@ -88,8 +89,9 @@ export async function readAttachment(
     /\.x?html?$/i.test(file.name) &&
     source.length <= sourceCharsMax &&
     text.length < source.length / 2
-  )
+  ) {
     return plain;
+  }
   if (text === '' && unread.length === 0) return refuse('has no text');
   return { file, block: text === '' ? undefined : { label, text }, unread, excerpts };
 }
@@ -116,26 +118,29 @@ export async function searchAttachments(
 
 /** A line such as `[page 3]` marks each new page, sheet or archive entry, so that the model can cite it. */
 function joinExcerpts(excerpts: readonly Excerpt[], name: string): string {
-  const placeOf = (one?: Excerpt) =>
+  const placeOf = (excerpt?: Excerpt) =>
     [
-      one?.file === name ? '' : one?.file,
-      one?.page && `page ${one.page}`,
-      one?.line && one.heading,
-      one?.isRecognised && 'recognised text',
+      excerpt?.file === name ? '' : excerpt?.file,
+      excerpt?.page && `page ${excerpt.page}`,
+      excerpt?.line && excerpt.heading,
+      excerpt?.isRecognised && 'recognised text',
     ]
       .filter(Boolean)
       .join(', ');
   return excerpts
-    .map((one, at) => {
-      const place = placeOf(one);
-      return place === '' || place === placeOf(excerpts[at - 1]) ? one.text : `[${place}]\n${one.text}`;
+    .map((excerpt, at) => {
+      const place = placeOf(excerpt);
+      return place === '' || place === placeOf(excerpts[at - 1])
+        ? excerpt.text
+        : `[${place}]\n${excerpt.text}`;
     })
     .join('\n\n');
 }
 
 function toBase64(bytes: Uint8Array): string {
   let binary = '';
-  for (let at = 0; at < bytes.length; at += 8_192)
+  for (let at = 0; at < bytes.length; at += 8_192) {
     binary += String.fromCharCode(...bytes.subarray(at, at + 8_192));
+  }
   return btoa(binary);
 }

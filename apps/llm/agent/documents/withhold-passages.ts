@@ -51,14 +51,16 @@ function removeCopies(text: string, passages: Iterable<string>): string {
   const words = matches.map(([one]) => one.toLowerCase());
   const isCopied = words.map(() => false);
   for (const passage of passages) {
-    const own = passage.match(word)?.map((one) => one.toLowerCase()) ?? [];
+    const own = passage.match(word)?.map((token) => token.toLowerCase()) ?? [];
     const length = Math.min(copiedWordsMin, own.length);
     if (length < passageWordsMin || words.length < length) continue;
     const runs = new Set(own.slice(length - 1).map((_, at) => own.slice(at, at + length).join(' ')));
     const firsts = new Set(own);
-    for (let at = 0; at + length <= words.length; at++)
-      if (firsts.has(words[at]!) && runs.has(words.slice(at, at + length).join(' ')))
+    for (let at = 0; at + length <= words.length; at++) {
+      if (firsts.has(words[at]!) && runs.has(words.slice(at, at + length).join(' '))) {
         isCopied.fill(true, at, at + length);
+      }
+    }
   }
   let [kept, from] = ['', 0];
   for (const [at, match] of matches.entries()) {

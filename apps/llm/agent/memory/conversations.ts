@@ -32,7 +32,7 @@ export function openConversations(
     const { text = '', atMs = 0 } = shelf.all('summary').get('own') ?? {};
     const recent = oldestFirst(shelf)
       .map(([, one]) => one)
-      .filter((one) => one.atMs > atMs);
+      .filter((conversation) => conversation.atMs > atMs);
     return { summary: { label: 'summary of your earlier conversations', text }, recent };
   }
 
@@ -58,7 +58,7 @@ export function openConversations(
       if (isSummaryOnly) return [summary];
       const text = recent
         .slice(-recentMax)
-        .map((one) => tell(one, recentTokens))
+        .map((conversation) => tell(conversation, recentTokens))
         .join('\n\n');
       return [summary, { label: 'your recent conversations', text }];
     },
@@ -86,10 +86,10 @@ export function openConversations(
         const text = await summarise(
           [
             summary,
-            ...older.map((one) => ({
+            ...older.map((conversation) => ({
               label: 'a conversation',
-              text: tell(one, Infinity),
-              sender: { did: one.asker },
+              text: tell(conversation, Infinity),
+              sender: { did: conversation.asker },
             })),
             'Summarise all of this in at most 200 words. Keep names, figures, decisions and wishes.',
           ],
@@ -112,14 +112,14 @@ function findWords(query: string, texts: readonly string[]): readonly string[] {
       .match(/[\p{L}\p{N}-]+/gu)
       ?.slice(0, 32),
   )) {
-    const having = scored.filter((one) => one.lower.includes(word));
-    for (const one of having) one.score += Math.log(1 + texts.length / having.length);
+    const having = scored.filter((match) => match.lower.includes(word));
+    for (const match of having) match.score += Math.log(1 + texts.length / having.length);
   }
   return scored
-    .filter((one) => one.score > 0)
+    .filter((match) => match.score > 0)
     .sort((a, b) => b.score - a.score || a.text.length - b.text.length)
     .slice(0, foundMax)
-    .map((one) => one.text);
+    .map((match) => match.text);
 }
 
 function tell({ atMs, request, answer }: MemoryRow<'exchange'>, tokensEach: number): string {

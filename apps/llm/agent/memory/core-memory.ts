@@ -46,15 +46,16 @@ export function openCoreMemory(
     callContext: CallContext,
     change: (text: string) => string,
   ): Promise<string> {
-    const block = shared.find((one) => one.name === name);
+    const block = shared.find((sharedBlock) => sharedBlock.name === name);
     if (block?.may === 'read') throw new Error(`You may only read ${name}.`);
     const text = change(
       block === undefined ? ownText(callContext) : await readShared(block, callContext),
     ).trim();
-    if (text.length > lengthMax)
+    if (text.length > lengthMax) {
       throw new Error(
         `That makes ${text.length} characters of at most ${lengthMax}. Shorten it, or use archive_insert.`,
       );
+    }
     if (block === undefined) storeOf(callContext).put('core', 'own', { atMs: Date.now(), text });
     else await registerOf(block, callContext).set(text);
     return `Saved; ${text.length} of ${lengthMax} characters are used.`;
@@ -84,10 +85,11 @@ export function openCoreMemory(
       (said, { callContext }) =>
         edit(said.block, callContext, (text) => {
           const around = text.split(said.old);
-          if (around.length !== 2)
+          if (around.length !== 2) {
             throw new Error(
               `These words stand there ${around.length - 1} times, not once. It says:\n${text}`,
             );
+          }
           return around.join(said.new);
         }),
     ),
@@ -96,16 +98,16 @@ export function openCoreMemory(
   return {
     tools,
     async describe(callContext: CallContext): Promise<readonly Block[]> {
-      const others = shared.map(async (one) => ({
-        label: `shared memory block ${one.name}`,
-        text: await readShared(one, callContext).catch(
+      const others = shared.map(async (sharedBlock) => ({
+        label: `shared memory block ${sharedBlock.name}`,
+        text: await readShared(sharedBlock, callContext).catch(
           (error: unknown) => `It cannot be read: ${errorTextOf(error)}`,
         ),
       }));
       return [
         { label: 'your core memory', text: ownText(callContext) },
         ...(await Promise.all(others)),
-      ].filter((one) => one.text !== '');
+      ].filter((block) => block.text !== '');
     },
   };
 }

@@ -76,8 +76,9 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
   }
 
   function addNote(text: string, callContext: CallContext): string {
-    if (storeOf(callContext).all('note').size >= notesMax)
+    if (storeOf(callContext).all('note').size >= notesMax) {
       throw new Error(`The archive is full: ${notesMax} notes.`);
+    }
     storeOf(callContext).put('note', digestJson(text), { atMs: Date.now(), text });
     return 'Saved.';
   }
@@ -125,7 +126,10 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
         { label: 'your notes that may fit', text: searchArchive(callContext.request, callContext, 3) },
         ...(skill === undefined ? [] : [skill.block]),
       ];
-      return { blocks: blocks.filter((one) => typeof one === 'string' || one.text !== ''), skill: skill?.id };
+      return {
+        blocks: blocks.filter((block) => typeof block === 'string' || block.text !== ''),
+        skill: skill?.id,
+      };
     },
     /** Call it before a request uses the memory. */
     identify,

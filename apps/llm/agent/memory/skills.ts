@@ -45,11 +45,13 @@ export function openSkills({ agent, storeOf, usage, similarity, isShared, onProb
     async (skill, { callContext }) => {
       const shelf = storeOf(callContext);
       const id = digestJson(skill).slice(0, 32);
-      if (shelf.all('skill').size >= skillsMax)
+      if (shelf.all('skill').size >= skillsMax) {
         throw new Error(`You have ${skillsMax} skills, and no room for more.`);
+      }
       shelf.put('skill', id, { ...skill, ...noRecord, atMs: Date.now(), ...shelf.all('skill').get(id) });
-      if (isShared)
+      if (isShared) {
         await commons.claim({ type: 'solution', id, text: skill.when, value: skill, tags: [tag] });
+      }
       return 'Saved.';
     },
   );
@@ -63,11 +65,18 @@ export function openSkills({ agent, storeOf, usage, similarity, isShared, onProb
       });
     return found.flatMap(({ id, author, body, attestations, status }) => {
       const skill = skillSchema.safeParse(body.value).data;
-      if (skill === undefined || !body.tags?.includes(tag) || author === agent.did || status === 'retracted')
+      if (
+        skill === undefined ||
+        !body.tags?.includes(tag) ||
+        author === agent.did ||
+        status === 'retracted'
+      ) {
         return [];
+      }
       const count = (stance: string) =>
-        attestations.filter((one) => one.stance === stance && ![author, agent.did].includes(one.author))
-          .length;
+        attestations.filter(
+          (attestation) => attestation.stance === stance && ![author, agent.did].includes(attestation.author),
+        ).length;
       const { good, bad } = ownRecordOf(id);
       return [{ ...skill, id, author, good: good + count('support'), bad: bad + count('dispute') }];
     });
@@ -89,8 +98,8 @@ export function openSkills({ agent, storeOf, usage, similarity, isShared, onProb
       }));
       const all = [...own, ...(isShared ? await listOthers(callContext.request) : [])];
       const useful = all
-        .filter((one) => successOf(one) >= successMin)
-        .map((one) => ({ ...one, text: one.when }));
+        .filter((skill) => successOf(skill) >= successMin)
+        .map((skill) => ({ ...skill, text: skill.when }));
       const [best] = recall(callContext.request, useful, similarity).toSorted(
         (a, b) => b.nearness * successOf(b) - a.nearness * successOf(a),
       );

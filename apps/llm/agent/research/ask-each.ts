@@ -59,8 +59,9 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
       const sectionPassages = Math.max(1, Math.min(sectionPassagesMax, fitting));
       const count = listSections({ files, sectionPassages }).length;
       if (count === 0) return { sources: [], notes: ['No file matches.', ...describeLimits(list)], limits };
-      if (count > itemsMax || list.matchCount > files.length)
+      if (count > itemsMax || list.matchCount > files.length) {
         throw new Error(`${list.matchCount} files match, with more than ${itemsMax} sections. Use a filter.`);
+      }
       let left = context.passagesMax * passageTokens;
       const shareTokens = count > copyMax.sections ? 0 : Math.max(0, Math.floor(left / count) - labelTokens);
       const copyTokens = Math.min(copyMax.tokens, shareTokens);
@@ -68,11 +69,11 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
       const batch = { id, question, files, sectionPassages, copyTokens };
       member.job.direct?.requireSpace();
       // An earlier lead may have asked the same.
-      if (!teamOf(member).batches.some((one) => one.id === id)) await postNote(member, { batch });
+      if (!teamOf(member).batches.some((batch) => batch.id === id)) await postNote(member, { batch });
       await untilItemsDone(member, { batch: batch.id, count }, context.signal!);
       const found = listFindings(member, batch);
-      const sources = found.filter((one) => {
-        left -= countTokens(labelOf(one) + one.text) + 8;
+      const sources = found.filter((source) => {
+        left -= countTokens(labelOf(source) + source.text) + 8;
         return left >= 0;
       });
       for (const [at, one] of found.entries()) {
@@ -110,9 +111,11 @@ function describeFiles(results: readonly Pick<Evidence, 'by' | 'file'>[]): strin
 export function listCutGaps({ cut, sources }: Notebook): readonly Gap[] {
   const seen = new Set(sources.map(digestSource));
   const lost = Object.values(cut)
-    .flatMap((one) => one ?? [])
+    .flatMap((passages) => passages ?? [])
     .filter(({ owner, file, digest }) => {
-      const read = sources.filter((one) => one.owner === owner && one.file === file && one.passageCount);
+      const read = sources.filter(
+        (source) => source.owner === owner && source.file === file && source.passageCount,
+      );
       return !seen.has(digest) && read.length < (read[0]?.passageCount ?? 1);
     });
   const reason = 'the results did not fit into the LLM’s context window';
@@ -179,15 +182,16 @@ function toWork(member: Member, batch: Batch): ItemWork {
         parentHeadings: undefined,
       });
       const label = `${file}${part} (${context})`;
-      const text = passages.map((one) => one.text).join('\n');
+      const text = passages.map((passage) => passage.text).join('\n');
       if (countTokens(text) <= (batch.copyTokens ?? 0)) return { text, context, notices };
       const blocks = [
         `You read one file for a colleague; others read the rest. Answer from this file alone, briefly, with its exact names, numbers and dates. If it has nothing on the question, write only ${nothingFound}.`,
         { label: 'question', text: batch.question },
         { label, text },
       ];
-      if (!(await fitsWindow(member, blocks)))
+      if (!(await fitsWindow(member, blocks))) {
         throw new Error('a section exceeds the context window of its LLM');
+      }
       const result = await write(blocks);
       const faults = checkCitations(result, {
         sources: [`${label}\n${text}`],
@@ -197,7 +201,7 @@ function toWork(member: Member, batch: Batch): ItemWork {
       const unverified = faults
         .flatMap(({ claims }) => claims)
         .slice(0, 64)
-        .map((one) => oneLine(one, 1_000));
+        .map((claim) => oneLine(claim, 1_000));
       return { text: result, context, notices, ...(unverified.length > 0 && { unverified }) };
     },
   };

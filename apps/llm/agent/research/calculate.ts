@@ -13,22 +13,25 @@ const difference = new RegExp(`^${date}\\s*-\\s*${date}$`);
 export function calculate(expression: string): string {
   const text = expression.trim();
   const [, later, earlier] = difference.exec(text) ?? [];
-  if (later !== undefined)
+  if (later !== undefined) {
     return `${(readDate(later).getTime() - readDate(earlier!).getTime()) / dayMs} days`;
+  }
   const [, start, steps] = shifted.exec(text) ?? [];
-  if (start !== undefined)
+  if (start !== undefined) {
     return [...steps!.matchAll(/([+-])\s*(\d+)\s*(\w)/g)]
       .reduce((day, [, sign, count, unit]) => shift(day, Number(`${sign}${count}`), unit!), readDate(start))
       .toISOString()
       .slice(0, 10);
+  }
   // Fifteen digits hide the error of binary fractions.
   return String(Number(evaluate(text).toPrecision(15)));
 }
 
 function readDate(text: string): Date {
   const day = new Date(text);
-  if (Number.isNaN(day.getTime()) || !day.toISOString().startsWith(text))
+  if (Number.isNaN(day.getTime()) || !day.toISOString().startsWith(text)) {
     throw new Error(`${text} is no date.`);
+  }
   return day;
 }
 
@@ -49,19 +52,22 @@ function evaluate(text: string): number {
   }
   function product(): number {
     let value = factor();
-    for (let sign = take('*', '/'); sign; sign = take('*', '/'))
+    for (let sign = take('*', '/'); sign; sign = take('*', '/')) {
       value = sign === '*' ? value * factor() : value / factor();
+    }
     return value;
   }
   function sum(): number {
     let value = product();
-    for (let sign = take('+', '-'); sign; sign = take('+', '-'))
+    for (let sign = take('+', '-'); sign; sign = take('+', '-')) {
       value += sign === '+' ? product() : -product();
+    }
     return value;
   }
   const value = sum();
-  if (!hasOperator || tokens.length > 0 || !Number.isFinite(value))
+  if (!hasOperator || tokens.length > 0 || !Number.isFinite(value)) {
     throw new Error('Use plain numbers with + - * / and parentheses, or dates as in "2026-03-31 - 45 days".');
+  }
   return value;
 }
 

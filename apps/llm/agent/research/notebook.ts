@@ -44,7 +44,7 @@ export function openNotebook(journal: Rows, key: string, first: readonly Evidenc
   return {
     ...state,
     add(source) {
-      const at = state.sources.findIndex((one) => isSameSource(one, source));
+      const at = state.sources.findIndex((candidate) => isSameSource(candidate, source));
       return at < 0 ? state.sources.push(source) : at + 1;
     },
     save: () => journal.save(key, state),

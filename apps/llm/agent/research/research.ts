@@ -53,12 +53,13 @@ export async function canResearch(member: Member): Promise<boolean> {
   const { research, vote, each, isFrugal } = teamOf(member);
   const { models, documents } = member.init;
   const hasMaterial = research !== undefined || listAttachedTables(member).length > 0;
-  if (!hasMaterial || (vote ?? each ?? isFrugal) !== undefined || documents?.share === 'answers')
+  if (!hasMaterial || (vote ?? each ?? isFrugal) !== undefined || documents?.share === 'answers') {
     return false;
+  }
   const able = models
     .filter(({ isFallback }) => !isFallback)
     .map(async ({ tools, call }) => tools ?? call.canCallTools?.());
-  return (await Promise.all(able)).every((one) => one === true);
+  return (await Promise.all(able)).every((isAble) => isAble === true);
 }
 
 /** Whether this member's LLM is known to be small. `tools: true` has it treated like a large one. */
@@ -86,10 +87,12 @@ export async function chooseFirstPassages(member: Member): Promise<readonly Evid
   );
   // More rows of a long table only tempt an LLM to add up a sample.
   const distinct = listCandidates(member).filter(
-    (one, at, all) =>
-      !isLongTable(one) ||
+    (candidate, at, all) =>
+      !isLongTable(candidate) ||
       at ===
-        all.findIndex((other) => isLongTable(other) && other.owner === one.owner && other.file === one.file),
+        all.findIndex(
+          (other) => isLongTable(other) && other.owner === candidate.owner && other.file === candidate.file,
+        ),
   );
   return distinct.filter((passage, at) => {
     left -= countTokens(labelOf(passage) + passage.text + (passage.opening ?? ''));
@@ -103,14 +106,14 @@ function listCandidates(member: Member): readonly Evidence[] {
   const all = [...passages, ...(research?.passages ?? [])];
   if (research?.hasRecords !== true) return all;
 
-  const isNeeded = (one: Evidence) =>
-    one.isLikelyChange || one.isRecalled || facts.some(({ text }) => text === one.text);
+  const isNeeded = (evidence: Evidence) =>
+    evidence.isLikelyChange || evidence.isRecalled || facts.some(({ text }) => text === evidence.text);
   // A question about documents may be answered, or changed, in other words than its own.
   const isAboutRecords =
-    checked?.shortfall === undefined && facts.some((one) => one.isRecord && !one.isAside);
+    checked?.shortfall === undefined && facts.some((fact) => fact.isRecord && !fact.isAside);
   const room = isAboutRecords ? 0 : Math.max(0, evidenceItemsMax - facts.length);
-  const nearest = all.filter((one) => !isNeeded(one)).slice(0, room);
-  return all.filter((one) => isNeeded(one) || nearest.includes(one));
+  const nearest = all.filter((fact) => !isNeeded(fact)).slice(0, room);
+  return all.filter((fact) => isNeeded(fact) || nearest.includes(fact));
 }
 
 export const isLongTable = ({ file = '', passageCount = 0 }: Evidence) =>
@@ -247,9 +250,10 @@ export function describeWeakMatch({
 
 /** Names passages that the LLM has seen by their numbers, unless its window may have lost them since. */
 function omitKnown(notebook: Notebook, result: DocumentToolResult, window: number): DocumentToolResult {
-  const numberOf = (source: Evidence) => notebook.sources.findIndex((one) => isSameSource(one, source)) + 1;
+  const numberOf = (source: Evidence) =>
+    notebook.sources.findIndex((candidate) => isSameSource(candidate, source)) + 1;
   const known = result.sources.map(numberOf).filter((number) => number > 0);
-  const seen = countTokens(notebook.sources.map((one) => labelOf(one) + one.text).join(''));
+  const seen = countTokens(notebook.sources.map((source) => labelOf(source) + source.text).join(''));
   if (known.length === 0 || seen > window * shares.firstPassages) return result;
   const note = `Also found, and shown above: ${known.map((number) => `[${number}]`).join(', ')}.`;
   const notes = [note, ...result.notes, ...describeWeakMatch(result)];
@@ -265,7 +269,7 @@ function record(notebook: Notebook, result: DocumentToolResult): string {
   const notes = [...result.notes, ...describeWeakMatch(result)];
   const text = describeToolResult({ ...result, notes, isUnmatched: false }, notebook.add);
   const known = new Set(notebook.limits.map(textOfNote));
-  notebook.limits.push(...(result.limits ?? []).filter((one) => !known.has(textOfNote(one))));
+  notebook.limits.push(...(result.limits ?? []).filter((limit) => !known.has(textOfNote(limit))));
   notebook.notes.push(...notes);
   if (!result.isUnmatched) notebook.matches.push(...result.sources.map(notebook.add));
   notebook.save();

@@ -46,13 +46,15 @@ export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: 
       ? [missed, []]
       : [[], missed.map(({ text, reason }) => `${text} is missing: ${reason}`)];
   const { files } = member.job.space.view();
-  if (files.length > 0 && !(await fitsWindow(member, await describeAttachments(member))))
+  if (files.length > 0 && !(await fitsWindow(member, await describeAttachments(member)))) {
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
+  }
   if (replies.some((reply) => extractFiles(reply).hasCode)) limits.push(notRun);
   const draft = { text: replies[0]!, sources: listGiven(teamOf(member)), gaps, limits };
   if (isTrial === true) return draft;
-  if (tally.answers.length === 0)
+  if (tally.answers.length === 0) {
     return { ...draft, gaps: [...gaps, gap('A decision', 'no voter chose one of the options')] };
+  }
   if (tally.isIncomparable && replies.length > 1) {
     const best = tasks[tally.answers[0]!.voters[0]!]!;
     const note = `No vote was held, because code and long texts cannot be compared. This is the reply of ${nameOf(member, best.agent)}, which ranks highest.`;
@@ -81,10 +83,11 @@ async function decideAmong(
     // The order of the bids changes from job to job, and must not influence the voters.
     return { label, evidence: isWeighted ? evidence : evidence.sort((a, b) => compareText(a.by, b.by)) };
   });
-  if (!isWeighted)
+  if (!isWeighted) {
     options.sort(
       (a, b) => b.evidence.length - a.evidence.length || compareText(a.evidence[0]!.by, b.evidence[0]!.by),
     );
+  }
   const stated = tally.answers.flatMap(({ label, voters }) =>
     voters.map((at) => ({ did: tasks[at]!.agent as Did, label, weight: tally.weights[at]! })),
   );
@@ -115,7 +118,9 @@ async function decideAmong(
       0,
     );
   // A tie-break picks a winner, but it is no agreement.
-  const isTied = poll.options.some((one) => one !== winner && supportOf(one.label) >= supportOf(outcome));
+  const isTied = poll.options.some(
+    (option) => option !== winner && supportOf(option.label) >= supportOf(outcome),
+  );
   const reason =
     winner === undefined
       ? 'the vote was undecided; this is the most frequent answer'

@@ -50,7 +50,7 @@ export async function answerFromItemVotes(
         await put(
           resultsFile,
           'application/jsonl',
-          labelled.map((one) => `${JSON.stringify(one)}\n`).join(''),
+          labelled.map((item) => `${JSON.stringify(item)}\n`).join(''),
         ),
       ];
   const left = labelled.filter(({ result }) => result === null).map(({ item }) => item);

@@ -54,10 +54,15 @@ export async function listUnreadable(member: Member): Promise<readonly UnreadFil
 export async function searchLongFiles(member: Member): Promise<Evidence[] | undefined> {
   const all = await openAttachments(member);
   const tokenCount = all.reduce((sum, { block }) => sum + countTokens(block?.text ?? ''), 0);
-  if (tokenCount <= readSectionsMax * sectionTokens || all.some(({ block }) => block?.image))
+  if (tokenCount <= readSectionsMax * sectionTokens || all.some(({ block }) => block?.image)) {
     return undefined;
+  }
   const found = await searchAttachments(all, member.job.space.view().goal, member.init);
-  const evidence = found.map((one) => ({ by: attachedAuthor, place: citePassage(one), text: one.text }));
+  const evidence = found.map((excerpt) => ({
+    by: attachedAuthor,
+    place: citePassage(excerpt),
+    text: excerpt.text,
+  }));
   return evidence.length === 0 ? undefined : evidence;
 }
 
@@ -85,11 +90,12 @@ export async function listItems(member: Member, kind: ItemKind): Promise<readonl
     if (typeof block === 'string') return [];
     const name = oneLine(file.name, 100);
     if (block.image !== undefined) return [{ ...block, label: name, file: at }];
-    if (kind === 'line')
+    if (kind === 'line') {
       return block.text
         .split(/\r\n?|\n/)
         .map((text, index) => ({ label: `${name}, line ${index + 1}`, text, file: at }))
         .filter(({ text }) => text.trim() !== '');
+    }
     const isWhole = kind === 'file' && teamOf(member).voting !== undefined;
     const sections = isWhole ? [block.text] : splitSections(block.text);
     let page: string | undefined;
@@ -110,8 +116,9 @@ export async function listItems(member: Member, kind: ItemKind): Promise<readonl
 
 function splitSections(text: string): readonly string[] {
   const sections: string[] = [];
-  for (let at = 0; at < text.length; at += sections.at(-1)!.length)
+  for (let at = 0; at < text.length; at += sections.at(-1)!.length) {
     sections.push(clipToTokens(text.slice(at, at + 4 * sectionTokens + 1), sectionTokens));
+  }
   return sections;
 }
 

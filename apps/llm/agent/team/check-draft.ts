@@ -115,8 +115,8 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     : (hasTexts && !isGeneral
         ? findFalseQuotations(
             text,
-            [...texts, ...known, ...quotable, ...conversation.map((turn) => turn.text)].map((one) => ({
-              text: one,
+            [...texts, ...known, ...quotable, ...conversation.map((turn) => turn.text)].map((quotedText) => ({
+              text: quotedText,
             })),
           )
         : []
@@ -141,7 +141,7 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   const unsourcedOperands =
     isFromDocuments || isFromTables
       ? cited.flatMap((number) =>
-          checkOperands(sources, number - 1, [...asked, ...files.map((one) => one.text), today]),
+          checkOperands(sources, number - 1, [...asked, ...files.map((file) => file.text), today]),
         )
       : [];
   return {
@@ -168,7 +168,7 @@ function checkOnce(member: Member, ...[text, init]: Parameters<typeof checkCitat
   const key = JSON.stringify([text, init]);
   if (lastChecks.get(member)?.key !== key) {
     const remarks: string[] = [];
-    const faults = checkCitations(text, { ...init, onRemark: (one) => remarks.push(one) });
+    const faults = checkCitations(text, { ...init, onRemark: (remark) => remarks.push(remark) });
     lastChecks.set(member, { key, faults, remarks });
   }
   return lastChecks.get(member)!;
@@ -194,8 +194,12 @@ function hasNewNumber(text: string, question: string, faults: readonly CitationF
 /** Whether a text is about our rules instead of the request: it has their words, and no number or name of a source. */
 async function repeatsRules(member: Member, text: string, known: readonly string[]): Promise<boolean> {
   const names = text.match(/(?<=\p{Ll},? \**)\p{Lu}\p{Ll}+/gu) ?? [];
-  if (/\d/.test(withoutCitations(text)) || names.some((name) => known.some((one) => one.includes(name))))
+  if (
+    /\d/.test(withoutCitations(text)) ||
+    names.some((name) => known.some((knownText) => knownText.includes(name)))
+  ) {
     return false;
+  }
   const rules = [await describeResearch(member), researchRules, ...Object.values(repairRequest)];
   const [all, own, unknown] = [[], known, [...known, ...rules]].map(
     (texts) => listOwnWords(text, texts).length,

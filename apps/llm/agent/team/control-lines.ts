@@ -43,7 +43,9 @@ export function readConflict(
     const cited = [...side.matchAll(citation)].flatMap((match) => match[1]!.split(/[\s,]+/));
     return {
       label,
-      evidence: cited.flatMap((one) => (one === 'you' ? own?.(label) : evidence[Number(one) - 1]) ?? []),
+      evidence: cited.flatMap(
+        (citation) => (citation === 'you' ? own?.(label) : evidence[Number(citation) - 1]) ?? [],
+      ),
     };
   });
   const distinct = sides.filter(

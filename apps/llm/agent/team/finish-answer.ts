@@ -111,7 +111,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   return {
     text: numbers ? replaceCitations(marked, (number) => numbers.indexOf(number) + 1 || undefined) : marked,
     outcome: {
-      missing: [...draft.gaps, ...found.map((one) => ({ ...one, isOfDraft: true }))].slice(0, 64),
+      missing: [...draft.gaps, ...found.map((gap) => ({ ...gap, isOfDraft: true }))].slice(0, 64),
       sources,
       notes: typedNotes.map(textOfNote),
       ...(typedNotes.length > 0 && { typedNotes }),
@@ -137,13 +137,14 @@ function describeUnusedVersions(
   seen: readonly Evidence[],
   used: readonly Evidence[],
 ): readonly string[] {
-  if (seen.every((one) => used.some((other) => isSameFile(one, other)))) return [];
-  const isUsed = (at: number) => used.some((one) => isSameFile(one, seen[at]!));
+  if (seen.every((source) => used.some((other) => isSameFile(source, other)))) return [];
+  const isUsed = (at: number) => used.some((source) => isSameFile(source, seen[at]!));
   // Many files name a document without changing it, so only one with a rival figure is worth a warning.
   const figures = findFacts(answer);
   const isRival = (at: number) =>
-    seen.some((one) => isSameFile(one, seen[at]!) && hasRivalFigure(figures, one.text));
-  const isInPassing = (at: number) => seen.some((one) => isSameFile(one, seen[at]!) && one.isInPassing);
+    seen.some((source) => isSameFile(source, seen[at]!) && hasRivalFigure(figures, source.text));
+  const isInPassing = (at: number) =>
+    seen.some((source) => isSameFile(source, seen[at]!) && source.isInPassing);
   return findLaterVersions(seen)
     .filter(({ later, isReference }) => !isReference || (isRival(later) && !isInPassing(later)))
     .filter(({ earlier, later }) => isUsed(earlier) && !isUsed(later))
@@ -163,7 +164,7 @@ function describeConflict(
   seen: readonly Evidence[],
 ): readonly string[] {
   const [chosen, ...others] = sides.map(
-    ({ label, evidence }) => `${label} ${evidence.map((one) => `[${seen.indexOf(one) + 1}]`).join('')}`,
+    ({ label, evidence }) => `${label} ${evidence.map((source) => `[${seen.indexOf(source) + 1}]`).join('')}`,
   );
   return chosen === undefined
     ? []

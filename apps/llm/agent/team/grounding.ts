@@ -35,9 +35,9 @@ export async function listFurtherSources(member: Member, given: readonly Evidenc
       place: citePassage(passage),
       text: init.documents?.share === 'passages' ? passage.text : '',
     }))
-    .filter(({ by, place }) => !given.some((one) => one.by === by && one.place === place));
+    .filter(({ by, place }) => !given.some((passage) => passage.by === by && passage.place === place));
   // A list of sources without the attachments would suggest that the answer came from the other sources alone.
-  const isShared = ({ text }: Evidence) => teamOf(member).passages?.some((one) => one.text === text);
+  const isShared = ({ text }: Evidence) => teamOf(member).passages?.some((passage) => passage.text === text);
   const isListed = (found.length > 0 || given.some(isShared)) && !given.some(({ by }) => by === 'attached');
   const attached = (isListed ? await readAttachments(member) : [])
     .filter((block) => typeof block !== 'string')

@@ -54,10 +54,11 @@ const passagesMax = { perClue: 3, shown: 6 } as const;
 export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
   const { instructions = '', documents, tools = [], memory } = init;
   const texts = splitNotes(instructions);
-  if (texts.length > notesMax)
+  if (texts.length > notesMax) {
     init.onProblem?.(
       `pools only the first ${notesMax} of its ${texts.length} notes. Share the others as a folder.`,
     );
+  }
   const notes = texts.slice(0, notesMax).map((text) => ({ text, terms: readNote(text) }));
   if (notes.length === 0 && documents?.share !== 'answers') return undefined;
 
@@ -103,7 +104,7 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
       return scored.sort((a, b) => b.score - a.score).slice(0, count);
     }
     const found = (await Promise.all([question, ...clues].map(findPassages))).flat();
-    const distinct = [...new Map(found.map((one) => [one.text, one])).values()];
+    const distinct = [...new Map(found.map((excerpt) => [excerpt.text, excerpt])).values()];
     const passages = rank(distinct, ({ text }) => readNote(text), passagesMax.shown);
     const offered = rank(listUnshared(asked), ({ terms }) => terms, offeredMax);
     if (passages.length + offered.length === 0) return [];

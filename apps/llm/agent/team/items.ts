@@ -142,7 +142,8 @@ export function untilItemsDone(
   return untilSpace(member, signal, () => {
     const view = member.job.space.view();
     const hasBegun =
-      view.intentions.some(isAbout) || view.gaveUps.some((one) => one.agent === member.self && isAbout(one));
+      view.intentions.some(isAbout) ||
+      view.gaveUps.some((gaveUp) => gaveUp.agent === member.self && isAbout(gaveUp));
     const isOver = listClosed(member, batch).size >= count || hasBegun;
     return (
       listResults(member, batch).size >= count ||

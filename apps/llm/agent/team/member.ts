@@ -51,7 +51,7 @@ export function nameOf(member: Member, did: string): string {
 }
 
 export function findResult({ job }: Member, id: string): Contribution | undefined {
-  return listCurrent(job.space.view()).find((one) => one.meets.includes(id));
+  return listCurrent(job.space.view()).find((contribution) => contribution.meets.includes(id));
 }
 
 export async function postNote({ job }: Member, team: TeamNote): Promise<void> {
@@ -83,8 +83,9 @@ export async function think<T>(
     } catch (error) {
       if (!(error instanceof AmpError && error.facts.isAskers === true)) throw error;
       // The journal lets the next grant continue where this one ran out.
-      if (grantCount >= furtherGrantsMax)
+      if (grantCount >= furtherGrantsMax) {
         throw new BudgetUsedUp(`its share for the next call, in ${error.facts.figures}`);
+      }
     }
   }
 }
@@ -97,17 +98,17 @@ export function writeText(
 ): Promise<string> {
   const { loop, init } = member;
   return think(member, signal, async (context, granted) => {
-    const write = (one = context, earlier: readonly Block[] = []) =>
+    const write = (jobCallContext = context, earlier: readonly Block[] = []) =>
       loop.write(
         {
           ...thought,
           blocks: [...earlier, ...blocks],
           onText(piece) {
-            one.onText(piece);
+            jobCallContext.onText(piece);
             thought.onText?.(piece);
           },
         },
-        one,
+        jobCallContext,
       );
     const text = await (init.checkpoints === 'shared'
       ? withSharedSteps({ granted, part, callContext: context }, write)
@@ -144,7 +145,7 @@ export function untilSpace({ job }: Member, signal: AbortSignal, holds: () => bo
       clearTimeout(timer);
       if (holds()) return resolve();
       const nowMs = Date.now();
-      const next = job.space.view().intentions.find((one) => one.untilMs > nowMs);
+      const next = job.space.view().intentions.find((intention) => intention.untilMs > nowMs);
       if (next !== undefined) timer = setTimeout(check, next.untilMs - nowMs + 1);
     }
     const stop = job.space.onChange(check);

@@ -18,12 +18,13 @@ export const nothingToShare = 'I have no notes on this that I can share.';
 export function splitParagraphs(instructions: string, countMax = paragraphsMax): readonly string[] {
   const paragraphs: string[] = [];
   const pieces = new RegExp(`[^]{1,${paragraphChars.max}}(?:\\s|$)|[^]{1,${paragraphChars.max}}`, 'gu');
-  for (const piece of instructions.split(/\n\s*\n/).flatMap((paragraph) => paragraph.match(pieces) ?? []))
+  for (const piece of instructions.split(/\n\s*\n/).flatMap((paragraph) => paragraph.match(pieces) ?? [])) {
     paragraphs.push(
       (paragraphs.at(-1)?.length ?? Infinity) < paragraphChars.min
         ? `${paragraphs.pop()}\n${piece.trim()}`
         : piece.trim(),
     );
+  }
   return paragraphs.slice(0, countMax);
 }
 

@@ -68,8 +68,9 @@ export function planByCode(facts: PlanFacts): TeamPlan {
       after: (fitting[at]!.requires ?? []).flatMap((text) => findPart(text, others, similarity) ?? []),
     };
   });
-  if (tasks.some((task) => task.after.length > 0))
+  if (tasks.some((task) => task.after.length > 0)) {
     return { ...bare, by: 'code', action: 'split', tasks: inDependencyOrder(tasks) };
+  }
   const asked = listInformants(facts).map((bid) => toSubtask(bid.agent, request));
   const isAlone = asked.length === 0 && team.facts === undefined;
   return { ...bare, by: 'code', action: isAlone ? 'answer' : 'gather', tasks: asked };
@@ -228,7 +229,7 @@ export function replanForm(
     example: '{"replan": [{"replaces": 1, "agent": "name", "task": "…"}]}',
     read: ({ replan }) =>
       (replacementsSchema.safeParse(replan).data ?? []).flatMap(({ replaces, agent: name, task }) => {
-        const [bid, earlier] = [bids.find((one) => one.name === name), failed[replaces - 1]];
+        const [bid, earlier] = [bids.find((bid) => bid.name === name), failed[replaces - 1]];
         if (bid === undefined || earlier === undefined) return [];
         const subtask = toSubtask(bid.agent, task);
         return {
@@ -290,8 +291,10 @@ function checkPlan(said: unknown, facts: PlanFacts): TeamPlan | undefined {
       ({ id, agent }) =>
         plan.action === 'split' || agent !== self || tasks.some(({ after }) => after.includes(id)),
     ),
-    constraints: chosen.constraints.map((one) => oneLine(one, 1_000)).filter((one) => one !== ''),
-    missing: chosen.missing.map((one) => oneLine(one, 1_000)),
+    constraints: chosen.constraints
+      .map((constraint) => oneLine(constraint, 1_000))
+      .filter((line) => line !== ''),
+    missing: chosen.missing.map((gap) => oneLine(gap, 1_000)),
     hasFiles: chosen.files,
     ...(reviewer !== undefined && reviewer !== self && { reviewer }),
   };

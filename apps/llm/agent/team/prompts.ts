@@ -115,7 +115,9 @@ export async function findFurtherPassages(member: Member, query: string): Promis
     .slice(0, linkedMax);
   return [
     ...asked!,
-    ...best.filter((one, at) => ![...asked!, ...best.slice(0, at)].some(({ text }) => text === one.text)),
+    ...best.filter(
+      (excerpt, at) => ![...asked!, ...best.slice(0, at)].some(({ text }) => text === excerpt.text),
+    ),
   ];
 }
 

@@ -15,7 +15,7 @@ export async function runPlan(
 ): Promise<ReadonlyMap<Subtask, string>> {
   const kind = plan.action === 'split' ? 'split' : 'gather';
   const failures = await runSubtasks(member, kind, plan.tasks, signal);
-  const isOutOfBudget = member.job.space.view().gaveUps.some((one) => one.isOutOfBudget);
+  const isOutOfBudget = member.job.space.view().gaveUps.some((gaveUp) => gaveUp.isOutOfBudget);
   if (failures.size === 0 || plan.by !== 'model' || isOutOfBudget) return failures;
   const tasks = teamOf(member).replan ?? (await planAgain(member, plan, failures, signal));
   const failedAgain = await runSubtasks(member, kind, tasks, signal);

@@ -23,7 +23,9 @@ export function serveReviews(member: Member): void {
     if (isBusy || job.signal.aborted) return;
     const view = job.space.view();
     const objection = listObjections(view, self).find(({ id }) => !handled.has(id));
-    const draft = listCurrent(view).find((one) => !handled.has(one.id) && isReviewer(member, one));
+    const draft = listCurrent(view).find(
+      (contribution) => !handled.has(contribution.id) && isReviewer(member, contribution),
+    );
     const { id } = objection ?? draft ?? {};
     if (id === undefined) return job.checkUnreviewed();
     handled.add(id);
@@ -45,7 +47,8 @@ function isReviewer({ job, self }: Member, { id, author, type, meets, fault }: C
   if (view.team === undefined || fault !== undefined || job.reviewed.has(id)) return false;
   const { plan, bids } = view.team;
   const planned = meets.includes(teamAnswer.id) ? plan?.reviewer : undefined;
-  const isRequired = view.isReviewRequired && view.requirements.some((one) => meets.includes(one.id));
+  const isRequired =
+    view.isReviewRequired && view.requirements.some((requirement) => meets.includes(requirement.id));
   const reviewer = [planned, ...bids.map(({ agent }) => agent)].find(
     (did) => did !== undefined && did !== author,
   );
@@ -84,8 +87,9 @@ async function rewrite(member: Member, objection: JobConcern): Promise<void> {
   );
   if (mine === undefined) return;
   const about = [objection.id, ...mine.meets];
-  if (countRounds(job.space.view(), mine.id, objection.author) > roundsMax)
+  if (countRounds(job.space.view(), mine.id, objection.author) > roundsMax) {
     return job.giveUp(about, `revised it ${roundsMax} times for the same critic`);
+  }
   // The contribution's id keeps the job open, also if the lead finishes its answer meanwhile.
   const release = job.hold([...about, mine.id]);
   try {

@@ -85,7 +85,7 @@ async function findFitting(member: Member): Promise<readonly FoundTool[]> {
   // A skill that a step needs, such as a lookup, may resemble no word of the request.
   const terms = { limit: shownMax, similarityMin: 0 };
   const problems: string[] = [];
-  const onProblem = (one: string) => problems.push(one);
+  const onProblem = (problem: string) => problems.push(problem);
   const quick = await search(member, texts, { ...terms, replyMs: firstReplyMs, onProblem });
   // If most servers were late, the machine or the network is slow. One says nothing, and a question does not wait.
   const isSlow = problems.length > Math.max(1, quick.length) && listOrders(goal).length > 0;
@@ -133,7 +133,7 @@ export function listMissing(member: Member, { missing, steps = [] }: TeamPlan): 
     if (isConfined(member)) return 'no member of the team can do it, and this job may call no skill';
 
     const problems: string[] = [];
-    const [tool] = await search(member, [text], { limit: 1, onProblem: (one) => problems.push(one) });
+    const [tool] = await search(member, [text], { limit: 1, onProblem: (problem) => problems.push(problem) });
     if (tool === undefined) return problems[0] ?? noSkill;
     return `the lead cannot call skills here. The nearest one: ${describeToolCommand(tool)}`;
   }
@@ -162,7 +162,7 @@ export async function prepareSteps(member: Member, { steps = [] }: TeamPlan): Pr
   const problems = new Set<string>();
   const open = steps.filter(({ tool }) => nameOf(tool) === undefined);
   const found = await Promise.all(
-    open.map(({ text }) => search(member, [text], { onProblem: (one) => problems.add(one) })),
+    open.map(({ text }) => search(member, [text], { onProblem: (problem) => problems.add(problem) })),
   );
   const further = [...new Map(found.flat().map((tool) => [tool.id, tool])).values()];
 
@@ -196,8 +196,9 @@ export async function listUndoneSteps(member: Member): Promise<readonly Gap[]> {
 
   // Without steps, the lead may still have tried a skill that it was shown.
   const last = calls.at(-1);
-  if (last?.error !== undefined && (await listFittingSkills(member)).length > 0)
+  if (last?.error !== undefined && (await listFittingSkills(member)).length > 0) {
     return [toGap(`A result of ${last.tool}`, last.error)];
+  }
   return isForSkills === true && last === undefined
     ? [toGap('The work of the skills that fit the request', 'the lead has called none')]
     : [];
@@ -208,7 +209,7 @@ function listFailedExtras(steps: readonly StepState[], calls: readonly TeamToolC
   function isExtra({ tool, step = -1 }: TeamToolCall, at: number): boolean {
     const named = steps[step]?.call;
     const isAttempt = named !== undefined && calls.indexOf(named) >= at;
-    return !isAttempt && steps.every((one) => one.tool !== tool);
+    return !isAttempt && steps.every((state) => state.tool !== tool);
   }
 
   const extras = calls.filter(isExtra);

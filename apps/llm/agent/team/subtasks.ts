@@ -78,11 +78,13 @@ export function serveSubtasks(member: Member): () => void {
   job.onChange(() => {
     const { plan, awards } = teamOf(member);
     const task = plan?.action === 'vote' ? plan.tasks.find(({ agent }) => agent === self) : undefined;
-    if (task === undefined || member.running.has(task.id) || findResult(member, task.id) !== undefined)
+    if (task === undefined || member.running.has(task.id) || findResult(member, task.id) !== undefined) {
       return;
+    }
     // `makeResult` posts the reason for a failure.
-    if (awards.some((award) => award.task === task.id))
+    if (awards.some((award) => award.task === task.id)) {
       void Promise.allSettled([doSubtask(member, { kind: 'vote', task, depth: 0 })]);
+    }
   });
   if (job.direct !== undefined) return () => undefined;
   return serveContracts(job.agent, {
@@ -105,7 +107,7 @@ export async function awardSubtask(member: Member, order: Order, signal: AbortSi
   const { id } = order.task;
   const isRunning = () =>
     runningIntentions(job.space.view(), Date.now()).some(
-      (one) => one.agent !== self && one.about.includes(id),
+      (intention) => intention.agent !== self && intention.about.includes(id),
     );
   // An earlier lead may have awarded it.
   await untilSpace(member, signal, () => findResult(member, id) !== undefined || !isRunning());
@@ -144,7 +146,7 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
   const { task } = order;
   job.direct?.requireSpace();
   const candidates = listCandidates(member, order);
-  const reasons = () => job.space.view().gaveUps.filter((one) => one.about.includes(task.id));
+  const reasons = () => job.space.view().gaveUps.filter((gaveUp) => gaveUp.about.includes(task.id));
   const award = (to: Did) => postNote(member, { award: { task: task.id, to } });
   if (task.agent === self) {
     await award(self);
@@ -161,8 +163,8 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
     const isOver = round > 0 && (order.kind !== 'split' || (round > 1 && Date.now() > untilMs));
     if (to.length === 0 && isStandIn) continue;
     if (to.length === 0 || isOver) {
-      if (reasons().some((one) => one.isOutOfBudget)) throw new BudgetUsedUp();
-      const told = reasons().map((one) => `${nameOf(member, one.agent)}: ${one.reason}`);
+      if (reasons().some((reason) => reason.isOutOfBudget)) throw new BudgetUsedUp();
+      const told = reasons().map((reason) => `${nameOf(member, reason.agent)}: ${reason.reason}`);
       throw new Error(told.join('; ') || `${nameOf(member, task.agent)} does not answer`);
     }
     const outcome = await callForProposals(job.agent, {
@@ -202,16 +204,19 @@ async function makeResult(member: Member, order: Order): Promise<string> {
   try {
     // The contract may overtake the entries that it refers to.
     await untilSpace(member, job.signal, () => teamOf(member).plan !== undefined || !id.startsWith('task-'));
-    await untilSpace(member, job.signal, () => order.task.after.every((one) => findResult(member, one)));
+    await untilSpace(member, job.signal, () =>
+      order.task.after.every((dependency) => findResult(member, dependency)),
+    );
     const text = (await quoteNotes(member, order)) ?? (await writeResult(member, order));
     const refusal = lineAfter(signalWords.cannot, text);
     if (refusal !== undefined) throw new Error(`says that it cannot do it: ${refusal}`);
-    const references = order.task.after.flatMap((one) => findResult(member, one)?.id ?? []);
+    const references = order.task.after.flatMap((dependency) => findResult(member, dependency)?.id ?? []);
     const type = references.length === 0 ? 'proposal' : 'build_on';
     const { voting, isTrial } = teamOf(member);
     // The certificate is the record of an adaptive vote.
-    if (text !== nothingToShare && !isTrial && voting?.caution === undefined)
+    if (text !== nothingToShare && !isTrial && voting?.caution === undefined) {
       await recordClaim(member, id, text, task);
+    }
     await job.post([{ type, content: text, meets: [id], references, cacheable: true }]);
     return text;
   } catch (error) {
@@ -227,8 +232,9 @@ async function quoteNotes(member: Member, { kind, task }: Order): Promise<string
   const { tools = [], documents, memory } = member.init;
   const { instructions = '' } = withoutWithheld(member) ?? member.init;
   const hasMore = tools.length > 0 || (documents ?? memory) !== undefined;
-  if (kind !== 'gather' || teamOf(member).plan?.by !== 'code' || instructions === '' || hasMore)
+  if (kind !== 'gather' || teamOf(member).plan?.by !== 'code' || instructions === '' || hasMore) {
     return undefined;
+  }
   const offered = splitParagraphs(instructions)
     .map((text) => ({ text, score: member.similarity(task.text, text) }))
     .sort((a, b) => b.score - a.score)
@@ -248,7 +254,7 @@ export function findOrder(member: Member, id: string): Order {
   const { requirements, goal } = member.job.space.view();
   const planned = [...(plan?.tasks ?? []), ...replan].find((task) => task.id === id);
   const action = planned === undefined ? 'split' : plan!.action;
-  const text = requirements.find((one) => one.id === id)?.text ?? goal;
+  const text = requirements.find((requirement) => requirement.id === id)?.text ?? goal;
   return (
     member.running.get(id)?.order ?? {
       kind: action === 'split' || action === 'vote' ? action : 'gather',
@@ -267,8 +273,9 @@ export async function writeResult(
   const { id } = order.task;
   const { step = id, after = [] } = revision ?? {};
   const { signal } = member.job;
-  if (order.kind === 'vote' && teamOf(member).options !== undefined)
+  if (order.kind === 'vote' && teamOf(member).options !== undefined) {
     return chooseLabel(member, step, [...(await describeSubtask(member, order, false)), ...after]);
+  }
   const isResearch = order.kind !== 'vote' && (await canResearch(member));
   const tools = listTeamTools(member, order.depth, awardSubtask, order.kind);
   const blocks = [...(await describeSubtask(member, order, isResearch)), ...after];
@@ -344,9 +351,10 @@ async function describeSubtask(
     ...earlier,
   ];
   if (kind === 'vote' && teamOf(member).options !== undefined) return [...material, userWords(member)];
-  if (kind === 'vote')
+  if (kind === 'vote') {
     return [...material, userWords(member), 'End with your final answer alone on the last line.'];
-  if (kind === 'gather')
+  }
+  if (kind === 'gather') {
     return [
       ...material,
       { label: 'question', text: task.text },
@@ -354,6 +362,7 @@ async function describeSubtask(
         ? 'Answer from your documents, briefly and in your own words, even if you can answer only a part. Name file and page.'
         : 'Quote everything from your notes that bears on this question, word for word, even if it answers only a part. Leave out confidential notes. Add nothing else. If nothing does, say so.',
     ];
+  }
   return [
     ...material,
     { label: 'the request', text: userWords(member) },
@@ -378,8 +387,9 @@ export async function runSubtasks(
   const runs = new Map<string, Promise<boolean>>();
   async function run(task: Subtask): Promise<boolean> {
     try {
-      if ((await Promise.all(task.after.map((id) => runs.get(id)))).includes(false))
+      if ((await Promise.all(task.after.map((id) => runs.get(id)))).includes(false)) {
         throw new Error('a result that it needs is missing');
+      }
       await awardSubtask(member, { kind, task, depth: 0 }, signal);
     } catch (error) {
       failures.set(task, errorTextOf(error));

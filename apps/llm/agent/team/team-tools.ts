@@ -97,8 +97,9 @@ function createAskTool(member: Member, depth: number, award: AwardSubtask): Agen
       const { calls = Infinity, tokens = Infinity, cost = Infinity } = callContext.left?.() ?? {};
       if (calls < 1 || tokens <= 0 || cost <= 0) throw new Error('The budget allows no further question.');
       const asked = others.find(({ name }) => name === agent);
-      if (asked === undefined && (callContext.isPrivate === true || callContext.guest !== undefined))
+      if (asked === undefined && (callContext.isPrivate === true || callContext.guest !== undefined)) {
         throw new Error('In this job, only members of the team may be asked.');
+      }
       if (asked === undefined) return askOutside(member, agent, question, callContext);
       // The depth in the id keeps a member from waiting for a question that it is itself answering.
       const task = toSubtask(asked.agent, question);

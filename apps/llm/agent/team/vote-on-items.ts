@@ -47,7 +47,7 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
       const { file } = items[index]!;
       const id = {
         index,
-        place: [file, index - items.findIndex((one) => one.file === file)] as [number, number],
+        place: [file, index - items.findIndex((item) => item.file === file)] as [number, number],
       };
       const item = await answerItem(member, plan, items[index]!, id).then(
         (reply) => {
@@ -61,8 +61,9 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
         },
       );
       await notes.add(item);
-      if (failures >= failuresMax)
+      if (failures >= failuresMax) {
         throw new Error(`its LLM failed on ${failuresMax} items in a row: ${item.text}`);
+      }
     }
   } catch (error) {
     if (!job.signal.aborted) await notes.flush().then(() => job.giveUp([workId], error));
@@ -104,7 +105,9 @@ async function answerItem(
 ): Promise<{ readonly text: string; readonly notices?: string[] }> {
   const { job, loop } = member;
   const { options, savedReplies = [] } = teamOf(member);
-  const saved = savedReplies.find((one) => one.by === job.agent.name && String(one.place) === String(place));
+  const saved = savedReplies.find(
+    (reply) => reply.by === job.agent.name && String(reply.place) === String(place),
+  );
   if (saved !== undefined) return { text: saved.text };
   const material = options !== undefined && each === 'line' ? describeLine(item.text) : item;
   const blocks = [...(await describeBackground(member)), userWords(member), material];
@@ -125,8 +128,8 @@ export function followItems(member: Member, items: readonly Item[]): () => reado
     const view = job.space.view();
     const { bids, voting, options, items: notes } = teamOf(member);
     const voters = bids.slice(0, voting!.weights.length).map(({ agent }) => agent);
-    const isAt = (did: string) => (one: { agent: string; about: readonly string[] }) =>
-      one.agent === did && one.about.includes(workId);
+    const isAt = (did: string) => (intention: { agent: string; about: readonly string[] }) =>
+      intention.agent === did && intention.about.includes(workId);
     const running = runningIntentions(view, Date.now());
     const isGone = voters.map(
       (did) =>

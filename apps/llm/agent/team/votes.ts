@@ -65,7 +65,9 @@ export async function holdVote(
 ): Promise<PollVerdict> {
   const { agent, space, direct } = member.job;
   if (direct !== undefined) return holdDirectVote(member, wanted, signal, confidenceOf);
-  const online = (await agent.listAgents(wanted.voters)).filter((one) => one.isOnline).map((one) => one.did);
+  const online = (await agent.listAgents(wanted.voters))
+    .filter((attachedAgent) => attachedAgent.isOnline)
+    .map((attachedAgent) => attachedAgent.did);
   const voters = wanted.voters.filter((did) => online.includes(did) && space.members().includes(did));
   const poll = { ...wanted, voters };
   await announcePoll(member, poll);
@@ -122,8 +124,9 @@ async function holdDirectVote(
     signal,
     () => Date.now() >= closesAt || poll.voters.every((did) => ballotOf(did) || !isPresent(did)),
   );
-  if (poll.voters.some((did) => !ballotOf(did) && !isPresent(did)))
+  if (poll.voters.some((did) => !ballotOf(did) && !isPresent(did))) {
     return holdDirectVote(member, poll, signal);
+  }
   const ballots = poll.voters.flatMap((did) => ballotOf(did) ?? []);
   const certificate = await askToSign(member, { step: 'count', decision, ballots });
   const { option: outcome = 'undecided' } = certificate.outcome as { readonly option?: string };

@@ -14,8 +14,9 @@ export async function announceEffect(
   if (space === undefined) return true;
   const isSame = (other: JobMessage['effect']) =>
     other?.step === effect.step && other.tool === effect.tool && other.digest === effect.digest;
-  if (space.entries().some((entry) => entry.from !== agent.did && isSame(readJobMessage(entry).effect)))
+  if (space.entries().some((entry) => entry.from !== agent.did && isSame(readJobMessage(entry).effect))) {
     return false;
+  }
   const id = makeId();
   await waitFor<void>({ signal, timeoutMs: storedMs, onTimeout: () => undefined }, (resolve, reject) => {
     space.post({ ...jobMessage(view.goalId ?? space.id, { effect }), id }).catch(reject);

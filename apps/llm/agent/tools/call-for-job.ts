@@ -42,8 +42,9 @@ export async function callForJob(agent: Agent, wanted: WantedCall, context: Call
     await context.onToolCall?.({ ...head, machines });
     return text;
   } catch (error) {
-    if (!context.signal.aborted)
+    if (!context.signal.aborted) {
       await context.onToolCall?.({ ...head, machines, error: oneLine(errorTextOf(error), 400) });
+    }
     throw error;
   }
 }

@@ -66,7 +66,7 @@ export function createCodeTools(
     (asked) =>
       asked.names
         .map((name) => {
-          const tool = tools.find((one) => one.name === name.replace(/^tools\./, ''));
+          const tool = tools.find((agentTool) => agentTool.name === name.replace(/^tools\./, ''));
           return tool === undefined
             ? `There is no ${name}.`
             : `${declareTool(tool)}\n${tool.description}\n${JSON.stringify(tool.input)}`;
@@ -97,13 +97,14 @@ const schemaFields = z
 function typeOf(given: unknown, depth: number): string {
   const schema = schemaFields.safeParse(given).data;
   if (schema === undefined || depth > typeDepthMax) return 'unknown';
-  const inner = (one: unknown) => typeOf(one, depth + 1);
+  const inner = (child: unknown) => typeOf(child, depth + 1);
   const values = schema.const === undefined ? schema.enum : [schema.const];
-  const choices = values?.map((one) => JSON.stringify(one)) ?? (schema.anyOf ?? schema.oneOf)?.map(inner);
+  const choices = values?.map((value) => JSON.stringify(value)) ?? (schema.anyOf ?? schema.oneOf)?.map(inner);
   if (choices !== undefined) return choices.join(' | ');
   if (schema.type === 'array') return `Array<${inner(schema.items)}>`;
-  if (schema.properties === undefined)
+  if (schema.properties === undefined) {
     return [schema.type ?? 'unknown'].flat().join(' | ').replace('integer', 'number');
+  }
   const fields = Object.entries(schema.properties).map(
     ([name, one]) => `${name}${schema.required?.includes(name) ? '' : '?'}: ${inner(one)}`,
   );

@@ -83,10 +83,11 @@ function describeResult([id, content, isDegraded]: TreeResults[number]): string 
 /** Divides the requester's remaining budget equally: one share for each attempt, and one for combining the results. */
 export function shareBudget(callContext: CallContext, shareCount: number): Budget {
   const { tokens = Infinity, cost = Infinity, calls = Infinity } = callContext.left?.() ?? {};
-  if (Number.isFinite(calls))
+  if (Number.isFinite(calls)) {
     throw new Error(
       'The requester limits the number of calls, and subtasks cannot enforce that limit. Do the work yourself.',
     );
+  }
   const shareOf = (left: number) => Math.max(0, left / shareCount);
   return {
     ...(Number.isFinite(tokens) && { tokens: Math.floor(shareOf(tokens)) }),

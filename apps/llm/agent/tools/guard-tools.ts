@@ -40,7 +40,7 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
     callContext.signal.throwIfAborted();
     const kept = journal.load<ToolResult | 'started'>(key);
     if (typeof kept === 'object') return kept;
-    const tool = tools.find((one) => one.name === name);
+    const tool = tools.find((agentTool) => agentTool.name === name);
     if (tool?.isWrite || tool?.needsApproval || tool?.price !== undefined) callContext.requireSpace?.();
     const { result, ...facts } =
       kept === 'started'
@@ -48,7 +48,7 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
         : tool === undefined
           ? failure(
               'refused',
-              `There is no tool ${name} for you. There are: ${tools.map((one) => one.name).join(', ')}.`,
+              `There is no tool ${name} for you. There are: ${tools.map((agentTool) => agentTool.name).join(', ')}.`,
             )
           : await permit(tool, input, use).catch((error: unknown) => failure('refused', errorTextOf(error)));
     const sizes = { digest: digestJson(input), resultBytes: utf8(result.text).length };
@@ -60,23 +60,26 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
   };
 
   async function permit(tool: AgentTool, input: unknown, use: ToolUse): Promise<Ending> {
-    if (typeof input !== 'object' || input === null || Array.isArray(input))
+    if (typeof input !== 'object' || input === null || Array.isArray(input)) {
       throw new Error('The arguments must be one JSON object.');
-    if (hasRoundedInteger(input))
+    }
+    if (hasRoundedInteger(input)) {
       throw new Error(
         'An integer in the arguments is too long to be exact. Pass it as a string, between quotes.',
       );
+    }
     countCall(tool, use);
     const { price: cost = 0 } = tool;
     const { settle } = budget.reserve(use.callContext, { cost });
     let used: Spending | undefined;
     try {
       const word = tool.needsApproval === true ? await approvals.ask(tool.name, input, use) : undefined;
-      if (word !== undefined && word.verdict !== 'approve')
+      if (word !== undefined && word.verdict !== 'approve') {
         return {
           ...failure('denied', `A person denied this call: ${word.reason ?? 'no reason given'}.`),
           approval: word.id,
         };
+      }
       use.callContext.signal.throwIfAborted();
       if (cost > 0) used = { cost, calls: 0 };
       const startedAtMs = Date.now();
@@ -94,14 +97,16 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
   async function run(tool: AgentTool, input: Record<string, unknown>, use: ToolUse): Promise<Ending> {
     // A key begins with the requester, the work and the step.
     const effect = { step: use.key.split(' ')[2] ?? '', tool: tool.name, digest: digestJson(input) };
-    if (tool.isWrite && (await use.callContext.announceEffect?.(effect)) === false)
+    if (tool.isWrite && (await use.callContext.announceEffect?.(effect)) === false) {
       return failure('unknown', `Another agent made this call before it left the job. ${unknownOutcome}`);
+    }
     use.callContext.onDoing?.(tool.describeCall?.(input) ?? `calls ${tool.name}`);
     if (tool.isWrite) journal.save(use.key, 'started');
     try {
       const result = await tool.run(input, use);
-      if (result.isUnknown === true)
+      if (result.isUnknown === true) {
         return failure('unknown', `${result.text.replace(/\.$/, '')}. ${unknownOutcome}`);
+      }
       return { outcome: result.isError === true ? 'failed' : 'done', result };
     } catch (error) {
       return use.callContext.signal.aborted

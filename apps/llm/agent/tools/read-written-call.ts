@@ -23,18 +23,19 @@ export function readWrittenCall(whole: string, tools: readonly ToolDescription[]
     /<(?:function|invoke)(?:=| name=)"?([\w.-]+)"?>|\{\s*"(?:name|type|function|tool|arguments|parameters)"/g,
   )) {
     const lead = text.slice(0, index);
-    const tool = tools.find((one) => one.name === name);
+    const tool = tools.find((description) => description.name === name);
     const found =
       name === undefined
         ? readJsonCall(text.slice(index))
         : tool && readXmlCall(text.slice(index + opening.length), tool);
     if (
       found === undefined ||
-      !tools.some((one) => one.name === found.name) ||
+      !tools.some((description) => description.name === found.name) ||
       typeof found.input !== 'object' ||
       found.input === null
-    )
+    ) {
       continue;
+    }
     // An example stands in inline code, or has an explanation on both sides.
     const isExample =
       /(?<!`)`[^`\n]*$/.test(lead.replaceAll(/`[^`\n]+`/g, '')) ||

@@ -70,10 +70,11 @@ export function serveTools(
     }
     // The guard's own line names an address on this machine, which is of no use to the caller.
     const onDoing = (line: string) => {
-      if (line.startsWith('waits'))
+      if (line.startsWith('waits')) {
         onProgress({
           message: `${call.name} waits for a person: "ampmesh approvals" on the machine that shares it`,
         });
+      }
     };
     // `from` is of no use to a person, because every command has a new key.
     const who = caller.person ?? `the machine ${caller.machine ?? `…${(caller.signer ?? from).slice(-8)}`}`;

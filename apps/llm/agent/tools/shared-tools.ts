@@ -93,7 +93,7 @@ export async function borrowTools(
 async function findLender(agent: Agent, name: string): Promise<Did> {
   const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
   const named = (items as Awaited<ReturnType<Agent['listAgents']>>).filter(
-    (one) => one.isOnline && [name, `${name}-0`].includes(one.name),
+    (item) => item.isOnline && [name, `${name}-0`].includes(item.name),
   );
   if (named.length === 1) return named[0]!.did;
   throw new Error(

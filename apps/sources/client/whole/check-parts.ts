@@ -30,11 +30,12 @@ export function checkPart({ table, cells, isExpanded }: PlannedPart, part: Part)
   const isValid = (row: readonly (string | null)[]) =>
     row.length === cells.length + 1 && /^[1-9]\d{0,12}$/.test(row.at(-1) ?? '');
   if (!rowsOf(part).every(isValid)) return rejectPart(part);
-  if (isExpanded && countCopies(part) > queryLimits.expandedRowsMax)
+  if (isExpanded && countCopies(part) > queryLimits.expandedRowsMax) {
     return rejectPart(
       part,
       `its ${countCopies(part)} rows of ${table} are too many for this statement. ${fewerRowsAdvice}`,
     );
+  }
   return part;
 }
 
@@ -58,11 +59,12 @@ export function leaveOutOversized(plan: Plan, collected: readonly Part[][]): rea
 
 /** Why nothing may be computed. `collected` has the sources' parts for each part of the plan. */
 export function findRefusal(plan: Plan, collected: readonly Part[][]): Gap | undefined {
-  if (collected.flat().some(isCut))
+  if (collected.flat().some(isCut)) {
     return {
       severity: 'cut',
       text: 'Nothing was computed, because a part of the rows would give a wrong result.',
     };
+  }
 
   const expanded = collected.filter((_, at) => plan.parts[at]!.isExpanded).flat();
   const count = expanded.reduce((sum, part) => sum + countCopies(part), 0);
@@ -75,16 +77,18 @@ export function findRefusal(plan: Plan, collected: readonly Part[][]): Gap | und
 export function listNotices(plan: Plan, collected: readonly Part[][]): Gap[] {
   const { parts, compared, unordered } = plan;
   const notices = [...plan.notices];
-  if (unordered.length > 0 && parts.length > 0)
+  if (unordered.length > 0 && parts.length > 0) {
     notices.push(`Rows arrive in no order, so give ${listNames(unordered)} an ORDER BY.`);
+  }
 
   const spread = parts
     .filter((_, at) => collected[at]!.filter(hasResult).length > 1)
     .map(({ table }) => table);
-  if (new Set(spread).size > 1 && compared.length > 0 && !compared.includes('machine'))
+  if (new Set(spread).size > 1 && compared.length > 0 && !compared.includes('machine')) {
     notices.push(
       `${listNames(spread)} each come from several sources, and a join matches rows across them. If their ids are local, also join on machine and source.`,
     );
+  }
 
   const masked = parts.flatMap(({ cells }, at) =>
     cells.filter(({ isCompared, isFiltered }, position) => {

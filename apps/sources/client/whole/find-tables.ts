@@ -71,9 +71,11 @@ async function markEmptyColumns(run: QueryRun, { name, owners }: FoundTable, nam
     `SELECT ${listDisputed(source).map((column) => `count(${quoteName(column.name)})`)} FROM ${quoteName(name)}`;
   const sources = [...owners.keys()].filter((source) => listDisputed(source).length > 0);
 
-  for (const { from, reply } of (await collectParts(run, [{ sources, sqlFor }])).flat())
-    for (const [at, column] of listDisputed(from).entries())
+  for (const { from, reply } of (await collectParts(run, [{ sources, sqlFor }])).flat()) {
+    for (const [at, column] of listDisputed(from).entries()) {
       column.isEmpty = reply?.result?.rows[0]?.[at] === '0';
+    }
+  }
 }
 
 /** The distinct layouts, and the position of each owner's among them. */

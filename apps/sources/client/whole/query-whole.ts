@@ -63,7 +63,7 @@ async function requestPlan(run: WholeRun, isAsTyped: boolean): Promise<Plan | un
   while (tables.every(({ owners }) => owners.size > 0)) {
     const owners = tables.flatMap((table) => [...table.owners.keys()]);
     const layouts = new Map(
-      owners.map((one) => [one, JSON.stringify(tables.map((table) => table.owners.get(one)))]),
+      owners.map((owner) => [owner, JSON.stringify(tables.map((table) => table.owners.get(owner)))]),
     );
     const { value: reply, reasons } = await leaveOutFailing(layouts, (sources) =>
       askPlanner(run, sources, isAsTyped),
@@ -98,12 +98,13 @@ async function askPlanner(run: WholeRun, sources: ReadonlySet<SelectedSource>, i
 }
 
 function rejectTypes({ tables, settled }: WholeRun, types: readonly string[]): void {
-  for (const { owners } of tables)
+  for (const { owners } of tables) {
     for (const [from, layout] of owners) {
       if (!layout.some(({ type }) => types.includes(type))) continue;
       owners.delete(from);
       settled.push(rejectPart({ from, bytesMax: 0 }));
     }
+  }
 }
 
 function toQuery(
@@ -140,8 +141,9 @@ function listOwners({ tables }: WholeRun, { parts }: Plan): SelectedSource[] {
 
 /** A source that has all the tables can run the statement itself, and join more rows than it could send. */
 function findDirectQuery({ directSql: sql }: Plan, owners: readonly SelectedSource[]): PartQuery | undefined {
-  if (sql === undefined || sql.length > queryLimits.sqlCharsMax || new Set(owners).size !== 1)
+  if (sql === undefined || sql.length > queryLimits.sqlCharsMax || new Set(owners).size !== 1) {
     return undefined;
+  }
   return { sources: owners.slice(0, 1), sqlFor: () => sql };
 }
 
@@ -261,15 +263,17 @@ function explainPlan(run: WholeRun, plan: Plan): Computed {
       sql,
     ]),
   );
-  for (const { name, sql } of direct ? [] : [...plan.views, { name: 'result', sql: plan.sql }])
+  for (const { name, sql } of direct ? [] : [...plan.views, { name: 'result', sql: plan.sql }]) {
     rows.push([name, 'the asker', sql]);
+  }
 
   const columns = ['name', 'place', 'sql'].map((name) => ({ name, type: 'VARCHAR' }));
   const gaps: Gap[] = [];
-  if (plan.rewriteProblem !== undefined && !direct)
+  if (plan.rewriteProblem !== undefined && !direct) {
     gaps.push({
       severity: 'assumed',
       text: `The sources cannot filter or aggregate for it. ${plan.rewriteProblem}.`,
     });
+  }
   return { results: [{ columns, rows }], parts: [], gaps };
 }

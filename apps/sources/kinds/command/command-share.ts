@@ -115,9 +115,11 @@ export function openCommandShare(
         }),
       );
       const isPartial = isWarning && isPartialJournal(stderr);
-      if (isPartial) warnings.push({ severity: 'unread', text: partialJournal });
-      else if (isWarning)
+      if (isPartial) {
+        warnings.push({ severity: 'unread', text: partialJournal });
+      } else if (isWarning) {
         warnings.push({ severity: 'assumed', text: `${file} warned: ${await mask(stderr)}` });
+      }
       onResult(isPartial ? partialJournal : failures.map(describeForOwner)[0]);
       const stdout = table && output.slice(0, output.length - appendedCount);
       return { text: hasLines ? await mask(output) : '', ...(stdout !== undefined && { stdout }), warnings };
@@ -139,24 +141,27 @@ export function openCommandShare(
     const start = request.kind === 'changes' ? since - Math.max(hourMs, until - since) : since;
     const filled = fillTemplate(words, { since: Math.max(0, start), until }, identifier);
     const key = JSON.stringify(filled);
-    if (last?.key !== key || Date.now() - last.atMs > reuseMs)
+    if (last?.key !== key || Date.now() - last.atMs > reuseMs) {
       last = { key, atMs: Date.now(), output: runLimited(filled, deadlineAtMs) };
+    }
     return last.output;
   }
 
   function listGaps({ since }: SourceRequest | OperationRequest, { text, warnings }: Output): Gap[] {
     const gaps = [...warnings];
-    if (takesTime(words) && since === undefined)
+    if (takesTime(words) && since === undefined) {
       gaps.push({ severity: 'assumed', text: 'Without a time window, it reads 24 hours.' });
+    }
     if (since === undefined) return gaps;
 
     // A program may print only its last lines, whatever the window.
     const own = readTimes(text, text, chooseTimeFormat(sampleLines(text), Date.now()));
-    if (isLog(text) && own.since! > since)
+    if (isLog(text) && own.since! > since) {
       gaps.push({
         severity: 'assumed',
         text: `${file} printed only lines from ${showTime(own.since!)} to ${showTime(own.until!)}.`,
       });
+    }
     return gaps;
   }
 
@@ -165,8 +170,9 @@ export function openCommandShare(
     const { parseTable } = await import('./parse-table.ts');
     try {
       const { gaps = [], ...parsed } = parseTable(stdout, table!);
-      if (parsed.columns.length > 0)
+      if (parsed.columns.length > 0) {
         return { inputs: [{ kind: 'output-table', file: tableName!, ...parsed }], gaps };
+      }
       const text = `${file} printed no rows, so the columns of ${tableName} are unknown. Its part can declare them.`;
       return { inputs: [], gaps: [{ severity: 'assumed', text }] };
     } catch (error) {
@@ -183,11 +189,12 @@ export function openCommandShare(
 
   function mayUseTable(request: SourceRequest | OperationRequest, { path }: ShareScope): boolean {
     if (tableName === undefined || !matchesFilter({ file: tableName }, { path })) return false;
-    if (request.kind === 'query')
+    if (request.kind === 'query') {
       return request.sql
         .toLowerCase()
         .split(/[^\p{L}\d_]+/u)
         .includes(tableName.toLowerCase());
+    }
     return request.kind === 'open' ? request.file === tableName && !hasLines : request.kind === 'describe';
   }
 
@@ -216,7 +223,7 @@ export function openCommandShare(
     const found = await scan(scanner, request, input);
     const isNamed =
       request.kind === 'match' &&
-      [name ?? file, tableName ?? ''].some((one) => isNamedIn(request.text ?? '', one));
+      [name ?? file, tableName ?? ''].some((title) => isNamedIn(request.text ?? '', title));
     return isNamed ? addNamedRows(found, await scan(scanner, { ...request, text: '' }, input)) : found;
   }
 
@@ -252,28 +259,31 @@ export function openCommandShare(
         : withoutRecords('unread', `A lookup failed: ${reasonOf(result.reason)}.`),
     );
     const gaps = replies.flatMap((reply) => reply.gaps);
-    if (skipped.length > 0)
+    if (skipped.length > 0) {
       gaps.push({
         severity: 'unread',
         text: `It skipped ${countOf(skipped.length, 'clue')}, because it takes ${runsMax.perLookup} at a time.`,
       });
+    }
     return { records: replies.flatMap(({ records }) => records), read: [{ name: file }], gaps };
   }
 
   async function collect(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
     if (request.skipsLogs) return { records: [], read: [], gaps: [] };
     if (!hasLines) return collectRows(request, deadlineAtMs, scanner);
-    if (takesIdentifier(words))
+    if (takesIdentifier(words)) {
       return request.kind === 'changes'
         ? withoutRecords('assumed', 'It only looks up identifiers.')
         : lookUpEach(request, deadlineAtMs, scanner);
+    }
 
     const output = await read(request, deadlineAtMs);
     const { text } = output;
     const isState = isFixed && !isLog(text);
     if (isState && request.kind === 'changes') {
-      if (text.length > snapshotCharsMax)
+      if (text.length > snapshotCharsMax) {
         return withoutRecords('unread', 'Its output is too long to compare.');
+      }
       await snapshots.add(text);
       const compared = compareSnapshots(file, snapshots.list(), request);
       return { ...compared, gaps: [...output.warnings, ...compared.gaps] };
@@ -283,7 +293,7 @@ export function openCommandShare(
       ? text.split('\n').map((line, at) => ({ file, text: line.trim(), line: at + 1 }))
       : [];
     const input: Input = isState
-      ? { kind: 'entries', file, entries: entries.filter((one) => one.text !== '') }
+      ? { kind: 'entries', file, entries: entries.filter((entry) => entry.text !== '') }
       : { kind: 'output', file, text };
     const found = await (isState ? scanState : scan)(scanner, request, input);
     return { ...found, gaps: [...listGaps(request, output), ...found.gaps] };

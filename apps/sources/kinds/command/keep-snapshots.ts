@@ -18,15 +18,19 @@ export function keepSnapshots(
 ) {
   const prefix = `${hash('sha256', JSON.stringify(words)).slice(0, 12)} `;
   const snapshots: Snapshot[] = [];
-  for (const key of store.keys(bucket).toSorted())
-    if (key.startsWith(prefix))
+  for (const key of store.keys(bucket).toSorted()) {
+    if (key.startsWith(prefix)) {
       snapshots.push({ at: Number(key.slice(prefix.length)), text: store.load(bucket, key)! });
-    else store.save(bucket, key, null);
+    } else {
+      store.save(bucket, key, null);
+    }
+  }
 
   const states = new WeakMap<Snapshot, string>();
   function stateOf(snapshot: Snapshot): string {
-    if (!states.has(snapshot))
+    if (!states.has(snapshot)) {
       states.set(snapshot, hash('sha256', [...listStateLines(snapshot).keys()].join('\n')));
+    }
     return states.get(snapshot)!;
   }
 
@@ -34,7 +38,7 @@ export function keepSnapshots(
   function dropOne(): void {
     const alike = snapshots
       .slice(0, -recentCount)
-      .findIndex((one, at) => at > 0 && stateOf(one) === stateOf(snapshots[at - 1]!));
+      .findIndex((snapshot, at) => at > 0 && stateOf(snapshot) === stateOf(snapshots[at - 1]!));
     const [dropped] = snapshots.splice(Math.max(0, alike), 1);
     store.save(bucket, `${prefix}${dropped!.at}`, null);
   }
@@ -61,7 +65,9 @@ export function keepSnapshots(
       masking ??= maskStored();
       await masking;
       const snapshot = { at: Date.now(), text };
-      if (snapshots.slice(-pastCount).filter((one) => one.text === text).length === pastCount) return;
+      if (snapshots.slice(-pastCount).filter((snapshot) => snapshot.text === text).length === pastCount) {
+        return;
+}
 
       snapshots.push(snapshot);
       store.save(bucket, `${prefix}${snapshot.at}`, text);

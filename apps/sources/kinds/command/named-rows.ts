@@ -20,8 +20,11 @@ export function addNamedRows(matched: Found, { records: all }: Found): Found {
   if (all.some(({ count = 1 }) => count > smallMax.records) || charCount > smallMax.chars) return matched;
 
   const isMatched = ({ line, place }: SourceRecord) =>
-    matched.records.some((one) => one.line === line && one.place === place);
-  const others = all.filter((one) => !isMatched(one));
-  const records = [...matched.records, ...others.map((one) => ({ ...one, score: 0, count: others.length }))];
-  return { ...matched, records: records.map((one) => ({ ...one, isNamed: true })) };
+    matched.records.some((record) => record.line === line && record.place === place);
+  const others = all.filter((record) => !isMatched(record));
+  const records = [
+    ...matched.records,
+    ...others.map((record) => ({ ...record, score: 0, count: others.length })),
+  ];
+  return { ...matched, records: records.map((record) => ({ ...record, isNamed: true })) };
 }

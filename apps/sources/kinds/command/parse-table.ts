@@ -76,8 +76,9 @@ function isShifted(words: readonly string[], types: readonly ColumnType[]): bool
   const wide = misfit < 0 ? -1 : types.lastIndexOf('text', misfit);
   if (wide < 0) return false;
 
-  for (let shift = 1; shift <= surplus; shift += 1)
+  for (let shift = 1; shift <= surplus; shift += 1) {
     if (types.every((type, at) => at <= wide || mayHaveType(words[at + shift]!, type))) return true;
+  }
   return false;
 }
 
@@ -156,8 +157,9 @@ function toCell(value: unknown): string | null {
 function checkSize(names: readonly string[], rows: readonly unknown[]): void {
   if (names.length > columnsMax) throw new Error(`its output has more than ${columnsMax} columns`);
   if (names.length * rows.length > cellsMax) throw new Error(`its output has more than ${cellsMax} cells`);
-  if (names.includes('') || new Set(names.map((name) => name.toLowerCase())).size < names.length)
+  if (names.includes('') || new Set(names.map((name) => name.toLowerCase())).size < names.length) {
     throw new Error('its output has an empty or repeated column name');
+  }
 }
 
 /** Keeps only the declared columns, if there are any. */

@@ -25,7 +25,7 @@ export function toEntry(
 ): Entry {
   const { hash, at, arrivedAt } = commit;
   const short = scan.collector.needles?.find(
-    (one) => one.length >= hashCharsMin && hash.startsWith(one.toLowerCase()),
+    (needle) => needle.length >= hashCharsMin && hash.startsWith(needle.toLowerCase()),
   );
 
   return {
@@ -47,7 +47,8 @@ export async function readEntries(
   identifiers: readonly string[] = [],
 ): Promise<Entry[]> {
   const repository = { folder: input.folder, deadlineAtMs: scan.deadlineAtMs };
-  const isWanted = ({ text }: { readonly text: string }) => identifiers.some((one) => hasWhole(text, one));
+  const isWanted = ({ text }: { readonly text: string }) =>
+    identifiers.some((identifier) => hasWhole(text, identifier));
   // Only a lookup chooses among the lines of a long commit.
   const isLookup = identifiers.length > 0;
   const keyOf = (hash: string) => JSON.stringify([hash, isLookup, input.folder, input.rules, scan.unmask]);

@@ -109,8 +109,9 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     listed: ReadonlySet<string>,
   ): Selection {
     const earlier = selected?.commits === history.commits ? selected : undefined;
-    if (earlier?.listed === listed && performance.now() - earlier.judgedAtMs < verdictAgeMsMax)
+    if (earlier?.listed === listed && performance.now() - earlier.judgedAtMs < verdictAgeMsMax) {
       return earlier;
+    }
 
     const isWhole = hasWholeHistory(init);
     const judge = createJudge(listed);
@@ -145,31 +146,33 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     const key = JSON.stringify(head);
     if (known?.key !== key) known = { key, history: load(head) };
     const history = await waitUntil(known.history, deadlineAtMs);
-    if (history === undefined)
+    if (history === undefined) {
       return { ...empty, gaps: [], problem: 'its commits are still being listed. Ask again' };
+    }
 
     const { paths, moves } = history;
     const { rules, shared, isWaiting } = select(history, head, listed);
     const gaps = [...history.gaps, ...toWaitingGaps(isWaiting ? [laterHistory] : [])];
     const input = { ...empty, ...shared, head: head.hash, rules, moves, gaps };
     if (sql !== undefined) return { ...input, tags: await readTags(repository) };
-    if (words !== undefined)
+    if (words !== undefined) {
       return { ...input, commits: narrowCommits(input, words, (_, at) => at < withLinesMax) };
+    }
     if (identifiers === undefined) return input;
 
     if (index?.key !== rules) index = { key: rules, find: createWordIndex() };
     const turn = { ...repository, deadlineAtMs: Date.now() + indexingShare * (deadlineAtMs - Date.now()) };
-    const inDiffs = identifiers.filter((one) => !skipsDiffsFor.includes(one));
+    const inDiffs = identifiers.filter((identifier) => !skipsDiffsFor.includes(identifier));
     const candidates = await index.find(turn, inDiffs.length === 0 ? [] : shared.commits, inDiffs);
     // Any commit may have written the line of a stack frame.
-    const hasFrame = identifiers.some((one) => /:\d+$/.test(one));
+    const hasFrame = identifiers.some((identifier) => /:\d+$/.test(identifier));
     // Listing the tags costs more than a lookup of plain words.
-    const mayBeTag = inDiffs.length > 0 || identifiers.some((one) => /\d/.test(one));
+    const mayBeTag = inDiffs.length > 0 || identifiers.some((identifier) => /\d/.test(identifier));
     const tagged = addTags(input.commits, mayBeTag ? await readTags(repository) : {}, identifiers);
     const commits = narrowCommits(
       { prefix, commits: tagged },
       identifiers,
-      (one) => hasFrame || candidates.byHash.has(one.hash),
+      (commit) => hasFrame || candidates.byHash.has(commit.hash),
       hasWhole,
     );
     return {
@@ -184,8 +187,9 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
   return (listed: ReadonlySet<string>, request: HistoryRequest): Promise<GitInput> =>
     read(listed, request).catch((error: Error) => {
       known = undefined;
-      if (!init.signal?.aborted)
+      if (!init.signal?.aborted) {
         init.onProblem(`cannot read its ${empty.file}: ${error.cause || error.message}`);
+      }
       return { ...empty, gaps: [], problem: 'git cannot read it' };
     });
 }
@@ -201,12 +205,15 @@ function addTags(
     Object.entries(tags).filter(([, names]) => names.split(' ').some((name) => wanted.has(name))),
   );
   if (named.size === 0) return commits;
-  return commits.map((one) => (named.has(one.hash) ? { ...one, tags: named.get(one.hash)! } : one));
+  return commits.map((commit) =>
+    named.has(commit.hash) ? { ...commit, tags: named.get(commit.hash)! } : commit,
+  );
 }
 
 function listGaps(commits: readonly Commit[]): Gap[] {
-  if (commits.length >= commitsMax)
+  if (commits.length >= commitsMax) {
     return [{ severity: 'cut', text: `only the newest ${commitsMax} commits are read.` }];
+  }
   if (!commits.some(({ isBoundary }) => isBoundary)) return [];
   const text =
     'it is a shallow clone, so earlier commits and the changes of its oldest one are missing. Its owner can run git fetch --unshallow.';

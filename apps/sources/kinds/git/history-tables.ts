@@ -39,17 +39,18 @@ export function listHistoryTables(input: GitInput): Table[] {
       version,
       identities,
       open: (hints) => ({
-        columns: ['hash', 'author', 'time', ...columns].map((one) => ({
-          name: one,
-          type: types[one] ?? 'VARCHAR',
+        columns: ['hash', 'author', 'time', ...columns].map((column) => ({
+          name: column,
+          type: types[column] ?? 'VARCHAR',
         })),
         time: { position: 2, read: (cell) => (cell === '' ? undefined : Date.parse(cell)) },
         read(report) {
           const where = prefix && `in ${prefix}, `;
           for (const gap of input.gaps) report({ ...gap, text: where + gap.text });
           if (notice !== undefined) report({ severity: 'masked', text: where + notice });
-          if (name === 'commits' && messagesNotice !== undefined)
+          if (name === 'commits' && messagesNotice !== undefined) {
             report({ severity: 'masked', text: where + messagesNotice, columns: ['subject', 'body'] });
+          }
           return read(hints);
         },
       }),
@@ -132,12 +133,13 @@ async function* readDiffRows({ folder, prefix }: GitInput, commits: readonly Com
     }
   }
 
-  for (const { hash, changes } of commits)
+  for (const { hash, changes } of commits) {
     for (const { status, file, oldFile } of changes) {
       if (status !== 'R' && withLines.has(hash + file)) continue;
       const text = oldFile ? `renamed from ${prefix}${oldFile}` : null;
       rows.push([...starts.get(hash)!, prefix + file, status, text, null]);
     }
+  }
   yield* split(rows, batchRows);
 }
 

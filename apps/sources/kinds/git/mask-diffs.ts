@@ -38,13 +38,14 @@ async function maskBatch(
   init: MaskInit,
 ): Promise<readonly Diff[]> {
   const wanted = new Map<string, { blob: string; file: string; uses: ChangedLine[][] }>();
-  for (const { versions, lines } of diffs)
+  for (const { versions, lines } of diffs) {
     for (const [sign, own] of versions ? Map.groupBy(lines, (line) => line.sign) : []) {
       const key = JSON.stringify([versions![sign], init.unmask]);
       if (clean.has(key)) continue;
       if (!wanted.has(key)) wanted.set(key, { ...versions![sign], uses: [] });
       wanted.get(key)!.uses.push(own);
     }
+  }
 
   const pending = wanted.entries();
   for await (const text of readBlobs(
@@ -65,8 +66,9 @@ async function maskBatch(
 
     const lines = masked.split('\n');
     // A slice would keep the whole version in memory.
-    for (const line of uses.flat())
+    for (const line of uses.flat()) {
       if (line.text !== '') line.text = Buffer.from(lines[line.number - 1] || credentialMask).toString();
+    }
   }
   return diffs;
 }
@@ -74,21 +76,21 @@ async function maskBatch(
 /** Such a version of a table may have the column under another name. */
 function lacksMaskedColumn(file: string, text: string, { unmask = [] }: MaskInit): boolean {
   const prefix = `!${tableOfFile(file)}.`;
-  const masks = /\.[ct]sv$/i.test(file) ? unmask.filter((one) => one.startsWith(prefix)) : [];
+  const masks = /\.[ct]sv$/i.test(file) ? unmask.filter((rule) => rule.startsWith(prefix)) : [];
   if (masks.length === 0) return false;
 
   const cells = text
     .slice(0, headerCharsMax)
     .split(/[\t\r\n,;|]/)
     .map(normalizeField);
-  return masks.some((one) => !cells.includes(normalizeField(one.slice(prefix.length))));
+  return masks.some((mask) => !cells.includes(normalizeField(mask.slice(prefix.length))));
 }
 
 /** An earlier version of a note may have had a dump, to which nobody has consented. */
 function maskExportedRows(file: string, text: string, { unmask = [] }: MaskInit): string {
-  const masks = unmask.filter((one) => one.startsWith('!'));
+  const masks = unmask.filter((rule) => rule.startsWith('!'));
   if (masks.length === 0 || !proseName.test(file)) return text;
 
-  const columns = masks.map((one) => normalizeField(one.split('.').at(-1)!));
+  const columns = masks.map((mask) => normalizeField(mask.split('.').at(-1)!));
   return text.replaceAll(/.+/g, (line) => (isRow(line, columns) ? credentialMask : line));
 }

@@ -14,11 +14,11 @@ export function narrowCommits(
   isNeeded: (commit: Commit, position: number) => boolean,
   confirm: (text: string, needle: string) => boolean = () => true,
 ): Commit[] {
-  const lower = needles.map((one) => one.toLowerCase());
+  const lower = needles.map((needle) => needle.toLowerCase());
   return commits.filter((commit, at) => {
     if (at === commits.length - 1 || isNeeded(commit, at)) return true;
     if (!texts.has(commit)) texts.set(commit, describeCommit(commit, prefix).toLowerCase());
     const text = texts.get(commit)!;
-    return lower.some((one) => (text.includes(one) && confirm(text, one)) || commit.hash.startsWith(one));
+    return lower.some((term) => (text.includes(term) && confirm(text, term)) || commit.hash.startsWith(term));
   });
 }

@@ -28,13 +28,13 @@ export async function readArrivals(repository: Repository, commits: readonly Com
   // The oldest entry, such as the clone, changed nothing that was there before.
   const pulled = findFirstTimes(
     byHash,
-    tips.map((one, position) => (position === 0 ? { ...one, at: 0 } : one)),
+    tips.map((tip, position) => (position === 0 ? { ...tip, at: 0 } : tip)),
   );
 
   return {
-    commits: commits.map((one) => ({
-      ...one,
-      arrivedAt: Math.max(one.at, merged.get(one.hash) ?? 0, pulled.get(one.hash) ?? 0),
+    commits: commits.map((commit) => ({
+      ...commit,
+      arrivedAt: Math.max(commit.at, merged.get(commit.hash) ?? 0, pulled.get(commit.hash) ?? 0),
     })),
     moves: ofHead.flatMap(({ action, hash: to, at }, position): Move[] => {
       const from = ofHead[position - 1]?.hash ?? to;

@@ -40,7 +40,9 @@ const escapes: Readonly<Record<string, string>> = {
 
 /** Yields only the files that the commits' `changes` name. A binary file and a pure rename have no diff. */
 export async function* readDiffs(repository: Repository, commits: readonly Commit[]): AsyncGenerator<Diff> {
-  const byHash = new Map(commits.filter(({ changes }) => changes.length > 0).map((one) => [one.hash, one]));
+  const byHash = new Map(
+    commits.filter(({ changes }) => changes.length > 0).map((commit) => [commit.hash, commit]),
+  );
   if (byHash.size === 0) return;
   const output = streamGit(repository, [...logWords, ...diffWords], [...byHash.keys()]);
   const numbers = { '-': 0, '+': 0 };
@@ -49,7 +51,7 @@ export async function* readDiffs(repository: Repository, commits: readonly Commi
   let header = '';
   let diff: Diff | undefined;
 
-  for await (const lines of splitOutput(output, '\n'))
+  for await (const lines of splitOutput(output, '\n')) {
     for (const line of lines) {
       const sign = line[0];
       if (sign === '\0' || line.startsWith('diff --git ')) {
@@ -76,6 +78,7 @@ export async function* readDiffs(repository: Repository, commits: readonly Commi
         numbers[sign] += 1;
       }
     }
+  }
   if (diff?.lines.length) yield diff;
 }
 

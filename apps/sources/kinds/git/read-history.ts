@@ -61,13 +61,16 @@ export async function readHistory(
   earlier: readonly Commit[],
 ): Promise<Commit[]> {
   if (head.hash === '') return [];
-  const known = new Map(earlier.filter(({ isBoundary }) => !isBoundary).map((one) => [one.hash, one]));
+  const known = new Map(
+    earlier.filter(({ isBoundary }) => !isBoundary).map((commit) => [commit.hash, commit]),
+  );
   const listed = await runGit(repository, ['rev-list', '--date-order', `-${commitsMax}`, head.hash, '--']);
   const hashes = listed.trim().split('\n');
 
   const missing = hashes.filter((hash) => !known.has(hash));
-  if (missing.length > 0)
-    for (const one of await readCommits(repository, head, missing)) known.set(one.hash, one);
+  if (missing.length > 0) {
+    for (const commit of await readCommits(repository, head, missing)) known.set(commit.hash, commit);
+  }
   return hashes.map((hash) => known.get(hash)!);
 }
 

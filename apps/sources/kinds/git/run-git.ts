@@ -8,7 +8,7 @@ const settings = [
   'i18n.logOutputEncoding=UTF-8',
   'log.showSignature=false',
   'log.showRoot=true',
-].flatMap((one) => ['-c', one]);
+].flatMap((setting) => ['-c', setting]);
 const timeMsMax = 600_000;
 const errorCharsMax = 1_000;
 

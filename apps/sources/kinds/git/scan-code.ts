@@ -28,7 +28,10 @@ export async function scanCode(input: GitInput, scan: Scan): Promise<void> {
   for (const identifier of identifiers) await addFrame(input, identifier, scan);
   await addDefinitions(
     input,
-    identifiers.filter((one) => codeName.test(one) && (identifiers.length === 1 || compoundName.test(one))),
+    identifiers.filter(
+      (identifier) =>
+        codeName.test(identifier) && (identifiers.length === 1 || compoundName.test(identifier)),
+    ),
     scan,
   );
 }
@@ -48,8 +51,9 @@ async function addFrame(input: GitInput, identifier: string, scan: Scan): Promis
     .filter((file) => `/${path}`.endsWith(`/${file}`))
     .sort((a, b) => b.length - a.length);
   const files = longest ? [longest] : input.files.filter((file) => file.endsWith(`/${path}`));
-  if (files.length > framesMax)
+  if (files.length > framesMax) {
     return scan.notify(`${identifier} fits ${files.length} files. Give its folder too.`);
+  }
 
   for (const file of files) {
     const text = readCode(input, file);
@@ -76,15 +80,15 @@ async function blame(
   const repository = { folder: input.folder, deadlineAtMs };
   const [text = ''] = await Array.fromAsync(readBlobs(repository, [`${input.head}:./${file}`]));
   const committed = text.split(/\r?\n/);
-  const isUnmoved = lines.slice(0, line).every((one, at) => one === committed[at]);
+  const isUnmoved = lines.slice(0, line).every((line, at) => line === committed[at]);
   const numbers = isUnmoved
     ? [line]
-    : committed.flatMap((one, at) => (one === lines[line - 1] ? at + 1 : []));
+    : committed.flatMap((committedLine, at) => (committedLine === lines[line - 1] ? at + 1 : []));
   if (numbers.length !== 1) return 'its commit is unknown, because the file has uncommitted changes';
 
   const words = ['blame', '--porcelain', '--no-textconv', `-L${numbers[0]},+1`, input.head, '--', file];
   const [hash] = (await runGit(repository, words)).split(' ', 1);
-  const commit = input.commits.find((one) => one.hash === hash);
+  const commit = input.commits.find((commit) => commit.hash === hash);
   if (commit === undefined) return 'its commit is not shared';
   if (commit.isBoundary) return 'its commit is unknown, because the clone is shallow';
   return `last changed in ${placeOf(commit)}, ${showTime(commit.at)}: ${commit.message.split('\n', 1)[0]}`;
@@ -97,12 +101,12 @@ async function addDefinitions(input: GitInput, names: readonly string[], scan: S
   const found = await runGit({ folder: input.folder, deadlineAtMs: scan.deadlineAtMs }, words);
   const patterns = names.map((name) => ({ name, pattern: toDefinitionPattern(name) }));
 
-  for (const file of found.split('\0').filter((one) => shared.has(one))) {
+  for (const file of found.split('\0').filter((path) => shared.has(path))) {
     scan.checkTime();
     const code = readCode(input, file);
     const own = patterns.filter(({ name, pattern }) => code.includes(name) && pattern.test(code));
     const lines = own.length === 0 ? [] : (await maskFile(file, code, scan)).split(/\r?\n/);
-    for (const [at, one] of lines.entries())
+    for (const [at, one] of lines.entries()) {
       for (const { name } of own.filter(({ pattern }) => pattern.test(one))) {
         const text = lines.slice(at, at + definitionLines).join('\n');
         scan.collector.add({
@@ -113,6 +117,7 @@ async function addDefinitions(input: GitInput, names: readonly string[], scan: S
           defines: name,
         });
       }
+    }
   }
 }
 

@@ -20,8 +20,9 @@ const isInside = ({ at, arrivedAt }: Commit, { window }: Scan) =>
 export async function scanHistory(input: GitInput, scan: Scan): Promise<void> {
   const { place } = scan.collector;
   const oldestAt = input.commits.at(-1)?.at ?? 0;
-  if (!(scan.window.since! > oldestAt))
+  if (!(scan.window.since! > oldestAt)) {
     for (const { text, severity } of input.gaps) scan.notify(`${input.file}: ${text}`, severity);
+  }
 
   if (input.candidates !== undefined) return lookUp(input, input.candidates, scan);
   if (place === undefined) return scanWindow(input, scan);
@@ -47,11 +48,12 @@ async function scanWindow(input: GitInput, scan: Scan): Promise<void> {
     scan.checkTime();
     const entry = toEntry(input, commit, scan);
     const lower = entry.text.toLowerCase();
-    if (collector.needles?.some((one) => lower.includes(one)) ?? true) collector.add(entry);
+    if (collector.needles?.some((needle) => lower.includes(needle)) ?? true) collector.add(entry);
   }
 
-  if (older.length > 0 && collector.needles !== undefined)
+  if (older.length > 0 && collector.needles !== undefined) {
     scan.notify(`Words were not matched in the diffs of commits before the newest ${withLinesMax}.`);
+  }
 }
 
 async function lookUp(input: GitInput, { byHash, unreadCount }: Candidates, scan: Scan): Promise<void> {
@@ -61,7 +63,7 @@ async function lookUp(input: GitInput, { byHash, unreadCount }: Candidates, scan
   const searches = listSearches(input, byHash, scan);
 
   for (;;) {
-    const turns = searches.map((one) => one.pending.splice(0, one.wantedCount - one.foundCount));
+    const turns = searches.map((search) => search.pending.splice(0, search.wantedCount - search.foundCount));
     const batch = [...new Set(turns.flat())];
     if (batch.length === 0) break;
     const entries = await readEntries(input, batch, scan, identifiers);
@@ -77,10 +79,11 @@ async function lookUp(input: GitInput, { byHash, unreadCount }: Candidates, scan
     collector.needles = identifiers;
   }
 
-  if (searches.some(({ foundCount }) => foundCount > rareHitsMax))
+  if (searches.some(({ foundCount }) => foundCount > rareHitsMax)) {
     notify(`Counting commits stopped at ${rareHitsMax + 1}.`);
-  else if (input.filesNotice !== undefined && searches.every(({ foundCount }) => foundCount === 0))
+  } else if (input.filesNotice !== undefined && searches.every(({ foundCount }) => foundCount === 0)) {
     notify('The history of files that are not shared was not searched.', 'masked');
+  }
 }
 
 /** For each identifier, the commits that may have it. Those in the window come first. */

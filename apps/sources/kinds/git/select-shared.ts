@@ -14,11 +14,12 @@ export function listPaths(commits: readonly Commit[]): ReadonlyMap<string, strin
   const { own = [], merges = [] } = Object.groupBy(commits, ({ parents }) =>
     parents.length > 1 ? 'merges' : 'own',
   );
-  for (const { changes } of [...own, ...merges])
+  for (const { changes } of [...own, ...merges]) {
     for (const { file, oldFile } of changes) {
       if (!paths.has(file)) paths.set(file, undefined);
       if (oldFile !== undefined && !paths.has(oldFile)) paths.set(oldFile, file);
     }
+  }
   return paths;
 }
 

@@ -36,13 +36,14 @@ export function createWordIndex() {
 
     function check(hash: string, words: string): void {
       const found = wanted.filter(({ parts }) =>
-        parts.every((one) => words.includes(one) && (words.includes(` ${one} `) || hasWhole(words, one))),
+        parts.every((part) => words.includes(part) && (words.includes(` ${part} `) || hasWhole(words, part))),
       );
-      if (found.length > 0)
+      if (found.length > 0) {
         byHash.set(
           hash,
           found.map(({ identifier }) => identifier),
         );
+      }
       unreadCount -= 1;
     }
 
@@ -74,8 +75,9 @@ async function* readWords(repository: Repository, commits: readonly Commit[]) {
   let next = await diffs.next();
   for (const { hash } of commits) {
     const words = new Set<string>();
-    for (; !next.done && next.value.hash === hash; next = await diffs.next())
+    for (; !next.done && next.value.hash === hash; next = await diffs.next()) {
       for (const word of listWords(next.value.lines.map(({ text }) => text).join(' '))) words.add(word);
+    }
     yield { hash, words: [...words].join(' ') };
   }
 }

@@ -13,7 +13,9 @@ export const logKind: SourceKind<FileInput<'log'>> = {
   lines: { kind: 'log', open: ({ path }) => openText(path) },
   async scan(input, scan) {
     const { isLookup, needles } = scan.collector;
-    const named = isLookup ? needles?.find((one) => hasPart(withoutRotation(input.file), one)) : undefined;
+    const named = isLookup
+      ? needles?.find((needle) => hasPart(withoutRotation(input.file), needle))
+      : undefined;
     await read(input, scan);
     if (named !== undefined) await addSummary(input, named, scan);
   },
@@ -37,10 +39,11 @@ async function addSummary(input: FileInput, identifier: string, scan: Scan): Pro
   const collector = { bytesMax: summaryMax.bytes, pastBytes: 0, add, finish: () => [] };
   await read(input, { ...scan, collector, notify: () => undefined });
   scan.notify(`${input.file} is named after ${identifier}, so its last failures and lines are shown.`);
-  for (const entry of new Set([...failures, ...last]))
+  for (const entry of new Set([...failures, ...last])) {
     scan.collector.add({
       ...entry,
       text: `${entry.text}\n(in the log of ${identifier})`,
       defines: identifier,
     });
+  }
 }

@@ -88,8 +88,9 @@ export async function readLog(input: SourceInput, text: OpenText, scan: Scan): P
       if (line !== undefined) line += countLines(decoded.subarray(counted, start));
       counted = start;
       const place = line === undefined ? `byte ${position + locate(start)}` : undefined;
-      if (record.text !== '')
+      if (record.text !== '') {
         collector.add({ text: record.text, at: record.at, file, line, place, isLog: true });
+      }
     }
     if (line !== undefined) line += countLines(decoded.subarray(counted));
   }
@@ -104,7 +105,7 @@ function decodeChunk(
 ) {
   const hits = find?.(bytes);
   const mayBeEscaped =
-    needles?.some((one) => /[^\w.-]/.test(one)) && (bytes.includes('\\') || bytes.includes('\x1b'));
+    needles?.some((needle) => /[^\w.-]/.test(needle)) && (bytes.includes('\\') || bytes.includes('\x1b'));
   const mayBeSplit = isContainer && (hits?.length !== 0 || mayHavePieces(bytes));
   if (!mayBeEscaped && !mayBeSplit) return { decoded: bytes, hits };
   const decoded = Buffer.from(decodeLines(bytes));
@@ -117,8 +118,9 @@ function createLocator(bytes: Buffer, decoded: Buffer): (start: number) => numbe
   let original = 0;
   return (start) => {
     if (decoded === bytes) return start;
-    for (; own < start; own = decoded.indexOf(newline, own) + 1)
+    for (; own < start; own = decoded.indexOf(newline, own) + 1) {
       original = bytes.indexOf(newline, original) + 1;
+    }
     return original;
   };
 }
@@ -128,8 +130,9 @@ function overwritePrivateKeys(bytes: Buffer): void {
   if (!bytes.includes('PRIVATE KEY')) return;
   const text = bytes.toString('latin1');
   const cover = ({ length }: string) => (length < credentialMask.length ? '' : credentialMask).padEnd(length);
-  for (const { start, end } of findPrivateKeys(text))
+  for (const { start, end } of findPrivateKeys(text)) {
     bytes.write(text.slice(start, end).replaceAll(/[^\r\n]+/g, cover), start, 'latin1');
+  }
 }
 
 /** A search keeps the newest part of a range that is too long. A comparison keeps the part that follows the past. */

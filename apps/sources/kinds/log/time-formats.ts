@@ -94,7 +94,7 @@ export const timeFormatAdvice = `A time format needs a month, a day, an hour and
 
 /** Returns `undefined` for an invalid format. */
 export function compileTimeFormat(format: string): RegExp | undefined {
-  if (format.match(/%.?/g)?.some((one) => directives[one] === undefined)) return undefined;
+  if (format.match(/%.?/g)?.some((directive) => directives[directive] === undefined)) return undefined;
   const source = format.replaceAll(/%.|\W/g, (part) => directives[part] ?? `\\${part}`);
   const names = [...source.matchAll(/\(\?<(\w+)>/g)].map(([, name]) => name);
   const isComplete = ['month', 'day', 'hour', 'minute'].every((name) => names.includes(name));

@@ -14,8 +14,9 @@ export function readOffsetMs(name: string): number {
 
 /** `wallMs` is a clock's reading in `timeZone`, taken as UTC. @throws RangeError for an unknown zone */
 export function fromWallTime(wallMs: number, timeZone: string): number {
-  if (!zones.has(timeZone))
+  if (!zones.has(timeZone)) {
     zones.set(timeZone, { format: new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' }) });
+  }
   const zone = zones.get(timeZone)!;
   const step = Math.floor(wallMs / stepMs);
   if (zone.step !== step) {

@@ -44,17 +44,20 @@ export function chooseTimeFormat(
     : readHead;
   const heads = sample.filter((line) => /^\S/.test(line)).map(toHead);
   const readWith = (format: RegExp, head: string) => toMs(format.exec(head)?.groups, writtenAtMs, zone);
-  const ranked = [...own.flatMap((one) => compileTimeFormat(one) ?? []), ...formats]
+  const ranked = [...own.flatMap((declared) => compileTimeFormat(declared) ?? []), ...formats]
     .map((format) => ({ format, timed: heads.filter((head) => readWith(format, head) !== undefined) }))
     .sort((a, b) => b.timed.length - a.timed.length);
   const { timed } = ranked[0]!;
   if (timed.length === 0 || timed.length < timedShareMin * heads.length) return undefined;
 
   // Any number in `31/12/26` may be the year. The latest reading that is not in the future is the likeliest.
-  const isShort = (one: RegExp) => one.exec(timed[0]!)?.groups?.isShort !== undefined;
+  const isShort = (pattern: RegExp) => pattern.exec(timed[0]!)?.groups?.isShort !== undefined;
   const readings = ranked
-    .filter((one) => isShort(ranked[0]!.format) && one.timed.length === timed.length && isShort(one.format))
-    .map((one) => ({ ...one, at: readWith(one.format, timed[0]!)! }))
+    .filter(
+      (reading) =>
+        isShort(ranked[0]!.format) && reading.timed.length === timed.length && isShort(reading.format),
+    )
+    .map((reading) => ({ ...reading, at: readWith(reading.format, timed[0]!)! }))
     .filter(({ at }) => at <= writtenAtMs + dayMs);
   const { format } = readings.sort((a, b) => b.at - a.at)[0] ?? ranked[0]!;
 
@@ -63,7 +66,9 @@ export function chooseTimeFormat(
     const head = toHead(line);
     const start = head.slice(0, otherHeadChars);
     if (!/\d:\d\d/.test(start) && !(line.startsWith('{') && /^\d/.test(start))) return undefined;
-    const other = (/^\s/.test(line) ? clearFormats.slice(0, 1) : clearFormats).find((one) => one.test(start));
+    const other = (/^\s/.test(line) ? clearFormats.slice(0, 1) : clearFormats).find((pattern) =>
+      pattern.test(start),
+    );
     return other && readWith(other, head);
   }
 

@@ -65,7 +65,9 @@ export function describeUuidSpellings(
   constants: readonly string[],
 ): TableGap[] {
   const names = used.filter(({ type }) => type === 'uuid').map(({ name }) => name);
-  const hasOtherSpelling = constants.some((one) => acceptedUuid.test(one) && !uuidForm.test(one));
+  const hasOtherSpelling = constants.some(
+    (constant) => acceptedUuid.test(constant) && !uuidForm.test(constant),
+  );
   if (names.length === 0 || !hasOtherSpelling) return [];
 
   const text = `a UUID in ${names.join(', ')} is text in lower case, with four hyphens. Write it so, or use ${quoteName(names[0]!)}::UUID.`;
@@ -79,17 +81,20 @@ function describeConversion(column: RelationColumn, zone: string): string | unde
     return `is compared as text, and not as ${declared}${cast === undefined ? '' : `. Use ${cast}`}`;
   }
 
-  if (type === 'numeric' && toType(column) === 'DOUBLE')
+  if (type === 'numeric' && toType(column) === 'DOUBLE') {
     return 'has no fixed scale, and is rounded to 15 digits';
+  }
   if (type === 'timestamptz' && !isUtc(zone)) return `is in UTC, but psql shows ${zone}`;
-  if (collation !== null && !bytewiseCollation.test(collation))
+  if (collation !== null && !bytewiseCollation.test(collation)) {
     return `is compared by code point, and not by the collation ${collation}`;
+  }
   return undefined;
 }
 
 function adviseCast({ type, declared, isEnum }: RelationColumn): string | undefined {
   if (isEnum) return 'list_position([its labels in order], x)';
-  if (declared.endsWith('[]'))
+  if (declared.endsWith('[]')) {
     return `translate(x, '{}', '[]')::${exactTypes.get(type.slice(1)) ?? 'VARCHAR'}[]`;
+  }
   return casts.get(type);
 }

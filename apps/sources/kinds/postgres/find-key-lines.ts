@@ -23,15 +23,16 @@ export async function hasKeyLine(session: Session, rows: ChosenRows): Promise<bo
   if (texts.length === 0) return false;
 
   const exists = async (sql: string) => (await session.select(`SELECT 1 ${sql} LIMIT 1`, values)).length > 0;
-  const cells = `array_to_string(ARRAY[${texts.map((one) => `${one}::text COLLATE "C"`).join()}], ' ')`;
+  const cells = `array_to_string(ARRAY[${texts.map((text) => `${text}::text COLLATE "C"`).join()}], ' ')`;
   const hasChosen = (form: string) =>
     exists(`FROM (SELECT ${cells} AS cells ${chosen}) AS chosen WHERE cells ~ '${form}'`);
   if (await hasChosen(fullLine)) return true;
 
   // The last line may be as short as a word. Only the end marker in a later row gives it away.
   const endsKey = `${cells} LIKE '%-----END%PRIVATE KEY%' AND ${cells} NOT LIKE '%-----BEGIN%'`;
-  if (!(await canReadPages(session, quoted)))
+  if (!(await canReadPages(session, quoted))) {
     return (await hasChosen(shortLine)) && exists(`${all} AND ${endsKey}`);
+  }
 
   const pages = `SELECT DISTINCT (ctid::text::point)[0]::int8 AS page FROM (SELECT ctid ${chosen}) AS chosen`;
   const startOf = (offset: number) => `('(' || pages.page + ${offset} || ',0)')::tid`;

@@ -34,8 +34,8 @@ export async function openRelation(
   const settings = findSettingColumns(columns.map(({ name }) => name));
   const labels = [...settings.labels, ...settings.values.map((at) => at - 1)];
   const isUsed = ({ name }: RelationColumn) => hints.usesColumn?.(name) ?? true;
-  const cells = columns.map((one, at) =>
-    isUsed(one) || one === time || labels.includes(at) ? selectCell(one) : 'NULL',
+  const cells = columns.map((column, at) =>
+    isUsed(column) || column === time || labels.includes(at) ? selectCell(column) : 'NULL',
   );
 
   const names = {
@@ -49,9 +49,11 @@ export async function openRelation(
     anyOf: [[]],
   };
   // A column whose numbers are masked is text, also if no row is selected.
-  if (!hints.isForCatalogue)
-    for (const { position } of createCellJudge(names)(columns.map(() => '4711')))
+  if (!hints.isForCatalogue) {
+    for (const { position } of createCellJudge(names)(columns.map(() => '4711'))) {
       typed[position]!.type = 'VARCHAR';
+    }
+  }
 
   const { values, bind, selectWindow } = createBindings();
   const window = time && hasBound(hints) ? selectWindow(time, hints) : 'true';
@@ -71,11 +73,12 @@ export async function openRelation(
       for (const gap of describeConversions(columns.filter(isUsed), relation)) report(gap);
       for (const gap of describeUuidSpellings(columns.filter(isUsed), hints.constants ?? [])) report(gap);
       for (const text of describeNarrowing(relation)) report({ severity: 'assumed', text });
-      if (time?.type === 'timestamp' && hasBound(hints) && !isUtc(relation.zone))
+      if (time?.type === 'timestamp' && hasBound(hints) && !isUtc(relation.zone)) {
         report({
           severity: 'assumed',
           text: `${time.name} has no zone, and counts as UTC. Its server has ${relation.zone}.`,
         });
+      }
 
       const session = await openSession(server, hints.deadlineAtMs);
       const { select, close } = session;
@@ -86,8 +89,9 @@ export async function openRelation(
           const [untimed] = await select(
             `SELECT count(*) FROM ${quoted} WHERE ${quoteName(time.name)} IS NULL`,
           );
-          if (Number(untimed) > 0)
+          if (Number(untimed) > 0) {
             report({ severity: 'assumed', text: describeUntimed(Number(untimed), time.name) });
+          }
         }
         if (selection.needsOnlyCount) {
           const rows = await select(
@@ -100,7 +104,9 @@ export async function openRelation(
         }
 
         const isNarrowed = firstRows !== undefined || selection.anyOf.every((all) => all.length > 0);
-        const texts = columns.filter((one) => isUsed(one) && toType(one) === 'VARCHAR').map(selectCell);
+        const texts = columns
+          .filter((column) => isUsed(column) && toType(column) === 'VARCHAR')
+          .map(selectCell);
         const chosen = `${from} ${firstRows ?? `LIMIT ${fetchedMax.rows}`}`;
         // Each bound value must occur in the statement.
         const all = `FROM ${quoted} WHERE ${window} AND (true OR ${condition})`;

@@ -50,7 +50,9 @@ export function openPostgresShare(
       // Requests that arrive together share one connection.
       pending ??= listRelations(deadlineAtMs);
       const { relations, ...columns } = await pending;
-      const lost = tables.filter((name) => isNamed(name) && !relations.some((one) => one.name === name));
+      const lost = tables.filter(
+        (name) => isNamed(name) && !relations.some((relation) => relation.name === name),
+      );
       const text = `it cannot read ${lost.join(', ')} any more`;
       if (lost.length > 0 && request.kind === 'query') throw new Error(text);
       const listing: Listing = {

@@ -120,8 +120,9 @@ export function createBindings() {
   function selectWindow({ name, type }: RelationColumn, { since, until }: TimeWindow): string {
     const toMoment = (ms: number) => `to_timestamp(${bind(ms / 1_000, 'float8')})`;
     // A date is in the window if any part of that day is, in the server's zone.
-    if (type === 'date')
+    if (type === 'date') {
       return `${quoteName(name)} BETWEEN ${toMoment(since ?? -Infinity)}::date AND ${toMoment(until ?? Infinity)}::date`;
+    }
 
     const toTime = (ms: number) =>
       type === 'timestamp' ? `(${toMoment(ms)} AT TIME ZONE 'UTC')` : toMoment(ms);

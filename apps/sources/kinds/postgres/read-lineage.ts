@@ -54,7 +54,7 @@ export async function readLineage(
 ): Promise<TableShape[]> {
   const rows = await select(lineage, [relations.map(({ quoted }) => quoted)]);
   const all = rows.map(([json]): Described => JSON.parse(json!));
-  const byId = new Map(all.map((one) => [one.id, one]));
+  const byId = new Map(all.map((relation) => [relation.id, relation]));
   const readable = new Map(relations.map(({ name, columns }) => [name, columns]));
 
   /** Without a number, all columns. */
@@ -95,16 +95,16 @@ export async function readLineage(
     const sources = [...reached]
       .filter(({ tree }) => tree !== null)
       .flatMap(traceView)
-      .flatMap(({ column, from }) => [from].flat().map((one) => JSON.stringify([column, one])));
+      .flatMap(({ column, from }) => [from].flat().map((origin) => JSON.stringify([column, origin])));
     return hash('sha256', sources.sort().join());
   }
 
-  return all.map((one) => ({
-    name: toSqlName(one.name),
-    columns: (readable.get(one.name) ?? one.columns).map(({ name }) => name),
-    ...(one.tree === null
-      ? { derived: traceTable(one) }
-      : { derived: traceView(one), definition: hashSources(one) }),
+  return all.map((relation) => ({
+    name: toSqlName(relation.name),
+    columns: (readable.get(relation.name) ?? relation.columns).map(({ name }) => name),
+    ...(relation.tree === null
+      ? { derived: traceTable(relation) }
+      : { derived: traceView(relation), definition: hashSources(relation) }),
   }));
 }
 

@@ -76,12 +76,12 @@ async function scanRelation(
   const foreignKeys = toForeignKeys(relation.foreignKeys, (name) => shared.has(name));
 
   const columns = relation.columns.map(({ name }) => name);
-  const timeColumns = times.map((one) => ({
-    position: relation.columns.indexOf(one),
+  const timeColumns = times.map((column) => ({
+    position: relation.columns.indexOf(column),
     format: { read: readTime },
   }));
   const key = relation.columns.findIndex(({ isKey }) => isKey);
-  const cells = relation.columns.map((one) => `left(${selectCell(one)}::text, ${cellCharsMax})`);
+  const cells = relation.columns.map((column) => `left(${selectCell(column)}::text, ${cellCharsMax})`);
   const time = times.length === 0 ? '1' : `greatest(${times.map(({ name }) => quoteName(name)).join()})`;
   // The newest rows are kept, and a comparison needs them in the order of time.
   const newest = `SELECT ${columns.map(quoteName).join()} FROM ${relation.quoted} WHERE ${condition} ${times.length === 0 ? '' : `ORDER BY ${time} DESC NULLS LAST`} LIMIT ${rowsMax}`;
@@ -135,7 +135,7 @@ function selectRows(
       ({ isIndexed, type }) => isIndexed && keyForms.some(({ types }) => types.includes(type)),
     );
     scan.notify(
-      `${name} is large, so only whole values of its indexed columns were looked up: ${keys.map((one) => one.name).join(', ') || 'none'}.`,
+      `${name} is large, so only whole values of its indexed columns were looked up: ${keys.map((key) => key.name).join(', ') || 'none'}.`,
       'cut',
     );
     return selectKeys(keys, needles!.flatMap(listKeySpellings), bindings);
@@ -172,7 +172,9 @@ function selectTimes(
   const { since = -Infinity, until = Date.now() } = window;
   // A comparison also needs the time before the window.
   const start = collector.pastBytes > 0 ? since - Math.max(pastMsMin, until - since) : since;
-  return times.map((one) => selectWindow(one, { since: start, until: window.until })).join(' OR ') || 'true';
+  return (
+    times.map((time) => selectWindow(time, { since: start, until: window.until })).join(' OR ') || 'true'
+  );
 }
 
 function selectTexts(
@@ -181,11 +183,11 @@ function selectTexts(
   { bind }: Bindings,
 ): string {
   if (needles === undefined) return 'true';
-  const text = `array_to_string(ARRAY[${columns.map((one) => `${selectCell(one)}::text`).join()}], ' ')`;
+  const text = `array_to_string(ARRAY[${columns.map((column) => `${selectCell(column)}::text`).join()}], ' ')`;
   // The server's locale may not know the case of other letters.
   const patterns = needles.map(
-    (one) =>
-      `%${one
+    (needle) =>
+      `%${needle
         .toLowerCase()
         .replaceAll(/[\\%_]/g, '\\$&')
         .replaceAll(/(?![a-z])\p{Ll}|\0/gu, '%')}%`,

@@ -29,7 +29,7 @@ export function listComparable(columns: readonly RelationColumn[], names: TableN
     judge(neighbours.with(at, secretSample)).some(({ position }) => position === at);
   // DuckDB cannot tell names apart by their case.
   const isUnique = (name: string) =>
-    names.columns.filter((one) => one.toLowerCase() === name.toLowerCase()).length === 1;
+    names.columns.filter((column) => column.toLowerCase() === name.toLowerCase()).length === 1;
   return columns.filter((column, at) => isExact(column) && isUnique(column.name) && !mayBeMasked(at));
 }
 
@@ -38,8 +38,8 @@ export function writeCondition(
   columns: readonly RelationColumn[],
   bind: Bind,
 ): string {
-  const write = (one: Comparison) =>
-    writeComparison(one, columns.find(({ name }) => name === one.column)!, bind);
+  const write = (comparison: Comparison) =>
+    writeComparison(comparison, columns.find(({ name }) => name === comparison.column)!, bind);
   return anyOf.map((all) => `(${all.map(write).join(' AND ') || 'true'})`).join(' OR ');
 }
 

@@ -40,13 +40,14 @@ export const sqliteKind: SourceKind<Database> = {
       if (!isSharedTable(input, name)) continue;
       // A view may depend on the current time, so it is not cached.
       if (kind === 'view') tables.push({ name, open: (hints) => openView(input, table, hints) });
-      if (kind === 'table')
+      if (kind === 'table') {
         tables.push({
           name,
           version,
           open: () => openTable(input, table),
           openWindow: (window) => openWindow(input, table, window),
         });
+      }
     }
     return tables;
   },
@@ -65,8 +66,9 @@ async function* reopen({ path }: Database, { name, columns }: SqliteTable) {
 
 async function openTable(input: Database, listed: SqliteTable, range?: IndexRange): Promise<OpenTable> {
   async function* readRows(init: BatchInit = {}) {
-    for await (const table of reopen(input, listed))
+    for await (const table of reopen(input, listed)) {
       for await (const { rows } of table.batches(init)) yield rows;
+    }
   }
 
   const version = readVersion(input);
@@ -96,9 +98,9 @@ async function openView(input: Database, { name, zone }: SqliteTable, hints: Tab
   const batches = readView(input.path, view, hints, (gap) => gaps.push(gap));
   const sample = hints.isForCatalogue ? [] : ((await batches.next()).value ?? []);
   // Only its values show the type of a computed column.
-  const columns = view.columns.map((one) => ({
-    ...one,
-    type: one.type || (hints.isForCatalogue ? 'TEXT' : ''),
+  const columns = view.columns.map((column) => ({
+    ...column,
+    type: column.type || (hints.isForCatalogue ? 'TEXT' : ''),
   }));
 
   return toOpenTable(input, { ...view, columns, zone, version }, sample, async function* (report) {
@@ -140,22 +142,26 @@ function toOpenTable(
     })),
     time: time && { position: time.position, read: time.format.read },
     async *read(report) {
-      for await (const rows of readRows(report))
+      for await (const rows of readRows(report)) {
         yield rows.map((row) => row.map((cell) => cell?.toString() ?? null));
+      }
 
-      if (readVersion(input) !== version)
+      if (readVersion(input) !== version) {
         report({
           severity: 'assumed',
           text: 'it was written during the query, so its rows are no snapshot.',
         });
-      for (const name of collated)
+      }
+      for (const name of collated) {
         report({
           severity: 'assumed',
           text: `${name} is compared exactly, and not by its collation. For NOCASE, use lower().`,
           columns: [name],
         });
-      if (columns.some(({ type }) => /BLOB/i.test(type)))
+      }
+      if (columns.some(({ type }) => /BLOB/i.test(type))) {
         report({ severity: 'assumed', text: 'its blobs are not shared, and are null.' });
+      }
     },
   };
 }
@@ -165,8 +171,9 @@ function chooseType(declared: string, sample: readonly SqliteCell[]): string {
   if (/CHAR|CLOB|TEXT/i.test(declared)) return 'VARCHAR';
   // Among numbers, a text is an exception, which the query reports.
   const isText = sample.length > 0 && sample.every((cell) => typeof cell === 'string');
-  if (isText || (sample.length === 0 && /DATE|TIME/i.test(declared)))
+  if (isText || (sample.length === 0 && /DATE|TIME/i.test(declared))) {
     return /DATETIME|TIMESTAMP/i.test(declared) ? 'TIMESTAMP' : /DATE/i.test(declared) ? 'DATE' : 'VARCHAR';
+  }
   const hasFractions = /REAL|FLOA|DOUB/i.test(declared) || sample.some((cell) => typeof cell === 'number');
   return hasFractions ? 'DOUBLE' : 'BIGINT';
 }

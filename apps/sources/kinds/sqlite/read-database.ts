@@ -25,25 +25,32 @@ export async function readDatabase(input: FileInput, scan: Scan): Promise<void> 
   const slow = new Map<string, readonly string[] | undefined>();
   for await (const table of readSqlite(input.path)) {
     if (!isSharedTable(input, table.name)) continue;
-    if (table.kind === 'virtual')
+    if (table.kind === 'virtual') {
       scan.notify(`${input.file}: the virtual table ${table.name} was not read.`, 'unread');
+    }
     const rows = table.kind === 'table' ? await openRows(table, input, scan) : undefined;
     if (rows === undefined) continue;
 
     const { place, isLookup } = scan.collector;
     const rowid = /, row (-?\d{1,18})\b/.exec(place ?? '')?.[1];
-    if (rowid !== undefined) await rows.add(await table.readRow(BigInt(rowid), textCharsMax));
-    else if (isLookup && (await table.hasMoreRows(scannedRowsMax)))
+    if (rowid !== undefined) {
+      await rows.add(await table.readRow(BigInt(rowid), textCharsMax));
+    } else if (isLookup && (await table.hasMoreRows(scannedRowsMax))) {
       slow.set(table.name, await rows.lookUpKeys());
-    else if (scan.collector.pastBytes > 0) await rows.scanRecent();
-    else await rows.scanAll();
+    } else if (scan.collector.pastBytes > 0) {
+      await rows.scanRecent();
+    } else {
+      await rows.scanAll();
+    }
   }
 
   // Large tables come last, in case the time runs out.
   if (!slow.values().some((needles) => needles?.length)) return;
-  for await (const table of readSqlite(input.path))
-    if (slow.get(table.name)?.length)
+  for await (const table of readSqlite(input.path)) {
+    if (slow.get(table.name)?.length) {
       await (await openRows(table, input, scan))?.scanAll(slow.get(table.name));
+    }
+  }
 }
 
 /** Returns `undefined` if the table has nothing for this request. */
@@ -92,8 +99,9 @@ async function openRows(source: SqliteTable, input: FileInput, scan: Scan) {
     collector.needles = wanted;
     const needles = () => toCellNeedles(table, collector.needles);
     // The newest batch comes first, in case the time runs out.
-    for await (const batch of source.batches({ textCharsMax, isNewestFirst: true, needles }))
+    for await (const batch of source.batches({ textCharsMax, isNewestFirst: true, needles })) {
       await add(batch);
+    }
   }
 
   /** Reads the window and the time before it, or all rows unless each time column has an index. */
@@ -108,7 +116,7 @@ async function openRows(source: SqliteTable, input: FileInput, scan: Scan) {
 
     scan.notify(`${file}: ${table} is large, so the window was compared only with the recent past.`);
     const seen = new Set<bigint>();
-    for (const range of ranges)
+    for (const range of ranges) {
       for await (const { rows, rowids = [] } of source.batches({
         textCharsMax,
         isNewestFirst: true,
@@ -118,6 +126,7 @@ async function openRows(source: SqliteTable, input: FileInput, scan: Scan) {
         await add({ rows: rows.filter(isNew), rowids: rowids.filter(isNew) });
         for (const rowid of rowids) seen.add(rowid);
       }
+    }
   }
 
   /** Returns the identifiers that no index has. */
@@ -128,9 +137,11 @@ async function openRows(source: SqliteTable, input: FileInput, scan: Scan) {
       collector.needles = [identifier];
       const rows = await add(await source.findRows(keys, textCharsMax));
       // A masked key counts as missed, or the notice would confirm a guess.
-      if (rows.some((row) => row.some((cell) => keys.includes(cell.toLowerCase()))))
+      if (rows.some((row) => row.some((cell) => keys.includes(cell.toLowerCase())))) {
         scan.notify(`${file}: ${table} is large, so ${identifier} was looked up only in its indexes.`, 'cut');
-      else missed.push(identifier);
+      } else {
+        missed.push(identifier);
+      }
     }
     return missed;
   }

@@ -23,10 +23,10 @@ export function readSchema(path: string): Promise<{ tables: TableShape[]; versio
       .prepare(`SELECT name, l.type, sql FROM pragma_table_list AS l JOIN sqlite_schema AS s USING (name, type)
         WHERE name NOT GLOB 'sqlite_*' ORDER BY name`)
       .all() as Definition[];
-    const byName = new Map(all.map((one) => [one.name.toLowerCase(), one]));
+    const byName = new Map(all.map((definition) => [definition.name.toLowerCase(), definition]));
     return {
-      tables: all.map((one) =>
-        one.type === 'view' ? describeView(db, one, byName) : describeTable(db, one),
+      tables: all.map((definition) =>
+        definition.type === 'view' ? describeView(db, definition, byName) : describeTable(db, definition),
       ),
       version: db.prepare('PRAGMA schema_version').get()!.schema_version,
     };
@@ -65,9 +65,11 @@ function describeView(
   byName: ReadonlyMap<string, Definition>,
 ): TableShape {
   const used = new Set([view]);
-  for (const { type, sql } of used)
-    for (const [text] of type === 'view' ? sql.matchAll(token) : [])
+  for (const { type, sql } of used) {
+    for (const [text] of type === 'view' ? sql.matchAll(token) : []) {
       used.add(byName.get(toName(text)) ?? view);
+    }
+  }
 
   return {
     name: view.name,

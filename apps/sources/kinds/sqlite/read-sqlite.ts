@@ -91,7 +91,7 @@ export async function* readSqlite(path: string): AsyncGenerator<SqliteTable> {
     );
     const zone = utcSchema.test(schema) && !/localtime/i.test(schema) ? 'UTC' : undefined;
 
-    for (const layout of layouts)
+    for (const layout of layouts) {
       yield {
         ...layout,
         zone,
@@ -103,6 +103,7 @@ export async function* readSqlite(path: string): AsyncGenerator<SqliteTable> {
         readRow: (rowid, charsMax) =>
           visit((db) => findRows(db, layout, [layout.keys[0]!.column], [rowid], charsMax)),
       };
+    }
   } finally {
     close();
   }
@@ -112,23 +113,23 @@ function readLayout(db: DatabaseSync, table: Record<string, unknown>) {
   const name = String(table.name);
   const kind = table.type as SqliteTable['kind'];
   const list = (sql: string) => (kind === 'table' ? db.prepare(sql).all(name) : []);
-  const columns = list('SELECT name, type FROM pragma_table_xinfo(?)').map((one) => ({
-    name: String(one.name),
-    type: String(one.type),
+  const columns = list('SELECT name, type FROM pragma_table_xinfo(?)').map((row) => ({
+    name: String(row.name),
+    type: String(row.type),
   }));
 
   const hasRowid = table.wr === 0;
   const rowid = ['_rowid_', 'rowid'].find((alias) =>
-    columns.every((one) => one.name.toLowerCase() !== alias),
+    columns.every((column) => column.name.toLowerCase() !== alias),
   );
   const keys = hasRowid
     ? [{ column: rowid ?? 'oid', collation: '' }]
-    : list('SELECT name, coll FROM pragma_index_xinfo(?) WHERE key').map((one) => ({
-        column: quote(one.name),
-        collation: `COLLATE ${quote(one.coll)}`,
+    : list('SELECT name, coll FROM pragma_index_xinfo(?) WHERE key').map((row) => ({
+        column: quote(row.name),
+        collation: `COLLATE ${quote(row.coll)}`,
       }));
   const foreignKeys = list('SELECT "from", "table" FROM pragma_foreign_key_list(?)').map(
-    (one) => [String(one.from), String(one.table)] as const,
+    (row) => [String(row.from), String(row.table)] as const,
   );
   const mayBeCollated =
     list("SELECT 1 FROM sqlite_schema WHERE name = ? AND sql LIKE '%collate%'").length > 0;
@@ -173,7 +174,7 @@ export function listIndexed(db: DatabaseSync, { name }: Pick<Layout, 'name'>): s
   return db
     .prepare(sql)
     .all({ name })
-    .map((one) => `${quote(one.name)} COLLATE ${quote(one.coll)}`);
+    .map((row) => `${quote(row.name)} COLLATE ${quote(row.coll)}`);
 }
 
 function readRange(db: DatabaseSync, layout: Layout, column: string): IndexRange | undefined {
@@ -257,7 +258,7 @@ function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Valu
   const cells = listCells(layout);
   const needles = range ? undefined : init.needles?.();
   // SQLite folds the case of ASCII letters only.
-  if (needles?.every((one) => /^[ -~]*$/.test(one))) {
+  if (needles?.every((needle) => /^[ -~]*$/.test(needle))) {
     const matches = ['0', ...needles.map(() => 'instr(joined, lower(?))')].join(' OR ');
     conditions.push(`(SELECT ${matches} FROM (SELECT lower(concat_ws(' ', ${cells.join()})) AS joined))`);
     values.push(...needles);

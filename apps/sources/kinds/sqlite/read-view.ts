@@ -25,26 +25,26 @@ export function inspectView(path: string, name: string) {
     const pages = program
       .filter(({ opcode }) => opcode === 'OpenRead' || opcode === 'ReopenIdx')
       .map(({ p2 }) => p2);
-    const used = schema.filter(({ rootpage }) => pages.includes(rootpage)).map((one) => one.tbl_name);
+    const used = schema.filter(({ rootpage }) => pages.includes(rootpage)).map((row) => row.tbl_name);
     const columns = db.prepare('SELECT name, type FROM pragma_table_xinfo(?)').all(name);
     // Probing a column of the view would run it.
     const mayBeCollated = schema.some(
-      (one) => [name, ...used].includes(one.name) && /\bcollate\b/i.test(String(one.sql)),
+      (row) => [name, ...used].includes(row.name) && /\bcollate\b/i.test(String(row.sql)),
     );
 
     return {
       name,
       collated: columns
         .filter(({ type }) => mayBeCollated && /CHAR|CLOB|TEXT|^$/i.test(String(type)))
-        .map((one) => String(one.name)),
-      columns: columns.map((one) => ({ name: String(one.name), type: String(one.type) })),
+        .map((column) => String(column.name)),
+      columns: columns.map((column) => ({ name: String(column.name), type: String(column.type) })),
       views: schema.filter(({ type }) => type === 'view').map(({ sql }) => String(sql)),
       tables: schema
-        .filter((one) => one.type === 'table' && used.includes(one.name))
-        .map((one) => ({
-          name: one.name,
-          sql: String(one.sql),
-          indexed: listIndexed(db, { name: String(one.name) }),
+        .filter((row) => row.type === 'table' && used.includes(row.name))
+        .map((row) => ({
+          name: row.name,
+          sql: String(row.sql),
+          indexed: listIndexed(db, { name: String(row.name) }),
         })),
     };
   }).finally(close);
@@ -68,10 +68,11 @@ export async function* readView(path: string, view: View, init: MaskInit, report
       if (used === undefined) continue;
 
       for (const gap of await copyRows(copy, table, init)) report(gap);
-      for (const column of used.indexed)
+      for (const column of used.indexed) {
         copy.exec(
           `CREATE INDEX ${quoteName(`${table.name} ${column}`)} ON ${quoteName(table.name)} (${column})`,
         );
+      }
     }
     for (const sql of view.views) copy.prepare(sql).run();
 
@@ -118,15 +119,17 @@ async function copyRows(copy: DatabaseSync, table: SqliteTable, { unmask }: Mask
   }
 
   const gaps: TableGap[] = [];
-  if (masked.size > 0)
+  if (masked.size > 0) {
     gaps.push({
       severity: 'masked',
       text: `it reads ${table.name}, whose credentials in ${[...masked].join(', ')} are masked.`,
     });
-  if (table.columns.some(({ type }) => /BLOB/i.test(type)))
+  }
+  if (table.columns.some(({ type }) => /BLOB/i.test(type))) {
     gaps.push({
       severity: 'assumed',
       text: `it reads ${table.name}, whose blobs are not shared, and count as null.`,
     });
+  }
   return gaps;
 }

@@ -20,12 +20,13 @@ export async function findTimeRange(
   if (all === undefined || !(await table.hasMoreRows(scannedRowsMax))) return undefined;
 
   const ends = [all.min, all.max];
-  if (ends.every((end) => /^\d{4}-\d\d-\d\d/.test(String(end))))
+  if (ends.every((end) => /^\d{4}-\d\d-\d\d/.test(String(end)))) {
     return {
       column,
       min: since === undefined ? all.min : toDay(since - zoneMsMax),
       max: `${toDay((until ?? lastMs) + zoneMsMax)}~`,
     };
+  }
 
   // Unix time has ten digits in seconds, and more in smaller units.
   const [digits = 0, others] = ends.map((end) =>

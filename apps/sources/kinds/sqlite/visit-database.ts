@@ -37,17 +37,19 @@ export function createDatabaseVisitor(path: string) {
       if (lockShared(guard, path) === 'rollback') return read(guard);
       const log = stat(`${path}-wal`);
       if (log && stat(`${path}-shm`)) return connect(path, 'readonly_shm=1', read);
-      if (!log?.size)
+      if (!log?.size) {
         return whileUnchanged(path, (hasLog) =>
           hasLog ? refuseChange() : connect(path, 'immutable=1', read),
         );
+      }
 
       // A backup may have the log without its index, which SQLite has to build in a folder of ours.
       scratch ??= mkdtempSync(join(tmpdir(), 'ampmesh-database-'));
       const target = join(scratch, 'copy');
       whileUnchanged(path, () => {
-        for (const ending of ['-wal', ''])
+        for (const ending of ['-wal', '']) {
           copyFileSync(path + ending, target + ending, constants.COPYFILE_FICLONE);
+        }
       });
       copy = open(target, '');
       return read(copy);
@@ -126,7 +128,7 @@ function isOpenHere(path: string): boolean {
 function whileUnchanged<Result>(path: string, read: (hasLog: boolean) => Result): Result {
   const look = () => [stat(path), stat(`${path}-wal`)];
   const describe = (files: ReturnType<typeof look>) =>
-    files.map((one) => `${one?.size} ${one?.ctimeMs}`).join();
+    files.map((file) => `${file?.size} ${file?.ctimeMs}`).join();
   const before = look();
   try {
     return read(Boolean(before[1]?.size));

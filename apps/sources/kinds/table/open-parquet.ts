@@ -32,14 +32,16 @@ export function openParquet(path: string, stored: readonly Column[]): OpenTable 
     columns,
     time: position < 0 ? undefined : { position, read: (cell) => Date.parse(`${cell}Z`) || undefined },
     async *read(report) {
-      for (const { name } of stored.filter(isBinary))
+      for (const { name } of stored.filter(isBinary)) {
         report({
           severity: 'assumed',
           text: `${name} has blobs, which are not shared, and is null.`,
           columns: [name],
         });
-      for (const { name } of stored.filter(isJson))
+      }
+      for (const { name } of stored.filter(isJson)) {
         report({ severity: 'assumed', text: `${name} is JSON text.`, columns: [name] });
+      }
 
       const stamp = readStamp(path);
       for (let offset = 0; ; offset += rowsAtOnce) {
@@ -82,10 +84,11 @@ async function withFile<Result>(
       use(db, `FROM read_parquet(${quoteText(name)}, hive_partitioning = false)`),
     );
   } catch (cause) {
-    if (/Unsupported compression codec/i.test(String(cause)))
+    if (/Unsupported compression codec/i.test(String(cause))) {
       throw new Error('its compression is not supported. Write it with Snappy, zstd, gzip or LZ4_RAW', {
         cause,
       });
+    }
     // Its message may quote the path or a value.
     throw new Error('it is no valid Parquet file, or its rows are too large', { cause });
   } finally {

@@ -31,20 +31,24 @@ export async function openSheet(path: string, hints: TableHints, encoding?: stri
     time: position < 0 ? undefined : { position, read: (cell) => Date.parse(`${cell}Z`) || undefined },
     *read(report) {
       const converters = table.columns.map(({ column }) => createConverter(column));
-      for (const rows of table.pieces)
+      for (const rows of table.pieces) {
         yield rows.map((row) =>
           table.columns.map(({ at }, index) => converters[index]!.convert(row[at] ?? '') || null),
         );
+      }
 
       const ends = converters.map((converter) => converter.finish());
       // A product keeps the width of its factors, so narrow decimals would overflow.
-      for (const [at, { type }] of ends.entries())
+      for (const [at, { type }] of ends.entries()) {
         columns[at]!.type = type.replace('DECIMAL(18', 'DECIMAL(38');
+      }
       const sheets = table.isSheet ? table.notes : [];
-      for (const text of [...table.warnings, ...ends.flatMap(({ doubts }) => doubts), ...sheets])
+      for (const text of [...table.warnings, ...ends.flatMap(({ doubts }) => doubts), ...sheets]) {
         report({ severity: table.omissions.includes(text) ? 'unread' : 'assumed', text });
-      for (const [at, { warnings }] of ends.entries())
+      }
+      for (const [at, { warnings }] of ends.entries()) {
         for (const text of warnings) report({ severity: 'assumed', text, columns: [names[at]!] });
+      }
     },
   };
 }

@@ -70,8 +70,9 @@ export async function readTable(input: FileInput, text: OpenText, scan: Scan): P
     const batch = parsed.splice(0);
     let rows: readonly (readonly string[])[] = batch.map(({ cells }) => cells);
     for (const header of headers) ({ rows } = await maskRows({ ...names, columns: header }, rows));
-    for (const [at, row] of rows.entries())
+    for (const [at, row] of rows.entries()) {
       scan.collector.add({ ...describeRow(columns, row, time), file, line: batch[at]!.line });
+    }
   }
 
   async function* readPieces() {

@@ -30,8 +30,9 @@ export function collectChanges({ since = -Infinity, until = Infinity }: TimeWind
       if (entry.at === undefined || entry.at > until) return;
       const period = entry.at < since ? 'before' : 'inside';
       if (entry.isChange) {
-        if (period === 'inside')
+        if (period === 'inside') {
           commits.push({ ...toRecord(entry), change: 'Committed', score: commitScore });
+        }
         return;
       }
 
@@ -48,8 +49,9 @@ export function collectChanges({ since = -Infinity, until = Infinity }: TimeWind
       const windowMs = Math.min(until, Date.now()) - since;
       const found = [...comparisons].flatMap(([name, { templates, values }]) => {
         if (templates.isFull) notify(`${name}: it has too many kinds of record to compare them all.`, 'cut');
-        if (templates.total.before < pastRecords.short && templates.total.inside > 0)
+        if (templates.total.before < pastRecords.short && templates.total.inside > 0) {
           notify(`${name}: it has few records before the window, so routine ones may look new.`);
+        }
         return [...templates.listChanges(windowMs), ...values.listChanges()];
       });
       return [...commits, ...found].sort((a, b) => b.score! - a.score!).slice(0, findingsMax);

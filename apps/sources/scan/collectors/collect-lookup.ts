@@ -58,15 +58,16 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
       firsts.add(entry);
     }
     if (hits.count > rareHitsMax) {
-      const isKept = (one: Entry, at: number) =>
-        firsts.has(one) || at >= hits.entries.length - sampleMax.last;
+      const isKept = (entry: Entry, at: number) =>
+        firsts.has(entry) || at >= hits.entries.length - sampleMax.last;
       for (const [at, one] of hits.entries.entries()) if (!isKept(one, at)) keptChars -= one.text.length;
       hits.entries = hits.entries.filter(isKept);
     }
 
     if (keptChars > keptCharsMax) throw new Error('too many records match');
-    if (hits.count >= countedMax && groups === inside)
-      collector.needles = collector.needles!.filter((one) => one !== identifier);
+    if (hits.count >= countedMax && groups === inside) {
+      collector.needles = collector.needles!.filter((needle) => needle !== identifier);
+    }
   }
 
   const collector: Collector = {
@@ -84,8 +85,9 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
       const lower = entry.text.toLowerCase();
       for (const identifier of entry.defines === undefined ? collector.needles! : [entry.defines]) {
         const isWhole = hasWhole(lower, identifier);
-        if (isWhole || hasPart(lower, identifier))
+        if (isWhole || hasPart(lower, identifier)) {
           keep(isInside ? inside : outside, identifier, entry, !isWhole);
+        }
       }
     },
     finish: () =>

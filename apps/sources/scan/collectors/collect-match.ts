@@ -74,8 +74,9 @@ export function collectMatch(query: string, window: TimeWindow, init: MaskInit =
       extendSpan(group, entry);
       group.entries.push(entry);
       if (group.entries.length > shownMax) group.entries.sort(byTime).shift();
-      if (groups.size > groupsMax.kept)
+      if (groups.size > groupsMax.kept) {
         for (const [weak] of rank().slice(groupsMax.kept / 2)) groups.delete(weak);
+      }
     },
     finish(notify) {
       const shown = rank().map(([, group]) => group);

@@ -51,7 +51,7 @@ const firstWordOf = (state: string) => state.split(' ', 1)[0]!;
 
 /** The lines of a snapshot, by what remains of them in a comparison. */
 export function listStateLines({ text }: Pick<Snapshot, 'text'>) {
-  const byState = new Map(splitState(text).map((one) => [toStateLine(one.text), one]));
+  const byState = new Map(splitState(text).map((line) => [toStateLine(line.text), line]));
   byState.delete('');
   return byState;
 }
@@ -76,7 +76,7 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
   const isStable = (state: string) => past.every((lines) => lines.has(state));
   const labelOf = (state: string) => state.split(/[ -]/, 2).join(' ').replace(/ \d+$/, '');
   const unstable = new Set(
-    past.flatMap((lines) => [...lines.keys()].filter((one) => !isStable(one)).map(labelOf)),
+    past.flatMap((lines) => [...lines.keys()].filter((key) => !isStable(key)).map(labelOf)),
   );
   const found = new Map<string, Found['records'][number]>();
 
@@ -119,23 +119,25 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
         score: isFailure ? scores.failure : usual,
       });
     }
-    for (const [state, { text }] of [...byFirstWord.values()].flat())
+    for (const [state, { text }] of [...byFirstWord.values()].flat()) {
       found.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });
+    }
   }
 
   rescoreGauges(before, inside, found);
-  const values = listValueChanges(before, inside, [...found.values()]).map((one) => ({
-    ...one,
+  const values = listValueChanges(before, inside, [...found.values()]).map((change) => ({
+    ...change,
     file,
     isLog: true,
   }));
   const records = [...found.values(), ...values].sort((a, b) => b.score! - a.score!);
   const rest = records.splice(findingsMax);
-  if (rest.length > 0)
+  if (rest.length > 0) {
     gaps.push({
       severity: 'assumed',
       text: `${file}: it shows the first ${findingsMax} of ${findingsMax + rest.length} changes.`,
     });
+  }
   return { records, read: [{ name: file }], gaps };
 }
 
@@ -148,16 +150,18 @@ function rescoreGauges(
   const past = before.map(({ text }) => splitState(text));
   const rate = rateGauges(past.slice(1).map((lines, at) => listEdits(past[at]!, lines)));
 
-  for (const { text } of inside.filter((one) => one.text.includes('%')))
+  for (const { text } of inside.filter((snapshot) => snapshot.text.includes('%'))) {
     for (const edit of listEdits(past.at(-1)!, splitState(text))) {
       const move = rate(edit);
       if (move === undefined) continue;
       const state = toStateLine(edit.now!.text);
       const record = found.get(state);
       const score = Math.max(scores.changed * move, 2 * scores.drift);
-      if (record !== undefined)
+      if (record !== undefined) {
         found.set(state, { ...record, text: show(edit), change: 'Changed line', score });
+      }
     }
+  }
 }
 
 const show = ({ now, old }: Edit) => (now && old ? `${now.text}\nwas: ${old.text}` : (now ?? old)!.text);

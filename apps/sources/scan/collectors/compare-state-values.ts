@@ -22,7 +22,7 @@ export const splitState = (text: string): StateLine[] =>
   text
     .split('\n')
     .map((line, at) => ({ text: line.trim().replaceAll(/\s+/g, ' '), line: at + 1 }))
-    .filter((one) => one.text !== '');
+    .filter((row) => row.text !== '');
 
 const toWords = ({ text }: StateLine) =>
   text.replaceAll(timestamp, (time) => time.replaceAll(/[ ,]/g, '')).split(/[ ,;="]+/);
@@ -56,7 +56,7 @@ export function countChanges(steps: readonly (readonly Edit[])[]): (edit: Edit) 
   const changed = steps.map((edits) => new Set(edits.flatMap(({ values }) => values)));
   return ({ values }) =>
     values.reduce(
-      (least, value) => Math.min(least, changed.filter((one) => one.has(value)).length),
+      (least, value) => Math.min(least, changed.filter((changes) => changes.has(value)).length),
       steps.length,
     );
 }

@@ -50,16 +50,18 @@ export class ValueComparison {
   readonly #series = new Map<string, Series>();
 
   add(entry: Entry, period: 'before' | 'inside'): void {
-    for (const labels of new Set(['', entry.labels ?? '']))
+    for (const labels of new Set(['', entry.labels ?? ''])) {
       for (const [column, value] of entry.values ?? []) {
         const key = `${column}\n${labels}`;
-        if (!this.#series.has(key) && (labels === '' || this.#series.size < seriesMax))
+        if (!this.#series.has(key) && (labels === '' || this.#series.size < seriesMax)) {
           this.#series.set(key, { column, labels, before: new Sample(), inside: new Sample() });
+        }
 
         const series = this.#series.get(key);
         series?.[period].add(value);
         if (series !== undefined && period === 'inside') series.first ??= entry;
       }
+    }
   }
 
   /** The largest change of each column. */

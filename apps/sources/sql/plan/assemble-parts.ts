@@ -18,23 +18,28 @@ export async function assembleParts(
 ): Promise<AssemblyReply> {
   const { sql, columns, views, parts } = order;
   const files = parts.map((_, at) => join(scratch, `${at}.csv`));
-  await lockDatabase(db, files, [order, ...views].map((one) => one.sql).join());
-  for (const one of [order, ...views]) await inspectSql(db, one.sql);
+  await lockDatabase(db, files, [order, ...views].map((view) => view.sql).join());
+  for (const view of [order, ...views]) await inspectSql(db, view.sql);
 
   const invalid = new Set<number>();
-  for (const [at, part] of parts.entries())
+  for (const [at, part] of parts.entries()) {
     for (const sender of await loadPart(db, part, order, files[at]!)) invalid.add(sender);
-  if (invalid.size > 0)
-    for (const { name } of parts)
+  }
+  if (invalid.size > 0) {
+    for (const { name } of parts) {
       await db.run(`DELETE FROM ${quoteName(name)} WHERE sender IN (${[...invalid]})`);
+    }
+  }
 
   try {
-    for (const view of views)
+    for (const view of views) {
       await db.run(`CREATE VIEW ${quoteName(view.name)} AS FROM query(${quoteText(view.sql)})`);
+    }
     const result = await readRows(db, sql, queryLimits.totalBytesMax);
     const listTypes = (all: typeof columns) => all.map(({ type }) => type).join();
-    if (listTypes(result.columns) !== listTypes(columns))
+    if (listTypes(result.columns) !== listTypes(columns)) {
       return { error: 'The types of the result depend on its rows' };
+    }
     return { result: { ...result, columns }, invalidSenders: [...invalid] };
   } catch (cause) {
     const error = await explainFailure(undefined, cause);
@@ -52,8 +57,9 @@ async function loadPart(
 ) {
   for (const type of new Set(types)) if (!(await isValidType(db, type))) throw new Error('a type is invalid');
   writeFileSync(file, '');
-  for (const { sender, rows } of sent)
+  for (const { sender, rows } of sent) {
     appendFileSync(file, toCsv(rows.map((row) => [String(sender), ...row])));
+  }
 
   const texts = types.map((_, at) => ({ name: `t${at}`, type: 'VARCHAR' }));
   const fields = [{ name: 'sender', type: 'INTEGER' }, ...texts, { name: 'copies', type: 'BIGINT' }];

@@ -40,7 +40,9 @@ export async function bindStatement(
   );
   const agreed: AgreedTable[] = [];
   for (const name of inspected.tables) {
-    const fixed = findFixedColumns(name, inspected)?.filter((one) => one.name !== 'duration' || !hasDuration);
+    const fixed = findFixedColumns(name, inspected)?.filter(
+      (column) => column.name !== 'duration' || !hasDuration,
+    );
     const layouts = fixed ? [fixed] : request.tables.find((table) => table.name === name)!.layouts;
     const hasSenders = fixed !== undefined || historyTables.includes(name);
     const columns = (await agreeColumns(db, layouts)).map((column) => ({
@@ -52,7 +54,7 @@ export async function bindStatement(
 
   // `machine` and `source` are added only where they are missed, because they would beat an alias of that name.
   const choices = [[], ['machine'], ['source'], senderNames].filter((names) =>
-    names.every((one) => named.has(one)),
+    names.every((name) => named.has(name)),
   );
   let failure: unknown;
   for (const added of choices) {

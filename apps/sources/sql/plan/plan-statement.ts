@@ -52,8 +52,11 @@ async function planInspected(
   if (unknownTables.length > 0) return { unknownTables, names: names.usesAll ? undefined : [...named] };
 
   const invalidTypes: string[] = [];
-  for (const type of new Set(request.tables.flatMap(({ layouts }) => layouts.flat().map((one) => one.type))))
+  for (const type of new Set(
+    request.tables.flatMap(({ layouts }) => layouts.flat().map((column) => column.type)),
+  )) {
     if (!(await isValidType(db, type))) invalidTypes.push(type);
+  }
   if (invalidTypes.length > 0) return { invalidTypes };
 
   const bound = await bindStatement(db, request, names, named);
@@ -91,7 +94,7 @@ async function planBound(
     notices: tables.flatMap((table) =>
       table.columns
         .filter(({ name }) => names.usesColumn(name))
-        .flatMap((one) => describeMixed(table.name, one)),
+        .flatMap((column) => describeMixed(table.name, column)),
     ),
   };
 }

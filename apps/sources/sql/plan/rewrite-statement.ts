@@ -37,8 +37,9 @@ export async function rewriteStatement(planning: Planning, root: Syntax): Promis
       const output = select.select_list[at]!;
       if (keyOf(output) !== keyOf(before)) output.alias ||= await printExpression(db, before);
     }
-    for (const { node, view } of scope.references)
+    for (const { node, view } of scope.references) {
       Object.assign(node, { alias: aliasOf(node), table_name: view });
+    }
     demands.push(...scope.references);
   }
   return demands;
@@ -56,8 +57,9 @@ export async function fixClocks({ db, tables }: Planning, root: Syntax, nowMs: n
     taken.has(bareNameOf(node)!) ? undefined : clockTypes.get(node.function_name ?? bareNameOf(node));
 
   const clocks = nodes.filter(typeOf);
-  for (const node of clocks)
+  for (const node of clocks) {
     replaceNode(node, await parseExpression(db, `'${new Date(nowMs).toISOString()}'::${typeOf(node)}`));
+  }
   return clocks.length > 0;
 }
 
@@ -68,7 +70,8 @@ async function dropUnreadStars({ db }: Planning, root: Syntax): Promise<void> {
     if (kind !== 'EXISTS' || !select || !isSelect(select)) continue;
     const isPlain = select.modifiers.length + select.group_sets.length === 0 && !groupsByAll(select);
     const star = keyOf(await parseExpression(db, '*'));
-    if (isPlain && select.select_list.every((output) => keyOf(output) === star))
+    if (isPlain && select.select_list.every((output) => keyOf(output) === star)) {
       select.select_list = [await parseExpression(db, '1')];
+    }
   }
 }

@@ -92,8 +92,9 @@ export async function moveExpressions(scope: SelectScope, root: object, mayMove 
   const owner = node.class !== undefined && mayMove(node) ? findOwner(node, scope.movable) : undefined;
   const cell = owner && (await addCell(scope, owner, 'expressions', node));
   if (cell !== undefined) return replaceNode(node, toColumn(cell.name));
-  for (const child of listChildren(node))
+  for (const child of listChildren(node)) {
     if (child !== node.subquery) await moveExpressions(scope, child, mayMove);
+  }
 }
 
 /** The expressions of GROUP BY, where a column beats an alias. */
@@ -111,7 +112,9 @@ export function listGroupKeys({ select, references }: SelectScope): Syntax[] {
 export function dropColumns({ select, references }: SelectScope): void {
   const outputKeys = listOutputKeys(select);
   const names = collectNames(listAll(select).filter((node) => !outputKeys.includes(node)));
-  for (const reference of references)
-    if (!reference.readsAll)
+  for (const reference of references) {
+    if (!reference.readsAll) {
       reference.columns = reference.columns.filter(({ name }) => names.has(lower(name)));
+    }
+  }
 }

@@ -151,7 +151,9 @@ export async function addCell(
   kind: 'expressions' | 'aggregates',
   node: Syntax,
 ): Promise<Cell | undefined> {
-  if (reference.readsAll || listAll(node).some((one) => isSenderColumn(reference, one))) return undefined;
+  if (reference.readsAll || listAll(node).some((syntax) => isSenderColumn(reference, syntax))) {
+    return undefined;
+}
   const cells = reference[kind];
   const key = keyOf(node);
   if (!cells.has(key)) {

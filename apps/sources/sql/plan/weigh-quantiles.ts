@@ -60,10 +60,10 @@ export async function weighQuantiles(
   const keys = findPartition(scope, reference);
   const quantiles = [];
   for (const node of aggregates) quantiles.push(await readQuantile(scope, reference, node));
-  if (keys === undefined || !quantiles.every((one) => one !== undefined)) return false;
+  if (keys === undefined || !quantiles.every((quantile) => quantile !== undefined)) return false;
 
   const partition = keys.length === 0 ? '' : `PARTITION BY ${keys.join()}`;
-  for (const [value, alike] of Map.groupBy(quantiles, (one) => one.value)) {
+  for (const [value, alike] of Map.groupBy(quantiles, (quantile) => quantile.value)) {
     const ranked = { value, rank: scope.createName(), total: scope.createName() };
     const sum = `sum(if(${value} IS NULL, 0, ${scope.prefix}count))`;
     reference.windows.push(
@@ -91,7 +91,9 @@ function findPartition(scope: SelectScope, reference: Reference): string[] | und
   if (groupsByAll(select) && listAll(others, (child) => !isAggregate(child)).some(isColumn)) return undefined;
 
   const columns = keys.filter((key) => key.class !== 'CONSTANT').map((key) => findViewColumn(reference, key));
-  return columns.every((one) => one !== undefined) ? columns.map(({ name }) => quoteName(name)) : undefined;
+  return columns.every((column) => column !== undefined)
+    ? columns.map(({ name }) => quoteName(name))
+    : undefined;
 }
 
 function findViewColumn({ table, expressions, hasColumn }: Reference, node: Syntax | undefined) {
@@ -103,8 +105,9 @@ function findViewColumn({ table, expressions, hasColumn }: Reference, node: Synt
 async function readQuantile({ db }: SelectScope, reference: Reference, node: Syntax) {
   const formula = formulas.get(node.function_name);
   const { orders } = node.order_bys!;
-  if (formula === undefined || node.filter || node.schema || orders[0]?.type === 'DESCENDING')
+  if (formula === undefined || node.filter || node.schema || orders[0]?.type === 'DESCENDING') {
     return undefined;
+  }
 
   // WITHIN GROUP has the value in its ordering.
   const [argument, given, ...rest] = [...orders.map(({ expression }) => expression), ...argumentsOf(node)];
@@ -114,8 +117,9 @@ async function readQuantile({ db }: SelectScope, reference: Reference, node: Syn
 
   const isList = given?.function_name === 'list_value';
   const fractions = given === undefined ? ['0.5'] : [];
-  for (const one of isList ? argumentsOf(given) : given ? [given] : [])
-    fractions.push(await printExpression(db, one));
+  for (const syntax of isList ? argumentsOf(given) : given ? [given] : []) {
+    fractions.push(await printExpression(db, syntax));
+  }
   if (!fractions.every((fraction) => /^0?\.\d{1,9}$/.test(fraction))) return undefined;
   return { node, formula, value: quoteName(column.name), fractions, isList };
 }

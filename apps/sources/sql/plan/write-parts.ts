@@ -62,15 +62,15 @@ function writeQuery(demand: Demand, layout: Layout): PlannedPart['queries'][numb
     scalarType.test(type) && !looseTypes.includes(type) ? sql : `(${sql})::VARCHAR`;
   // A source is not told the names of columns that only others have, unless the statement names them.
   const keys = [
-    ...sent.map((one) =>
-      findColumn(layout, one.name) ? toKey({ ...one, sql: quoteName(one.name) }) : 'NULL',
+    ...sent.map((column) =>
+      findColumn(layout, column.name) ? toKey({ ...column, sql: quoteName(column.name) }) : 'NULL',
     ),
     ...demand.expressions.values().map(toKey),
   ];
   const read = table.columns.filter(
-    (one) =>
-      (table.isFixed || !one.isSender) &&
-      (inputs.has(lower(one.name)) || (sent.includes(one) && findColumn(layout, one.name))),
+    (column) =>
+      (table.isFixed || !column.isSender) &&
+      (inputs.has(lower(column.name)) || (sent.includes(column) && findColumn(layout, column.name))),
   );
 
   const cells = [...keys, ...demand.aggregates.values().map(({ sql }) => sql), firstRows ? '1' : 'count(*)'];

@@ -51,11 +51,12 @@ function addOrigins(names: Set<string>, nodes: readonly Syntax[]): string[] {
     nodes.flatMap((node) => listAliases(node).map((alias) => ({ alias, node }))),
     ({ alias }) => lower(alias),
   );
-  for (const name of names)
+  for (const name of names) {
     for (const { node } of definitions.get(name) ?? []) {
       const origins = node.type === 'BASE_TABLE' ? [anyName] : listValueNames(node.subquery?.node ?? node);
       for (const origin of origins) names.add(origin);
     }
+  }
   return [...names];
 }
 
@@ -90,4 +91,5 @@ function listDistinctKeys(query: Syntax): Syntax[] {
   return query.group_expressions.map((key) => query.select_list[(integerOf(key) ?? 0) - 1] ?? key);
 }
 
-const listOutputs = (query: Syntax) => listOwn(query).flatMap((one) => (one as Select).select_list ?? []);
+const listOutputs = (query: Syntax) =>
+  listOwn(query).flatMap((syntax) => (syntax as Select).select_list ?? []);

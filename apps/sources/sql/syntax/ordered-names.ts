@@ -22,8 +22,9 @@ export function listOrderedNames(root: Syntax): string[] {
   const names = new Set(nodes.flatMap(listOrderedValues).flatMap(listPlainNames));
 
   const byAlias = Map.groupBy(nodes, ({ alias }) => lower(alias ?? ''));
-  for (const name of names)
+  for (const name of names) {
     for (const origin of byAlias.get(name)?.flatMap(listPlainNames) ?? []) names.add(origin);
+  }
   return [...names];
 }
 

@@ -31,8 +31,9 @@ export async function parseStatement(db: DuckDBConnection, sql: string): Promise
   const isReading = listAll(parsed).every(
     (node) => !('modifiers' in node) || readingNodes.includes(node.type!),
   );
-  if (parsed.statements?.length !== 1 || !isReading)
+  if (parsed.statements?.length !== 1 || !isReading) {
     throw new SqlError('Only one SELECT statement is allowed');
+  }
   return parsed.statements[0]!.node;
 }
 
@@ -47,8 +48,9 @@ export async function printStatement(db: DuckDBConnection, node: Syntax): Promis
     'SELECT text, json_serialize_sql(text) FROM (SELECT json_deserialize_sql($1::JSON) AS text)',
     [JSON.stringify({ statements: [{ node }] })],
   );
-  if (JSON.stringify(readTree<Parsed>(String(json)).statements?.[0]?.node) !== JSON.stringify(node))
+  if (JSON.stringify(readTree<Parsed>(String(json)).statements?.[0]?.node) !== JSON.stringify(node)) {
     throw new SqlError('The statement cannot be printed exactly');
+  }
   return String(sql);
 }
 

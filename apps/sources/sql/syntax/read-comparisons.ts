@@ -58,11 +58,12 @@ export async function readComparisons(
 }
 
 function listForms(node: Syntax): Form[] {
-  if (node.type === 'COMPARE_BETWEEN')
+  if (node.type === 'COMPARE_BETWEEN') {
     return [
       [node.input!, '>=', [node.lower!]],
       [node.input!, '<=', [node.upper!]],
     ];
+  }
 
   if (node.type === 'OPERATOR_NOT') {
     const [form] = listForms(node.children![0]!);
@@ -105,8 +106,9 @@ async function readConstant(
   const text = String(value);
   // A text takes the type of what it is compared with, which in a list may be another constant.
   const isLiteral = textOf(node) !== undefined && (type === 'TIMESTAMP' || textOf(node) === text);
-  if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text))
+  if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text)) {
     return undefined;
+  }
   // The server has the values before masking, so it could confirm a guessed credential.
   return hasMask(await maskCredentials(text)) ? undefined : text;
 }

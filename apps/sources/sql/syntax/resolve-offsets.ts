@@ -97,7 +97,9 @@ async function withEmptyViews<Value>(db: DuckDBConnection, read: () => Promise<V
 
 function ordersAsText(node: Located): boolean {
   if (!/^COMPARE_(LESS|GREATER|BETWEEN)/.test(String(node.type))) return false;
-  return node.children!.some((one) => isCandidate(isCastTo(/"VARCHAR"/, one) ? operandOf(one)! : one));
+  return node.children!.some((child) =>
+    isCandidate(isCastTo(/"VARCHAR"/, child) ? operandOf(child)! : child),
+  );
 }
 
 /** A statement that fails has no expressions here, and reports its error when it runs. */
@@ -131,16 +133,19 @@ function findUses(parsed: readonly Located[], bound: readonly Located[]): Map<Lo
     if (isCastTo(zonelessType, node)) mark(operandOf(node), 'time');
     if (isCastTo(zonedType, node)) mark(operandOf(node), 'zoned');
   }
-  for (const node of parsed)
+  for (const node of parsed) {
     if (node.function_name === 'timezone') mark(argumentsOf(node)[1]?.child, 'zoned');
+  }
 
   // The plan has a repeated expression only once, as with GROUP BY.
   const constants = new Map(parsed.filter(isCandidate).map((node) => [node.query_location, node]));
   const uses = new Map<Located, Use | undefined>();
   for (const equal of Map.groupBy(constants.values(), textOf).values()) {
-    const known = [...new Set(equal.flatMap((one) => byLocation.get(one.query_location) ?? []))];
+    const known = [
+      ...new Set(equal.flatMap((expression) => byLocation.get(expression.query_location) ?? [])),
+    ];
     const common = known.length === 1 ? known[0] : undefined;
-    for (const one of equal) uses.set(one, byLocation.get(one.query_location) ?? common);
+    for (const expression of equal) uses.set(expression, byLocation.get(expression.query_location) ?? common);
   }
   return uses;
 }

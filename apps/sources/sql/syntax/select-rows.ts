@@ -53,11 +53,12 @@ export async function selectRows(
   const names = table.columns.map(({ name }) => lower(name));
   const selections: RowSelection[] = [];
 
-  for (const [select, references] of selects)
-    for (const from of references.filter((one) => lower(one.table_name!) === lower(table.name))) {
+  for (const [select, references] of selects) {
+    for (const from of references.filter((reference) => lower(reference.table_name!) === lower(table.name))) {
       const reader = { select, from, columns: table.comparable, names };
       selections.push(await selectForReader(db, skipProjection(reader, [...selects.keys()])));
     }
+  }
   if (selections.length === 1) return selections[0]!;
   return { anyOf: selections.length === 0 ? [[]] : selections.flatMap(({ anyOf }) => anyOf) };
 }
@@ -84,8 +85,9 @@ function skipProjection(reader: Reader, selects: readonly Select[]): Reader {
     !hasClearNames ||
     !listAll(outputs).every(isPure) ||
     !listConjuncts(select.where_clause).every(readsNoValue)
-  )
+  ) {
     return reader;
+  }
 
   const unchanged = outputs.filter(({ alias }) => !alias).map(nameOf);
   return {
@@ -101,8 +103,9 @@ async function selectForReader(
   { select, from, columns, names }: Reader,
 ): Promise<RowSelection> {
   const isAlone = select.from_table === from && from.column_name_alias!.length === 0;
-  if (dependsOnContext(select) || !(isAlone || listUnpadded(select.from_table).includes(from)))
+  if (dependsOnContext(select) || !(isAlone || listUnpadded(select.from_table).includes(from))) {
     return { anyOf: [[]] };
+  }
 
   const isOwn = createColumnTest(select, from, names);
   const findColumn = (node: Syntax) =>

@@ -40,12 +40,14 @@ export function listSelects(root: Syntax): Map<Select, Syntax[]> {
 
     const select = isSelect(node) ? node : outer;
     if (isSelect(node)) found.set(node, []);
-    if (node.type === 'BASE_TABLE' && !hidden.includes(lower(node.table_name!)))
+    if (node.type === 'BASE_TABLE' && !hidden.includes(lower(node.table_name!))) {
       found.get(select!)!.push(node);
+    }
     for (const child of listChildren(node)) {
       const isRecursion = node.cte_name !== undefined && child === node.right;
-      if (child !== node.cte_map)
+      if (child !== node.cte_map) {
         visit(child, isRecursion ? [...hidden, lower(node.cte_name!)] : hidden, select);
+      }
     }
   }
 
@@ -83,7 +85,7 @@ export const listAliased = (select: Select, node: Syntax) =>
   select.select_list.filter(({ alias }) => alias && lower(alias) === bareNameOf(node));
 
 export const namesNoAlias = (select: Select, node: Syntax) =>
-  listAll(node).every((one) => listAliased(select, one).length === 0);
+  listAll(node).every((syntax) => listAliased(select, syntax).length === 0);
 
 /** The keys of ORDER BY that mean outputs: `ALL`, and aliases, which beat columns there. */
 export function listOutputKeys(select: Select): Syntax[] {
@@ -119,8 +121,9 @@ export function findFirstRows(select: Select): FirstRows | undefined {
   const { limit_type: unit, limit, offset } = modifiers.at(-1) ?? {};
   const count = (integerOf(limit) ?? Number.NaN) + (offset ? (integerOf(offset) ?? Number.NaN) : 0);
   if (unit !== 'ROW_COUNT' || !(count >= 0) || modifiers[0]!.type === 'DISTINCT_MODIFIER') return undefined;
-  if (select.group_sets.length > 0 || groupsByAll(select) || select.having || select.qualify)
+  if (select.group_sets.length > 0 || groupsByAll(select) || select.having || select.qualify) {
     return undefined;
+  }
 
   const isPlainStar = (node: Syntax) =>
     node.class === 'STAR' && !node.columns && node.replace_list!.length + node.rename_list!.length === 0;
@@ -137,10 +140,11 @@ export function findFirstRows(select: Select): FirstRows | undefined {
 
 function resolveOrderKey(select: Select, key: Syntax): Syntax | undefined {
   const position = integerOf(key);
-  if (position !== undefined)
+  if (position !== undefined) {
     return listAll(select.select_list).some(readsUnnamedColumns)
       ? undefined
       : select.select_list[position - 1];
+  }
 
   const aliased = listAliased(select, key);
   if (aliased.length === 1) return aliased[0];

@@ -15,7 +15,7 @@ function survey(cities: Cities) {
   const all = [...cities.keys()];
   const nearest = all.map((city) =>
     all
-      .filter((one) => one !== city)
+      .filter((other) => other !== city)
       .sort((a, b) => distance(city, a) - distance(city, b))
       .slice(0, neighbourCount),
   );
@@ -24,8 +24,8 @@ function survey(cities: Cities) {
   while (regions.length < regionsMax && regions[0]!.length > 4) {
     const region = regions.shift()!;
     const extent = (axis: 0 | 1) =>
-      Math.max(...region.map((one) => cities[one]![axis])) -
-      Math.min(...region.map((one) => cities[one]![axis]));
+      Math.max(...region.map((other) => cities[other]![axis])) -
+      Math.min(...region.map((other) => cities[other]![axis]));
     const axis = extent(0) > extent(1) ? 0 : 1;
     region.sort((a, b) => cities[a]![axis] - cities[b]![axis]);
     regions.push(region.splice(region.length >> 1), region);

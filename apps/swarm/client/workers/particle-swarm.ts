@@ -29,8 +29,9 @@ export function particleWorker(init: ParticleInit): SwarmWorker<Vector> {
   return {
     directions: () => [...kicks.keys()],
     propose({ parent: { candidate: leader }, ownBest, direction, random, signal }) {
-      if (leader.length !== bounds.length)
+      if (leader.length !== bounds.length) {
         throw new Error(`The candidate has ${leader.length} numbers, but there are ${bounds.length} bounds.`);
+      }
       const before = particles.get(signal) ?? {
         position: bounds.map(([low, high]) => low + random() * (high - low)),
         velocity: bounds.map(() => 0),

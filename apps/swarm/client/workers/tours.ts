@@ -71,8 +71,9 @@ export function crossTours(tour: Tour, other: readonly number[][], distance: Dis
       let city = mixed[first]![0]!;
       city !== first;
       city = mixed[city]!.find((next) => next !== path.at(-2))!
-    )
+    ) {
       path.push(city);
+    }
     if (path.length === tour.length) [result, links] = [path, mixed];
   }
   return result;
@@ -93,9 +94,9 @@ export function untangle(
     for (const step of [1, -1]) {
       const b = beside(a, step);
       const c = nearest[a]!.find(
-        (one) =>
-          distance(a, b) + distance(one, beside(one, step)) >
-          (distance(a, one) + distance(b, beside(one, step))) * (1 + epsilon),
+        (other) =>
+          distance(a, b) + distance(other, beside(other, step)) >
+          (distance(a, other) + distance(b, beside(other, step))) * (1 + epsilon),
       );
       if (c === undefined) continue;
       const d = beside(c, step);

@@ -76,8 +76,9 @@ function input(field: AppField): string {
   };
   if (field.type === 'long') return `<label>${label} <textarea ${common} rows="3"></textarea></label>`;
   if (field.type === 'yes-no') return `<label><input type="checkbox" ${common}> ${label}</label>`;
-  if (field.type === 'reference')
+  if (field.type === 'reference') {
     return `<label>${label} <select ${common} data-to="${field.to}"><option value="">–</option></select></label>`;
+  }
   if (field.type === 'choice') {
     const options = (field.options ?? []).map((option) => `<option>${escapeHtml(option)}</option>`).join('');
     return `<label>${label} <select ${common}>${options}</select></label>`;

@@ -48,8 +48,9 @@ export function readCells(columns: readonly NamedColumn[]) {
   /** Looks up a word: exactly, by stem, and then as a typo. */
   function seek(word: Word): readonly [ReadonlySet<Entry>, fit: number] {
     const [exact, stemmed] = [index.get(word.plain), index.get(`~${word.stem}`)];
-    if (exact !== undefined || stemmed !== undefined)
+    if (exact !== undefined || stemmed !== undefined) {
       return [exact ?? stemmed!, exact === undefined ? 0.97 : 1];
+    }
     // "Inactive" is no slip of "active".
     if (isCommon(word) || /^(?:un|non|in|dis)/.test(word.plain)) return [new Set(), 0];
     const slip = [...index.keys()].find((key) => key.length >= slipMin && isTypo(word.plain, key));
@@ -61,7 +62,7 @@ export function readCells(columns: readonly NamedColumn[]) {
     const found = words.map((word) => byWord.get(word.plain)!);
     const entries = [...found[0]![0]].filter((entry) => found.every(([set]) => set.has(entry)));
     const whole = entries.filter((entry) => entry.wordCount === words.length);
-    const fit = Math.min(...found.map((one) => one[1]));
+    const fit = Math.min(...found.map((match) => match[1]));
     if (whole.length > 0) return { entries: whole, fit: (0.94 + 0.02 * words.length) * fit };
     // "Strike" is no slip of a word within a longer name.
     if (fit < 0.9) return { entries: [], fit: 0 };
@@ -77,11 +78,12 @@ export function readCells(columns: readonly NamedColumn[]) {
     const kept = entries.filter((entry) => isCapital || isTelling(words, entry));
     const isSign = stopWords.has(text) || !' g'.includes(signs.get(text)?.tag ?? ' ');
     const isPart = entries.every((entry) => entry.wordCount > words.length);
-    if (words.length > 1 || !isSign)
+    if (words.length > 1 || !isSign) {
       return kept.length > 0 ? { finds: groupCells(kept, isPart), fit } : findOther(text);
+    }
     // "it" and "us" are usually words, not a department and a country, so their case must match.
     const agreeing = /\p{Lu}/u.test(first!.text)
-      ? entries.filter((one) => one.cells.includes(first!.text))
+      ? entries.filter((entry) => entry.cells.includes(first!.text))
       : [];
     if (agreeing.length > 0) return { finds: groupCells(agreeing), fit };
     if (/^\p{Lu}{2,}$/u.test(first!.text)) return findOther(text);
@@ -101,9 +103,11 @@ export function readCells(columns: readonly NamedColumn[]) {
     const opposite = /^(?:un|non|in|not )-?(\p{L}{4,})$/u.exec(text)?.[1];
     const finds = opposite === undefined ? none : find(questionWords(opposite));
     if (finds.fit < 0.9) return none;
-    const others = finds.finds.flatMap((one) => {
-      const cells = distinctCells(one.column).filter((cell) => !one.cells.includes(cell));
-      return one.column.type === 'text' || cells.length === 0 ? [] : [{ column: one.column, cells }];
+    const others = finds.finds.flatMap((cellFind) => {
+      const cells = distinctCells(cellFind.column).filter((cell) => !cellFind.cells.includes(cell));
+      return cellFind.column.type === 'text' || cells.length === 0
+        ? []
+        : [{ column: cellFind.column, cells }];
     });
     return others.length === 0 ? none : { finds: others, fit: 0.92 };
   }
@@ -152,7 +156,10 @@ function distinctCells(column: Column): readonly string[] {
 
 function groupCells(entries: readonly Entry[], isPart = false): readonly CellFind[] {
   const byColumn = Map.groupBy(entries, (entry) => entry.column);
-  const finds = [...byColumn].map(([column, own]) => ({ column, cells: own.flatMap((one) => one.cells) }));
+  const finds = [...byColumn].map(([column, own]) => ({
+    column,
+    cells: own.flatMap((entry) => entry.cells),
+  }));
   if (finds.length < 2 || !isPart) return finds;
   // Half a name is the one that more rows have: "Disney" makes films, and is in the title of one.
   const countOf = ({ column, cells }: CellFind): number => {

@@ -17,8 +17,9 @@ const clausesMax = 6;
 
 export function readClauses(pieces: Pieces, table: TableWords): readonly Clause[] {
   const read: Clause[] = [];
-  for (const clause of joinEchoes(splitSentences(pieces)).slice(0, clausesMax))
+  for (const clause of joinEchoes(splitSentences(pieces)).slice(0, clausesMax)) {
     read.push(shareParts(readClause(clause, table), read.at(-1), clause));
+  }
   return read.map((clause, at) => shareParts(clause, read[at + 1]));
 }
 
@@ -48,10 +49,11 @@ function joinEchoes(clauses: readonly Pieces[]): readonly Pieces[] {
     const isSaid = chars === 'wa' && charsOf(before).includes('a');
     const isEcho =
       /^[whmRD]*$/.test(chars) || ((isSaid || /^w[^ahos]*$/.test(chars)) && clause.some(isPronoun));
-    if (isEcho && /o/.test(charsOf(before)))
+    if (isEcho && /o/.test(charsOf(before))) {
       joined[joined.length - 1] = [...before, ...clause.filter((piece) => 'wNDQ'.includes(piece.tag))];
-    else if (/[ahmoswfkl]|[QNDV].*[QNDV@#]|[QNDVRu].*[ey]/.test(chars) || /g.*V/.test(charsOf(clause)))
+    } else if (/[ahmoswfkl]|[QNDV].*[QNDV@#]|[QNDVRu].*[ey]/.test(chars) || /g.*V/.test(charsOf(clause))) {
       joined.push(clause);
+    }
   }
   return joined;
 }
@@ -74,7 +76,8 @@ function shareParts(own: Clause, other: Clause | undefined, said: Pieces = []): 
   const { base, listed } = hasOwn ? clause : other;
   // "How many of them" and "and how many in May" inherit the previous clause's conditions.
   const isOfThem = !hasOwn || /\b(?:of (?:them|those|these)|how (?:many|much) in)\b/i.test(clauseText(said));
-  const isFree = ({ column }: Condition): boolean => clause.conditions.every((one) => one.column !== column);
+  const isFree = ({ column }: Condition): boolean =>
+    clause.conditions.every((condition) => condition.column !== column);
   const conditions = [...(isOfThem ? other.conditions.filter(isFree) : []), ...clause.conditions];
   const measures = isBare ? other.measures : clause.measures;
   return { ...clause, measures, conditions, base, listed, group: clause.group ?? other.group };
@@ -91,7 +94,9 @@ function readClause(raw: Pieces, table: TableWords) {
   const { columns } = table;
   const asked = pieces.filter((piece) => 'aohmsf'.includes(piece.tag));
   // "What is the total?" of a table with a column of that name.
-  const implied = pieces.filter((one) => 'QND'.includes(one.tag) && 'aoh'.includes(one.sign?.tag ?? '-'));
+  const implied = pieces.filter(
+    (piece) => 'QND'.includes(piece.tag) && 'aoh'.includes(piece.sign?.tag ?? '-'),
+  );
   const nouns = pieces.filter((piece) => piece.tag === 'R').map((piece) => piece.text);
   return {
     columns,
@@ -116,9 +121,12 @@ function readClause(raw: Pieces, table: TableWords) {
 /** Returns the column that a piece names, if it is unambiguous. */
 export function pickNamed({ columns = [], tag }: Piece, isCounted = false): NamedColumn | undefined {
   // "How many orders?" counts their numbers, not their dates.
-  const key = columns.find((one) => isCounted && one.named.isNumbering && one.fit > 0.75);
+  const key = columns.find((column) => isCounted && column.named.isNumbering && column.fit > 0.75);
   if (key !== undefined) return key.named;
-  return (tag === 'Q' ? pickColumn(columns, (one) => one.isQuantity) : undefined) ?? pickColumn(columns);
+  return (
+    (tag === 'Q' ? pickColumn(columns, (candidate) => candidate.isQuantity) : undefined) ??
+    pickColumn(columns)
+  );
 }
 
 function subjectOf(piece: Piece, all: Pieces, columns: readonly NamedColumn[]): Grouping | undefined {
@@ -126,15 +134,15 @@ function subjectOf(piece: Piece, all: Pieces, columns: readonly NamedColumn[]): 
   const word = piece.tag === 'w' ? piece.text.toLowerCase() : '';
   // "Who directed it" asks for the director.
   const isPerson = word.startsWith('who') && all[all.indexOf(piece) + 1]?.tag !== 'N';
-  const isTime = word === 'when' && all.every((one) => one.tag !== 'D');
+  const isTime = word === 'when' && all.every((piece) => piece.tag !== 'D');
   const isCounted = /^(?:|.*[hs]p*)$/.test(charsOf(all.slice(0, all.indexOf(piece))));
-  const texts = columns.filter((one) => !one.isQuantity);
+  const texts = columns.filter((column) => !column.isQuantity);
   const named =
     ('ND'.includes(piece.tag) ? pickNamed(piece, isCounted) : undefined) ??
     (isPerson ? findPeople(columns) : undefined) ??
-    (isTime ? columns.find((one) => one.column.type === 'date') : undefined) ??
+    (isTime ? columns.find((column) => column.column.type === 'date') : undefined) ??
     (word === 'where'
-      ? ['place', 'area'].flatMap((one) => findColumns(questionWords(one), texts))[0]?.named
+      ? ['place', 'area'].flatMap((word) => findColumns(questionWords(word), texts))[0]?.named
       : undefined);
   return named && { column: named.column };
 }
@@ -154,7 +162,9 @@ function splitConditions(pieces: Pieces) {
     return at >= before.length && ('iwg'.includes(tag) || isDone);
   });
   const isBase = ({ column, test }: Condition): boolean => {
-    const at = pieces.findIndex((piece) => piece.conditions?.some((one) => one.column === column));
+    const at = pieces.findIndex((piece) =>
+      piece.conditions?.some((condition) => condition.column === column),
+    );
     // "Of the women in Dublin": the women of all in Dublin.
     const isPlace = verb < 0 && at > first && pieces[at - 1]?.tag === 'p';
     return test.type === 'date' || isPlace || at < verb;
@@ -162,7 +172,7 @@ function splitConditions(pieces: Pieces) {
   const base = before === '' ? [] : conditions.filter(isBase);
   const isAll = base.length === conditions.length;
   return {
-    conditions: isAll ? conditions : conditions.filter((one) => !base.includes(one)),
+    conditions: isAll ? conditions : conditions.filter((condition) => !base.includes(condition)),
     /** For a share: the conditions that define the total. */
     base: isAll ? [] : base,
     /** Values of one column that are reported separately: "for tables and for chairs". */
@@ -176,9 +186,11 @@ function mergeConditions(conditions: readonly Condition[]) {
   let listed: Grouping | undefined;
   for (const condition of conditions) {
     const { column, isNot } = condition;
-    const at = merged.findIndex((one) => one.column === column && one.isNot === isNot);
+    const at = merged.findIndex((condition) => condition.column === column && condition.isNot === isNot);
     const cellsOf = ({ test }: Condition): string => (test.type === 'cells' ? test.cells.join('\n') : '');
-    const opposite = merged.findIndex((one) => one.column === column && cellsOf(one) === cellsOf(condition));
+    const opposite = merged.findIndex(
+      (candidate) => candidate.column === column && cellsOf(candidate) === cellsOf(condition),
+    );
     // "Smokers and non-smokers" means all rows, grouped by that column.
     if (merged[opposite]?.isNot === !isNot && cellsOf(condition) !== '') {
       merged.splice(opposite, 1);
@@ -195,17 +207,26 @@ function mergeConditions(conditions: readonly Condition[]) {
   return { conditions: merged, listed };
 }
 
-function mergeTests(one: Test, other: Test): Test | undefined {
-  if (one.type === 'cells' && other.type === 'cells') {
-    const cells = [...new Set([...one.cells, ...other.cells])];
-    return { type: 'cells', cells, said: `${one.said}, ${other.said}` };
+function mergeTests(first: Test, other: Test): Test | undefined {
+  if (first.type === 'cells' && other.type === 'cells') {
+    const cells = [...new Set([...first.cells, ...other.cells])];
+    return { type: 'cells', cells, said: `${first.said}, ${other.said}` };
   }
-  if (one.type !== 'date' || other.type !== 'date' || one.compare !== 'equal' || other.compare !== 'equal')
+  if (
+    first.type !== 'date' ||
+    other.type !== 'date' ||
+    first.compare !== 'equal' ||
+    other.compare !== 'equal'
+  ) {
     return undefined;
-  const [last, next] = [one.days.at(-1)!, other.days[0]!];
+  }
+  const [last, next] = [first.days.at(-1)!, other.days[0]!];
   // "In March in 2024" is one month.
   const isOne = Object.keys(last).every((key) => !(key in next));
-  return { ...one, days: isOne ? [...one.days.slice(0, -1), { ...last, ...next }] : [...one.days, next] };
+  return {
+    ...first,
+    days: isOne ? [...first.days.slice(0, -1), { ...last, ...next }] : [...first.days, next],
+  };
 }
 
 function periodOf(day: Day): AskedPeriod {

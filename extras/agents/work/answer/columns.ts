@@ -32,7 +32,7 @@ export function nameColumns(columns: readonly Column[]): readonly NamedColumn[] 
 
 /** Adds a derived revenue column if the table has a quantity and a price. */
 function multiply(columns: readonly NamedColumn[]): readonly NamedColumn[] {
-  const counted = columns.filter((one) => one.isQuantity && !one.isLevel);
+  const counted = columns.filter((column) => column.isQuantity && !column.isLevel);
   const sold = findHinted(pieces.split(' '), counted)?.named;
   const price = findHinted(['price'], columns)?.named;
   if (sold === undefined || price === undefined || findHinted(money.split(' '), counted)) return [];
@@ -166,7 +166,7 @@ function fitOf(asked: readonly Word[], named: readonly Word[]): number {
   const left = [...named];
   let total = 0;
   for (const word of asked) {
-    const fits = left.map((one) => closeness(word, one));
+    const fits = left.map((candidate) => closeness(word, candidate));
     const best = Math.max(...fits);
     if (best === 0) return 0;
     total += best;
@@ -183,11 +183,13 @@ export function pickColumn(
   fits: (named: NamedColumn) => boolean = () => true,
 ): NamedColumn | undefined {
   const fitting = finds.filter(({ named }) => fits(named));
-  const tied = fitting.filter((one) => one.fit >= fitting[0]!.fit - tieMax).map((one) => one.named);
+  const tied = fitting
+    .filter((columnFind) => columnFind.fit >= fitting[0]!.fit - tieMax)
+    .map((columnFind) => columnFind.named);
   if (tied.length < 2) return tied[0];
   // If both `customer_id` and `customer_name` match, show the name.
-  const names = tied.filter((one) => one.words.some((word) => word.plain === 'name'));
-  const spoken = names.length === 1 ? names : tied.filter((one) => !one.isNumbering);
+  const names = tied.filter((candidate) => candidate.words.some((word) => word.plain === 'name'));
+  const spoken = names.length === 1 ? names : tied.filter((candidate) => !candidate.isNumbering);
   return spoken.length === 1 ? spoken[0] : undefined;
 }
 
@@ -197,7 +199,7 @@ export function pickColumn(
  */
 export function findHinted(hints: readonly string[], columns: readonly NamedColumn[]) {
   for (const hint of hints) {
-    const dates = hint === '@date' ? columns.find((one) => one.column.type === 'date') : undefined;
+    const dates = hint === '@date' ? columns.find((column) => column.column.type === 'date') : undefined;
     if (dates !== undefined) return { named: dates, isTurned: false };
     const asked = questionWords(hint);
     const found = findColumns(asked, columns).find(({ named, fit }) => {
@@ -215,9 +217,9 @@ export function findHinted(hints: readonly string[], columns: readonly NamedColu
 
 /** The column that "how much" or "bought the most" refers to by default: an amount of money, or a quantity of goods. */
 export function usualQuantity(columns: readonly NamedColumn[], isOfGoods = false): NamedColumn | undefined {
-  const quantities = columns.filter((one) => one.isQuantity && !one.isProduct);
+  const quantities = columns.filter((column) => column.isQuantity && !column.isProduct);
   if (quantities.length === 1) return quantities[0];
-  const counted = quantities.filter((one) => !one.isLevel);
+  const counted = quantities.filter((quantity) => !quantity.isLevel);
   const inPieces = findHinted(pieces.split(' '), counted);
   const inMoney = findHinted(money.split(' '), counted);
   const known = isOfGoods ? (inPieces ?? inMoney) : (inMoney ?? inPieces);
@@ -226,11 +228,11 @@ export function usualQuantity(columns: readonly NamedColumn[], isOfGoods = false
 
 /** The column of persons' names. */
 export function findPeople(columns: readonly NamedColumn[]): NamedColumn | undefined {
-  const names = columns.filter((one) => /text|category/.test(one.column.type));
+  const names = columns.filter((column) => /text|category/.test(column.column.type));
   return questionWords(people)
     .map((word) => {
       const fitMin = word.plain === 'name' ? 0.95 : 0.8;
-      return pickColumn(findColumns([word], names).filter((one) => one.fit >= fitMin));
+      return pickColumn(findColumns([word], names).filter((column) => column.fit >= fitMin));
     })
     .find((named) => named !== undefined);
 }
@@ -240,18 +242,18 @@ export function findPeople(columns: readonly NamedColumn[]): NamedColumn | undef
  */
 export function nameOfRows(columns: readonly NamedColumn[], noun = ''): NamedColumn | undefined {
   const [asked] = questionWords(noun);
-  const all = columns.filter((one) => /text|category/.test(one.column.type));
+  const all = columns.filter((column) => /text|category/.test(column.column.type));
   const known =
-    all.find((one) => /^(?:full |first )?(?:name|title)$/i.test(one.column.name)) ??
-    all.find((one) => one.words.some((word) => word.stem === asked?.stem));
+    all.find((candidate) => /^(?:full |first )?(?:name|title)$/i.test(candidate.column.name)) ??
+    all.find((candidate) => candidate.words.some((word) => word.stem === asked?.stem));
   if (known !== undefined) return known;
-  const texts = all.filter((one) => !one.isNumbering);
+  const texts = all.filter((candidate) => !candidate.isNumbering);
   // Without a text column, rows are labelled by their date.
-  if (texts.length === 0) return columns.find((one) => one.column.type === 'date');
+  if (texts.length === 0) return columns.find((column) => column.column.type === 'date');
   // "SKU1001" is no name.
   const names = texts.filter(({ column }) => column.top.some(({ text }) => !/^\S*\d\S*$/.test(text)));
   return (
-    texts.find((one) => /name|title/i.test(one.column.name)) ??
+    texts.find((text) => /name|title/i.test(text.column.name)) ??
     (names.length > 0 ? names : texts).toSorted((a, b) => b.column.distinctCount - a.column.distinctCount)[0]
   );
 }

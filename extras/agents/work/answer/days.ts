@@ -60,10 +60,11 @@ export function readSpokenNumber(
   const scale = next === undefined ? 1 : scales.get(next);
   if (more.length > 0 || scale === undefined) return undefined;
   if (next === undefined && span !== undefined && new RegExp(`^${year}$`).test(plain)) {
-    const [first, last] = span.map((one) => new Date(one).getUTCFullYear());
+    const [first, last] = span.map((time) => new Date(time).getUTCFullYear());
     const isWithin = Number(plain) >= first! && Number(plain) <= last! && !beforeCounts.test(before);
-    if (isWithin || beforeYears.test(before))
+    if (isWithin || beforeYears.test(before)) {
       return { piece: { tag: '@', day: { year: Number(plain) } }, fit: 0.97 };
+    }
   }
   const isPronoun = plain === 'one' && !beforeCounts.test(before);
   const value = isPronoun ? Number.NaN : numberIn(plain) * scale;

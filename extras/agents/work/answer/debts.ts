@@ -13,9 +13,9 @@ const open = /^(?:open|overdue|unpaid|not paid|due|past due|outstanding|pending|
 /** Maps words about debt to this table's columns. Returns `undefined` if the table does not record payment. */
 export function readDebt(text: string, columns: readonly NamedColumn[]): Reading | undefined {
   if (!owing.test(text)) return undefined;
-  const named = columns.find((one) => one.isQuantity && balance.test(nameOf(one)));
+  const named = columns.find((column) => column.isQuantity && balance.test(nameOf(column)));
   if (named !== undefined) return { piece: { tag: 'Q', columns: [{ named, fit: 1 }] }, fit: 0.95 };
-  const [condition] = columns.flatMap((one) => findUnpaid(one, text) ?? []);
+  const [condition] = columns.flatMap((column) => findUnpaid(column, text) ?? []);
   return condition && { piece: { tag: '=', conditions: [condition] }, fit: 0.95 };
 }
 

@@ -83,8 +83,9 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     // "Last month" is the last one in the table, "the last quarter of 2017" that of the year.
     rule('od(?:p*(?<of>@))?', ([end, period], _all, { of }) => {
       const [isLast, part] = [end!.sign!.order === 'most', period!.sign!.period!];
-      if (span === undefined || !/^(?:last|first)$/i.test(end!.text) || !/year|quarter|month/.test(part))
+      if (span === undefined || !/^(?:last|first)$/i.test(end!.text) || !/year|quarter|month/.test(part)) {
         return undefined;
+      }
       const date = new Date(span[isLast ? 1 : 0]);
       const year = of?.day?.year ?? date.getUTCFullYear();
       const month = of === undefined ? date.getUTCMonth() + 1 : isLast ? 12 : 1;
@@ -95,8 +96,9 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     // "July 1955" where years have a column of their own.
     rule('@', ([piece]) => {
       const { year, ...day } = piece!.day!;
-      const isApart = year !== undefined && day.month !== undefined && columns.some((one) => one.isMonths);
-      return isApart ? [{ year }, day].map((one) => ({ ...piece!, day: one })) : undefined;
+      const isApart =
+        year !== undefined && day.month !== undefined && columns.some((column) => column.isMonths);
+      return isApart ? [{ year }, day].map((part) => ({ ...piece!, day: part })) : undefined;
     }),
     rule(`${before}[bp](?<value>[#@])U?[jpk](?<high>[#@])${after}`, (matched, all, parts) => {
       const words = matched.flatMap((piece) => ('bjpk'.includes(piece.tag) ? piece.text : [])).join(' ');
@@ -123,13 +125,17 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     rule('[uDN]p+V', ([word, ...rest]) => {
       const { cells = [], ...named } = rest.at(-1)!;
       const own =
-        cells.length > 1 ? cells.filter((one) => isNamedBy(one.column, questionWords(word!.text))) : [];
+        cells.length > 1 ? cells.filter((cell) => isNamedBy(cell.column, questionWords(word!.text))) : [];
       return own.length > 0 ? [...rest.slice(0, -1), { ...named, cells: own }] : undefined;
     }),
     // "With a discount", "had no tip".
     rule('(?<=[hs].*)[pi](?=Q$)Q', ([having, amount]) => {
       const [none] = (/^(?:with|has|have|had)$/i.test(having!.text) ? placeNone(amount!) : undefined) ?? [];
-      return none && [{ ...none, conditions: none.conditions!.map((one) => ({ ...one, isNot: true })) }];
+      return (
+        none && [
+          { ...none, conditions: none.conditions!.map((condition) => ({ ...condition, isNot: true })) },
+        ]
+      );
     }),
     // "except Spain and France", then cells one by one.
     rule('x[pi]*V(?:[jr,]+V)*', (matched) =>
@@ -145,13 +151,15 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     }),
     // "Class 3", "4 cylinders"; how many are wanted stays as it is: "3 customers".
     rule('(?:[QN][pi]*)?#[QN]?', (matched) => {
-      const isNumber = (one: NamedColumn): boolean => one.column.type === 'number';
-      const piece = matched.findLast((one) => 'QN'.includes(one.tag) && pickColumn(one.columns!, isNumber));
+      const isNumber = (column: NamedColumn): boolean => column.column.type === 'number';
+      const piece = matched.findLast(
+        (piece) => 'QN'.includes(piece.tag) && pickColumn(piece.columns!, isNumber),
+      );
       const named = pickColumn(piece?.columns ?? [], isNumber);
       if (named === undefined) return undefined;
       const test: Test = { type: 'number', compare: 'equal', value: find(matched, '#').value! };
-      return matched.flatMap((one) =>
-        one === piece ? conditionOf(named, [test]) : 'QN'.includes(one.tag) ? one : [],
+      return matched.flatMap((other) =>
+        other === piece ? conditionOf(named, [test]) : 'QN'.includes(other.tag) ? other : [],
       );
     }),
     // A noun for the rows: "how many requests", "the most films", "the tallest building", but not "the most humidity".
@@ -164,7 +172,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       const isPredicate =
         '=G'.includes(last?.tag ?? '-') && all[at - 2]?.tag === 'i' && all[at - 3]?.tag !== 'w';
       if (isPredicate && !/s$/.test(piece!.text)) return undefined;
-      const isKnown = all.some((one) => 'QNDVR=G'.includes(one.tag));
+      const isKnown = all.some((piece) => 'QNDVR=G'.includes(piece.tag));
       const isNoun =
         last?.tag === 'o' ? last.sign?.hints?.includes('*') !== true : isKnown && next?.tag !== 'u';
       return isNoun || (isKnown && /s$/.test(piece!.text)) ? [{ ...piece!, tag: 'R' }] : undefined;
@@ -175,7 +183,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     ),
     // "How many km?"
     rule('(?<=h)U(?!.*Q)', ([piece]) => {
-      const finds = columns.filter((one) => one.isQuantity && one.unit === unitOf(piece!.unit!));
+      const finds = columns.filter((column) => column.isQuantity && column.unit === unitOf(piece!.unit!));
       return finds.length !== 1
         ? undefined
         : [{ ...piece!, tag: 'Q', columns: [{ named: finds[0]!, fit: 1 }] }];
@@ -198,7 +206,8 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     if (high !== undefined) ends.splice(0, 1, ['from', value!], ['upto', high]);
     const unit = parts.unit?.unit;
     const type = value!.day === undefined ? 'number' : 'date';
-    const pick = (piece?: Piece) => pickColumn(piece?.columns ?? [], (one) => one.column.type === type);
+    const pick = (piece?: Piece) =>
+      pickColumn(piece?.columns ?? [], (candidate) => candidate.column.type === type);
     const side = [before, after].find((piece) => pick(piece) !== undefined);
     // "Older than" implies the column. In "people over 60" or "who earn more than 3000", the previous word does.
     const said = all.slice(0, all.indexOf(how ?? value!)).findLast((piece) => !'pib'.includes(piece.tag));
@@ -222,7 +231,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
   /** Finds the first date column whose precision is fine enough for the named day. */
   function findDates({ month, quarter, weekday }: Day): NamedColumn | undefined {
     const dates = columns.filter(({ column }) => column.type === 'date');
-    if ((month ?? quarter ?? weekday) === undefined) return dates.find((one) => !one.isMonths);
+    if ((month ?? quarter ?? weekday) === undefined) return dates.find((date) => !date.isMonths);
     return dates.find(({ column }) => column.values!.some((value) => new Date(value).getUTCMonth() > 0));
   }
 
@@ -231,11 +240,13 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
    * default quantity.
    */
   function findNumbers({ value = 0 }: Piece, unit: string | undefined): NamedColumn | undefined {
-    const quantities = columns.filter((one) => one.isQuantity);
-    const measured = quantities.filter((one) => convertTo(1, unit ?? '', one.unit ?? '') !== undefined);
+    const quantities = columns.filter((column) => column.isQuantity);
+    const measured = quantities.filter(
+      (quantity) => convertTo(1, unit ?? '', quantity.unit ?? '') !== undefined,
+    );
     if (measured.length > 0) return measured.length === 1 ? measured[0] : undefined;
     const reaching = quantities.filter(({ column: { values } }) => {
-      return values!.some((one) => one > value) && values!.some((one) => one < value);
+      return values!.some((candidate) => candidate > value) && values!.some((candidate) => candidate < value);
     });
     return reaching.length === 1 ? reaching[0] : usualQuantity(reaching.length > 0 ? reaching : columns);
   }
@@ -246,7 +257,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     if (by!.tag === 'y' && column!.tag === 'Q' && all.some((piece) => piece.tag === 'o')) return [column!];
     const [group, and] = [groupOf(column!, columns), second && groupOf(second, columns)];
     if (group === undefined) return undefined;
-    const named = columns.find((one) => one.column === group.column);
+    const named = columns.find((column) => column.column === group.column);
     if (named?.isKey === true && !named.isQuantity && group.period === undefined) return [];
     return [{ tag: 'G', text: column!.text, group: { ...group, and } }];
   }
@@ -278,7 +289,7 @@ function testOf(
 ): Test | undefined {
   if (day !== undefined) return { type: 'date', compare, days: [day] };
   if (value === undefined) {
-    const known = named.column.values!.filter((one) => !Number.isNaN(one));
+    const known = named.column.values!.filter((value) => !Number.isNaN(value));
     // "Above average".
     return sign?.aggregates?.[0] === 'mean' ? { type: 'number', compare, value: meanOf(known) } : undefined;
   }
@@ -296,7 +307,7 @@ function conditionOf({ column }: Pick<NamedColumn, 'column'>, tests: readonly Te
  */
 function placeCells(piece: Piece, all: Pieces, isNot: boolean): Pieces | undefined {
   const { cells = [], text } = piece;
-  const taken = all.flatMap((one) => one.conditions ?? []).map((one) => one.column);
+  const taken = all.flatMap((piece) => piece.conditions ?? []).map((condition) => condition.column);
   const before = questionWords(all[all.indexOf(piece) - 1]?.text ?? '');
   const named = cells.find(({ column }) => isNamedBy(column, before));
   const find = named ?? cells.find(({ column }) => !taken.includes(column)) ?? cells[0];
@@ -319,10 +330,10 @@ function placeNone({ columns = [] }: Piece): Pieces | undefined {
 export function groupOf(piece: Piece, columns: readonly NamedColumn[]): Grouping | undefined {
   const { tag, sign, columns: finds = [] } = piece;
   if (tag === 'd') {
-    const dates = columns.find((one) => one.column.type === 'date');
+    const dates = columns.find((column) => column.column.type === 'date');
     const isThere = dates?.isMonths !== true || /month|quarter/.test(sign!.period!);
     return dates !== undefined && isThere ? { column: dates.column, period: sign!.period! } : undefined;
   }
-  const named = pickColumn(finds, (one) => !one.isQuantity) ?? pickColumn(finds);
+  const named = pickColumn(finds, (candidate) => !candidate.isQuantity) ?? pickColumn(finds);
   return named && { column: named.column, period: named.column.type === 'date' ? 'day' : undefined };
 }

@@ -182,20 +182,25 @@ const put = (phrases: Iterable<string>, sign: Sign): void => {
 };
 put([...stopWords, ...fillers.split(' ')], { tag: ' ' });
 put(['years old', 'year old', 'years of age', 'good morning', 'good afternoon', 'i mean'], { tag: ' ' });
-for (const word of fileWords.split(' '))
+for (const word of fileWords.split(' ')) {
   put([word, `this ${word}`, `the ${word}`, `my ${word}`, `in ${word}`], { tag: ' ' });
+}
 put(others.split(' '), { tag: '!' });
-for (const [forms = '', hints = ''] of pairsOf(verbs))
+for (const [forms = '', hints = ''] of pairsOf(verbs)) {
   put(forms.split(' '), { tag: 'g', hints: hints.split(' ') });
+}
 for (const [words, sign] of plainSigns) put(words.split('|'), sign);
 for (const [tag, words = ''] of pairsOf(grammar)) put(words.split(', '), { tag: tag as Tag });
-for (const [name, words = ''] of pairsOf(periods))
+for (const [name, words = ''] of pairsOf(periods)) {
   put(words.split(', '), { tag: 'd', period: name as AskedPeriod });
+}
 // People leave the apostrophe out.
 for (const [phrase, sign] of [...signs]) if (phrase.endsWith("n't")) put([phrase.replace("'", '')], sign);
-for (const [words = '', columns = ''] of pairsOf(adjectives))
-  for (const [at, side] of words.split(' / ').entries())
+for (const [words = '', columns = ''] of pairsOf(adjectives)) {
+  for (const [at, side] of words.split(' / ').entries()) {
     for (const word of side.split(' ')) grade(word, at === 1, columns.split(' '));
+  }
+}
 
 function grade(word: string, isLow: boolean, hints: readonly string[]): void {
   const [up, down] = isLow ? [least, most] : [most, least];
@@ -212,7 +217,7 @@ function grade(word: string, isLow: boolean, hints: readonly string[]): void {
 
 /** Returns the comparative and superlative of an adjective, such as "bigger" and "biggest". */
 function gradesOf(word: string): readonly string[] {
-  const known = irregular.find((one) => one.startsWith(word));
+  const known = irregular.find((forms) => forms.startsWith(word));
   if (known !== undefined) return known.split(' ').slice(1);
   const isDoubled = /^[^aeiou]+[aeiou][^aeiouwy]$/.test(word);
   const root = isDoubled ? word + word.at(-1) : word.replace(/e$/, '').replace(/(?<=[^aeiou])y$/, 'i');

@@ -42,8 +42,9 @@ function listNames(): readonly (readonly string[])[] {
     same.set(region, [...(same.get(region) ?? []), country.toLowerCase(), name.toLowerCase()]);
   };
   for (const code of codes) add(code.toUpperCase(), code);
-  for (const code of [...codes, ...Object.keys(locales)])
+  for (const code of [...codes, ...Object.keys(locales)]) {
     add(locales[code] ?? new Intl.Locale(code).maximize().region, languages.of(code)?.split(' ')[0]);
+  }
   const days = weekdays.map((day) => [day, `${day}s`, ...[3, 4, 5].map((length) => day.slice(0, length))]);
   const people = ['female f w woman women girl girls females', 'male m man men boy boys males'];
   return [...same.values(), ...days, ...people.map((names) => names.split(' '))];

@@ -24,21 +24,23 @@ export type TableWords = Readonly<ReturnType<typeof wordsOfTable>>;
 /** Collects a table's vocabulary: its column names, cell values and nouns for rows. */
 export function wordsOfTable(table: Pick<Table, 'name' | 'columns'>) {
   const columns = nameColumns(table.columns);
-  const counted = columns.flatMap((one) => (one.isQuantity ? [one.words.at(-1)!.stem] : []));
+  const counted = columns.flatMap((column) => (column.isQuantity ? [column.words.at(-1)!.stem] : []));
   // A row of shop.csv is no shop where a shop has several, but one of flights.csv is a flight, whatever number it has.
   const isName = ({ words, column, isQuantity, isNumbering }: NamedColumn): boolean =>
     words.length === 1 && !isQuantity && !isNumbering && !/^\S*\d\S*$/.test(column.top[0]?.text ?? '');
-  const names = columns.filter((one) => one.isKey || isName(one));
-  const keys = names.flatMap((one) => one.words.map((word) => word.stem));
+  const names = columns.filter((column) => column.isKey || isName(column));
+  const keys = names.flatMap((name) => name.words.map((word) => word.stem));
   const file = questionWords(table.name.replace(/(\.\w+)+$/, ''));
   const head = file.findLast((word) => /\p{L}/u.test(word.plain));
   const persons = findPeople(columns);
   const isOfPersons =
-    persons ?? columns.find((one) => /(?:\b|_)(?:age|sex|gender)(?:\b|_)/i.test(one.column.name));
+    persons ?? columns.find((column) => /(?:\b|_)(?:age|sex|gender)(?:\b|_)/i.test(column.column.name));
   const everybody = persons?.isKey === false ? people : `${people} ${anybody}`;
   const called = questionWords(isOfPersons === undefined ? '' : everybody);
   // "Customers" are no rows where a customer has several.
-  const others = columns.filter((one) => !one.isKey && !one.isQuantity).flatMap((one) => one.words);
+  const others = columns
+    .filter((column) => !column.isKey && !column.isQuantity)
+    .flatMap((column) => column.words);
   const rows = called.filter((word) => others.every((other) => closeness(word, other) < 0.8));
   const nouns = [...questionWords('row record entry line case observation transaction'), ...rows, ...file];
   // "Stock" is what `In stock` counts, whatever the file is called.
@@ -100,7 +102,7 @@ function readSpan(
   const span = words.slice(at, at + count);
   const text = span.map((word) => word.plain).join(' ');
   if (count === 1 && /^[?;.!:,]$/.test(text)) return { piece: { tag: text === ',' ? ',' : ';' }, fit: 1 };
-  const day = table.columns.some((one) => one.column.type === 'date') ? readDay(words, at) : undefined;
+  const day = table.columns.some((column) => column.column.type === 'date') ? readDay(words, at) : undefined;
   if (day?.[1] === count) return { piece: { tag: '@', day: day[0] }, fit: 0.97 };
   if (span.some((word) => /^[?;.!:,]$/.test(word.plain))) return undefined;
   const before = words[at - 1]?.plain ?? '';
@@ -109,14 +111,15 @@ function readSpan(
   const isLoose = / |[pieyjr]/.test(ends.join(''));
   // "Who", also where a column is called so.
   const named = signs.get(text)?.tag === 'w' ? [] : findColumns(span, table.columns);
-  const columns = count > 1 && isLoose ? named.filter((one) => one.fit > 0.95) : named;
+  const columns = count > 1 && isLoose ? named.filter((columnFind) => columnFind.fit > 0.95) : named;
   const cells = table.cells.find(span, at === 0);
   const own = signs.get(text);
   const sign = own ?? signs.get(span[0]!.plain);
   const certainty = own?.tag === ' ' ? [0.45, 0.9] : [0.93, 0.98];
   // "Bird strikes" of birdstrikes.csv.
-  if (count > 1 && text.replaceAll(' ', '') === table.fileNoun?.plain)
+  if (count > 1 && text.replaceAll(' ', '') === table.fileNoun?.plain) {
     return { piece: { tag: 'R' }, fit: 1.01 };
+  }
   const readings: (Reading | undefined)[] = [
     own === undefined
       ? undefined
@@ -128,7 +131,7 @@ function readSpan(
     cells.fit > 0 ? { piece: { tag: 'V' }, fit: cells.fit } : undefined,
     columns.length > 0 ? { piece: { tag: tagOfColumn(columns) }, fit: columns[0]!.fit } : undefined,
   ];
-  const found = readings.filter((one) => one !== undefined).sort((a, b) => b.fit - a.fit)[0];
+  const found = readings.filter((reading) => reading !== undefined).sort((a, b) => b.fit - a.fit)[0];
   if (found === undefined) return count === 1 ? { piece: { tag: 'u' }, fit: 0 } : undefined;
   return { fit: found.fit, piece: { sign, columns, cells: cells.finds, ...found.piece } };
 }
@@ -137,23 +140,26 @@ export function tagOfColumn(finds: readonly ColumnFind[]): Tag {
   const { named, fit } = finds[0]!;
   if (named.isFlag) return 'V';
   // If a text column and a numeric column match equally well, prefer the numeric one.
-  if (finds.some((one) => one.named.isQuantity && one.fit === fit)) return 'Q';
+  if (finds.some((columnFind) => columnFind.named.isQuantity && columnFind.fit === fit)) return 'Q';
   return named.column.type === 'date' ? 'D' : 'N';
 }
 
 /** Reads a cell value next to its column's name, as in "basic plan" or "class 7B". */
 function readNamedCell(span: readonly Word[], { cells, columns }: TableWords): Reading | undefined {
-  for (const at of [1, span.length - 1])
+  for (const at of [1, span.length - 1]) {
     for (const isTurned of [false, true]) {
       const [left, right] = [span.slice(0, at), span.slice(at)];
       const [name, cell] = isTurned ? [right, left] : [left, right];
-      const named = findColumns(name, columns).filter((one) => one.fit >= 0.75);
+      const named = findColumns(name, columns).filter((column) => column.fit >= 0.75);
       const { finds: found, fit } = cells.find(cell);
       // A name may include a word such as "plus" that would otherwise be grammar.
       const isWhole = fit > 0.9 || fit < 0.4;
-      const finds = found.filter((one) => isWhole && named.some((two) => two.named.column === one.column));
+      const finds = found.filter(
+        (cellFind) => isWhole && named.some((two) => two.named.column === cellFind.column),
+      );
       if (finds.length > 0) return { piece: { tag: 'V', cells: finds, columns: [] }, fit: 0.99 };
     }
+  }
   return undefined;
 }
 
@@ -161,7 +167,7 @@ function readNamedCell(span: readonly Word[], { cells, columns }: TableWords): R
 function readUnit(span: readonly Word[], before: string, { columns }: TableWords): Reading | undefined {
   const text = span.map((word) => word.plain).join(' ');
   const money = currencyOf(text);
-  const isPriced = money !== undefined && columns.some((one) => one.unit === money);
+  const isPriced = money !== undefined && columns.some((column) => column.unit === money);
   const unit = span.length > 2 ? undefined : isPriced ? money : (unitOf(text) ?? money);
   const isMeasured = /^\d/.test(before) || (/^(?:in|to|into|as|many)$/.test(before) && text.length > 1);
   if (unit === undefined || !isMeasured) return undefined;
@@ -175,16 +181,19 @@ function readWord(words: readonly Word[], at: number, table: TableWords): Readin
   const isVerb = /[xi]/.test(signs.get(words[at - 1]?.plain ?? '')?.tag ?? '');
   const likeFile = table.fileNoun === undefined || isVerb ? 0 : closeness(words[at]!, table.fileNoun);
   if (stem === table.fileNoun?.stem) return { piece: { tag: 'R' }, fit: 1.01 };
-  if (table.persons?.isKey === false && anybody.split(' ').includes(plain))
+  if (table.persons?.isKey === false && anybody.split(' ').includes(plain)) {
     return { piece: { tag: 'N', columns: [{ named: table.persons, fit: 1 }] }, fit: 0.82 };
+  }
   const rank = ordinals.indexOf(plain) + 1;
-  if (rank > 1 && signs.get(words[at + 1]?.plain ?? '')?.tag === 'o')
+  if (rank > 1 && signs.get(words[at + 1]?.plain ?? '')?.tag === 'o') {
     return { piece: { tag: 'n', value: rank }, fit: 0.97 };
+  }
   if (/^[$€£]$/.test(plain)) return { piece: { tag: ' ' }, fit: 0.5 };
   // "In 2024" of a file that is called so.
   const fitMin = plain.endsWith('s') ? (plain.length > 7 ? 0.75 : 0.85) : 0.98;
-  if (likeFile >= 0.85 || table.rowNouns.some((noun) => closeness(words[at]!, noun) >= fitMin))
+  if (likeFile >= 0.85 || table.rowNouns.some((noun) => closeness(words[at]!, noun) >= fitMin)) {
     return /^\d+$/.test(plain) ? { piece: { tag: ' ' }, fit: 0.98 } : { piece: { tag: 'R' }, fit: 0.82 };
+  }
   if (anybody.split(' ').includes(plain)) return { piece: { tag: 'R' }, fit: 0.5 };
   // "Amount" of a table whose money is called gross or fee.
   const usual = /^amounts?$/.test(plain) ? usualQuantity(table.columns) : undefined;

@@ -23,14 +23,14 @@ export function readTableQuestion(question: string, table: TableWords): Understa
   if (clauses.length === 0 || isOthers || !isAboutTable(chars, table)) return null;
   const made = clauses.map(queriesOf);
   const problems = made.flatMap(({ queries, problem = '' }, at) => {
-    const isOpen = queries.length === 0 && made.some((one) => one.queries.length > 0);
+    const isOpen = queries.length === 0 && made.some((reading) => reading.queries.length > 0);
     return isOpen ? `I left open “${clauseText(clauses[at]!.said)}”. ${problem}` : problem || [];
   });
   return {
-    queries: made.flatMap((one) => one.queries),
+    queries: made.flatMap((reading) => reading.queries),
     problem: problems.length === 0 ? undefined : problems.join(' '),
-    warning: made.flatMap((one) => one.warning ?? []).join(' ') || undefined,
-    isAbsent: made.some((one) => one.isAbsent),
+    warning: made.flatMap((reading) => reading.warning ?? []).join(' ') || undefined,
+    isAbsent: made.some((reading) => reading.isAbsent),
     isDifference: pieces.some((piece) => piece.tag === 'f'),
   };
 }
@@ -74,9 +74,11 @@ function queriesOf(clause: Clause): Understanding {
  */
 function atLast({ columns, subjects }: Clause, query: Query): Query {
   const { conditions, group, measure, shareOf } = query;
-  const isState = columns.some((one) => one.isState && one.column === measure);
-  const date = columns.find((one) => one.column.type === 'date' && !one.isMonths && !one.isKey)?.column;
-  const isTimed = [...conditions, ...subjects, group, group?.and].some((one) => one?.column === date);
+  const isState = columns.some((column) => column.isState && column.column === measure);
+  const date = columns.find(
+    (column) => column.column.type === 'date' && !column.isMonths && !column.isKey,
+  )?.column;
+  const isTimed = [...conditions, ...subjects, group, group?.and].some((named) => named?.column === date);
   const isPlain = /^(?:sum|value)$/.test(query.aggregate) && query.change === undefined;
   if (!isState || date === undefined || isTimed || !isPlain) return query;
   const last = date.cells[date.values!.indexOf(sortedOf(date.values!).at(-1)!)]!;
@@ -96,10 +98,11 @@ function findProblem({ pieces, columns, measures }: Clause): string | undefined 
   const lost = pieces.find((piece) => 'klbxzey#@V'.includes(piece.tag));
   if (lost !== undefined) return `I do not know what “${lost.text}” belongs to.`;
   const vague = pieces.find((piece) => 'QND'.includes(piece.tag) && pickNamed(piece) === undefined);
-  const names = vague?.columns?.slice(0, 4).map((one) => one.named.column.name);
+  const names = vague?.columns?.slice(0, 4).map((column) => column.named.column.name);
   if (names !== undefined) return `“${vague!.text}” may be ${names.join(' or ')}.`;
   // "How tall" of a table without heights.
-  const asked = measures.length > 0 ? undefined : pieces.find((one) => one.tag === 'w' && one.sign?.hints);
+  const asked =
+    measures.length > 0 ? undefined : pieces.find((piece) => piece.tag === 'w' && piece.sign?.hints);
   const isKnown = asked === undefined || findHinted(asked.sign!.hints!, columns) !== undefined;
   return isKnown ? undefined : `“${asked.text}” by which column?`;
 }
@@ -115,10 +118,13 @@ function readParts(clause: Clause): Parts {
   if (orders.length > 0) {
     // "Mean, median and max of the price" are figures of one column.
     const isPlain = aggregates.length > 0 && subjects.length === 0 && (group ?? listed) === undefined;
-    if (isPlain && orders.every((piece) => piece.sign?.hints?.includes('*')))
-      return readAggregates(clause, [...aggregates, ...orders.map((one) => extremeOf(one.sign?.order))]);
+    if (isPlain && orders.every((piece) => piece.sign?.hints?.includes('*'))) {
+      return readAggregates(clause, [...aggregates, ...orders.map((order) => extremeOf(order.sign?.order))]);
+    }
     const read = orders.map((piece) => readOrder(clause, piece));
-    return read.find((one) => typeof one === 'string') ?? read.filter((one) => typeof one !== 'string');
+    return (
+      read.find((result) => typeof result === 'string') ?? read.filter((result) => typeof result !== 'string')
+    );
   }
   // "Directors of more than ten films."
   const many = pieces.find((piece) => piece.having !== undefined);
@@ -136,10 +142,12 @@ function readParts(clause: Clause): Parts {
   if (typical !== undefined) return typical;
   if (has('h') && !(aggregates.includes('mean') && groupOf(clause) === undefined)) return readCount(clause);
   // "Customers who spent more than 500 in total."
-  const having = /N.*=.*a/.test(chars) ? conditions.find((one) => one.test.type === 'number') : undefined;
+  const having = /N.*=.*a/.test(chars)
+    ? conditions.find((condition) => condition.test.type === 'number')
+    : undefined;
   if (having?.test.type === 'number') {
     const common = { measure: having.column, group: subjects[0], having: having.test };
-    const others = conditions.filter((one) => one !== having);
+    const others = conditions.filter((condition) => condition !== having);
     return aggregates.map((aggregate) => ({ ...common, aggregate, conditions: others }));
   }
   if (aggregates.length > 0) return readAggregates(clause, aggregates);
@@ -154,7 +162,7 @@ function readParts(clause: Clause): Parts {
   if (measure === undefined) return 'How much of what?';
   // "How much is it", "how much does it cost": a price, no total.
   const text = clauseText(pieces);
-  const isPriced = measure.isLevel || conditions.some((one) => isOfGoods(one.column.name));
+  const isPriced = measure.isLevel || conditions.some((condition) => isOfGoods(condition.column.name));
   const isPrice =
     /^how much (?:does|do)\b.*\bcost\b/i.test(text) || (isPriced && /^how much (?:is|are)\b/i.test(text));
   return [{ aggregate: isPrice ? 'mean' : 'value', measure: measure.column, group: groupOf(clause) }];
@@ -167,12 +175,13 @@ function readTypical(clause: Clause): Parts | undefined {
   const each = at === undefined || clause.group !== undefined ? undefined : pickNamed(pieces[at]!);
   if (each === undefined || each.isKey) return undefined;
   const group = { column: each.column };
-  if (chars.startsWith('h') && clause.measures.length === 0)
+  if (chars.startsWith('h') && clause.measures.length === 0) {
     return readCount({
       ...clause,
       group,
-      subjects: clause.subjects.filter((one) => one.column !== each.column),
+      subjects: clause.subjects.filter((subject) => subject.column !== each.column),
     });
+  }
   const measure = measureOf(clause) ?? usualQuantity(columns);
   const isOfOne = measure === undefined || measure.isLevel || /\bcosts?\b/i.test(clauseText(pieces));
   return isOfOne ? undefined : [{ aggregate: 'sum', measure: measure.column, group, over: 'mean' }];
@@ -199,7 +208,7 @@ function measureOf({ measures, pieces, columns }: Clause): NamedColumn | undefin
 }
 
 function nameOf({ columns }: Clause, grouping: Grouping | undefined): NamedColumn | undefined {
-  return columns.find((one) => one.column === grouping?.column);
+  return columns.find((column) => column.column === grouping?.column);
 }
 
 /** Whether the grouping column is unique, so that each group is one row. */
@@ -215,18 +224,21 @@ function readShare(clause: Clause): Parts {
   const named = each === undefined ? nameOf(clause, subjects[0]) : undefined;
   const measure = measures[0] ?? (named?.isKey === false ? named : undefined);
   const aggregate = measure === undefined ? 'count' : measure.isQuantity ? 'sum' : 'distinct';
-  const isOfEach = clause.conditions.some((one) => one.column !== each?.column);
-  const shareOf = conditions.filter((one) => base.includes(one) || (isOfEach && one.column === each?.column));
+  const isOfEach = clause.conditions.some((condition) => condition.column !== each?.column);
+  const shareOf = conditions.filter(
+    (condition) => base.includes(condition) || (isOfEach && condition.column === each?.column),
+  );
   return [{ aggregate, measure: measure?.column, conditions, shareOf, group: each }];
 }
 
 /** Interprets a question about growth, such as "Which country grew the most?" */
 function readGrowth(clause: Clause, { sign }: Piece): Parts {
   const { columns, subjects, group = subjects[0], operators } = clause;
-  const date = columns.find((one) => one.column.type === 'date')?.column;
-  const measure = measureOf(clause) ?? usualQuantity(columns) ?? columns.find((one) => one.isState);
-  if (date === undefined || group === undefined || group.column === date || measure === undefined)
+  const date = columns.find((column) => column.column.type === 'date')?.column;
+  const measure = measureOf(clause) ?? usualQuantity(columns) ?? columns.find((column) => column.isState);
+  if (date === undefined || group === undefined || group.column === date || measure === undefined) {
     return 'Ask for the figure of each first.';
+  }
   const isFall = operators.some((piece) => /^(?:decrease|drop|fall|fell|decline)/i.test(piece.text));
   const order = (sign?.order === 'most') === isFall ? 'least' : 'most';
   const years = new Set(Array.from(date.values!, (value) => new Date(value).getUTCFullYear()));
@@ -249,26 +261,28 @@ function readCount(clause: Clause): Parts {
   // "How many people died?" asks for a sum if the table has a column of deaths.
   const verb = pieces.find((piece) => piece.tag === 'g' && piece.sign?.isCount === true);
   const done = findHinted(verb?.sign?.hints ?? [], columns)?.named;
-  const quantity = measures.find((one) => !one.isProduct) ?? done ?? stock;
-  if (quantity !== undefined)
+  const quantity = measures.find((measure) => !measure.isProduct) ?? done ?? stock;
+  if (quantity !== undefined) {
     return [{ ...common, aggregate: quantity.isLevel ? 'value' : 'sum', measure: quantity.column }];
+  }
   if (subject === undefined || subject.column.type === 'date') return [{ ...common, aggregate: 'count' }];
   if (!isRow(clause, subject)) return [{ ...common, aggregate: 'distinct', measure: subject.column }];
-  return [{ ...common, aggregate: 'count', rowNoun: pieces.find((one) => one.tag === 'N')?.text }];
+  return [{ ...common, aggregate: 'count', rowNoun: pieces.find((piece) => piece.tag === 'N')?.text }];
 }
 
 function readAggregates(clause: Clause, wanted: readonly Aggregate[]): Parts {
   // The only mark, temperature or rating of a table without money.
-  const levels = clause.columns.filter((one) => one.isQuantity && one.isLevel);
+  const levels = clause.columns.filter((column) => column.isQuantity && column.isLevel);
   const only = levels.length === 1 ? levels[0] : undefined;
   const usual = measureOf(clause) ?? usualQuantity(clause.columns) ?? only;
   const isStrange = usual === undefined || clause.chars.includes('u');
   const measures = clause.measures.length > 0 || isStrange ? clause.measures : [usual];
   const group = groupOf(clause);
-  const [measure, other] = measures.map((one) => one.column);
+  const [measure, other] = measures.map((measure) => measure.column);
   if (measure === undefined) return 'Of which column?';
-  if (wanted.includes('correlation'))
+  if (wanted.includes('correlation')) {
     return other === undefined ? 'With what?' : [{ aggregate: 'correlation', measure, other, group }];
+  }
   // "Average sales per month" may be those of a month as well, and "per customer" those of a customer.
   const each = nameOf(clause, clause.group);
   const isSingle = each !== undefined && group?.period === undefined && each.column.distinctCount > listedMax;
@@ -287,8 +301,9 @@ function readCells(clause: Clause): Parts {
   const { measures, subjects, conditions, chars, columns, rowNoun } = clause;
   const [measure, group] = [measureOf(clause), groupOf(clause)];
   const isAsked = conditions.length > 0 || group !== undefined;
-  if (measure !== undefined && !isAsked && measures.length > 0)
+  if (measure !== undefined && !isAsked && measures.length > 0) {
     return `Ask for the total, the average, the largest or the smallest ${measure.column.name}.`;
+  }
   if (measure !== undefined) {
     const aggregate = group === undefined ? 'value' : measure.isLevel ? 'mean' : 'sum';
     return [{ aggregate, measure: measure.column, group }];
@@ -305,7 +320,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const { pieces, chars, columns, rowNoun } = clause;
   const { hints = [], order = 'most', isCount = false } = piece.sign!;
   // "The highest and the lowest invoice."
-  const next = pieces.slice(pieces.indexOf(piece) + 1).find((one) => !'jo'.includes(one.tag));
+  const next = pieces.slice(pieces.indexOf(piece) + 1).find((piece) => !'jo'.includes(piece.tag));
   // "The most common age" is no quantity, "the price of the largest flat" not what is compared.
   const isName = isCount && clause.subjects.length === 0 && clause.measures.length > 0;
   const isTold = /Q[pi]+og*[RN=]/.test(chars);
@@ -323,7 +338,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const isCounted =
     compared === undefined &&
     (isNumber || (isMany && 'R=ND'.includes(counted?.tag ?? '-') && !owing.test(counted!.text)));
-  const named = subjects.filter((one) => one.column !== compared?.column);
+  const named = subjects.filter((subject) => subject.column !== compared?.column);
   // "Which book was borrowed most often?", but "which match had the most visitors?"
   const isBest = measures.length === 0 && /^(?:most|least|best|worst)$/i.test(piece.text);
   const name = rowNoun !== undefined && (isCount || isBest) ? nameOfRows(columns) : undefined;
@@ -335,13 +350,15 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   // "Is Anna our best customer?" is about all customers.
   const isAmongAll = ({ column, test, isNot }: Condition): boolean =>
     column === entity?.column && !isNot && test.type === 'cells' && test.cells.length === 1;
-  const conditions = [...clause.base, ...clause.conditions].filter((one) => !isAmongAll(one));
+  const conditions = [...clause.base, ...clause.conditions].filter((condition) => !isAmongAll(condition));
   const way = hinted?.isTurned === true ? (order === 'most' ? 'least' : 'most') : order;
-  const rank = pieces.find((one) => one.tag === 'n')?.value;
-  const limit = piece.value ?? pieces.find((one) => one.tag === ' ')?.value;
+  const rank = pieces.find((piece) => piece.tag === 'n')?.value;
+  const limit = piece.value ?? pieces.find((piece) => piece.tag === ' ')?.value;
   const common = { order: way, limit, rank, conditions } as const;
   if (entity !== undefined && isCounted) {
-    const other = named.find((one) => one.column !== entity.column && one.column.type !== 'date');
+    const other = named.find(
+      (candidate) => candidate.column !== entity.column && candidate.column.type !== 'date',
+    );
     const isRows = other === undefined || isRow(clause, other);
     const measure = isRows ? undefined : other.column;
     return { ...common, aggregate: isRows ? 'count' : 'distinct', measure, group: entity };
@@ -351,8 +368,9 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const column = compared ?? usual;
   if (column === undefined) return `“${piece.text}” by which column?`;
   // "The highest price per category" is one of each.
-  if (clause.group !== undefined && named.length === 0)
+  if (clause.group !== undefined && named.length === 0) {
     return { aggregate: extremeOf(way), measure: column.column, group: clause.group };
+  }
   // "Which area has the biggest flats" compares all flats, "the biggest flat" one.
   const test = next?.conditions?.[0]?.test;
   const isOfAll = (test?.type === 'cells' && test.said.endsWith('s')) || /than$/i.test(piece.text);
@@ -361,7 +379,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   if (entity === undefined || isRow(clause, entity) || isSingle) {
     const told = isTold && column !== measures[0] ? measures : [];
     const own = told.length > 0 && named.length === 0 ? [nameOfRows(columns) ?? told[0]!] : named;
-    const labels = [...own, ...told].map((one) => one.column);
+    const labels = [...own, ...told].map((candidate) => candidate.column);
     return { ...common, aggregate: 'value', measure: column.column, labels };
   }
   const [asked] = aggregatesOf(clause);
@@ -387,12 +405,12 @@ function piecesOf({ pieces, columns }: Clause, said: Piece | undefined): NamedCo
 
 const usualPieces = (columns: readonly NamedColumn[]): NamedColumn | undefined =>
   usualQuantity(
-    columns.filter((one) => !one.isLevel),
+    columns.filter((column) => !column.isLevel),
     true,
   );
 
 const isEven = ({ column: { top, distinctCount, cells } }: Grouping): boolean =>
-  distinctCount < cells.length && top.every((one) => one.count === top[0]!.count);
+  distinctCount < cells.length && top.every((frequent) => frequent.count === top[0]!.count);
 
 /** Whether a column's name denotes goods that are counted by the piece. */
 function isOfGoods(name = ''): boolean {

@@ -69,14 +69,17 @@ function runOnRows(query: Query, table: Table): QueryOutcome {
   if (group !== undefined) {
     const own = groupRows(group, rows);
     // "The share of late orders by country" is of each country's; "the share by country" of all orders.
-    const isOfEach = query.conditions.some((one) => !shareOf?.includes(one) && one.column !== group.column);
+    const isOfEach = query.conditions.some(
+      (condition) => !shareOf?.includes(condition) && condition.column !== group.column,
+    );
     const groups = whole !== undefined && isOfEach ? groupRows(group, whole) : own;
     const entries = [...groups].map(([name, all]) => {
       const part = figureOf(own.get(name) ?? []);
       return { name, value: whole === undefined ? part : part / figureOf(isOfEach ? all : whole) };
     });
-    if (query.over === 'mean')
-      return { ...common, kind: 'figure', value: meanOf(entries.map((one) => one.value)) };
+    if (query.over === 'mean') {
+      return { ...common, kind: 'figure', value: meanOf(entries.map((entry) => entry.value)) };
+    }
     const isKept = ({ value }: Entry) => having === undefined || compare(value, having.compare, having.value);
     return { ...common, kind: 'groups', value, entries: sortEntries(entries.filter(isKept), query) };
   }
@@ -86,8 +89,9 @@ function runOnRows(query: Query, table: Table): QueryOutcome {
     const entries = rows.map((row) => ({ name: nameRow(row), value: values![row]!, text: cells[row]! }));
     return { ...common, kind: 'rows', entries: sortEntries(entries, query) };
   }
-  if (aggregate !== 'value' || measure === undefined || (rows.length === 1 && isQuantity(measure)))
+  if (aggregate !== 'value' || measure === undefined || (rows.length === 1 && isQuantity(measure))) {
     return { ...common, kind: 'figure', value };
+  }
   return { ...common, kind: 'cells', entries: filledOf(measure, rows).map((name) => ({ name, value: 1 })) };
 }
 
@@ -202,10 +206,11 @@ function namePeriod(atMs: number, cell: string, period: AskedPeriod): string {
 
 /** Sorts by value if an order was requested, periods chronologically, and other groups by descending size. */
 function sortEntries(entries: readonly Entry[], { order, group }: Query): readonly Entry[] {
-  const kept = entries.filter((one) => !Number.isNaN(one.value));
+  const kept = entries.filter((entry) => !Number.isNaN(entry.value));
   const placeOf = ({ name }: Entry): number => calendar.indexOf(name.slice(0, 3).toLowerCase());
-  if (order === undefined && group?.period !== undefined)
+  if (order === undefined && group?.period !== undefined) {
     return kept.sort((a, b) => placeOf(a) - placeOf(b) || (a.name < b.name ? -1 : 1));
+  }
   return kept.sort((a, b) => (order === 'least' ? a.value - b.value : b.value - a.value));
 }
 
@@ -215,7 +220,7 @@ function sortEntries(entries: readonly Entry[], { order, group }: Query): readon
  */
 function namerOf({ labels = [], measure, rowNoun }: Query, { columns, rowNumbers }: Table) {
   const named = nameOfRows(nameColumns(columns.filter((column) => column !== measure)), rowNoun);
-  const names = columns.filter((one) => /^(?:first|given|last|family|sur)[ _]?name$/i.test(one.name));
+  const names = columns.filter((column) => /^(?:first|given|last|family|sur)[ _]?name$/i.test(column.name));
   const usual = names.length === 2 || named === undefined ? names : [named.column];
   const told = labels.length > 0 ? labels : usual;
   const tell = ({ name, type, values, cells }: Column, row: number): string =>

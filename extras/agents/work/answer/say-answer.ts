@@ -44,8 +44,9 @@ export function wordAnswer(
   { name, rowCount }: Table,
 ): WordedAnswer {
   // Only a sample of the rows is held.
-  if (outcome === undefined)
+  if (outcome === undefined) {
     return { sentence: `${plain(name)} has ${figure(rowCount)} rows: too many to answer that exactly here.` };
+  }
   const { order, group, measure, aggregate } = query;
   const { kind, entries = [], value = Number.NaN, aggregate: made } = outcome;
   const figures = createFigures(query, outcome);
@@ -59,15 +60,20 @@ export function wordAnswer(
   };
 
   function wordSentence(): string {
-    if (kind === 'figure' ? Number.isNaN(value) : entries.length === 0)
+    if (kind === 'figure' ? Number.isNaN(value) : entries.length === 0) {
       return `There is no figure: no row of ${plain(name)}${where} has a value.`;
+    }
     if (kind === 'figure') return describeFigure();
     if (kind === 'cells') return `${what}${where}: **${nameSome(entries, shownMax)}**.`;
     if (order !== undefined) return describeFirst();
-    const told = entries.slice(0, toldMax).map((one) => `${plain(one.name)} ${figures.stress(one.value)}`);
+    const told = entries
+      .slice(0, toldMax)
+      .map((entry) => `${plain(entry.name)} ${figures.stress(entry.value)}`);
     const rest = entries.length > told.length ? ` and ${entries.length - told.length} more` : '';
     // "For Spain and France" may mean each or both.
-    const isNamed = query.conditions.some((one) => one.column === group?.column && !one.isNot);
+    const isNamed = query.conditions.some(
+      (condition) => condition.column === group?.column && !condition.isNot,
+    );
     const isSummed = /^(?:sum|count)$/.test(made) && query.shareOf === undefined;
     const both = isNamed && isSummed && told.length > 1 ? `; together ${figures.write(value)}` : '';
     const many = `**${entries.length}** of ${describeGroup(group!)} have a ${what}${describeHaving(query)}`;
@@ -76,8 +82,9 @@ export function wordAnswer(
 
   function describeFigure(): string {
     const isPlain = query.shareOf === undefined && query.over === undefined;
-    if (!isPlain || !/^(?:count|distinct)$/.test(aggregate))
+    if (!isPlain || !/^(?:count|distinct)$/.test(aggregate)) {
       return `${what}${where}: ${figures.stress(value)}.`;
+    }
     const noun = aggregate === 'count' ? nounOf(query) : `different values of ${measure!.name}`;
     return `${figures.stress(value)} ${plain(value === 1 ? noun.replace(/s$/, '') : noun)}${where}.`;
   }
@@ -85,10 +92,10 @@ export function wordAnswer(
   function describeFirst(): string {
     const { limit = 1, rank = 1, labels = [] } = query;
     const extreme = `${describeExtreme(query)} ${what}${where}`;
-    const top = entries.slice(0, limit).map((one) => `**${plain(one.name)}** (${tell(one)})`);
+    const top = entries.slice(0, limit).map((entry) => `**${plain(entry.name)}** (${tell(entry)})`);
     if (limit > 1) return `${extreme}: ${top.join(', ')}.`;
-    const asked = [...new Set(entries.map((one) => one.value))][rank - 1];
-    const first = entries.filter((one) => one.value === asked);
+    const asked = [...new Set(entries.map((entry) => entry.value))][rank - 1];
+    const first = entries.filter((entry) => entry.value === asked);
     if (first[0] === undefined) return `There are only ${countOf(entries.length, 'value')}${where}.`;
     const names = nameSome(first, toldMax);
     const best = measure?.type === 'date' ? `**${tell(first[0])}**` : figures.stress(first[0].value);
@@ -104,14 +111,14 @@ export function wordAnswer(
   function listEntries(): string {
     const most = order === undefined ? shownMax : rivalsMax;
     const shown = entries.length > most + 1 ? entries.slice(0, most) : entries;
-    const rows = shown.map((one) => [plain(one.name), tell(one)]);
+    const rows = shown.map((entry) => [plain(entry.name), tell(entry)]);
     const body = tableOf([describeGroup(group!), what], rows);
     return entries.length > shown.length ? `${body}\n\n… and ${entries.length - shown.length} more.` : body;
   }
 }
 
 function nameSome(entries: readonly Entry[], most: number): string {
-  const shown = entries.slice(0, most).map((one) => plain(one.name));
+  const shown = entries.slice(0, most).map((entry) => plain(entry.name));
   return entries.length > most ? `${shown.join(', ')} and ${entries.length - most} more` : shown.join(', ');
 }
 
@@ -149,11 +156,13 @@ function describeQuery(query: Query, outcome: QueryOutcome): string {
 function describeMeasure(query: Query, { aggregate, kind, entries, matched }: QueryOutcome): string {
   const isRows = aggregate === 'count' || query.measure === undefined;
   const whole = plain(isRows ? nounOf(query) : query.measure.name);
-  if (query.over !== undefined)
+  if (query.over !== undefined) {
     return `average ${aggregateNames[aggregate]} ${whole} for each ${describeGroup(query.group!)}`;
+  }
   if (query.per !== undefined) return `average ${whole} for each of ${plain(query.per.name)}`;
-  if (aggregate === 'correlation' && query.other !== undefined)
+  if (aggregate === 'correlation' && query.other !== undefined) {
     return `correlation of ${whole} with ${plain(query.other.name)}`;
+  }
   if (query.change !== undefined) return `change of ${whole} from the first to the last ${query.change}`;
   if (query.shareOf !== undefined) return `share of ${aggregate === 'sum' ? 'total ' : ''}${whole}`;
   // Omit the aggregate's name if each group is one row, or if the sentence already has "largest" or "smallest".
@@ -168,8 +177,9 @@ const nounOf = ({ rowNoun = '' }: Query): string => (/s$|^people$/i.test(rowNoun
 /** Names a rank, for example "second largest" or "latest". */
 function describeExtreme({ order, measure, aggregate, rank }: Query): string {
   const place = rank === undefined ? '' : `${ordinals[rank - 1]} `;
-  if (measure?.type === 'date' && aggregate === 'value')
+  if (measure?.type === 'date' && aggregate === 'value') {
     return place + (order === 'most' ? 'latest' : 'earliest');
+  }
   return place + (order === 'most' ? 'largest' : 'smallest');
 }
 
@@ -201,8 +211,9 @@ function describeCondition({ column, test, isNot }: Condition): string {
   if (test.type === 'missing') return `${is} missing`;
   if (test.type === 'cells') {
     // A partial name such as "Ford" can match many cells.
-    if (test.cells.length > toldMax / 2)
+    if (test.cells.length > toldMax / 2) {
       return `${is} one of ${test.cells.length} with “${plain(test.said)}”`;
+    }
     return `${is} ${test.cells.map((cell) => plain(cell)).join(' or ')}`;
   }
   const isOn = test.type === 'date' && (test.days[0]!.day ?? test.days[0]!.weekday) !== undefined;

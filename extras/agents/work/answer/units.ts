@@ -43,8 +43,9 @@ function isUnit(word: string): word is Unit {
 export function convertTo(value: number, from: string, to: string): number | undefined {
   const [source = '', perSource] = from.split('/');
   const [target = '', perTarget] = to.split('/');
-  if (!isUnit(source) || !isUnit(target) || getMeasureKind(source) !== getMeasureKind(target))
+  if (!isUnit(source) || !isUnit(target) || getMeasureKind(source) !== getMeasureKind(target)) {
     return undefined;
+  }
   const above = convert(value, source).to(target);
   if (perSource === undefined && perTarget === undefined) return above;
   const below = convertTo(1, perSource ?? '', perTarget ?? '');
@@ -62,7 +63,7 @@ export function unitOfColumn(column: Pick<Column, 'name' | 'type' | 'cells'>): s
   const named = [inBrackets ?? '', others.test(column.name) ? '' : last].map(
     (word) => unitOf(word) ?? currencyOf(word),
   );
-  const written = readParts(column.cells.find((one) => one !== '') ?? '')?.unit ?? '';
+  const written = readParts(column.cells.find((cell) => cell !== '') ?? '')?.unit ?? '';
   return named[0] ?? named[1] ?? unitOf(written) ?? (written || undefined);
 }
 

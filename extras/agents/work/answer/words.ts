@@ -33,9 +33,11 @@ type Groups = ReadonlyMap<string, readonly number[]>;
 
 function readGroups(text: string): Groups {
   const groups = new Map<string, number[]>();
-  for (const [group, line] of text.split(',').entries())
-    for (const word of line.trim().split(/\s+/))
+  for (const [group, line] of text.split(',').entries()) {
+    for (const word of line.trim().split(/\s+/)) {
       groups.set(stem(word), [...(groups.get(stem(word)) ?? []), group]);
+    }
+  }
   return groups;
 }
 
@@ -82,8 +84,9 @@ const typoLengthMin = 5;
 export function isTypo(written: string, meant: string): boolean {
   const length = Math.max(written.length, meant.length);
   if (Math.min(written.length, meant.length) < typoLengthMin - 1 || length < typoLengthMin) return false;
-  if (/\d/.test(written) || written[0] !== meant[0] || Math.abs(written.length - meant.length) > 2)
+  if (/\d/.test(written) || written[0] !== meant[0] || Math.abs(written.length - meant.length) > 2) {
     return false;
+  }
   const slips = distance(written, meant);
   if (slips <= (length >= 8 ? 2 : 1)) return true;
   return slips === 2 && [...written].sort().join('') === [...meant].sort().join('');

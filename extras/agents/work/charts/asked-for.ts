@@ -23,7 +23,7 @@ export function barsAskedFor(table: Table, intent: string): AskedBars | undefine
     return words.length > 0 && words.every((word) => asked.has(stemOf(word)));
   };
   const category = table.columns.find(
-    (one) => ['category', 'boolean', 'text'].includes(one.type) && isNamed(one),
+    (column) => ['category', 'boolean', 'text'].includes(column.type) && isNamed(column),
   );
   const column = numberColumns(table).find(isNamed);
   if (category === undefined || column === undefined || category.distinctCount > barsMax) return undefined;

@@ -28,8 +28,9 @@ export function histogram(told: {
   const { axis, bins } = cutBins(`${told.column}${beyondOf(all, sorted)}`, sorted);
   const width = (axis.max - axis.min) / bins;
   const counts = new Array<number>(bins).fill(0);
-  for (const value of sorted)
+  for (const value of sorted) {
     counts[Math.min(bins - 1, Math.max(0, Math.floor((value - axis.min) / width)))]! += 1;
+  }
   return renderChart({
     title: `Distribution of ${told.column}`,
     description: `${all.length} values from ${all[0]} to ${all.at(-1)}, median ${quantileOf(all, 0.5)}.`,
@@ -186,8 +187,9 @@ export function scatter(told: {
     y,
     draw: (scale) => {
       const dots: string[] = [];
-      for (let row = 0; row < xs.length; row += stride)
+      for (let row = 0; row < xs.length; row += stride) {
         dots.push(`<circle cx="${n(scale.x(xs[row]!))}" cy="${n(scale.y(ys[row]!))}" r="2.5"/>`);
+      }
       const [from, to] = [x.min, x.max];
       const at = (place: number): string =>
         `${n(scale.x(place))} ${n(scale.y(clamp(line.intercept + line.slope * place, y)))}`;

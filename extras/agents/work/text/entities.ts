@@ -74,10 +74,10 @@ export function extractEntities(text: string, most = perKindMax): Entity[] {
   const links = findLinks(text);
   const found = (['link', 'e-mail'] as const).flatMap((kind) => {
     const counts = new Map<string, number>();
-    for (const one of links) if (one.kind === kind) counts.set(one.text, (counts.get(one.text) ?? 0) + 1);
+    for (const link of links) if (link.kind === kind) counts.set(link.text, (counts.get(link.text) ?? 0) + 1);
     return rankOf(kind, counts, most);
   });
-  let rest = links.map((one, at) => text.slice(links[at - 1]?.to ?? 0, one.from)).join(' . ');
+  let rest = links.map((link, at) => text.slice(links[at - 1]?.to ?? 0, link.from)).join(' . ');
   rest += ` . ${text.slice(links.at(-1)?.to ?? 0)}`;
   for (const [kind, pattern] of patterns) {
     const counts = new Map<string, number>();
@@ -119,19 +119,22 @@ function namesOf(text: string): Map<string, number> {
       /(?:^|[.!?:\n]["'“(]?\s*|[-*•] )$/.test(text.slice(Math.max(0, match.index - 4), match.index)) ||
       match.index === 0;
     const words = match[0].split(' ');
-    while (words.length > 0 && (isStopWord(words[0]!, language) || /^(and|of)$/.test(words[0]!)))
+    while (words.length > 0 && (isStopWord(words[0]!, language) || /^(and|of)$/.test(words[0]!))) {
       words.shift();
+    }
     const name = words.join(' ').replace(/[.'’-]+$/, '');
     // German writes every noun large: only runs count there.
-    if (words.length >= 2) add(name);
-    else if (
+    if (words.length >= 2) {
+      add(name);
+    } else if (
       words.length === 1 &&
       !starts &&
       !calendar.test(name) &&
       language !== 'German' &&
       name.length > 2
-    )
+    ) {
       add(name);
+    }
   }
   return counts;
 }
@@ -141,16 +144,18 @@ const listCharsMax = 12_000;
 
 /** Lists all entities of these kinds in full, one per line. */
 function listKinds(text: string, kinds: readonly EntityKind[]): TextPart {
-  const found = extractEntities(text, Number.POSITIVE_INFINITY).filter((one) => kinds.includes(one.kind));
+  const found = extractEntities(text, Number.POSITIVE_INFINITY).filter((entity) =>
+    kinds.includes(entity.kind),
+  );
   const lists = kinds.map((kind) => {
-    const ofKind = found.filter((one) => one.kind === kind);
-    const lines = ofKind.map((one) => `- ${kind === 'link' ? one.text : plain(one.text, 500)}`);
+    const ofKind = found.filter((entity) => entity.kind === kind);
+    const lines = ofKind.map((entity) => `- ${kind === 'link' ? entity.text : plain(entity.text, 500)}`);
     const noun = `${kind}${ofKind.length === 1 ? '' : 's'}`;
     return lines.length === 0
       ? `No ${noun} in the text.`
       : `**${lines.length}** ${noun}:\n\n${lines.join('\n')}`;
   });
-  const all = found.map((one) => one.text).join('\n');
+  const all = found.map((entity) => entity.text).join('\n');
   return {
     markdown: lists.join('\n\n'),
     findings: [],
@@ -161,12 +166,13 @@ function listKinds(text: string, kinds: readonly EntityKind[]): TextPart {
 
 function entitiesOfText(text: string): TextPart {
   const found = extractEntities(text);
-  if (found.length === 0)
+  if (found.length === 0) {
     return {
       markdown: 'No links, addresses, dates, amounts or names.',
       findings: [],
       data: { entities: [] },
     };
+  }
   const kinds = [...new Set(found.map((each) => each.kind))];
   const rows = kinds.map((kind) => {
     const ofKind = found.filter((each) => each.kind === kind);

@@ -96,8 +96,9 @@ function candidatePhrases(text: string, language: Language): { words: string[]; 
   for (const chunk of prose.split(/[.!?;:,()[\]{}"“”„|<>/\n—–]+/)) {
     let run: string[] = [];
     const close = (): void => {
-      if (run.length > 0 && run.length <= phraseWordsMax && run.join('').length > 2)
+      if (run.length > 0 && run.length <= phraseWordsMax && run.join('').length > 2) {
         found.push({ words: run, stems: run.map(stemOf) });
+      }
       run = [];
     };
     for (const word of wordsOf(chunk)) {

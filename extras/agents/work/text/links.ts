@@ -15,11 +15,11 @@ const fileName = /^[^/]+\.(?:md|py|rs|sh|pl|ps|cc|so|ml|tf)$/i;
 
 export function findLinks(text: string): readonly FoundLink[] {
   return (finder.match(text) ?? [])
-    .filter((one) => one.schema !== '' || !fileName.test(one.raw))
-    .map((one) => ({
-      kind: one.schema === 'mailto:' ? 'e-mail' : 'link',
-      text: one.raw,
-      from: one.index,
-      to: one.lastIndex,
+    .filter((match) => match.schema !== '' || !fileName.test(match.raw))
+    .map((match) => ({
+      kind: match.schema === 'mailto:' ? 'e-mail' : 'link',
+      text: match.raw,
+      from: match.index,
+      to: match.lastIndex,
     }));
 }

@@ -58,12 +58,14 @@ const domain = {
 export function findQualityIssues(text: string): QualityIssue[] {
   const issues: QualityIssue[] = [];
   for (const match of text.matchAll(/(?<![\p{L}\p{N}])(\p{L}{2,})[ \n]+\1(?![\p{L}\p{N}])/giu)) {
-    if (!/^(had|that|sie|die|der|das)$/i.test(match[1]!))
+    if (!/^(had|that|sie|die|der|das)$/i.test(match[1]!)) {
       issues.push({ rule: 'doubled word', excerpt: match[0] });
+    }
   }
   for (const sentence of sentencesOf(text)) {
-    if (wordsOf(sentence).length > longSentenceWords)
+    if (wordsOf(sentence).length > longSentenceWords) {
       issues.push({ rule: 'long sentence', excerpt: sentence.slice(0, 200) });
+    }
   }
   if (guessLanguage(wordsOf(text)) === 'English') {
     for (const match of text.matchAll(passive)) issues.push({ rule: 'passive voice', excerpt: match[0] });

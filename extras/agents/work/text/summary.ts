@@ -90,8 +90,9 @@ function walk(stems: readonly ReadonlySet<string>[]): Float64Array {
   for (let round = 0; round < iterationsMax; round += 1) {
     const next = ranks.map((_, i) => {
       let incoming = 0;
-      for (let j = 0; j < count; j += 1)
+      for (let j = 0; j < count; j += 1) {
         if (out[j]! > 0) incoming += (edges[j * count + i]! / out[j]!) * ranks[j]!;
+      }
       return 1 - damping + damping * incoming;
     });
     const moved = next.reduce((most, rank, i) => Math.max(most, Math.abs(rank - ranks[i]!)), 0);
@@ -113,8 +114,9 @@ function summarise(text: string, intent: string): TextPart {
   const wanted =
     sentencesAskedFor(intent) ?? Math.max(keptMin, Math.min(keptMax, Math.ceil(ranked.length / 5)));
   const chosen = ranked.slice(0, wanted).sort((a, b) => a.at - b.at);
-  if (chosen.length === 0)
+  if (chosen.length === 0) {
     return { markdown: 'The text has no whole sentences.', findings: [], data: { sentences: [] } };
+  }
   const first = ranked[0]!;
   return {
     markdown: chosen.map((each) => plain(each.text, 1_000)).join(' '),

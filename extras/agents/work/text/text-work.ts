@@ -35,8 +35,9 @@ export function workOnTexts(
     sections.push(files.length > 1 ? `### ${plain(file.name)}\n\n${part.markdown}` : part.markdown);
     texts.push({ text: file.name, ...part.data });
   }
-  if (files.length > textsMax)
+  if (files.length > textsMax) {
     sections.push(`Only the first ${textsMax} of ${files.length} texts were read.`);
+  }
   if (files.length === 0) sections.push('No text was attached.');
   return finish({
     kind: told.kind,

@@ -52,7 +52,7 @@ export function planRegions(): JobPlan {
   const parts: JobPart[] = [
     { number: 0, skill: 'plan', workMs: 1_000, waitsFor: [], bytes: 1_000, module: -1 },
   ];
-  for (let region = 0; region < 4; region++)
+  for (let region = 0; region < 4; region++) {
     parts.push({
       number: region + 1,
       skill: 'anything',
@@ -61,6 +61,7 @@ export function planRegions(): JobPlan {
       bytes: 8_000,
       module: region,
     });
+  }
   parts.push({ number: 5, skill: 'ship', workMs: 2_000, waitsFor: [1, 2, 3, 4], bytes: 4_000, module: -1 });
   return { parts, moduleCount: 4 };
 }

@@ -21,7 +21,7 @@ const proseFolderCount = 4;
 
 /** Returns the folders that it has written in `root`. */
 export function writeWorld(root: string, questions: readonly Question[], prose: readonly string[] = []) {
-  const facts = questions.flatMap((one) => one.facts);
+  const facts = questions.flatMap((question) => question.facts);
   const writers = { notes: writeNotes, logs: writeLogs, inventory: writeDatabase, settings: writeCommits };
   const names = new Set(Object.keys(writers));
   for (const [name, writeFolder] of Object.entries(writers)) writeFolder(join(root, name), facts);
@@ -40,10 +40,12 @@ function writeNotes(folder: string, facts: readonly Fact[]): void {
     (name, at) =>
       `${name} Ltd says that their new server was slow to start. The request id was req-${toUuid(`r${at}`)}.`,
   );
-  for (const [at, text] of [...textsIn('note'), ...tickets].entries())
+  for (const [at, text] of [...textsIn('note'), ...tickets].entries()) {
     write(join(folder, `note-${at}.md`), text);
-  for (const [at, text] of textsIn('list').entries())
+  }
+  for (const [at, text] of textsIn('list').entries()) {
     write(join(folder, `todo-${at}.md`), `# Todo\n- ${chores[at % 6]}\n- ${text}\n- ${chores[(at + 2) % 6]}`);
+  }
 }
 
 function writeLogs(folder: string, facts: readonly Fact[]): void {
@@ -66,8 +68,9 @@ function writeLogs(folder: string, facts: readonly Fact[]): void {
   }
 
   const timeOf = (at: number) => new Date(Date.now() - 1_000 * (2_000 - at)).toISOString();
-  for (const [name, lines] of Object.entries(logs))
+  for (const [name, lines] of Object.entries(logs)) {
     write(join(folder, `${name}.log`), lines.map((line, at) => `${timeOf(at)} ${line}`).join('\n'));
+  }
 }
 
 function writeDatabase(folder: string, facts: readonly Fact[]): void {
@@ -100,8 +103,9 @@ function writeDatabase(folder: string, facts: readonly Fact[]): void {
   for (const [name, { columns, rows }] of Object.entries(tables)) {
     db.exec(`CREATE TABLE ${name} (${columns})`);
     const planted = facts.flatMap((fact) => (fact.in === 'row' && fact.table === name ? [fact.row] : []));
-    for (const row of [...rows, ...planted])
+    for (const row of [...rows, ...planted]) {
       db.prepare(`INSERT INTO ${name} VALUES (${row.map(() => '?')})`).run(...row);
+    }
   }
   db.close();
 }

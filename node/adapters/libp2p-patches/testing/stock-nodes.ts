@@ -64,7 +64,7 @@ export async function startStockNode(encrypter = noise()) {
 export async function connectStockNodes(encrypter = noise()) {
   const [a, b] = await Promise.all([startStockNode(encrypter), startStockNode(encrypter)]);
   const connection = await a.libp2p.dial(b.libp2p.getMultiaddrs());
-  await until('both are in the gossip mesh', () => [a, b].every((one) => one.gossip.mesh.get(topic)?.size));
+  await until('both are in the gossip mesh', () => [a, b].every((peer) => peer.gossip.mesh.get(topic)?.size));
   return { a, b, connection };
 }
 

@@ -21,8 +21,8 @@ function findLastCheckpoint(replica: Replica, author: Did, epoch: string): Check
   const epochs = new Set([epoch]);
   let last: Checkpoint | undefined;
 
-  for (const one of epochs) {
-    const checkpoint = replica.checkpointOf(author, one);
+  for (const epoch of epochs) {
+    const checkpoint = replica.checkpointOf(author, epoch);
     if (checkpoint === undefined) return last;
     last = checkpoint;
     epochs.add(checkpoint.next.epoch);

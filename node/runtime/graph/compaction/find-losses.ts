@@ -100,8 +100,9 @@ export function findLosses(core: PeerCore, space: MemorySpace, replaced: Replace
 
     if (isRetracted(entry, history)) return undefined;
     const at = (isRedated(entry) ? (writes.at(-1) ?? entry) : entry).mark.at;
-    if (isUnseen || hasAllFrames)
+    if (isUnseen || hasAllFrames) {
       return { key, at, state: hasNewerValue(space, entry) ? 'diverged' : 'restorable' };
+    }
     return isOftenDeleted(key) ? undefined : { key, at, state: 'uncertain' };
   }
 

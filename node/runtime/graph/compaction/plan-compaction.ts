@@ -99,7 +99,7 @@ export function planCompaction(
   const sparse = copyable.filter(({ isSparse }) => isSparse);
   const overdueMs = beforeMs - graceShare * retentionMs;
   const overdue = sparse.filter(({ deadSinceMs, lastAt }) => Math.min(deadSinceMs, lastAt) < overdueMs);
-  const short = copyable.filter((one) => isShort(one, thresholds));
+  const short = copyable.filter((survey) => isShort(survey, thresholds));
 
   const isMergeDue = short.length >= thresholds.shortEpochsMin;
   const freesEnough =

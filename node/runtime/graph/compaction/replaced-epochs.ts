@@ -41,8 +41,9 @@ export function deleteEpoch(core: PeerCore, space: MemorySpace, replaced: Replac
   // The history of a small space is read from the committed log.
   turn.flush();
 
-  for (const seal of listOwnSeals(core, space, replaced))
+  for (const seal of listOwnSeals(core, space, replaced)) {
     turn.persist(textBucket, `${space.id}/${seal}`, null);
+  }
   const rows = store.scan(frameBucket, ...spaceRange(replaced.name), Number.MAX_SAFE_INTEGER);
   for (const { key } of rows) turn.persist(frameBucket, key, null);
 

@@ -71,8 +71,12 @@ export class Erasures {
   apply(changes: readonly Pick<EntryChange, 'author' | 'key' | 'value'>[]): void {
     for (const { author, key, value } of changes) {
       const erasure = key.startsWith(erasurePrefix) ? erasureSchema.safeParse(value).data : undefined;
-      if (erasure === undefined || this.#parts.storedTexts.isErased(erasure.space as SpaceId, erasure.entity))
+      if (
+        erasure === undefined ||
+        this.#parts.storedTexts.isErased(erasure.space as SpaceId, erasure.entity)
+      ) {
         continue;
+      }
 
       if (erasure.entity.startsWith(`${author}/`)) this.#erase(erasure);
       else if (this.#isSigned(erasure)) this.#eraseIfAllowed(erasure);
@@ -104,7 +108,7 @@ export class Erasures {
 
     const dueAtMs = core.clock.nowMs() + undecided.retryMs;
     core.timers.apply('erasures', { type: 'set-timer', timer: 'undecided', dueAtMs }, () => {
-      for (const one of this.#undecided.splice(0)) this.#eraseIfAllowed(one);
+      for (const erasure of this.#undecided.splice(0)) this.#eraseIfAllowed(erasure);
     });
   }
 

@@ -55,14 +55,16 @@ export class TextExchange {
 
   #ask({ id, texts }: MemorySpace, node: NodeId | Did | undefined): void {
     const seals = [...texts.nextWanted(namesPerPacketMax)];
-    if (node !== undefined && seals.length > 0)
+    if (node !== undefined && seals.length > 0) {
       this.#parts.send(node, { kind: 'want-texts', space: id, seals });
+    }
   }
 
   /** Handles the texts of a verified message, before its frames are applied. */
   receive(space: MemorySpace, from: NodeId | Did, body: MemoryBody): void {
-    if ('texts' in body && ['frames', 'page', 'texts'].includes(body.kind))
+    if ('texts' in body && ['frames', 'page', 'texts'].includes(body.kind)) {
       space.texts.offer(body.texts ?? []);
+    }
 
     if (body.kind === 'want-texts') {
       const texts = space.texts.pack(body.seals.flatMap((name) => readSeal(name) ?? []));
@@ -78,7 +80,8 @@ export class TextExchange {
   }
 
   sendErased(to: Did, space: SpaceId, entities = this.#parts.storedTexts.listErased(space)): void {
-    for (let at = 0; at < entities.length; at += namesPerPacketMax)
+    for (let at = 0; at < entities.length; at += namesPerPacketMax) {
       this.#parts.send(to, { kind: 'erased', space, entities: entities.slice(at, at + namesPerPacketMax) });
+    }
   }
 }

@@ -85,9 +85,11 @@ export class DroppedWrites {
 
     for (const [prefix, writes] of byAuthor) {
       if (writes.some(({ at }) => at >= beforeMs)) continue;
-      for (const bucket of [droppedBucket, forkedFrameBucket])
-        for (const { key } of store.scan(bucket, ...spaceRange(prefix), allRows))
+      for (const bucket of [droppedBucket, forkedFrameBucket]) {
+        for (const { key } of store.scan(bucket, ...spaceRange(prefix), allRows)) {
           turn.persist(bucket, key, null);
+        }
+      }
     }
   }
 

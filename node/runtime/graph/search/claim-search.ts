@@ -118,8 +118,9 @@ export class ClaimSearch {
       earlier !== undefined &&
       ids.length <= query.limit &&
       present.length >= query.limit + nominated.byWords
-    )
+    ) {
       earlier.isCut = true;
+    }
 
     const hits = ids.flatMap((id) => {
       const own = (earlier?.view ?? view).nodes.get(id)!.body.text;
@@ -147,8 +148,9 @@ export class ClaimSearch {
     const few = isNamed
       ? selectIds(this.#parts.view, filter, Number.POSITIVE_INFINITY).map((id) => texts.numberOf(id)!)
       : texts.selectFew(filter, fewMax);
-    if (few !== undefined && few.length <= limit + nominated.byWords + nominated.byVector)
+    if (few !== undefined && few.length <= limit + nominated.byWords + nominated.byVector) {
       return few.map((number) => texts.idOf(number)!);
+    }
 
     const allowed = few && new Set(few);
     function takeMatching(order: readonly number[] | Int32Array, count: number): number[] {
@@ -161,8 +163,9 @@ export class ClaimSearch {
     }
 
     const orders = modelVector === undefined ? [] : [vectors.model!.order(modelVector)];
-    if (modelVector === undefined || this.countPending(true) > 0)
+    if (modelVector === undefined || this.countPending(true) > 0) {
       orders.push(vectors.builtin.order(builtinVector));
+    }
 
     const numbers = new Set([
       ...takeMatching(orderByWords(texts, terms), limit + nominated.byWords),

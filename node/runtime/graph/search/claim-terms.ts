@@ -58,8 +58,9 @@ export function weighTerms(texts: TextIndex, size: number, query: string): reado
 /** The texts that have any term, those with the most weight first. */
 export function orderByWords(texts: TextIndex, terms: readonly ClaimTerm[]): number[] {
   const weights = new Map<number, number>();
-  for (const { numbers, weight } of terms)
+  for (const { numbers, weight } of terms) {
     for (const number of numbers) weights.set(number, (weights.get(number) ?? 0) + weight);
+  }
 
   // An old text may be the only one that has all of several common terms.
   const present = terms.filter(({ numbers }) => numbers.length > 0);
@@ -68,8 +69,9 @@ export function orderByWords(texts: TextIndex, terms: readonly ClaimTerm[]): num
     for (const number of texts.find(
       present.flatMap(({ words }) => words),
       postingsMax,
-    ))
+    )) {
       weights.set(number, total);
+    }
   }
 
   return [...weights].sort((a, b) => b[1] - a[1] || b[0] - a[0]).map(([number]) => number);

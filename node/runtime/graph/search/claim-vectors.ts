@@ -137,8 +137,9 @@ export class ClaimVectors {
       if (made === undefined) this.#retryModel();
       else {
         // A text may have been changed or erased meanwhile.
-        for (const [at, number] of pending.entries())
+        for (const [at, number] of pending.entries()) {
           if (texts.idOf(number) !== undefined) model.put(number, made[at]!);
+        }
         onWritten();
         this.#continueModel(core.clock.nowMs() - startedAtMs);
       }

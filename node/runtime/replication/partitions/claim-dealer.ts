@@ -66,8 +66,9 @@ export class ClaimDealer {
       const headStart =
         (place === 'local' ? headStartMs.local : 0) + (isReported(index) ? headStartMs.reported : 0);
       const idleMs = atMs - hint.usedAtMs + headStart;
-      if (best === undefined || (priority - best.priority || idleMs - best.idleMs) > 0)
+      if (best === undefined || (priority - best.priority || idleMs - best.idleMs) > 0) {
         best = { index, priority, idleMs };
+      }
     }
     if (best === undefined) return undefined;
     const hint = this.#hints[best.index]!;
@@ -128,12 +129,15 @@ export class ClaimDealer {
   }
 
   tick(atMs: number): void {
-    for (const { untilMs, call, wake } of this.#waiters.values())
+    for (const { untilMs, call, wake } of this.#waiters.values()) {
       if (atMs >= untilMs || call.isGone) wake?.();
-    for (const [worker, seenAtMs] of this.workers)
+    }
+    for (const [worker, seenAtMs] of this.workers) {
       if (atMs - seenAtMs > workerMs) this.workers.delete(worker);
-    for (const { emptyAtMs } of this.#hints)
+    }
+    for (const { emptyAtMs } of this.#hints) {
       for (const [worker, sinceMs] of emptyAtMs) if (atMs - sinceMs >= askAgainMs) emptyAtMs.delete(worker);
+    }
     // Without workers this node stops watching, so the reports become outdated.
     if (this.workers.size === 0) for (const hint of this.#hints) hint.priority = undefined;
     else this.wake(1);

@@ -139,8 +139,9 @@ export class HeldPartition {
   }
 
   tick(atMs: number): void {
-    for (const [node, watcher] of this.#watchers)
+    for (const [node, watcher] of this.#watchers) {
       if (atMs - watcher.atMs > silenceMs) this.#watchers.delete(node);
+    }
     if (this.log.role !== 'keep') this.#files.tick(atMs);
     this.log.tick(atMs);
   }
@@ -163,22 +164,25 @@ export class HeldPartition {
   #applyEffects(): void {
     const { core, send, wake, isStopped } = this.#parts;
     for (const effect of this.log.effects.drain()) {
-      if (effect.type === 'persist')
+      if (effect.type === 'persist') {
         core.turn.persist(`${effect.bucket}${this.suffix}`, effect.key, effect.value);
-      else if (effect.type === 'fetch-file') this.#files.want(effect.file);
-      else if (effect.type === 'call-store')
+      } else if (effect.type === 'fetch-file') {
+        this.#files.want(effect.file);
+      } else if (effect.type === 'call-store') {
         void effect.run(this.store!).then((apply) => {
           if (this.isDropped || isStopped()) return;
           apply();
           wake();
         });
-      else if (effect.word.kind === 'answers')
+      } else if (effect.word.kind === 'answers') {
         send(effect.to, { word: { kind: 'answers', log: this.spec.log }, lines: effect.lines });
-      else if (effect.word.kind === 'hold')
-        for (const file of effect.word.files)
+      } else if (effect.word.kind === 'hold') {
+        for (const file of effect.word.files) {
           this.#files.want(file, effect.word.agent as Did, (problem) =>
             this.hear(core.self, { word: { kind: 'held', file, problem }, lines: [] }),
           );
+        }
+      }
     }
   }
 
@@ -188,7 +192,7 @@ export class HeldPartition {
     const self = { keepers: () => [core.self], nameOf: () => '', isHeard: () => true };
     // The leader forwards the requests of nodes that do not know partitions.
     const readCall = createCallReader(this.#parts, isTrusted, (node) => node === findGroup()?.leader);
-    const countWorkers = () => this.#watchers.values().reduce((sum, one) => sum + one.workerCount, 0);
+    const countWorkers = () => this.#watchers.values().reduce((sum, watcher) => sum + watcher.workerCount, 0);
     return new QueueService({ rows, effects: this.log.effects, isTrusted, ...self }, readCall, {
       ...this.#parts.leaderClock,
       isServer: (node) => core.servers.has(node),

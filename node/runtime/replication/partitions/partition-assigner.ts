@@ -62,14 +62,15 @@ export class PartitionAssigner {
       tableId,
       wantsReply: true,
       isWilling: isTrusted && isWilling,
-      held: new Map(isTrusted ? held.map((one) => [one.log, one]) : []),
+      held: new Map(isTrusted ? held.map((partition) => [partition.log, partition]) : []),
     });
   }
 
   /** Sends the table to a node that has asked the wrong log. */
   introduce(node: NodeId, atMs: number): void {
-    if (!this.#reporters.has(node))
+    if (!this.#reporters.has(node)) {
       this.hear(node, { about: 'report', isWilling: false, held: [], tableId: '' }, atMs);
+    }
   }
 
   forgetNode(node: NodeId): void {
@@ -87,7 +88,7 @@ export class PartitionAssigner {
     const logs = set === undefined ? [] : listLogNames(set);
     const parts = logs.flatMap((log) => this.#stats.get(log) ?? []);
     if (parts.length === 0) return undefined;
-    const route = this.#table.routes.find((one) => one.set.id === set!.id);
+    const route = this.#table.routes.find((route) => route.set.id === set!.id);
     const partitions = logs.map((log, at) => showPartition(route?.partitions[at], this.#stats.get(log)));
     return { ...addStats(queue, parts), partitions };
   }
@@ -99,8 +100,9 @@ export class PartitionAssigner {
     // While this node was blocked, it could not read reports.
     if (atMs - this.#updatedAtMs > reportMs) this.#awakeAtMs = atMs;
     this.#updatedAtMs = atMs;
-    for (const [node, reporter] of atMs - this.#awakeAtMs < reportMs ? [] : this.#reporters)
+    for (const [node, reporter] of atMs - this.#awakeAtMs < reportMs ? [] : this.#reporters) {
       if (atMs - reporter.atMs > silenceMs) this.#reporters.delete(node);
+    }
     this.#assign();
     this.#table = this.#writeTable();
     const text = JSON.stringify(this.#table);
@@ -109,8 +111,9 @@ export class PartitionAssigner {
     const tableId = `${this.#idPrefix}-${this.#tableCount}`;
     for (const [node, reporter] of this.#reporters) {
       const table = reporter.tableId === tableId ? undefined : this.#table;
-      if (table !== undefined || reporter.wantsReply)
+      if (table !== undefined || reporter.wantsReply) {
         sendMessage(this.#parts, node, { about: 'table', tableId, table });
+      }
       Object.assign(reporter, { tableId, wantsReply: false });
     }
   }
@@ -128,7 +131,7 @@ export class PartitionAssigner {
     balance(placed, willing);
     this.#assigned = new Map(
       placed.map(({ log, owner, node }) => {
-        const heldBy = (one: NodeId | undefined) => reporters.get(one!)?.held.get(log);
+        const heldBy = (reporter: NodeId | undefined) => reporters.get(reporter!)?.held.get(log);
         // The owner keeps serving while the next node copies the log.
         const isHandingOver = node !== owner && heldBy(owner)?.isCurrent && !heldBy(node)?.isCurrent;
         return [log, isHandingOver ? { node: owner, next: node } : { node }];

@@ -49,7 +49,7 @@ export class PartitionHost {
   countLoaded(): number {
     return this.held
       .values()
-      .reduce((sum, one) => sum + (one.service?.loadedCount ?? 0), this.#countShared());
+      .reduce((sum, partition) => sum + (partition.service?.loadedCount ?? 0), this.#countShared());
   }
 
   /** Returns this node's copy of a partition, which may be new. */
@@ -67,7 +67,7 @@ export class PartitionHost {
     this.#table = table;
     this.#tableAtMs = atMs;
     const needed = new Set(table.lost.map(({ log }) => log));
-    for (const { queue, set, version, partitions } of table.routes)
+    for (const { queue, set, version, partitions } of table.routes) {
       for (const [index, log] of listLogNames(set).entries()) {
         const { node, next, term } = partitions[index] ?? {};
         const isAssigned = (node === core.self || next === core.self) && workStore !== undefined;
@@ -79,11 +79,13 @@ export class PartitionHost {
         else held.log.role = isAssigned ? 'follow' : 'keep';
         if (held.log.isCurrent) held.log.advance(atMs);
       }
+    }
     // A group that a node has just founded, cut off from its mesh, knows nothing about the partitions.
     const { external, absorbed = [] } = findGroup() ?? {};
     if (external === undefined && absorbed.length === 0) return;
-    for (const held of this.held.values())
+    for (const held of this.held.values()) {
       if (!needed.has(held.spec.log) && !held.isBorrowed) this.#drop(held);
+    }
     for (const { log } of table.lost) this.#sendCopy(log);
   }
 
@@ -133,8 +135,9 @@ export class PartitionHost {
   #sendCopy(log: string): void {
     const held = this.held.get(log);
     const leader = this.#parts.findGroup()?.leader;
-    if (held === undefined || leader === undefined || !this.#table?.lost.some((one) => one.log === log))
+    if (held === undefined || leader === undefined || !this.#table?.lost.some((lost) => lost.log === log)) {
       return;
+    }
     held.log.role = 'keep';
     const { disk } = held.log;
     // The end of this turn applies the last entries.

@@ -53,8 +53,9 @@ export class PartitionLinks {
   forget(agent: string): void {
     for (const [index, relay] of this.#relays) {
       const node = this.findNode(index);
-      if (relay.forget(agent) && node !== undefined)
+      if (relay.forget(agent) && node !== undefined) {
         this.#parts.send(node, { word: { kind: 'gone', agent, log: this.logs[index] }, lines: [] });
+      }
     }
   }
 
@@ -75,10 +76,13 @@ export class PartitionLinks {
       const node = relay.isIdle ? undefined : this.findNode(index);
       if (node === undefined) continue;
       const { gatherUntilMs } = relay;
-      if (gatherUntilMs > atMs) dueAtMs = Math.min(dueAtMs, gatherUntilMs);
-      else
-        for (const lines of packLines(relay.drain(`${node} ${this.route.partitions[index]!.term}`, atMs)))
+      if (gatherUntilMs > atMs) {
+        dueAtMs = Math.min(dueAtMs, gatherUntilMs);
+      } else {
+        for (const lines of packLines(relay.drain(`${node} ${this.route.partitions[index]!.term}`, atMs))) {
           deliver(node, { word: { kind: 'calls', log: this.logs[index] }, lines });
+        }
+      }
     }
     return dueAtMs;
   }

@@ -82,11 +82,12 @@ export class PartitionRouter {
       call.isGone = this.#calls.delete(call);
       agents.add(call.caller.attachment.agent);
     }
-    for (const { links, claims } of this.#queues.values())
+    for (const { links, claims } of this.#queues.values()) {
       for (const gone of agents) {
         links.forget(gone);
         claims.dealer.workers.delete(gone);
       }
+    }
   }
 
   tick(atMs: number): void {
@@ -113,8 +114,9 @@ export class PartitionRouter {
     if (workerCount === 0) return void this.#watchedAtMs.delete(queue);
     if (atMs - (this.#watchedAtMs.get(queue) ?? -Infinity) < reportMs) return;
     this.#watchedAtMs.set(queue, atMs);
-    for (const [node, logs] of Map.groupBy(links.logs, (_, index) => links.findNode(index)))
+    for (const [node, logs] of Map.groupBy(links.logs, (_, index) => links.findNode(index))) {
       if (node !== undefined) sendMessage(this.#parts, node, { about: 'watch', logs, workerCount });
+    }
   }
 
   #wakeSleepers(): void {

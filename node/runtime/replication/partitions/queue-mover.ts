@@ -64,8 +64,9 @@ export class QueueMover {
     const check = () => {
       if ([...terms].some(([held, term]) => held.log.term !== term)) throw new Error('NATS was interrupted');
     };
-    for (const source of from === undefined ? [] : rowsOf(sources))
+    for (const source of from === undefined ? [] : rowsOf(sources)) {
       source.set(frozenKey, Math.max(version, source.get<number>(frozenKey) ?? 0));
+    }
     await this.commit(rowsOf(sources), check);
 
     const openMax = to.count === 0 ? queueLimits.openMax - service.loadedCount : undefined;
@@ -169,12 +170,13 @@ export class QueueMover {
   async #copyFiles(files: readonly FileCopy[], sources: HeldPartition[], targets: HeldPartition[]) {
     const storeOf = (held: HeldPartition | undefined) => (held?.store ?? this.#parts.workStore)!;
     const distinct = [...new Map(files.map((file) => [`${file.sha256} ${file.to}`, file])).values()];
-    while (distinct.length > 0)
+    while (distinct.length > 0) {
       await Promise.all(
         distinct.splice(0, filesAtOnce).map(async ({ sha256, from, to }) => {
           if (await storeOf(sources[from]).getFile(sha256)) await storeOf(targets[to]).putFile(sha256);
         }),
       );
+    }
     await this.#until(() => true);
   }
 }

@@ -38,8 +38,9 @@ export class SpreadClaims {
 
   /** Called when a partition gets another node or none. */
   noteChange(index: number): void {
-    for (const [giveUp, asked] of this.#running)
+    for (const [giveUp, asked] of this.#running) {
       if (asked === index && this.#links.findNode(index) === undefined) giveUp();
+    }
     this.dealer.hear(index, undefined);
   }
 
@@ -89,25 +90,29 @@ export class SpreadClaims {
       claimed.push(...this.#noteClaimed(index, items.slice(places.length)));
       return answer;
     });
-    if (chosen !== undefined && !groups.has(chosen.index))
+    if (chosen !== undefined && !groups.has(chosen.index)) {
       asked.push(
         this.#claimAt(chosen.index, call, { count: claim }).then(({ items = [] }) => {
           claimed.push(...(items as TaskClaimed[]));
           return {};
         }),
       );
+    }
     const failed = (await Promise.all(asked)).find(({ refusal }) => refusal !== undefined);
     const problem = failed ?? (await this.#searchLost(call, tasks, reports));
     if (problem !== undefined) {
       // The worker gets only the refusal. Tasks claimed for it would lose an attempt when their leases expire.
-      for (const [index, some] of Map.groupBy(claimed, ({ id }) => this.placeOf(id)))
+      for (const [index, some] of Map.groupBy(claimed, ({ id }) => this.placeOf(id))) {
         await this.#release(index, call, some);
+      }
       return this.#doubt(call, problem);
     }
     if (claimed.length === 0) chosen?.noteEmpty();
-    if (call.message.do !== 'renew' && call.message.do !== 'checkpoint')
-      for (const { id } of tasks)
-        if (this.#places.has(id) && !claimed.some((one) => one.id === id)) this.#places.delete(id);
+    if (call.message.do !== 'renew' && call.message.do !== 'checkpoint') {
+      for (const { id } of tasks) {
+        if (this.#places.has(id) && !claimed.some((claim) => claim.id === id)) this.#places.delete(id);
+      }
+    }
     return { items: [...reports, ...claimed], ...(claim !== undefined && { finishMayClaim: true }) };
   }
 
@@ -116,12 +121,13 @@ export class SpreadClaims {
     const lost = [...tasks.keys()].filter((at) => reports[at]!.refused === 'lost');
     if (lost.length === 0) return undefined;
     const answers = await this.#links.askAll(call, { tasks: lost.map((at) => tasks[at]) });
-    for (const [index, { items = [] }] of answers.entries())
+    for (const [index, { items = [] }] of answers.entries()) {
       for (const [step, report] of (items as ReportAnswer[]).entries()) {
         if (report.refused === 'lost') continue;
         reports[lost[step]!] = report;
         this.#places.set(report.id, index);
       }
+    }
     const isOpen = lost.some((at) => reports[at]!.refused === 'lost');
     return isOpen ? answers.find(({ refusal }) => refusal !== undefined) : undefined;
   }

@@ -40,8 +40,9 @@ export class SpreadQueue {
       return links.ask(0, call, { ...request.with, ...waitMs });
     }
     const unsupported = findUnsupportedIn(request);
-    if (unsupported !== undefined)
+    if (unsupported !== undefined) {
       return refuse('AMP-2014', `A queue with several partitions does not support ${unsupported}.`, 'with');
+    }
     switch (request.do) {
       case 'add':
         return this.#add(call, request.with);
@@ -89,8 +90,9 @@ export class SpreadQueue {
       groups.map(([index, places]) => this.links.ask(index, call, { tasks: places.map((at) => tasks[at]) })),
     );
     const items: unknown[] = [];
-    for (const [group, [, places]] of groups.entries())
+    for (const [group, [, places]] of groups.entries()) {
       for (const [step, item] of (answers[group]!.items ?? []).entries()) items[places[step]!] = item;
+    }
     const { refusal } = findRefused(answers) ?? {};
     if (refusal === undefined) return { items };
     const storedCount = items.filter(Boolean).length;
@@ -114,7 +116,7 @@ export class SpreadQueue {
     const open = new Map<number, string[]>();
     const look = async (index: number, some: readonly string[]) => {
       const answer = await this.links.ask(index, call, { ids: some });
-      const listed = new Map((answer.items as TaskEnded[] | undefined)?.map((one) => [one.id, one]));
+      const listed = new Map((answer.items as TaskEnded[] | undefined)?.map((item) => [item.id, item]));
       for (const [id, one] of listed) if (one.state !== 'unknown') ended.set(id, one);
       open.set(index, [...(open.get(index) ?? []), ...some.filter((id) => !listed.has(id))]);
       return answer;
@@ -126,11 +128,13 @@ export class SpreadQueue {
     const groups = [...Map.groupBy(ids, (id) => this.claims.placeOf(id))];
     const answers = await Promise.all(groups.map((group) => look(...group)));
     const elsewhere = listUnknown();
-    if (elsewhere.length > 0)
+    if (elsewhere.length > 0) {
       answers.push(...(await Promise.all(this.links.logs.map((_, index) => look(index, elsewhere)))));
+    }
     const page = new AnswerPage();
-    for (const one of [...ended.values(), ...listUnknown().map((id) => ({ id, state: 'unknown' }))])
-      if (!page.isFull) page.add(one);
+    for (const result of [...ended.values(), ...listUnknown().map((id) => ({ id, state: 'unknown' }))]) {
+      if (!page.isFull) page.add(result);
+    }
     if (page.items.length > 0) return { items: page.items };
     const leftMs = this.#findWaitMs(call, waitMs);
     const polls = [...open].filter(([, some]) => some.length > 0 && leftMs > 0);
@@ -181,8 +185,9 @@ function findRefused(answers: readonly RelayAnswer[]): RelayAnswer | undefined {
 }
 
 function findUnsupportedIn(request: QueueRequest): string | undefined {
-  if (request.do === 'claim')
+  if (request.do === 'claim') {
     return (request.with.id ?? request.with.stage) === undefined ? undefined : 'a claim with `id` or `stage`';
+  }
   const tasks =
     request.do === 'add' || request.do === 'release' || request.do === 'fail' ? request.with.tasks : [];
   const need = tasks.map(findUnsupported).find(Boolean);

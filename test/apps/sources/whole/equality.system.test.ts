@@ -42,15 +42,17 @@ async function spreadTables() {
 
 test.each([0, 1])('the traps equal one database, half %i', async (half) => {
   const { compare } = await spreadTables();
-  for (const sql of traps.filter((_, at) => at % 2 === half))
+  for (const sql of traps.filter((_, at) => at % 2 === half)) {
     expect((await compare(sql)).coverage.isComplete, sql).toBe(true);
+  }
 });
 
 test(`statements of seed ${seed} equal one database, and a missing machine is named`, async () => {
   const { compare, oracle, mesh } = await spreadTables();
   const draw = RandomStream.fromSeed(seed);
-  for (let count = 0; count < statementCount; count += 1)
+  for (let count = 0; count < statementCount; count += 1) {
     expect((await compare(drawStatement(draw))).coverage.isComplete).toBe(true);
+  }
 
   await mesh.nodes[2]!.stop();
   await oracle.run('DELETE FROM jobs WHERE ms IS NULL');
@@ -77,8 +79,9 @@ test('each rule saves rows, or their copies', async () => {
     ['equal parts', 'SELECT count(*) FROM jobs a, jobs b', 3],
     ['the clock', 'SELECT count(*) FROM jobs WHERE seen < now() - INTERVAL 1 HOUR', 3],
   ] as const;
-  for (const [rule, sql, rowsMax] of rowsByRule)
+  for (const [rule, sql, rowsMax] of rowsByRule) {
     expect.soft(countSent(await compare(sql)), rule).toBeLessThanOrEqual(rowsMax);
+  }
 
   const copiesByRule = [
     ['skip the copies', 'count(DISTINCT ms), avg(id)', false],

@@ -17,8 +17,9 @@ async function startLead(tools: boolean) {
   /** An object is a call of the tool. */
   const replies: (string | object)[] = [];
   async function call({ prompt, system, turns, schema }: ModelRequest) {
-    if (schema !== undefined)
+    if (schema !== undefined) {
       return { text: JSON.stringify({ notes: [1], plan: { action: 'answer' } }), tokenCount: 1 };
+    }
     prompts.push(prompt + (turns?.flatMap(({ results }) => results) ?? ''));
     const isAsked = system?.includes('into SQL') || (tools && !turns?.length);
     const reply = isAsked ? replies.shift()! : 'The pool was exhausted [1].';

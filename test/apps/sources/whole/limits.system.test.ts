@@ -58,8 +58,9 @@ test.skipIf(isGate)('files with other types, names and columns form one table', 
     'SELECT who::INT FROM quota',
     "FROM read_text('quota.csv')",
     'SELECT 1; SELECT 2',
-  ])
+  ]) {
     await expect(whole(sql), sql).rejects.toMatchObject({ code: 'AMP-1502' });
+  }
   await expect(whole('FROM quota', { merge: 'FROM parts' })).rejects.toMatchObject({ code: 'AMP-1502' });
 });
 
@@ -109,8 +110,9 @@ test('a filter, a join or a distinct count on masked values is incomplete, and a
     [{ sql: 'SELECT city FROM clients c, leads l WHERE md5(c.email) = md5(l.email)', whole: true }, false],
     [{ sql: "SELECT count(DISTINCT field(text, 'password')) FROM lines", whole: true }, false],
     [{ sql: "SELECT count(DISTINCT field(text, 'user')) FROM lines", whole: true }, true],
-  ] as const)
+  ] as const) {
     expect.soft((await sources.query(query)).coverage.isComplete, query.sql).toBe(isComplete);
+  }
 
   const member = await mesh.attach(0, 'member');
   const owner = await share('hr', { 'staff.csv': 'name,severance\nann,7\n' }, { with: [member.did] });
@@ -191,10 +193,11 @@ test.skipIf(isGate)(
       timeoutMs: 240_000,
     };
     const long = connectSources(asker, { signal: stop.signal }).query(endless);
-    for (let count = 0; count < 2; count += 1)
+    for (let count = 0; count < 2; count += 1) {
       expect(await sources.query({ sql: 'SELECT count(*) FROM lines', whole: true })).toMatchObject(
         complete([1]),
       );
+    }
     stop.abort();
     await Promise.allSettled([long]);
   },

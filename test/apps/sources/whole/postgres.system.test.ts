@@ -62,8 +62,9 @@ test.skipIf(!hasPostgres)(
       'SELECT id FROM orders WHERE id = 77',
       'SELECT id FROM orders LIMIT 5',
       "SELECT count(*), min(id) FROM orders WHERE created_at >= '2026-01-12 13:40'",
-    ])
+    ]) {
       await compare(sql);
+    }
 
     const draw = RandomStream.fromSeed(seed);
     for (const condition of conditions) {
@@ -89,8 +90,9 @@ test.skipIf(!hasPostgres)(
       [[77]],
     );
     expect((await whole('SELECT DISTINCT cvv FROM items, wanted')).rows).toEqual([['[credential]']]);
-    for (const guess of ["cvv = '4701'", "note = 'password=MadeUp7Value'"])
+    for (const guess of ["cvv = '4701'", "note = 'password=MadeUp7Value'"]) {
       expect((await whole(`SELECT count(*) FROM items WHERE ${guess}`)).rows).toEqual([[0]]);
+    }
     expect((await whole("SELECT count(*) FROM items WHERE note = 'password=[credential]'")).rows).toEqual([
       [100],
     ]);
@@ -128,9 +130,10 @@ test.skipIf(!hasPostgres)('a filter does not unmask a private key that has a row
   expect(readLog()).not.toContain('true OR');
 
   // The fourth line is the short one.
-  for (const table of tables)
+  for (const table of tables) {
     for (const choice of ['id = 3', 'id > 2 ORDER BY id LIMIT 1', 'id = 4', 'id > 3 ORDER BY id LIMIT 1']) {
       const sql = `SELECT line FROM ${table} WHERE ${choice}`;
       expect.soft((await query(sql)).rows, sql).toEqual(['[credential]']);
     }
+  }
 });

@@ -88,14 +88,17 @@ export async function startQuestionMesh(
   for (const [name, machine] of machines) {
     const data = join(machine.home, 'data');
     mkdirSync(data);
-    if (machine === office)
-      for (const table of ['customers', 'orders'])
+    if (machine === office) {
+      for (const table of ['customers', 'orders']) {
         await central.run(`COPY ${table} TO '${data}/${table}.csv'`);
-    else
-      for (const [file, sql] of Object.entries(logs))
+      }
+    } else {
+      for (const [file, sql] of Object.entries(logs)) {
         await central.run(
           `COPY (${sql} WHERE machine = '${name}') TO '${data}/${file}' (FORMAT csv, HEADER false, QUOTE '')`,
         );
+      }
+    }
 
     const link = machine === office ? [] : [(await office.run('invite', ...inviteFlags, name)).trim()];
     await machine.run('up', ...link, '--name', name, ...(await ownPortFlags()));

@@ -28,10 +28,11 @@ test('among machines of 0.12.0 and of this release, a statement equals one datab
   const asker = machines.get('web2')!;
   await startQuestionMesh(machines, oracle, { asker, inviteFlags: [] });
 
-  for (const name of ['web2', 'office'])
+  for (const name of ['web2', 'office']) {
     for (const sql of statements) {
       const json = await machines.get(name)!.run('query', '--whole', '--json', '--timeout', '2m', sql);
       const expected = toComparable(await oracle.query(sql)).rows;
       expect.soft(toComparable(JSON.parse(json)).rows, `${name}: ${sql}`).toEqual(expected);
     }
+  }
 }, 600_000);

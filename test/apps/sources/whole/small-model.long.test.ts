@@ -36,8 +36,9 @@ test.skipIf(url === undefined)(
       console.log(JSON.stringify({ question, expected, isRight, output: said }));
     }
     // These need no statement.
-    for (const question of ['Why is the disk full?', 'What should we do about the upstream timeouts?'])
+    for (const question of ['Why is the disk full?', 'What should we do about the upstream timeouts?']) {
       console.log(question, (await office.try('ask', question, '--timeout', '150')).said);
+    }
     expect(rightCount).toBeGreaterThanOrEqual(questions.length / 2);
   },
   7_200_000,

@@ -49,7 +49,9 @@ test.skipIf(folder === undefined).each(folder ? globSync(join(folder, '*.json'))
         continue;
       }
       const isOrdered = /ORDER BY [^()]+LIMIT/i.test(sql);
-      const [got, wanted] = [result, expected].map((one) => JSON.stringify(toComparable(one, isOrdered)));
+      const [got, wanted] = [result, expected].map((queryResult) =>
+        JSON.stringify(toComparable(queryResult, isOrdered)),
+      );
       counts[got === wanted ? 'answered' : 'wrong'] += 1;
       if (got !== wanted) console.log('Wrong:', sql, got!.slice(0, 600), wanted!.slice(0, 600));
       if (expected.rows.length === 0) counts.empty += 1;

@@ -166,8 +166,9 @@ test('the records of pairs reach the award', () => {
 
 test('equal parts wait together only if the same workers’ results were refused', () => {
   const waiting = new WaitingParts();
-  for (const [key, worker] of Object.entries({ p: 'a', q: 'b', r: 'a' }))
+  for (const [key, worker] of Object.entries({ p: 'a', q: 'b', r: 'a' })) {
     waiting.add({ ...part(key), refused: [worker] }, [], 0);
+  }
 
   expect(waiting.list().map(({ parts }) => parts.map(({ key }) => key))).toEqual([['p', 'r'], ['q']]);
 });

@@ -131,8 +131,9 @@ test('a coalition needs 1 to 1,000 parts, and none may be named like a bidder', 
   onOneNode(async (mesh) => {
     await mesh.start(...gpus(2, { onBid: () => undefined }));
     const invalid = { code: 'AMP-1502' };
-    for (const count of [0, 1_001])
+    for (const count of [0, 1_001]) {
       await expect(form(mesh.user, frames(count, 0))).rejects.toMatchObject(invalid);
+    }
     await expect(form(mesh.user, frames(1_000, 0))).rejects.toMatchObject({ code: 'AMP-1407' });
     await expect(
       mesh.user.formCoalition({ goal: 'Render', parts: { gpu0: render.with('0') } }),

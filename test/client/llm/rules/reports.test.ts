@@ -102,8 +102,9 @@ test.each<[string, (thought: Thought, cancel: () => void) => void, object]>([
 
 test('only the steps that a bill needs go by mail if a call fails', async () => {
   const { agent, mailedSteps } = openWorker('unreachable');
-  for (const step of ['ask', 'alive', 'failed', 'end', 'hired', 'watch', 'wasted'] as const)
+  for (const step of ['ask', 'alive', 'failed', 'end', 'hired', 'watch', 'wasted'] as const) {
     await sendReport(agent, limited, { step });
+  }
   expect(mailedSteps).toEqual(['alive', 'end', 'hired']);
 });
 

@@ -64,9 +64,11 @@ class Player {
   async start(): Promise<void> {
     const start = async (row: AgentRow) => {
       const { name, on = 1 } = row;
-      if (typeof on === 'number')
+      if (typeof on === 'number') {
         this.#selves.set(name, (await this.#mesh.startOn(on, this.#define(row)))[0]);
-      else this.#deployments.set(name, await this.#mesh.deploy(this.#define(row), { replicas: on }));
+      } else {
+        this.#deployments.set(name, await this.#mesh.deploy(this.#define(row), { replicas: on }));
+      }
     };
     await Promise.all(this.#row.agents.map(start));
   }
@@ -151,7 +153,7 @@ class Player {
       case 'inTurn':
         return this.#runAll(step.of, context);
       case 'all':
-        return (await Promise.all(step.of.map((one) => this.run(one, context)))).filter(Boolean).join();
+        return (await Promise.all(step.of.map((step) => this.run(step, context)))).filter(Boolean).join();
       case 'catch':
         return this.#runAll(step.of, context).catch((error: unknown) => {
           if (!(error instanceof AmpError)) throw error;
@@ -211,7 +213,7 @@ class Player {
       case 'cut':
         return mesh.cut(
           [step.machine],
-          [0, 1, 2].filter((one) => one !== step.machine),
+          [0, 1, 2].filter((machine) => machine !== step.machine),
         );
       case 'crash':
       case 'restart':
@@ -266,8 +268,9 @@ class Player {
 
     if (via === 'tool') return self.tool(skill, init).execute({ text: input });
     if (via === 'submit') return self.submit(skill, input, init).then(() => '');
-    if (via === 'stream')
+    if (via === 'stream') {
       return (await Array.fromAsync(self.stream(skill as never, input as never, init))).join();
+    }
     return self.call(skill, input, init);
   }
 
@@ -295,10 +298,11 @@ class Player {
       state.calls = spent + calls;
     };
 
-    if (spent < 10)
+    if (spent < 10) {
       await Promise.allSettled([
         self.call(this.#skillOf('plan'), input, { budget: { calls: 10 - spent }, onUsage }),
       ]);
+    }
     return String(state.calls);
   }
 

@@ -132,9 +132,9 @@ class Player {
       case 'log':
         return this.#log(self, step.text);
       case 'all':
-        return Promise.all(step.of.map((one) => this.#run(one, self)));
+        return Promise.all(step.of.map((step) => this.#run(step, self)));
       case 'inTurn':
-        for (const one of step.of) await this.#run(one, self);
+        for (const child of step.of) await this.#run(child, self);
         return;
       case 'repeat':
         for (;;) await this.#run({ ...step, op: 'inTurn' }, self);
@@ -161,8 +161,9 @@ class Player {
       case 'vote':
         return this.#request(step, self, signal);
       case 'rateLate':
-        for (const text of this.#unrated.splice(0))
+        for (const text of this.#unrated.splice(0)) {
           await self.rate(...(JSON.parse(text) as [WorkReceipt, Record<string, boolean>]));
+        }
         return;
       case 'upgrade':
       case 'crashReplica':
@@ -228,8 +229,9 @@ class Player {
 
   #replace(op: 'upgrade' | 'crashReplica', name: string): Promise<unknown> {
     const deployment = this.#deployments.get(name)!;
-    if (op === 'upgrade')
-      return deployment.upgrade(this.#define(this.#row.agents.find((one) => one.name === name)!));
+    if (op === 'upgrade') {
+      return deployment.upgrade(this.#define(this.#row.agents.find((agent) => agent.name === name)!));
+    }
     return deployment.crash(deployment.replicas.find(({ did }) => did === this.#holders.get(name))!);
   }
 }

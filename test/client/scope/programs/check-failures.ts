@@ -20,13 +20,14 @@ function isExcused(history: History, culprit: Action): boolean {
 
   // A broadcast is best effort.
   if (culprit.step.op === 'cast') return true;
-  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs)
+  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs) {
     return hasOutlastedVote(history, culprit, fault);
+  }
 
   const failed = history.actions.filter(
-    (one) => jobOf(one) === jobOf(culprit) && (one.error || !one.endedAt),
+    (action) => jobOf(action) === jobOf(culprit) && (action.error || !action.endedAt),
   );
-  return failed.some((one) => hasNoSubstitute(history, one, fault));
+  return failed.some((action) => hasNoSubstitute(history, action, fault));
 }
 
 /** A vote has waited until its deadline for a voter whose only machine has stalled for as long. */
@@ -51,10 +52,11 @@ function hasNoSubstitute(
   if (step.voters !== undefined) return step.voters.some(isHit) || callsOthers(step.of![0]!);
   if (step.op === 'cast') return true;
   // A thin agent has no state, and no agent bids for its own parts.
-  if (step.op === 'team' && step.skill === 'keep')
+  if (step.op === 'team' && step.skill === 'keep') {
     return program.agents.every(
       ({ isThin }, at) => isThin || at === indexOf(frame) || (isHit(at) && machinesOf(at).length === 1),
     );
+  }
   if (!['call', 'mail', 'stream'].includes(step.op)) return false;
 
   // An agent does not call itself by name.
@@ -75,10 +77,11 @@ function hasWaitedTooLong({ actions }: History, culprit: Action): boolean {
   if (!['vote', 'bft', 'cast'].includes(culprit.step.op)) return false;
   const endedAt = culprit.endedAt! - slackMs;
   const calls = actions.filter(
-    (one) => one.key !== undefined && one.startedAt < endedAt && (one.endedAt ?? Infinity) > endedAt,
+    (action) =>
+      action.key !== undefined && action.startedAt < endedAt && (action.endedAt ?? Infinity) > endedAt,
   );
 
   const isBlocked = ({ key, startedAt }: Action) =>
-    calls.some((one) => one.key === key && one.startedAt < startedAt);
-  return calls.some((one) => chainOf(one.parent).includes(culprit) && isBlocked(one));
+    calls.some((call) => call.key === key && call.startedAt < startedAt);
+  return calls.some((call) => chainOf(call.parent).includes(culprit) && isBlocked(call));
 }

@@ -49,9 +49,11 @@ function checkDeadline(history: History, action: Action): void {
   // A suspended attempt never continues.
   if (endedAt === undefined && (frame.kind === 'keep' || action.parent?.mayLoseRequest)) return;
   const isExtended = step.op !== 'cancel' && waitsLong(step);
-  if (endedAt === undefined) history.breach(`never ends: ${step.op}`, pathOf(action));
-  else if (lateMs > slackMs + frozenMs && !isExtended && !hasAwaitedPlace(history, action))
+  if (endedAt === undefined) {
+    history.breach(`never ends: ${step.op}`, pathOf(action));
+  } else if (lateMs > slackMs + frozenMs && !isExtended && !hasAwaitedPlace(history, action)) {
     history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
+  }
 }
 
 /** A default deadline waits for a question, and for a suspended run. */
@@ -61,12 +63,12 @@ const waitsLong = ({ op, of = [] }: Step): boolean => op === 'ask' || op === 'wa
 function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): boolean {
   const isThen = (atMs = Infinity) => Math.abs(atMs - endedAt!) < 100;
   const rivals = actions.filter(
-    (one) => one.frame.self.signal === frame.self.signal && one.frame !== frame && one.frame.work,
+    (action) => action.frame.self.signal === frame.self.signal && action.frame !== frame && action.frame.work,
   );
   return rivals.some(
-    (one) =>
-      (one.idleAt !== undefined && isThen(one.endedAt)) ||
-      (one.frame.kind === 'flow' && isThen(one.frame.cause?.endedAt)),
+    (rival) =>
+      (rival.idleAt !== undefined && isThen(rival.endedAt)) ||
+      (rival.frame.kind === 'flow' && isThen(rival.frame.cause?.endedAt)),
   );
 }
 
@@ -80,12 +82,13 @@ function checkOrphan(history: History, action: Action): void {
   const chain = chainOf(action);
   const keyedCount = chain.filter(({ frame }) => frame.kind === 'keep').length;
   const allowedMs = slackMs + keyedCount * renewalMs + (hardFault?.forMs ?? 0);
-  const at = chain.findIndex((one) => one.step.of && one.endedAt! + allowedMs < idleAt);
+  const at = chain.findIndex((action) => action.step.of && action.endedAt! + allowedMs < idleAt);
   if (at < 0) return;
 
-  const isBesideFailure = chain.some((one) => one.step.op === 'par' && one.error !== undefined);
+  const isBesideFailure = chain.some((action) => action.step.op === 'par' && action.error !== undefined);
   const isUnwantedReply = chain.some(({ frame }) => ['bid', 'ballot', 'offer'].includes(frame.kind));
-  const hasLostRequester = hardFault && chain.some((one) => one.wasStopped || one.frame.kind === 'keep');
+  const hasLostRequester =
+    hardFault && chain.some((action) => action.wasStopped || action.frame.kind === 'keep');
   if (isBesideFailure || hasLostRequester || (isUnwantedReply && step.op !== 'llm')) return;
 
   // An unwanted reply is cancelled when it first waits for an LLM, and a call with a key learns of that at its renewal.
@@ -97,11 +100,13 @@ function checkOrphan(history: History, action: Action): void {
 
 /** The LLM calls below the action, in all attempts of a durable run. */
 function listSpenders({ actions }: History, { id }: Action): Action[] {
-  return actions.filter((one) => one.calls > 0 && chainOf(one.parent).some((outer) => outer.id === id));
+  return actions.filter(
+    (action) => action.calls > 0 && chainOf(action.parent).some((outer) => outer.id === id),
+  );
 }
 
 const sumOf = (actions: readonly Action[], kind: 'calls' | 'tokens') =>
-  actions.reduce((sum, one) => sum + one[kind], 0);
+  actions.reduce((sum, action) => sum + action[kind], 0);
 
 function checkBudget(history: History, action: Action): void {
   const { budget } = action.step;
@@ -121,15 +126,16 @@ function checkBudget(history: History, action: Action): void {
     return isOrphan && below.some(({ step }) => step.op === 'keyed');
   }
   // A replacement of a lost winner starts afresh, and so has a budget of its own.
-  const isOwn = (one: Action) =>
-    chainOf(one).some(({ id, frame }) => id === action.id && frame.id === action.frame.id);
+  const isOwn = (actor: Action) =>
+    chainOf(actor).some(({ id, frame }) => id === action.id && frame.id === action.frame.id);
 
   const calls = sumOf(
-    listSpenders(history, action).filter((one) => isOwn(one) && !mayOutlive(one)),
+    listSpenders(history, action).filter((spender) => isOwn(spender) && !mayOutlive(spender)),
     'calls',
   );
-  if (calls > budget)
+  if (calls > budget) {
     history.breach(`over budget: ${action.step.op}`, `${pathOf(action)}: ${calls} of ${budget}`);
+  }
 }
 
 /** A bill equals the provider's, unless it names an agent. */
@@ -138,25 +144,30 @@ function checkBill(history: History, action: Action): void {
   if (usage === undefined || usage.unknown.length > 0 || action.wasStopped) return;
 
   // A later attempt of a durable run gets the recorded bill of the attempt that has ended the step.
-  const recorded = history.actions.find((one) => one.id === action.id && one.usage && !one.wasStopped);
+  const recorded = history.actions.find(
+    (candidate) => candidate.id === action.id && candidate.usage && !candidate.wasStopped,
+  );
   const billed = action.endedAt === action.startedAt ? recorded! : action;
-  const spenders = listSpenders(history, action).filter((one) =>
-    chainOf(one).some(({ id, frame }) => id === action.id && frame.id === billed.frame.id),
+  const spenders = listSpenders(history, action).filter((spender) =>
+    chainOf(spender).some(({ id, frame }) => id === action.id && frame.id === billed.frame.id),
   );
   if (
     spenders.some(
-      (one) => chainOf(one).some(({ frame }) => frame.hasUnseenBranch) && one.idleAt! > action.endedAt!,
+      (spender) =>
+        chainOf(spender).some(({ frame }) => frame.hasUnseenBranch) && spender.idleAt! > action.endedAt!,
     )
-  )
+  ) {
     return;
+  }
 
   const calls = sumOf(spenders, 'calls');
   const tokens = sumOf(spenders, 'tokens');
-  if (usage.calls !== calls || usage.tokens !== tokens)
+  if (usage.calls !== calls || usage.tokens !== tokens) {
     history.breach(
       `bill: ${action.step.op}`,
       `${pathOf(action)}: ${JSON.stringify(usage)}, but ${calls} calls`,
     );
+  }
 }
 
 function checkAgentBudgets(history: History): void {

@@ -2,8 +2,9 @@
 import { type Action, chainOf, type History, jobOf, pathOf } from './history.ts';
 
 export function checkRequests(history: History): void {
-  for (const { job, text } of history.heard)
+  for (const { job, text } of history.heard) {
     if (!text.startsWith(`${job} `)) history.breach('another job hears', `${job}: ${text}`);
+  }
 
   for (const action of history.actions) {
     if (action.seen !== undefined) checkSeen(history, action);
@@ -28,10 +29,13 @@ function checkSeen(history: History, action: Action): void {
   const { seen, step } = action;
   const detail = `${pathOf(action)}: ${seen}`;
 
-  if (seen !== 'none' && seen !== jobOf(action)) history.breach(`another job's ${step.op}`, detail);
-  else if (seen !== 'none' && isBelowReply(action)) history.breach(`a reply has a ${step.op}`, detail);
-  else if (seen === 'none' && !isBelowReply(action) && !mayLose(findFirstAttempt(history, action)))
+  if (seen !== 'none' && seen !== jobOf(action)) {
+    history.breach(`another job's ${step.op}`, detail);
+  } else if (seen !== 'none' && isBelowReply(action)) {
+    history.breach(`a reply has a ${step.op}`, detail);
+  } else if (seen === 'none' && !isBelowReply(action) && !mayLose(findFirstAttempt(history, action))) {
     history.breach(`loses ${step.op}`, detail);
+  }
 }
 
 /** Events are provisional, so they must arrive only in a request that has gone well. */

@@ -28,6 +28,8 @@ export function withWrongClocks(program: Program, profile: (typeof clockProfiles
     { node, aheadMs: Math.abs(drawFarMs()), atMs: 2_500 + random.below(4_000) },
   ]);
   // A node restarts when its clock is set back, and the profile `faults` covers restarts.
-  const forward = clocks.filter((one, at) => one.atMs === undefined || one.aheadMs > clocks[at - 1]!.aheadMs);
+  const forward = clocks.filter(
+    (clock, at) => clock.atMs === undefined || clock.aheadMs > clocks[at - 1]!.aheadMs,
+  );
   return { ...program, clocks: forward, machines: free, machineCount: machines.length + 1 };
 }

@@ -164,7 +164,7 @@ export class Draw {
     const to = this.chance(0.6) ? this.below(agentCount) : undefined;
     const skill = this.pick(['act', 'read']);
     const budget = this.uses('budget', 0.4) ? 1 + this.below(5) : undefined;
-    const op = this.pick(['seq', ...nestings.filter((one) => this.#features.includes(one))]);
+    const op = this.pick(['seq', ...nestings.filter((nesting) => this.#features.includes(nesting))]);
 
     switch (op) {
       case 'seq':
@@ -229,7 +229,7 @@ export class Draw {
       'llm',
       'llm',
       'llm',
-      ...effects.filter((one) => this.#features.includes(one)),
+      ...effects.filter((effect) => this.#features.includes(effect)),
     ]);
     if (op === 'work') return { op, ms: this.pick([50, 400, 1200]) };
     if (op !== 'llm') return { op };

@@ -48,8 +48,8 @@ export function withRequests(program: Program): Program {
   // That profile writes its timeouts, so a wait would hold a place.
   if (program.profile !== 'slow' && draw.chance(0.4)) jobs.push({ atMs: 3_000, body: drawWaiting() });
 
-  const agents = program.agents.map((one) => ({
-    ...one,
+  const agents = program.agents.map((agent) => ({
+    ...agent,
     hasDefaultLimit: sharesWork,
     isScoped: draw.chance(0.6),
   }));
@@ -58,9 +58,12 @@ export function withRequests(program: Program): Program {
 
 /** Thin agents have no replicas, and outlive their simulated machine. So the faults hit the other agents. */
 export function withThinAgents(program: Program): Program {
-  const agents = program.agents.map((one, at) =>
-    at < thinCount ? { ...one, nodes: at, hasOnMessage: false, isScoped: true, isThin: true } : one,
+  const agents = program.agents.map((agent, at) =>
+    at < thinCount ? { ...agent, nodes: at, hasOnMessage: false, isScoped: true, isThin: true } : agent,
   );
-  const faults = program.faults.map((one) => ({ ...one, target: thinCount + (one.target % thinCount) }));
+  const faults = program.faults.map((fault) => ({
+    ...fault,
+    target: thinCount + (fault.target % thinCount),
+  }));
   return { ...program, agents, faults };
 }

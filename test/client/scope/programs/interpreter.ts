@@ -130,7 +130,9 @@ export class Interpreter {
       // The ids are inputs of a durable run's steps, so they must not depend on the agent that runs it.
       return await this.#perform(body!, frame, cause, `${kind === 'keep' ? id : frameId}.`);
     } catch (error) {
-      const open = this.#history.actions.filter((one) => one.frame === frame && !one.endedAt && !one.step.of);
+      const open = this.#history.actions.filter(
+        (action) => action.frame === frame && !action.endedAt && !action.step.of,
+      );
       frame.hasUnseenBranch = frame.waits.size === 0 && open.every(({ step }) => step.op !== 'llm');
       cause.culprit ??= Object(error).culprit;
       throw error;
@@ -162,8 +164,9 @@ export class Interpreter {
       action.error = error;
       // Whatever fails below a budget may have failed for it. The totals are checked instead.
       const isOwnFailure = error instanceof AmpError && ['AMP-1407', 'AMP-1857'].includes(error.code);
-      if (step.budget !== undefined && isOwnFailure && (action.usage?.calls ?? 0) >= step.budget)
+      if (step.budget !== undefined && isOwnFailure && (action.usage?.calls ?? 0) >= step.budget) {
         return step.op;
+      }
 
       const culprit = Object(error).culprit ?? action.culprit ?? action;
       throw Object.defineProperty(new Error(Object(error).message), 'culprit', { value: culprit });
@@ -240,16 +243,16 @@ export class Interpreter {
   async #occupy(action: Action, wait: (ms: number) => Promise<void>): Promise<void> {
     const { frame, step } = action;
     const isDoomed =
-      step.count !== 12 && chainOf(action).some((one) => ['cancel', 'fail'].includes(one.step.op));
+      step.count !== 12 && chainOf(action).some((action) => ['cancel', 'fail'].includes(action.step.op));
 
     if (frame.work) {
       this.#busy.add(action);
       // A handler that awaits a call in another branch holds no place, and nor do the branches of a failed one.
-      const holdsPlace = (one: Action) =>
-        one.frame.self.signal === frame.self.signal &&
-        one.frame.hasUnseenBranch === undefined &&
-        [...one.frame.waits].every((other) => chainOf(one).includes(other));
-      const frames = new Set([...this.#busy].filter(holdsPlace).map((one) => one.frame));
+      const holdsPlace = (action: Action) =>
+        action.frame.self.signal === frame.self.signal &&
+        action.frame.hasUnseenBranch === undefined &&
+        [...action.frame.waits].every((other) => chainOf(action).includes(other));
+      const frames = new Set([...this.#busy].filter(holdsPlace).map((action) => action.frame));
       const { concurrency, hasDefaultLimit } = drawnAgentOf(this.#history, frame)!;
       if (frames.size > concurrency && !hasDefaultLimit) this.#history.breach('concurrency', pathOf(action));
     }
@@ -300,8 +303,9 @@ export class Interpreter {
       items.push(item);
       looped ??= await loopBody();
     }
-    if (items.length !== step.count || items.some((item, at) => at > 0 && item !== `${at}`))
+    if (items.length !== step.count || items.some((item, at) => at > 0 && item !== `${at}`)) {
       this.#history.breach('stream items', items);
+    }
     return `stream(${items[0]},${looped})`;
   }
 
@@ -326,12 +330,14 @@ export class Interpreter {
       action.usage = usage;
 
       const hasPassed = (key: string) => this.#countVerdicts(action, key) > step.check!.refusalCount;
-      if (step.check && !Object.keys(results).every(hasPassed))
+      if (step.check && !Object.keys(results).every(hasPassed)) {
         this.#history.breach('a result has not passed its check', pathOf(action));
+      }
       return `team(${Object.values(results)})`;
     } catch (error) {
-      if (error instanceof AmpError && error.facts.missing)
+      if (error instanceof AmpError && error.facts.missing) {
         action.usage = (error.facts.usage as Usage) ?? noUsage;
+      }
       throw error;
     }
   }
@@ -342,16 +348,18 @@ export class Interpreter {
 
   async #check(action: Action, key: string, self: Self): Promise<boolean> {
     const { refusalCount, ms } = action.step.check!;
-    if (ms !== undefined)
+    if (ms !== undefined) {
       await this.#handle(this.#order(action, { op: 'llm', count: 1, ms }, 'c'), self, 'check');
+    }
 
     const count = this.#countVerdicts(action, key) + 1;
     this.#verdictCounts.set(action.id + key, count);
     if (
       count > this.#history.orders.get(action.id + key)!.runs.length &&
       !this.#history.program.faults.length
-    )
+    ) {
       this.#history.breach('a result is checked twice', pathOf(action));
+    }
     return count > refusalCount;
   }
 
@@ -375,8 +383,9 @@ export class Interpreter {
     });
     action.usage = usage;
 
-    for (const [name, [choice]] of Object.entries(ballots))
+    for (const [name, [choice]] of Object.entries(ballots)) {
       if (choice && choice !== choiceOf(step, name)) this.#history.breach('mixed ballots', pathOf(action));
+    }
     if (outcome === 'undecided') throw new AmpError('AMP-1857', `undecided: ${reason}, missing ${missing}`);
     if (outcome !== 'yes') this.#history.breach('wrong outcome', pathOf(action));
     return evaluate(step);

@@ -49,9 +49,11 @@ export async function playProgram(program: Program): Promise<History> {
     await sleep(history.hardFault ? 40_000 : 3_000);
     // A suspended attempt never ends. Its next one has the same ids.
     const isLatest = (action: Action) => history.actions.findLast(({ id }) => id === action.id) === action;
-    const isOpen = (one: Action) => !one.endedAt && !one.frame.self.signal.aborted && isLatest(one);
-    for (const endsAt = Date.now() + leftoverMsMax; history.actions.some(isOpen) && Date.now() < endsAt;)
+    const isOpen = (action: Action) =>
+      !action.endedAt && !action.frame.self.signal.aborted && isLatest(action);
+    for (const endsAt = Date.now() + leftoverMsMax; history.actions.some(isOpen) && Date.now() < endsAt;) {
       await sleep(3_000);
+    }
 
     history.warnings.push(...listThinWarnings(running));
     checkHistory(history);
@@ -91,7 +93,7 @@ async function startAgents(mesh: TestMesh, history: History, interpreter: Interp
 
 /** A thin agent gets its warnings as frames. */
 function listThinWarnings(running: readonly Running[]): string[] {
-  const frames = running.flatMap((one) => ('replicas' in one ? [] : (one[0]?.frames ?? [])));
+  const frames = running.flatMap((deployed) => ('replicas' in deployed ? [] : (deployed[0]?.frames ?? [])));
   return frames.filter(({ type }) => type === 'warning').map(({ message }) => message);
 }
 
@@ -110,7 +112,7 @@ async function inject(mesh: TestMesh, interpreter: Interpreter, running: readonl
   if (kind === 'upgrade') return (running[target] as Deployment).upgrade(interpreter.define(target));
 
   const node = target + 1;
-  const others = [0, 1, 2, 3, 4].filter((one) => one !== node);
+  const others = [0, 1, 2, 3, 4].filter((other) => other !== node);
   await Promise.all([kind === 'cut' ? mesh.cut([node], others) : mesh[kind](node), sleep(forMs)]);
   if (kind === 'cut') return mesh.heal();
   return kind === 'freeze' ? mesh.thaw(node) : mesh.restart(node);
@@ -118,8 +120,8 @@ async function inject(mesh: TestMesh, interpreter: Interpreter, running: readonl
 
 /** At the end, every place is free. */
 async function checkPlaces({ user }: TestMesh, history: History, running: readonly Running[]): Promise<void> {
-  const probes = running.flatMap((one, at) =>
-    ('replicas' in one ? one.replicas : one).flatMap(({ did }) =>
+  const probes = running.flatMap((deployed, at) =>
+    ('replicas' in deployed ? deployed.replicas : deployed).flatMap(({ did }) =>
       Array.from({ length: history.program.agents[at]!.concurrency }, () =>
         user.call(skills.act, '', { to: did, timeoutMs: 950 }),
       ),
@@ -134,12 +136,13 @@ async function checkEffects({ user }: TestMesh, history: History): Promise<void>
   const done = (op: Step['op']) =>
     new Set(all(op).flatMap(({ id, endedAt, error }) => (endedAt && !error ? id : [])));
 
-  for (const [key, calls] of Map.groupBy(all('keyed'), (one) => one.key!)) {
+  for (const [key, calls] of Map.groupBy(all('keyed'), (action) => action.key!)) {
     const ids = (await user.call(skills.keep, '', { key })).split(',');
     for (const { id } of calls) {
-      const count = ids.filter((one) => one === id).length;
-      if (count > 1 || (count === 0 && done('keyed').has(id)))
+      const count = ids.filter((candidate) => candidate === id).length;
+      if (count > 1 || (count === 0 && done('keyed').has(id))) {
         history.breach('state', `${id}: ${count} times`);
+      }
     }
   }
 

@@ -30,24 +30,26 @@ export function readHistory(program: Program, given: WrittenHistory): History {
     ({ name, isStopped }) => ({ name, signal: { aborted: isStopped } }) as Self,
   );
   const frames = written.frames.map(
-    (one): Frame => ({
-      ...one,
-      self: selves[one.life]!,
+    (frame): Frame => ({
+      ...frame,
+      self: selves[frame.life]!,
       waits: new Set(),
       get cause() {
-        return actions[one.cause ?? -1];
+        return actions[frame.cause ?? -1];
       },
     }),
   );
-  for (const one of written.actions)
-    actions.push({ ...one, frame: frames[one.frame]!, parent: actions[one.parent ?? -1] });
+  for (const action of written.actions) {
+    actions.push({ ...action, frame: frames[action.frame]!, parent: actions[action.parent ?? -1] });
+  }
 
-  for (const [id, [action, ...runs]] of Object.entries(written.orders))
+  for (const [id, [action, ...runs]] of Object.entries(written.orders)) {
     history.orders.set(id, {
       action: actions[action]!,
       body: undefined,
       runs: runs.map((at) => frames[at]!),
     });
+  }
   for (const [kind, detail] of Object.entries(written.breaches)) history.breach(kind, detail);
   history.culprits.push(...written.culprits.map((at) => actions[at]!));
   history.heard.push(...written.heard);

@@ -28,7 +28,9 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
 
     async function ask(method: string, { signal, ...given }: Frame = {}): Promise<Frame[string]> {
       const id = `c${callbacks.size}`;
-      const wanted = callbackNames.filter((one) => given[one] && one !== 'onItem').map((one) => [one, true]);
+      const wanted = callbackNames
+        .filter((callbackName) => given[callbackName] && callbackName !== 'onItem')
+        .map((callbackName) => [callbackName, true]);
       callbacks.set(id, given);
       signal?.addEventListener('abort', () => client.send({ type: 'call_cancel', id }));
 
@@ -89,9 +91,13 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
   }
 
   const handlers: Record<string, ThinHandlers[string]> = {};
-  for (const one of callbackNames)
-    handlers[one] = (value, context) => callbacks.get(context.frame.request)![one](value, selfIn(context));
-  for (const one of replyNames) handlers[one] = (value, context) => definition[one]!(value, selfIn(context));
+  for (const callbackName of callbackNames) {
+    handlers[callbackName] = (value, context) =>
+      callbacks.get(context.frame.request)![callbackName](value, selfIn(context));
+  }
+  for (const replyName of replyNames) {
+    handlers[replyName] = (value, context) => definition[replyName]!(value, selfIn(context));
+}
 
   for (const { skill, handler } of served as readonly Frame[]) {
     handlers[skill.name] = async (input, context) => {
@@ -103,7 +109,7 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
   }
 
   // A reply with an error would say that the LLM call has failed, although another branch has.
-  for (const [key, handler] of Object.entries(handlers))
+  for (const [key, handler] of Object.entries(handlers)) {
     handlers[key] = async (value, context) => {
       try {
         return await handler(value, context);
@@ -112,6 +118,7 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
         throw error;
       }
     };
+  }
 
   const skills = served.map(({ skill: { name, description, stream, idempotent, llm } }) => ({
     name,

@@ -95,8 +95,9 @@ beforeAll(async () => {
   // The desk gives the same work three times, and carries on after each failure.
   const handler = serve.handle(async (order, self, { signal }) => {
     const [way, text] = order.split(': ') as [string, string];
-    for (let turn = 0; turn < 3 && !signal.aborted; turn++)
+    for (let turn = 0; turn < 3 && !signal.aborted; turn++) {
       await ways[way]!(self, worker, `${text} ${turn}`).catch(() => undefined);
+    }
     return 'served';
   });
   await start({ name: 'desk', skills: [handler] });

@@ -90,8 +90,9 @@ test.each([undefined, 1, 'true'])('a check that returns %j fails the coalition',
 test('a part with a key is checked once', async () => {
   const counted = vi.fn(check);
   const { judge } = open({ check: counted });
-  for (const name of ['ada', 'bo'])
+  for (const name of ['ada', 'bo']) {
     expect(await judge('ok', { name, part: partOf('a', 'order') })).toBe('passed');
+  }
   expect(counted).toHaveBeenCalledOnce();
 });
 

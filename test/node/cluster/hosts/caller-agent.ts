@@ -67,5 +67,6 @@ async function measure({ to, inputBytes = 1_000, load }: Order): Promise<Measure
   return { callMs, loadMs };
 }
 
-for await (const line of createInterface({ input: process.stdin }))
+for await (const line of createInterface({ input: process.stdin })) {
   console.log(JSON.stringify(await measure(JSON.parse(line)).catch((error) => ({ error: String(error) }))));
+}

@@ -21,8 +21,9 @@ export async function configureServices(
   const at = (name: string) => join(folder, name);
   const write = (name: string, text: string | Buffer) => writeFileSync(at(name), text, { mode: 0o600 });
   mkdirSync(at('state'), { recursive: true });
-  for (const key of ['host-key', 'user-key'])
+  for (const key of ['host-key', 'user-key']) {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at(key)]);
+  }
   write(
     'hosts',
     `127.0.0.1 localhost\n${Object.entries(addresses)

@@ -85,8 +85,9 @@ export class Machine {
 
   /** Kills the node and returns its exit code. Its agent waits for it to return. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
-    if (this.#node?.kill(signal) !== true)
+    if (this.#node?.kill(signal) !== true) {
       throw new Error(`It ended by itself: ${this.log.slice(-3).join('\n')}`);
+    }
     return (await once(this.#node, 'exit'))[0];
   }
 
@@ -121,11 +122,15 @@ export class Machine {
   }
 
   #hear(report: AgentReport): void {
-    if ('heard' in report)
+    if ('heard' in report) {
       this.heard.set(report.heard, (this.heard.get(report.heard) ?? 0) + Number(!report.isAgain));
-    else if ('dead' in report) for (const id of report.dead) this.dead.set(id, report.reason);
-    else if (report.error === undefined) this.#calls.get(report.call)?.resolve(report.value);
-    else this.#calls.get(report.call)?.reject(new Error(report.error));
+    } else if ('dead' in report) {
+      for (const id of report.dead) this.dead.set(id, report.reason);
+    } else if (report.error === undefined) {
+      this.#calls.get(report.call)?.resolve(report.value);
+    } else {
+      this.#calls.get(report.call)?.reject(new Error(report.error));
+    }
   }
 }
 

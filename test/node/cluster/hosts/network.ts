@@ -12,8 +12,9 @@ import { until } from '../../../harness/nodes.ts';
 
 /** Why there can be no hosts here; `undefined` when there can. */
 export function whyNoHosts(): string | undefined {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0)
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) {
     return 'network namespaces need root on Linux';
+  }
   const tools = ['ip', 'nft', 'faketime', 'vde_switch', 'wirefilter', 'nsenter', 'setpriv'];
   const missing = tools.filter((tool) => spawnSync('sh', ['-c', `command -v ${tool}`]).status !== 0);
   if (missing.length > 0) return `${missing.join(', ')} not installed`;
@@ -82,10 +83,10 @@ export class TestNetwork {
 
   /** Throws unless every wire has both its ends in these namespaces: then no packet can leave them. */
   checkClosed(): void {
-    const ends = this.#namespaces.flatMap((one) => {
-      assert.notEqual(readlinkSync(`/proc/${one.pid}/ns/net`), readlinkSync('/proc/self/ns/net'));
+    const ends = this.#namespaces.flatMap((namespace) => {
+      assert.notEqual(readlinkSync(`/proc/${namespace.pid}/ns/net`), readlinkSync('/proc/self/ns/net'));
       const links: { ifname: string; linkinfo?: { info_kind: string } }[] = JSON.parse(
-        one.sh('ip -j -d link show up'),
+        namespace.sh('ip -j -d link show up'),
       );
       return links.filter(({ ifname, linkinfo }) => ifname !== 'lo' && linkinfo?.info_kind !== 'bridge');
     });

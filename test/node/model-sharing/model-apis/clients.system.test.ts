@@ -53,8 +53,9 @@ function allow(models = unused.splice(0, 2)): void {
 /** The next calls to any server take these steps, and the last is repeated. Returns who took them. */
 function script(...steps: Step[]): string[] {
   const takers: string[] = [];
-  for (const one of [provider, ...accounts])
-    one.decide = ({ body }) => steps[takers.push(`${one.url} ${body.model}`) - 1] ?? steps.at(-1)!;
+  for (const server of [provider, ...accounts]) {
+    server.decide = ({ body }) => steps[takers.push(`${server.url} ${body.model}`) - 1] ?? steps.at(-1)!;
+  }
   return takers;
 }
 
@@ -116,8 +117,9 @@ describe.each(clients)('$name', (client) => {
 
       allow();
       const takers = script(step);
-      for (const model of ['wren', 'ampmesh:auto'])
+      for (const model of ['wren', 'ampmesh:auto']) {
         expect(await callMesh(client, { model, stream })).toEqual(direct);
+      }
       expect(takers).toHaveLength(2);
     },
   );
@@ -151,10 +153,11 @@ describe.each(clients)('$name', (client) => {
     const healthy = await callDirectly(client, true, { text });
     allow();
     const takers = script({ text, fault: 'silence' }, { text });
-    for (let count = 0; count < 3; count++)
+    for (let count = 0; count < 3; count++) {
       expect(
         await observe(client.send(mesh, [user('Drink?')], { model: 'ampmesh:auto', stream: true })),
       ).toEqual(healthy);
+    }
     expect(takers.lastIndexOf(takers[0]!)).toBe(0);
   });
 
@@ -162,8 +165,9 @@ describe.each(clients)('$name', (client) => {
     '%s arrives unchanged, and fits a small budget',
     async (_, turn) => {
       script({ text });
-      for (const target of [{ url: provider.url, key: 'direct' }, mesh])
+      for (const target of [{ url: provider.url, key: 'direct' }, mesh]) {
         await client.send(target, [turn], { model: 'wren' });
+      }
       expect(provider.calls.at(-1)!.body).toEqual(provider.calls.at(-2)!.body);
       expect((await observe(client.send(mesh, [turn], { model: 'capped' }))).thrown).toBeUndefined();
     },
@@ -199,7 +203,7 @@ describe.each(clients)('$name', (client) => {
 
       vi.setSystemTime(Date.now() + 11_001);
       await takeTurn();
-      expect(takers.map((one) => one === takers[0])).toEqual([true, true, false, false, true]);
+      expect(takers.map((taker) => taker === takers[0])).toEqual([true, true, false, false, true]);
     },
   );
 
@@ -305,7 +309,8 @@ test('the id of a developer message is no part of the task', async () => {
         model: 'ampmesh:auto',
       })
     ).ampmesh;
-  for (let count = 0; count < 35; count++)
+  for (let count = 0; count < 35; count++) {
     await scene.operate(0, 'POST /v1/feedback', { id: (await ask('a')).id, score: 1 });
+  }
   expect((await ask('b')).confidence).toBeGreaterThan(0.8);
 });

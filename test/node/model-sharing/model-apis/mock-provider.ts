@@ -61,8 +61,9 @@ export async function startMockProvider(models: readonly string[]) {
     const sent = await text(request);
     const call = { path, headers: request.headers, body: JSON.parse(sent) };
     provider.calls.push(call);
-    if (path === '/v1/messages' && call.body.context_management && !call.headers['anthropic-beta'])
+    if (path === '/v1/messages' && call.body.context_management && !call.headers['anthropic-beta']) {
       return refuse(400, 'missing_beta');
+    }
     if (new RegExp(`sealed:(?!${account})`).test(sent)) return refuse(400, 'invalid_encrypted_content');
     if (path.endsWith('_tokens')) return send(200, { input_tokens: 7 });
 
@@ -71,9 +72,11 @@ export async function startMockProvider(models: readonly string[]) {
     if (step.status !== undefined) return refuse(step.status, `error_${step.status}`);
 
     const reply = replyWriters[path]!(call.body, step, tokens, `sealed:${account}:${randomUUID()}`);
-    if (step.fault === undefined) provider.bill += callCost;
-    else if (path === '/v1/messages' && call.body.stream && step.after !== 'headers')
+    if (step.fault === undefined) {
+      provider.bill += callCost;
+    } else if (path === '/v1/messages' && call.body.stream && step.after !== 'headers') {
       provider.bill += inputCost;
+    }
     sendReply(response, call.body.stream === true, reply, step);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');

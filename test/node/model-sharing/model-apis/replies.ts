@@ -169,17 +169,19 @@ const writeMessage: WriteReply = ({ model }, { text, refusal, tool, isReasoning 
     );
   }
 
-  if (isReasoning)
+  if (isReasoning) {
     add({ type: 'thinking', thinking: 'Hm.', signature }, { thinking: '', signature: '' }, [
       { type: 'thinking_delta', thinking: 'Hm.' },
       { type: 'signature_delta', signature },
     ]);
-  if (text)
+  }
+  if (text) {
     add(
       { type: 'text', text },
       { text: '' },
       halve(text).map((half) => ({ type: 'text_delta', text: half })),
     );
+  }
   if (tool) {
     const [type, input] =
       typeof tool.input === 'string' ? ['server_tool_use', { query: tool.input }] : ['tool_use', tool.input];

@@ -122,7 +122,7 @@ async function runToolLoop(command: readonly string[], toTool: (line: string) =>
   mkdirSync(cwd);
   writeFileSync(join(cwd, 'steps'), '');
   const left = new Map(faults);
-  for (const account of accounts)
+  for (const account of accounts) {
     account.decide = ({ body }) => {
       if (!body.tools?.length) return { text: 'A title' };
       const step = new Set(JSON.stringify(body).match(/echo \d+ >> steps/g)).size;
@@ -132,6 +132,7 @@ async function runToolLoop(command: readonly string[], toTool: (line: string) =>
       left.delete(step);
       return { isReasoning: true, tool: toTool(`echo ${step} >> steps`), ...fault };
     };
+  }
 
   const before = await readCosts();
   const child = laptop.spawnProgram([...command, 'Count to thirty'], {
@@ -153,7 +154,7 @@ async function writeToPlanSession() {
   await laptop.run('mcp', 'install', 'opencode', '--name', 'planner', '--yes');
   const filePath = join(laptop.home, 'note.txt');
   let hasTried = false;
-  for (const account of accounts)
+  for (const account of accounts) {
     account.decide = ({ body }) => {
       const last = JSON.stringify(body.messages.at(-1));
       hasTried ||= last.includes('tool_result');
@@ -161,6 +162,7 @@ async function writeToPlanSession() {
         ? { tool: { name: 'write', input: { filePath, content: 'Tea' } } }
         : { text: 'Planned' };
     };
+  }
 
   const server = laptop.spawnProgram(['opencode', 'serve', '--port', '4096'], {
     stdio: ['ignore', 'pipe', 'inherit'],

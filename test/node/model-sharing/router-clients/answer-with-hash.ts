@@ -40,8 +40,8 @@ function toCompletion({ model, text, tool }: Reply) {
     { delta: { role: 'assistant', content: text.slice(0, 4) } },
     { delta: { content: text.slice(4) } },
     { delta: {}, finish_reason: 'stop' },
-  ].map((one) =>
-    JSON.stringify({ ...head, object: 'chat.completion.chunk', choices: [{ index: 0, ...one }] }),
+  ].map((chunk) =>
+    JSON.stringify({ ...head, object: 'chat.completion.chunk', choices: [{ index: 0, ...chunk }] }),
   );
   return {
     whole: { ...head, object: 'chat.completion', choices: [choice], usage },

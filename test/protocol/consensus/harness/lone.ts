@@ -100,8 +100,9 @@ export class Lone {
   /** As the runtime: only news get through. */
   receive(message: ConsensusMessage, from = this.others()[0]!): readonly ConsensusEffect[] {
     const sender = this.instance.members[from]!;
-    if (!this.machine.isRelevant(sender, message, this.nowMs))
+    if (!this.machine.isRelevant(sender, message, this.nowMs)) {
       return [{ type: 'ignored', reason: 'no-news' }];
+    }
     return this.feed({
       type: 'message-received',
       atMs: this.nowMs,
@@ -207,8 +208,9 @@ export class Lone {
   /** Own votes that left, first sending only. */
   said(type: Vote['type'], round: number): Vote | undefined {
     for (const message of this.sent()) {
-      if (message.type === 'vote' && message.vote.type === type && message.vote.round === round)
+      if (message.type === 'vote' && message.vote.type === type && message.vote.round === round) {
         return message.vote;
+      }
     }
     return undefined;
   }

@@ -44,8 +44,9 @@ export async function plantBug(patches: readonly Patch[]): Promise<Engine> {
       },
     ],
   });
-  if (pending.size > 0)
+  if (pending.size > 0) {
     throw new Error(`no such file: ${[...pending].map((patch) => patch.file).join(', ')}`);
+  }
   const code = Buffer.from(bundled.outputFiles[0]!.text).toString('base64');
   return (await import(/* @vite-ignore */ `data:text/javascript;base64,${code}`)) as Engine;
 }

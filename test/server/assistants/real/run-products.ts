@@ -95,8 +95,9 @@ async function open(name: string, machine: ServiceMachine) {
 
 async function work(assistant: Assistant, lesson: object): Promise<void> {
   await assistant.mesh('announce', { work: `Refunds by ${assistant.name}` });
-  for (const reader of assistant.name === 'opencode' ? process.argv.slice(2) : ['opencode'])
+  for (const reader of assistant.name === 'opencode' ? process.argv.slice(2) : ['opencode']) {
     await assistant.write(`${assistant.name}-${reader}.txt`);
+  }
   await assistant.mesh('add_lesson', lesson);
 }
 

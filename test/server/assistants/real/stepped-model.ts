@@ -16,8 +16,9 @@ export async function startSteppedModel() {
   const server = createServer(async (request, response) => {
     const path = request.url!.split('?')[0]!;
     const body = JSON.parse((await text(request)) || '{}');
-    if (replyWriters[path] === undefined && !path.endsWith('streamGenerateContent'))
+    if (replyWriters[path] === undefined && !path.endsWith('streamGenerateContent')) {
       return void response.writeHead(404).end();
+    }
 
     const send = (output: Output) => sendReply(response, path, body, output);
     // Requests without tools ask for titles and the like.
@@ -31,11 +32,11 @@ export async function startSteppedModel() {
     const [body, send] = (await requests.next()).value!;
     reply = send;
     const { tools: _, ...prompt } = body;
-    const isResult = (one: Json) =>
-      one?.role === 'tool' || one?.functionResponse || /^tool_result$|_call_output$/.test(one?.type);
+    const isResult = (value: Json) =>
+      value?.role === 'tool' || value?.functionResponse || /^tool_result$|_call_output$/.test(value?.type);
     return {
       all: JSON.stringify(prompt),
-      trusted: JSON.stringify(prompt, (_key, one) => (isResult(one) ? null : one)),
+      trusted: JSON.stringify(prompt, (_key, value) => (isResult(value) ? null : value)),
     };
   }
 

@@ -19,10 +19,11 @@ export const agent = defineAgent({
   skills: [
     tune.handle((_, __, { known }) => `by typescript ${JSON.stringify(known)}`),
     perform.handle(async ({ op, input: given }, self) => {
-      if (op === 'coalition')
+      if (op === 'coalition') {
         return JSON.stringify(
           await self.formCoalition({ goal: 'Shout', parts: { loud: shout.with(String(given.text)) } }),
         );
+      }
       if (op !== 'decide') return performOperation(self.agent, op, given);
 
       const voters = await self.find(String(given.who), { count: 3 });

@@ -8,8 +8,9 @@ export async function performOperation(
   op: string,
   { question, ...input }: Record<string, unknown>,
 ): Promise<string> {
-  if (op === 'ask')
+  if (op === 'ask') {
     return JSON.stringify(composeAnswer(await askOrRecall(agent, { query: String(question), ...input })));
+  }
 
   const one = meshOperations[op as keyof typeof meshOperations];
   return JSON.stringify(

@@ -127,11 +127,12 @@ async function startAssistant({ mesh, atEnd }: World): Promise<Perform> {
   async function answerInbox(): Promise<void> {
     while (isOpen) {
       const inbox = await call('read_inbox', { wait: 30 });
-      for (const [, kind, id] of inbox.matchAll(/^`+ (task|ballot) ([\w-]+)/gm))
+      for (const [, kind, id] of inbox.matchAll(/^`+ (task|ballot) ([\w-]+)/gm)) {
         await call('send_message', {
           reply_to: id,
           text: kind === 'ballot' ? 'Yes' : `by assistant ${inbox}`,
         });
+      }
     }
   }
   await call('announce', { can: [skills['MCP assistant'], voterSkill] });

@@ -101,11 +101,12 @@ export const rows: Readonly<Record<string, Row>> = {
       // Bidding always takes its whole time, so allow more only if a loaded machine needs it.
       for (let bidMs = 300; ; bidMs *= 2) {
         const end = await callForProposals(observer, { ...call, bidMs });
-        if (end.kind === 'result' || bidMs > 10_000)
+        if (end.kind === 'result' || bidMs > 10_000) {
           return expect(end).toMatchObject({
             winner: did,
             result: { content: expect.stringContaining(signature) },
           });
+        }
       }
     },
   },
@@ -146,7 +147,9 @@ export const rows: Readonly<Record<string, Row>> = {
         );
         await perform('add_memory', { claim, stance });
         const stances = async () => (await commons().query({ ids: [claim] }))[0]!.attestations;
-        await until(async () => (await stances()).some((one) => one.author === did && one.stance === stance));
+        await until(async () =>
+          (await stances()).some((candidate) => candidate.author === did && candidate.stance === stance),
+        );
       }
     },
   },
@@ -204,8 +207,9 @@ export const rows: Readonly<Record<string, Row>> = {
       names.filter((name) => name !== 'TypeScript' && name !== 'Python').map((name) => [name, 'coalition']),
     ),
     async check({ perform }, name) {
-      if (name === 'TypeScript' && !isHosted)
+      if (name === 'TypeScript' && !isHosted) {
         return expect(await oneCoalition()).toMatchObject({ outcome: { kind: 'result' } });
+      }
       const shout = defineSkill({ name: 'shout', description: 'Converts to capital letters' });
       const shouter = defineAgent({ name: 'shouter', skills: [shout.handle((text) => text.toUpperCase())] });
       const { agentUrl: url, agentToken: token } = mesh.nodes[0]!;
@@ -224,8 +228,9 @@ export function testOperations({ replicaCount }: { readonly replicaCount?: numbe
     await mesh.startSome(2);
     world.carryJobs();
     observer = await mesh.host(0, 'observer', []);
-    for (const name of names)
+    for (const name of names) {
       claims.set(name, await commons().claim({ type: 'fact', text: `${skills[name]}: ${secretOf(name)}` }));
+    }
     started = await startKinds(world, observer, replicaCount);
   });
 

@@ -83,10 +83,11 @@ export function readRuns(index: Buffer, main: Buffer, kind: 'character' | 'parag
     for (let run = 0; run < count; run++) {
       const end = page.readUInt32LE(4 * run + 4);
       const at = 2 * page[4 * (count + 1) + run * (kind === 'character' ? 1 : 13)]!;
-      if (at === 0) runs.push({ end, style: 0, properties: new Map() });
-      else if (kind === 'character')
+      if (at === 0) {
+        runs.push({ end, style: 0, properties: new Map() });
+      } else if (kind === 'character') {
         runs.push({ end, style: 0, properties: readProperties(page.subarray(at + 1, at + 1 + page[at]!)) });
-      else {
+      } else {
         const list =
           page[at] === 0
             ? page.subarray(at + 2, at + 2 + 2 * page[at + 1]!)
@@ -124,8 +125,9 @@ export function readStyles(sheet: Buffer): (DocStyle | undefined)[] {
     // A paragraph style has paragraph properties behind its own number, and then character properties.
     for (const skip of kind === 1 ? [2, 0] : kind === 2 ? [0] : []) {
       const bytes = part + 2 > style.length ? 0 : style.readUInt16LE(part);
-      for (const [code, operand] of readProperties(style.subarray(part + 2 + skip, part + 2 + bytes)))
+      for (const [code, operand] of readProperties(style.subarray(part + 2 + skip, part + 2 + bytes))) {
         properties.set(code, operand);
+      }
       part += 2 + bytes + (bytes % 2);
     }
     styles.push({ id: style.readUInt16LE(0) & 0xfff, base: style.readUInt16LE(2) >> 4, properties });
@@ -140,8 +142,8 @@ export function readLists(definitions: Buffer, uses: Buffer): DocList[] {
   function readLevel(from: Buffer): ListLevel {
     const text = at + 28 + from[at + 24]! + from[at + 25]!;
     const end = text + 2 + 2 * from.readUInt16LE(text);
-    const template = Array.from(from.toString('utf16le', text + 2, end), (one) =>
-      one < '\t' ? `%${one.charCodeAt(0) + 1}` : one,
+    const template = Array.from(from.toString('utf16le', text + 2, end), (character) =>
+      character < '\t' ? `%${character.charCodeAt(0) + 1}` : character,
     );
     const level = {
       start: from.readInt32LE(at),

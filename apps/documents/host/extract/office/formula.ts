@@ -11,7 +11,7 @@ export function writeFormula(element: Element | undefined): string {
     childOf(element, `${element.name}Pr`, name)?.attributes['m:val'] ?? usual;
   const all = (name: string) =>
     elementsOf(element)
-      .filter((one) => one.name === name)
+      .filter((element) => element.name === name)
       .map(writeFormula);
   const scripts = () => part('m:sub', '_') + part('m:sup', '^');
   switch (element.name) {

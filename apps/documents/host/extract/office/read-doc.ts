@@ -49,8 +49,9 @@ const inheritanceMax = 20;
 
 export function readDoc(streams: Streams, reading: Reading): Content {
   const main = streams('WordDocument')!;
-  if (main.readUInt16LE(2) < word97 - 1)
+  if (main.readUInt16LE(2) < word97 - 1) {
     throw new Unreadable('is from Word 95 or older; save it as .docx, or name a converter');
+  }
   if (main.readUInt16LE(10) & 0x100) throw new Unreadable('is encrypted; save it without a password');
   const table = streams(main.readUInt16LE(10) & 0x200 ? '1Table' : '0Table') ?? Buffer.alloc(0);
   const offsetOf = (entry: number) => main.readUInt32LE(0x9a + 8 * entry);
@@ -68,8 +69,9 @@ export function readDoc(streams: Streams, reading: Reading): Content {
       let [at, step] = [styles[style ?? -1], 0];
       at !== undefined && step < inheritanceMax;
       at = styles[at.base], step++
-    )
+    ) {
       if (at.properties.has(code)) return at.properties.get(code);
+    }
     return undefined;
   }
 
@@ -92,8 +94,9 @@ export function readDoc(streams: Streams, reading: Reading): Content {
     }
     const list = lists[(property(codes.list)?.readInt16LE(0) ?? 0) - 1];
     const depth = property(codes.listDepth)?.[0] ?? 0;
-    if (list !== undefined)
+    if (list !== undefined) {
       flow.marker = numbering.next(list.id, list.levels, depth, list.restarts.get(depth));
+    }
     list?.restarts.delete(depth);
     const id = styles[run?.style ?? 0]?.id ?? 0;
     const outline = id >= 1 && id <= 9 ? id : (property(codes.outline)?.[0] ?? 9) + 1;
@@ -123,22 +126,26 @@ export function readDoc(streams: Streams, reading: Reading): Content {
           inherited(name, character?.properties.get(codes.characterStyle)?.readUInt16LE(0)) ??
           inherited(name, paragraph?.style);
         const isOn = (name: number) => ((property(name)?.[0] ?? 0) & 1) === 1;
-        if (code === 0x13) fields.push('');
-        else if (code === 0x14 || code === 0x15) {
+        if (code === 0x13) {
+          fields.push('');
+        } else if (code === 0x14 || code === 0x15) {
           const instruction = fields.pop() ?? '';
-          if (/^\s*(FORMCHECKBOX|FORMDROPDOWN)/.test(instruction))
+          if (/^\s*(FORMCHECKBOX|FORMDROPDOWN)/.test(instruction)) {
             reading.missed.add('check boxes and drop-down fields');
+          }
           if (/^\s*EMBED/.test(instruction)) reading.missed.add('embedded objects');
           if (code === 0x14) fields.push(undefined);
-        } else if (code === 7 || (code === 13 && !isOn(codes.deleted)))
+        } else if (code === 7 || (code === 13 && !isOn(codes.deleted))) {
           endParagraph(flow, rows, paragraph, code === 7);
-        else if (fields.some((field) => field !== undefined))
+        } else if (fields.some((field) => field !== undefined)) {
           fields[fields.length - 1] = fields.at(-1)?.concat(text[at]!);
-        else if (isOn(codes.deleted) || (isOn(codes.hidden) && code > 32 && skipHidden(reading, 'text')))
+        } else if (isOn(codes.deleted) || (isOn(codes.hidden) && code > 32 && skipHidden(reading, 'text'))) {
           continue;
-        else if (code === 1 || code === 8) reading.pictures.add('pictures');
-        else if (code === 2) flow.write(`[${++noteCount}]`);
-        else {
+        } else if (code === 1 || code === 8) {
+          reading.pictures.add('pictures');
+        } else if (code === 2) {
+          flow.write(`[${++noteCount}]`);
+        } else {
           const symbol = character?.properties.get(codes.symbol)?.readUInt16LE(2);
           const shown =
             code < 32 ? (signs[code] ?? '') : symbol === undefined ? text[at]! : String.fromCharCode(symbol);
@@ -162,8 +169,9 @@ export function readDoc(streams: Streams, reading: Reading): Content {
       let left = (run?.properties.get(codes.symbol) ?? run?.properties.get(0x4a4f))?.readUInt16LE(0) ?? 0;
       left > 0 && at < fonts.length;
       left--
-    )
+    ) {
       at += 1 + fonts[at]!;
+    }
     return fonts.toString('utf16le', at + 40, at + 1 + (fonts[at] ?? 0)).split('\0')[0]!;
   }
 

@@ -51,12 +51,17 @@ export function readDocx(parts: Package, main: string, reading: Reading): Conten
     if (name === 'w:lastRenderedPageBreak' || (isTypedBreak && !hasRenderedBreaks)) {
       flow.flush();
       flow.page &&= flow.page + 1;
-    } else if (name === 'w:p') readParagraph(element);
-    else if (name === 'w:r') readRun(element, style);
-    else if (name === 'w:tbl') flow.add(readTable(element));
-    else if (name === 'w:t') flow.write(writeSymbols(textOf(element), format.font), format);
-    else if (Object.hasOwn(signs, name)) flow.write(signs[name]!, format);
-    else if (name === 'w:sym')
+    } else if (name === 'w:p') {
+      readParagraph(element);
+    } else if (name === 'w:r') {
+      readRun(element, style);
+    } else if (name === 'w:tbl') {
+      flow.add(readTable(element));
+    } else if (name === 'w:t') {
+      flow.write(writeSymbols(textOf(element), format.font), format);
+    } else if (Object.hasOwn(signs, name)) {
+      flow.write(signs[name]!, format);
+    } else if (name === 'w:sym') {
       flow.write(
         writeSymbols(
           String.fromCharCode(Number.parseInt(attributes['w:char'] ?? '', 16)),
@@ -64,16 +69,21 @@ export function readDocx(parts: Package, main: string, reading: Reading): Conten
         ),
         format,
       );
-    else if (name === 'm:oMath') flow.write(` ${writeFormula(element)} `);
-    else if (name === 'w:ffData') flow.write(writeFormField(element));
-    else if (/^w:(footnote|endnote|comment)Reference$/.test(name))
+    } else if (name === 'm:oMath') {
+      flow.write(` ${writeFormula(element)} `);
+    } else if (name === 'w:ffData') {
+      flow.write(writeFormField(element));
+    } else if (/^w:(footnote|endnote|comment)Reference$/.test(name)) {
       refer(name.slice(2, -9), attributes['w:id']);
-    else if (name === 'w:txbxContent') floating = [...floating, ...flow.capture(() => visitAll(element))];
-    else if (name === 'v:textpath' && attributes.string)
+    } else if (name === 'w:txbxContent') {
+      floating = [...floating, ...flow.capture(() => visitAll(element))];
+    } else if (name === 'v:textpath' && attributes.string) {
       floating.push({ page: flow.page, text: attributes.string });
-    else if (name === 'v:imagedata') reading.pictures.add('pictures');
-    else if (name === 'o:OLEObject' || name === 'w:control') reading.missed.add('embedded objects');
-    else if (name === 'w:altChunk') {
+    } else if (name === 'v:imagedata') {
+      reading.pictures.add('pictures');
+    } else if (name === 'o:OLEObject' || name === 'w:control') {
+      reading.missed.add('embedded objects');
+    } else if (name === 'w:altChunk') {
       const path = relations.get(attributes['r:id'])?.path ?? '';
       entries.push({ name: posix.basename(path), open: () => parts.bytes(path) });
     } else {
@@ -207,8 +217,9 @@ function hasReliablePages(blocks: readonly Block[], count: number, parts: Packag
   const countLines = (page: readonly Block[]) =>
     linesOf(page).reduce((sum, text) => sum + 1 + Math.ceil(text.length / usualPage.lineChars), 0);
   // Libraries copy the count of their template.
-  if (stated !== undefined)
+  if (stated !== undefined) {
     return Number(stated) === count && (count > 1 || countLines(blocks) <= 3 * usualPage.lines);
+  }
   const hasPictures = findAll(body, 'w:drawing', 'w:pict').length > 0;
   return !hasPictures && pages.length > 1 && pages.every((page) => countLines(page) <= usualPage.lines);
 }

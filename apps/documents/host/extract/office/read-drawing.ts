@@ -32,7 +32,7 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
       for (const child of elementsOf(element)) visit(child, parent);
     };
     const related = (key: string) => parts.xml(relations.get(attributes[key])?.path ?? '');
-    const identity = elementsOf(element).find((one) => /:nv\w+Pr$/.test(one.name));
+    const identity = elementsOf(element).find((element) => /:nv\w+Pr$/.test(element.name));
     if (isTrue(elementsOf(identity)[0]?.attributes.hidden) && skipHidden(reading, 'text')) return;
     const placeholder = childOf(identity, 'p:nvPr', 'p:ph');
     const type = placeholder && (placeholder.attributes.type ?? 'body');
@@ -40,16 +40,23 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
     if (type !== undefined && /^(title|ctrTitle)$/.test(type)) {
       const lines = flow.capture(visitAll).flatMap((block) => ('text' in block ? block.text : []));
       if (lines.length > 0) flow.blocks.unshift({ level: 1, text: lines.join('\n') });
-    } else if (name === 'a:p') readParagraph(element, body);
-    else if (name === 'a:tbl') flow.add(readTable(element));
-    else if (/^cx?:chart$/.test(name) && 'r:id' in attributes) flow.add(readChart(related('r:id'), source));
-    else if (name === 'dgm:relIds') visit(related('r:dm'), body);
-    else if (name === 'p:oleObj') reading.missed.add('embedded objects');
-    else if (name.endsWith(':pic')) {
-      const { cx, cy } = findAll(element, 'a:xfrm').map((one) => childOf(one, 'a:ext'))[0]?.attributes ?? {};
+    } else if (name === 'a:p') {
+      readParagraph(element, body);
+    } else if (name === 'a:tbl') {
+      flow.add(readTable(element));
+    } else if (/^cx?:chart$/.test(name) && 'r:id' in attributes) {
+      flow.add(readChart(related('r:id'), source));
+    } else if (name === 'dgm:relIds') {
+      visit(related('r:dm'), body);
+    } else if (name === 'p:oleObj') {
+      reading.missed.add('embedded objects');
+    } else if (name.endsWith(':pic')) {
+      const { cx, cy } =
+        findAll(element, 'a:xfrm').map((element) => childOf(element, 'a:ext'))[0]?.attributes ?? {};
       if (!(Number(cx) * Number(cy) < pictureAreaMin)) reading.pictures.add('pictures');
-    } else if (!/^(mc:Fallback|p:timing|w:txbxContent)$/.test(name))
+    } else if (!/^(mc:Fallback|p:timing|w:txbxContent)$/.test(name)) {
       visitAll(name.endsWith(':txBody') ? element : body);
+    }
   }
 
   function readParagraph(paragraph: Element, body: Element): void {
@@ -61,16 +68,19 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
       const { baseline = '0', strike = 'noStrike' } = childOf(run, 'a:rPr')?.attributes ?? {};
       const rise = Number.parseFloat(baseline);
       const font = childOf(run, 'a:rPr', 'a:sym')?.attributes.typeface;
-      const text = textOf(childOf(run, 'a:t')).replaceAll(/[\uf021-\uf0ff]/g, (one) =>
-        writeSymbols(one, font),
+      const text = textOf(childOf(run, 'a:t')).replaceAll(/[\uf021-\uf0ff]/g, (character) =>
+        writeSymbols(character, font),
       );
-      if (run.name === 'a:br') flow.write('\n');
-      else if (run.name === 'a14:m') flow.write(writeFormula(run));
-      else if (run.attributes.type !== 'slidenum' && text !== '')
+      if (run.name === 'a:br') {
+        flow.write('\n');
+      } else if (run.name === 'a14:m') {
+        flow.write(writeFormula(run));
+      } else if (run.attributes.type !== 'slidenum' && text !== '') {
         flow.write(text, {
           script: rise > 0 ? 'super' : rise < 0 ? 'sub' : undefined,
           isStruck: strike !== 'noStrike',
         });
+      }
     }
     const { type, startAt = '1' } = childOf(paragraph, 'a:pPr', 'a:buAutoNum')?.attributes ?? {};
     const depth = Math.min(8, Number(childOf(paragraph, 'a:pPr')?.attributes.lvl) || 0);
@@ -132,13 +142,13 @@ function readChart(chart: Element, source: DrawingSource): Block[] {
     return values;
   };
   const series = findAll(chart, 'c:ser');
-  const columns = series.map((one) => pointsOf(one, 'c:val', 'c:yVal'));
+  const columns = series.map((element) => pointsOf(element, 'c:val', 'c:yVal'));
   if (columns.every(({ length }) => length === 0)) source.reading.pictures.add('charts');
   const titles = findAll(chart, 'c:title').flatMap((title) => [
     ...readDrawing(title, source),
-    ...findAll(title, 'c:v').map((one) => ({ text: textOf(one) })),
+    ...findAll(title, 'c:v').map((element) => ({ text: textOf(element) })),
   ]);
-  const labels = series.map((one) => pointsOf(one, 'c:cat', 'c:xVal'));
+  const labels = series.map((element) => pointsOf(element, 'c:cat', 'c:xVal'));
   const groups = Map.groupBy(series.keys(), (at) => labels[at]!.join());
   const tables = [...groups.values()].flatMap((group) => {
     const names = group.map(

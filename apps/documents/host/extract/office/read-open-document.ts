@@ -29,13 +29,15 @@ interface List {
 /** Looks up the formatting of an element through its style and that style's parents. */
 function indexStyles(...roots: readonly Element[]) {
   const styles = new Map(
-    roots.flatMap((root) => findAll(root, 'style:style')).map((one) => [one.attributes['style:name'], one]),
+    roots
+      .flatMap((root) => findAll(root, 'style:style'))
+      .map((element) => [element.attributes['style:name'], element]),
   );
   return ({ attributes }: Element, property: string): string | undefined => {
     const name =
       attributes['text:style-name'] ?? attributes['draw:style-name'] ?? attributes['table:style-name'];
     for (let [style, step] = [styles.get(name), 0]; style !== undefined && step < inheritanceMax; step++) {
-      const holder = elementsOf(style).find((one) => property in one.attributes);
+      const holder = elementsOf(style).find((element) => property in element.attributes);
       if (holder !== undefined) return holder.attributes[property];
       style = styles.get(style.attributes['style:parent-style-name']);
     }
@@ -49,7 +51,7 @@ export function readOpenDocument(parts: Package, reading: Reading): Content {
   const listStyles = new Map(
     [common, content]
       .flatMap((root) => findAll(root, 'text:list-style'))
-      .map((one) => [one.attributes['style:name'], readLevels(one)]),
+      .map((element) => [element.attributes['style:name'], readLevels(element)]),
   );
   const outline = readLevels(findAll(common, 'text:outline-style')[0]);
   const numbering = new Numbering();
@@ -70,9 +72,10 @@ export function readOpenDocument(parts: Package, reading: Reading): Content {
     if (isHidden && skipHidden(reading, name === 'draw:page' ? `slide ${slideCount}` : 'text')) return;
     const format = formatOf(element, outer);
     const visitAll = (inner = list, parent = element) => {
-      for (const child of parent.children)
+      for (const child of parent.children) {
         if (typeof child !== 'string') visit(child, format, inner);
         else if (name.startsWith('text:')) flow.write(child.replaceAll(/\s+/g, ' '), format);
+      }
     };
     const capture = (parent = element) => flow.capture(() => visitAll(undefined, parent));
     if (Object.hasOwn(signs, name)) flow.write(signs[name]!, format);
@@ -83,8 +86,9 @@ export function readOpenDocument(parts: Package, reading: Reading): Content {
       const before = floating;
       floating = [];
       if (name === 'text:h') flow.level = Math.min(10, Number(attributes['text:outline-level']) || 1);
-      if (flow.level !== undefined && list === undefined && attributes['text:is-list-header'] !== 'true')
+      if (flow.level !== undefined && list === undefined && attributes['text:is-list-header'] !== 'true') {
         flow.marker = numbering.next(outline, outline, flow.level - 1);
+      }
       visitAll();
       flow.endParagraph();
       flow.add(floating);
@@ -92,8 +96,9 @@ export function readOpenDocument(parts: Package, reading: Reading): Content {
     } else if (name === 'text:list') visitAll(openList(element, list));
     else if (name === 'text:list-item' && list !== undefined) {
       const restart = Number(attributes['text:start-value']) || undefined;
-      if (elementsOf(element)[0]?.name !== 'text:list')
+      if (elementsOf(element)[0]?.name !== 'text:list') {
         flow.marker = numbering.next(list.key, list.levels, list.depth, restart);
+      }
       visitAll();
     } else if (name === 'table:table') flow.add(readTable(element));
     else if (name === 'text:note') {
@@ -177,10 +182,14 @@ export function readOpenDocument(parts: Package, reading: Reading): Content {
       ({ name, attributes }) => name !== 'presentation:notes' && attributes['style:display'] !== 'false',
     )
     .filter(({ attributes }) => /^(footer|header|)$/.test(attributes['presentation:class'] ?? ''))
-    .flatMap((one) => labelled(`Page ${/header|footer/.exec(one.name)?.[0] ?? 'background'}:`, read(one)));
-  const declared = findAll(content, 'presentation:footer-decl', 'presentation:header-decl').map((one) => ({
-    text: textOf(one),
-  }));
+    .flatMap((element) =>
+      labelled(`Page ${/header|footer/.exec(element.name)?.[0] ?? 'background'}:`, read(element)),
+    );
+  const declared = findAll(content, 'presentation:footer-decl', 'presentation:header-decl').map(
+    (element) => ({
+      text: textOf(element),
+    }),
+  );
   return {
     ...parts.metadata(),
     blocks: appendMargins(isCountable ? body : withPage(body, undefined), [

@@ -67,8 +67,9 @@ export function readPpt(streams: Streams, reading: Reading): Content {
   const atomAt = (offset: number | undefined) =>
     offset === undefined ? undefined : split(stream.subarray(offset), 1)[0];
   const lastEdit = atomAt(streams('Current User')?.readUInt32LE(16));
-  if (lastEdit === undefined || lastEdit.data.length !== 28)
+  if (lastEdit === undefined || lastEdit.data.length !== 28) {
     throw new Unreadable('is encrypted, or from PowerPoint 95 or older');
+  }
   // Each save appends the changed slides, and the newest position of a slide counts.
   const offsets = new Map<number, number>();
   for (let [edit, before] = [lastEdit as Atom | undefined, stream.length]; edit !== undefined;) {
@@ -86,7 +87,7 @@ export function readPpt(streams: Streams, reading: Reading): Content {
   const document = childrenOf(atomAt(offsets.get(lastEdit.data.readUInt32LE(16))));
   const [slides = [], masters = [], notes = []] = [0, 1, 2].map((instance) =>
     splitAt(
-      childrenOf(document.find((one) => one.type === types.slideList && one.instance === instance)),
+      childrenOf(document.find((atom) => atom.type === types.slideList && atom.instance === instance)),
       types.slideReference,
     ).map(([reference, ...texts]) => ({
       id: reference!.data.readUInt32LE(12),
@@ -100,16 +101,18 @@ export function readPpt(streams: Streams, reading: Reading): Content {
     return atoms.flatMap((atom): Block[] => {
       const children = childrenOf(atom);
       if (atom.type === types.object) reading.missed.add('embedded objects');
-      if (atom.type === types.footers)
+      if (atom.type === types.footers) {
         return children
           .filter(({ type }) => type === types.string)
           .map(({ data }) => ({ text: data.toString('utf16le') }));
+      }
       if (
         skipsPlaceholders &&
         atom.type === types.shape &&
-        children.some((one) => find(childrenOf(one), types.placeholder))
-      )
+        children.some((child) => find(childrenOf(child), types.placeholder))
+      ) {
         return [];
+      }
       if (atom.type === types.textBox) {
         const reference = find(children, types.textReference)?.readUInt32LE(0);
         const text = reference === undefined ? children : (texts[reference] ?? []);
@@ -168,7 +171,7 @@ function split(data: Buffer, countMax = Number.POSITIVE_INFINITY): Atom[] {
 }
 
 const childrenOf = (atom: Atom | undefined) => (atom?.isContainer ? split(atom.data) : []);
-const find = (atoms: readonly Atom[], type: number) => atoms.find((one) => one.type === type)?.data;
+const find = (atoms: readonly Atom[], type: number) => atoms.find((atom) => atom.type === type)?.data;
 
 /** Groups that each begin with an atom of `type`. */
 function splitAt(atoms: readonly Atom[], type: number): Atom[][] {
@@ -229,7 +232,7 @@ function readTable(shapes: readonly Atom[], read: (shape: Atom) => Block[]): Blo
       rows.get(y)!.map(({ left, top, right, bottom, blocks }) => ({
         blocks,
         columnSpan: lefts!.filter((x) => x >= left && x < right - 1).length,
-        rowSpan: tops!.filter((one) => one >= top && one < bottom - 1).length,
+        rowSpan: tops!.filter((candidate) => candidate >= top && candidate < bottom - 1).length,
       })),
     ),
   );

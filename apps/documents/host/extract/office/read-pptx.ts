@@ -11,7 +11,9 @@ export function readPptx(parts: Package, reading: Reading): Content {
   const read = (path: string, placeholders = /./) =>
     readDrawing(parts.xml(path), { parts, relations: parts.relations(path), reading, placeholders });
   const related = (path: string, type: string) =>
-    [...parts.relations(path).values()].filter((one) => one.type === type).map((one) => one.path);
+    [...parts.relations(path).values()]
+      .filter((relation) => relation.type === type)
+      .map((relation) => relation.path);
 
   const blocks = findAll(parts.xml('ppt/presentation.xml'), 'p:sldId').flatMap(
     ({ attributes }, at): Block[] => {
@@ -20,12 +22,14 @@ export function readPptx(parts: Package, reading: Reading): Content {
       const slide = parts.xml(path);
       const { show = '1' } = childOf(slide, 'p:sld')?.attributes ?? {};
       if (/^(0|false)$/.test(show) && skipHidden(reading, `slide ${at + 1}`)) return [];
-      for (const layout of related(path, 'slideLayout'))
-        for (const template of templates.has(layout) ? [] : [layout, ...related(layout, 'slideMaster')])
+      for (const layout of related(path, 'slideLayout')) {
+        for (const template of templates.has(layout) ? [] : [layout, ...related(layout, 'slideMaster')]) {
           templates.add(template);
-      const comments = related(path, 'comments').flatMap((one) => [
-        ...findAll(parts.xml(one), 'p:text').map((text) => ({ text: textOf(text) })),
-        ...read(one),
+        }
+      }
+      const comments = related(path, 'comments').flatMap((commentsPath) => [
+        ...findAll(parts.xml(commentsPath), 'p:text').map((text) => ({ text: textOf(text) })),
+        ...read(commentsPath),
       ]);
       const content = [
         { level: 1, isLabel: true, text: '' },

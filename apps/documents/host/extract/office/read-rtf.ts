@@ -97,13 +97,17 @@ export function readRtf(bytes: Buffer, reading: Reading): Content {
 
   function write(text: string): void {
     const { target, font, style, script, isStruck } = state;
-    if (target === 'font')
+    if (target === 'font') {
       fonts.set(font, { ...fonts.get(font), name: (fonts.get(font)?.name ?? '') + text.replace(';', '') });
-    else if (target === 'style') styleNames.set(style, (styleNames.get(style) ?? '') + text);
-    else if (target === 'nowhere' || state.isDeleted) return;
-    else if (isHtml) html += state.isRtfOnly ? '' : text;
-    else if (!state.isHidden || !skipHidden(reading, 'text'))
+    } else if (target === 'style') {
+      styleNames.set(style, (styleNames.get(style) ?? '') + text);
+    } else if (target === 'nowhere' || state.isDeleted) {
+      return;
+    } else if (isHtml) {
+      html += state.isRtfOnly ? '' : text;
+    } else if (!state.isHidden || !skipHidden(reading, 'text')) {
       target.flow.write(writeSymbols(text, fonts.get(font)?.name.trim()), { script, isStruck });
+    }
   }
 
   /** Bytes are collected first, because a character may consist of two. */
@@ -141,32 +145,47 @@ export function readRtf(bytes: Buffer, reading: Reading): Content {
     const story = /^(header|footer)[lrf]?$|^(annotation)$/.exec(word)?.slice(1).join('');
     if (word === 'pict' && state.target !== 'nowhere') reading.pictures.add('pictures');
     if (word === 'objdata') reading.missed.add('embedded objects');
-    if (word === 'ffres' && /\\fftype1\b/.test(source.slice(token.lastIndex - 80, token.lastIndex)))
+    if (word === 'ffres' && /\\fftype1\b/.test(source.slice(token.lastIndex - 80, token.lastIndex))) {
       body.flow.write(writeCheckbox(value === 1));
+    }
     if (word === 'fftype' && value === 2) reading.missed.add('drop-down fields');
     if (word === 'mmath') reading.missed.add('formulas');
     if (ignored.test(word) || (isOptional && !optional.test(word))) state.target = 'nowhere';
     if (state.target === 'nowhere') return;
-    if (signs.has(word)) write(signs.get(word)!);
-    else if (word === 'u' && value !== undefined) {
+    if (signs.has(word)) {
+      write(signs.get(word)!);
+    } else if (word === 'u' && value !== undefined) {
       write(String.fromCharCode(value));
       fallbackLeft = state.fallbackCount;
-    } else if (story !== undefined) beginStory(storyLabels[story]!);
-    else if (word === 'footnote') beginStory('Note:');
-    else if (word === 'shptxt' || word === 'dptxbxtext') beginStory('Text box:');
-    else if (word === 'chftn') write(`[${state.target === body ? ++noteCount : noteCount}]`);
-    else if (/^(par|sect|page|cell|\r|\n)$/.test(word)) endParagraph(word === 'cell');
-    else if (word === 'row' && typeof state.target !== 'string')
+    } else if (story !== undefined) {
+      beginStory(storyLabels[story]!);
+    } else if (word === 'footnote') {
+      beginStory('Note:');
+    } else if (word === 'shptxt' || word === 'dptxbxtext') {
+      beginStory('Text box:');
+    } else if (word === 'chftn') {
+      write(`[${state.target === body ? ++noteCount : noteCount}]`);
+    } else if (/^(par|sect|page|cell|\r|\n)$/.test(word)) {
+      endParagraph(word === 'cell');
+    } else if (word === 'row' && typeof state.target !== 'string') {
       state.target.table.endRow(row.edges, row.merges);
-    else if (word === 'trowd') row = { edges: [0], merges: [] };
-    else if (word === 'trleft') row.edges[0] = value ?? 0;
-    else if (word === 'cellx') row.edges.push(value ?? 0);
-    else if (word === 'clvmrg') row.merges[row.edges.length - 1] = true;
-    else if (word === 'fonttbl' || word === 'stylesheet')
+    } else if (word === 'trowd') {
+      row = { edges: [0], merges: [] };
+    } else if (word === 'trleft') {
+      row.edges[0] = value ?? 0;
+    } else if (word === 'cellx') {
+      row.edges.push(value ?? 0);
+    } else if (word === 'clvmrg') {
+      row.merges[row.edges.length - 1] = true;
+    } else if (word === 'fonttbl' || word === 'stylesheet') {
       state.target = word === 'fonttbl' ? 'font' : 'style';
-    else if (word === 'fcharset') fonts.set(state.font, { name: '', codePage: codePages[value ?? 0] });
-    else if (word === 'ansicpg') codePage = value ?? codePage;
-    else Object.assign(state, changeOf(word, value ?? 0, isOn));
+    } else if (word === 'fcharset') {
+      fonts.set(state.font, { name: '', codePage: codePages[value ?? 0] });
+    } else if (word === 'ansicpg') {
+      codePage = value ?? codePage;
+    } else {
+      Object.assign(state, changeOf(word, value ?? 0, isOn));
+    }
   }
 
   token.lastIndex = 0;

@@ -33,8 +33,9 @@ export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Pac
   const struck = findStruckCells((name) => texts.get(name)?.toString() ?? '');
   const paths = listSheetPaths(texts.has('xl/workbook.xml') ? parts : undefined);
   const blocks = book.SheetNames.flatMap((name, at): Block[] => {
-    if ((book.Workbook?.Sheets?.[at]?.Hidden || hidden[at]) && skipHidden(reading, `sheet “${name}”`))
+    if ((book.Workbook?.Sheets?.[at]?.Hidden || hidden[at]) && skipHidden(reading, `sheet “${name}”`)) {
       return [];
+    }
     const path = paths[at] ?? '';
     const around =
       parts === undefined ? [] : readAroundCells(texts.get(path)?.toString() ?? '', path, parts, reading);
@@ -76,13 +77,15 @@ function readCells(
         continue;
       }
       const cell = data[row]?.[column];
-      if (column < spannedColumnsMax && merges.get(row)?.some(({ s, e }) => column > s.c && column <= e.c))
+      if (column < spannedColumnsMax && merges.get(row)?.some(({ s, e }) => column > s.c && column <= e.c)) {
         spanned.add(cells.length);
-      for (const { t } of cell?.c ?? [])
+      }
+      for (const { t } of cell?.c ?? []) {
         comments.push({
           line: row + 1,
           text: `Comment on ${sheetLibrary().utils.encode_cell({ r: row, c: column })}: ${t}`,
         });
+      }
       const written = writeCell(cell, text, reading);
       // A cell with several fonts has its marks already.
       const isStruck = written !== '' && !written.includes('~~') && struck?.get(row)?.includes(column);
@@ -95,8 +98,9 @@ function readCells(
 
 /** A number keeps its stored digits, unless its format changes its meaning: `15%`, `12 kg`, `007-123`. */
 function writeCell(cell: CellObject | undefined, text: string, reading: Reading): string {
-  if (cell?.t === 's' && /<s(u[bp])?>/.test(cell.h ?? ''))
+  if (cell?.t === 's' && /<s(u[bp])?>/.test(cell.h ?? '')) {
     return linesOf(readHtml(cell.h!, reading).blocks).join(' ');
+  }
   if (cell?.t !== 'n' || !text.startsWith(String(cell.v))) return text;
   const shown = cell.w?.trim() ?? '';
   const hasUnit = /\p{L}|[%°]/u.test(shown.replace(/E[+-]\d/, '')) && text === String(cell.v);
@@ -114,8 +118,9 @@ function listSheetPaths(parts: Package | undefined): (string | undefined)[] {
 
 /** Text boxes, charts, and the header and footer of the printed page. */
 function readAroundCells(xml: string, path: string, parts: Package, reading: Reading): Block[] {
-  if (/<\/f>(<v ?\/>|<v><\/v>)?<\/c>/.test(xml.replaceAll(/ t="str"[^>]*><f[^<]*<\/f>/g, '')))
+  if (/<\/f>(<v ?\/>|<v><\/v>)?<\/c>/.test(xml.replaceAll(/ t="str"[^>]*><f[^<]*<\/f>/g, ''))) {
     reading.missed.add('formulas without a saved result');
+  }
   const tail = parseMarkup(xml.slice(xml.lastIndexOf('sheetData')));
   if (findAll(tail, 'oleObject').length > 0) reading.missed.add('embedded objects');
   const margins = ['Header', 'Footer'].flatMap((kind) => {
@@ -131,8 +136,8 @@ function readAroundCells(xml: string, path: string, parts: Package, reading: Rea
   });
   const drawings = [...parts.relations(path).values()].filter(({ type }) => type === 'drawing');
   return [
-    ...drawings.flatMap((one) =>
-      readDrawing(parts.xml(one.path), { parts, relations: parts.relations(one.path), reading }),
+    ...drawings.flatMap((drawing) =>
+      readDrawing(parts.xml(drawing.path), { parts, relations: parts.relations(drawing.path), reading }),
     ),
     ...margins,
   ];

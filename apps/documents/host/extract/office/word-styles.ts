@@ -21,7 +21,7 @@ export class WordStyles {
 
   constructor(styles: Element, numbering: Element) {
     const index = (root: Element, name: string, key: string) =>
-      new Map(findAll(root, name).map((one) => [one.attributes[key], one]));
+      new Map(findAll(root, name).map((element) => [element.attributes[key], element]));
     this.#styles = index(styles, 'w:style', 'w:styleId');
     this.#lists = index(numbering, 'w:num', 'w:numId');
     this.#definitions = index(numbering, 'w:abstractNum', 'w:abstractNumId');
@@ -58,7 +58,8 @@ export class WordStyles {
       valueAt(childOf(properties, 'w:numPr', name) ?? this.find(style, 'w:pPr', 'w:numPr', name));
     const list = this.#lists.get(setting('w:numId'));
     if (list === undefined) return '';
-    const definitionOf = (one: Element | undefined) => this.#definitions.get(valueAt(one, 'w:abstractNumId'));
+    const definitionOf = (element: Element | undefined) =>
+      this.#definitions.get(valueAt(element, 'w:abstractNumId'));
     const link = valueAt(definitionOf(list), 'w:numStyleLink');
     const definition = definitionOf(
       this.#lists.get(valueAt(this.find(link, 'w:pPr', 'w:numPr', 'w:numId'))) ?? list,
@@ -66,11 +67,11 @@ export class WordStyles {
     const overrides = findAll(list, 'w:lvlOverride');
     const depthOf = (element: Element | undefined) => Number(element?.attributes['w:ilvl'] ?? 0);
     const given = [...findAll(definition, 'w:lvl'), ...findAll(list, 'w:lvl')].filter(
-      (one) => depthOf(one) < 9,
+      (element) => depthOf(element) < 9,
     );
     const levels: ListLevel[] = [];
     for (const level of given) {
-      const override = overrides.find((one) => depthOf(one) === depthOf(level));
+      const override = overrides.find((element) => depthOf(element) === depthOf(level));
       levels[depthOf(level)] = {
         format: valueAt(findAll(level, 'w:numFmt').at(-1)) ?? 'decimal',
         template: valueAt(level, 'w:lvlText') ?? '',
@@ -78,10 +79,13 @@ export class WordStyles {
         isLegal: isOn(childOf(level, 'w:isLgl')),
       };
     }
-    const styled = style === undefined ? undefined : given.find((one) => valueAt(one, 'w:pStyle') === style);
+    const styled =
+      style === undefined ? undefined : given.find((element) => valueAt(element, 'w:pStyle') === style);
     const depth = Number(setting('w:ilvl') ?? depthOf(styled));
     // Lists with one definition share their count. An override restarts it, once.
-    const override = overrides.find((one) => depthOf(one) === depth && childOf(one, 'w:startOverride'));
+    const override = overrides.find(
+      (element) => depthOf(element) === depth && childOf(element, 'w:startOverride'),
+    );
     const restart =
       override === undefined || this.#restarted.has(override) ? undefined : levels[depth]?.start;
     if (override !== undefined) this.#restarted.add(override);

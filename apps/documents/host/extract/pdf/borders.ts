@@ -19,11 +19,12 @@ export function splitAtBorders(
   const bordersAt = new Map<number, readonly Border[]>();
   return pieces.flatMap((piece, at) => {
     const { left, right, y, size } = piece;
-    if (!bordersAt.has(y))
+    if (!bordersAt.has(y)) {
       bordersAt.set(
         y,
         borders.filter(({ top, bottom }) => top < y && bottom > y),
       );
+    }
     // A border is higher than the letters, unlike the side of a check box.
     const near = bordersAt
       .get(y)!
@@ -97,13 +98,15 @@ function cut(
   const cells: Fragment[] = [];
   let rest = piece.text;
   for (const [at, { text, left, right }] of glyphs.entries()) {
-    const spelling = [text, text.normalize('NFKC')].find((one) => rest.trimStart().startsWith(one));
+    const spelling = [text, text.normalize('NFKC')].find((form) => rest.trimStart().startsWith(form));
     if (spelling === undefined) return [];
     const taken = rest.slice(0, rest.indexOf(spelling) + spelling.length);
     const last = cells.at(-1);
-    if (last === undefined || isDivided(glyphs[at - 1]!, glyphs[at]!, rest))
+    if (last === undefined || isDivided(glyphs[at - 1]!, glyphs[at]!, rest)) {
       cells.push({ ...piece, text: spelling, left, right, isGlued: at > 0 && taken === spelling });
-    else cells[cells.length - 1] = { ...last, text: last.text + taken, right };
+    } else {
+      cells[cells.length - 1] = { ...last, text: last.text + taken, right };
+    }
     rest = rest.slice(taken.length);
   }
   return rest.trim() === '' ? cells : [];

@@ -72,21 +72,21 @@ export async function readDrawing(page: PdfPage): Promise<Drawing> {
     const { font, size, charSpace, wordSpace, stretch } = state;
     const toPage = multiply(state.matrix, line);
     const firstAt = glyphs.length;
-    for (const one of shown) {
-      if (typeof one === 'number') offset -= (one / 1000) * size * stretch;
+    for (const piece of shown) {
+      if (typeof piece === 'number') offset -= (piece / 1000) * size * stretch;
       else {
-        const advance = (one.width / 1000) * size * stretch;
+        const advance = (piece.width / 1000) * size * stretch;
         const [left, y] = transformPoint(toPage, offset, 0);
         glyphs.push({
-          text: one.unicode,
+          text: piece.unicode,
           font,
-          width: one.width,
+          width: piece.width,
           left,
           right: left + toPage[0] * advance,
           y,
           isFirst: glyphs.length === firstAt,
         });
-        offset += advance + (charSpace + (one.isSpace ? wordSpace : 0)) * stretch;
+        offset += advance + (charSpace + (piece.isSpace ? wordSpace : 0)) * stretch;
       }
     }
   }
@@ -146,8 +146,9 @@ export async function readDrawing(page: PdfPage): Promise<Drawing> {
           args[1][0] ?? [],
           state.matrix,
           args[0] === OPS.fill || args[0] === OPS.eoFill,
-        ))
+        )) {
           borders.push(border);
+        }
     }
   }
   return {
@@ -173,8 +174,9 @@ function* findBorders(path: ArrayLike<number>, matrix: Matrix, isFilled: boolean
     if (isFilled && shape.some(([x]) => Math.abs(x - shape[0]![0]) > borderWidthMax)) continue;
     for (const [at, [x, y]] of shape.slice(1).entries()) {
       const [fromX, fromY] = shape[at]!;
-      if (Math.abs(x - fromX) < 0.1 && Math.abs(y - fromY) > borderHeightMin)
+      if (Math.abs(x - fromX) < 0.1 && Math.abs(y - fromY) > borderHeightMin) {
         yield { x, top: Math.min(y, fromY), bottom: Math.max(y, fromY) };
+      }
     }
   }
 }

@@ -64,9 +64,10 @@ export function joinPieces(pieces: readonly Fragment[]): Fragment[] {
 
 function findParts(pieces: readonly Fragment[]): Fragment[] | undefined {
   const runs: Fragment[][] = [];
-  for (const [at, piece] of pieces.entries())
+  for (const [at, piece] of pieces.entries()) {
     if (at > 0 && gapBetween(pieces[at - 1]!, piece) < partGap * piece.size) runs.at(-1)!.push(piece);
     else runs.push([piece]);
+  }
   if (runs.length < 2) return undefined;
   return runs.map((run) => {
     const box = run.reduce((all, piece) => cover(all, piece, ''));
@@ -93,14 +94,17 @@ export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
       gap < 2 &&
       !isFirst &&
       gapBetween(last, next) < gapBetween(joined.at(-2)!, last);
-    if (isSign) joined[joined.length - 1] = cover(last, next, last.text + next.text);
-    else if (isBoxOfNext || (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text)))
+    if (isSign) {
+      joined[joined.length - 1] = cover(last, next, last.text + next.text);
+    } else if (isBoxOfNext || (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text))) {
       joined[joined.length - 1] = {
         ...cover(last, next, `${last.text} ${next.text}`),
         font: next.font,
         parts: [last, next],
       };
-    else joined.push(next);
+    } else {
+      joined.push(next);
+    }
   }
   return joined;
 }
@@ -127,7 +131,10 @@ function placeScripts(pieces: readonly Fragment[]): readonly Fragment[] {
     const findHost = (index: typeof byEnd, x: number) =>
       [0, -1, 1]
         .flatMap((step) => index.get(Math.round(x / 4) + step)?.slice(0, 200) ?? [])
-        .find((one) => piece.size < 0.9 * one.size && isOnSameLine(one, piece) && !hosts.has(one));
+        .find(
+          (fragment) =>
+            piece.size < 0.9 * fragment.size && isOnSameLine(fragment, piece) && !hosts.has(fragment),
+        );
     const host = findHost(byEnd, piece.left) ?? findHost(byStart, piece.right);
     if (host !== undefined) hosts.set(piece, host);
   }
@@ -158,7 +165,9 @@ function cover(a: Fragment, b: Fragment, text: string): Fragment {
 
 function writePieces(pieces: readonly Fragment[], box: Fragment): string {
   const ordered = pieces.some(({ text }) => rightToLeft.test(text)) ? orderBidirectional(pieces) : pieces;
-  const afterSpace = new Map(pieces.flatMap((one, at) => (one.isBeforeSpace ? [[one, pieces[at + 1]]] : [])));
+  const afterSpace = new Map(
+    pieces.flatMap((piece, at) => (piece.isBeforeSpace ? [[piece, pieces[at + 1]]] : [])),
+  );
   const isSpaced = (a: Fragment, b: Fragment) => afterSpace.get(a) === b || afterSpace.get(b) === a;
   let [text, run] = ['', ''];
   let runScript: 'super' | 'sub' | undefined;

@@ -25,16 +25,18 @@ const edgeLines = 3;
 export function removeFurniture(pages: readonly PageText[]): readonly PageText[] {
   const candidates = pages.map(listCandidates);
   const counts = new Map<string, number>();
-  for (const onPage of candidates)
-    for (const key of new Set(onPage.flatMap(({ keys }) => keys.map(({ key }) => key))))
+  for (const onPage of candidates) {
+    for (const key of new Set(onPage.flatMap(({ keys }) => keys.map(({ key }) => key)))) {
       counts.set(key, (counts.get(key) ?? 0) + 1);
+    }
+  }
   const repeatsMin = pages.length > 3 ? 3 : 2;
   const seen = new Set<string>();
   return pages.map((page, at) => {
     const removed = new Set<Fragment>();
     const firsts: (readonly Fragment[])[] = [];
     for (const { line, keys } of candidates[at]!) {
-      const { key, own } = keys.find((one) => counts.get(one.key)! >= repeatsMin) ?? {};
+      const { key, own } = keys.find((key) => counts.get(key.key)! >= repeatsMin) ?? {};
       if (key === undefined) continue;
       for (const fragment of line) removed.add(fragment);
       if (!seen.has(key)) firsts.push(line);
@@ -49,9 +51,10 @@ export function removeFurniture(pages: readonly PageText[]): readonly PageText[]
 /** Lines with equal keys are the same furniture. Only a page number may differ between them. */
 function listCandidates({ page, height, layers: [main = [], ...turned] }: PageText): Candidate[] {
   const lines: Fragment[][] = [];
-  for (const fragment of main.toSorted((a, b) => a.y - b.y))
+  for (const fragment of main.toSorted((a, b) => a.y - b.y)) {
     if (lines.length > 0 && isOnSameLine(lines.at(-1)![0]!, fragment)) lines.at(-1)!.push(fragment);
     else lines.push([fragment]);
+  }
   const write = (line: readonly Fragment[]) => line.map(({ text }) => text).join(' ');
   const edges = [lines, lines.toReversed()].flatMap((inwards) => {
     const isApart = (line: Fragment[], at: number) =>

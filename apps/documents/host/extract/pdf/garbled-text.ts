@@ -15,7 +15,7 @@ const usualWidths = new Map(
     EFLPSTZ: 600,
     ABCDGHKNOQRUVXY: 700,
     'mwMW%': 850,
-  }).flatMap(([characters, width]) => Array.from(characters, (one) => [one, width] as const)),
+  }).flatMap(([characters, width]) => Array.from(characters, (character) => [character, width] as const)),
 );
 const scriptBlocksMax = 5;
 const deviationMax = 1.55;

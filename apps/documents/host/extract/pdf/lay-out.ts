@@ -24,8 +24,8 @@ export function layOut(allPages: readonly PageText[]): Block[] {
     const place = { page, isRecognised };
     const toRow = (cells: readonly string[]) => ({ ...place, text: writeRow(cells.map(unwrap)) });
     let last: Grid | undefined;
-    for (const [layer, flows] of layers.map((one) => arrangeFlows(splitNarrowColumns(one))).entries())
-      for (const flow of flows)
+    for (const [layer, flows] of layers.map((layer) => arrangeFlows(splitNarrowColumns(layer))).entries()) {
+      for (const flow of flows) {
         for (const part of groupParagraphs(findTables(flow, layer === 0 ? previous : undefined))) {
           if (layer === 0) last = 'body' in part ? part : part.length === 1 ? last : undefined;
           if ('body' in part) {
@@ -38,6 +38,8 @@ export function layOut(allPages: readonly PageText[]): Block[] {
             .join('\n');
           blocks.push({ ...place, text, level: layer === 0 ? findLevel(part, text) : undefined });
         }
+      }
+    }
     previous = last;
   }
   return blocks;
@@ -68,8 +70,9 @@ function splitAtBreaks(paragraph: readonly Row[], flow: readonly Row[]): Row[][]
     const wordWidth = row.size * (2 + 0.6 * `${text} `.indexOf(' '));
     const end = above?.cells.at(-1)?.text ?? '';
     const isShort = above !== undefined && rightOf(above) + wordWidth < margin && !/[-‐]$/.test(end);
-    if (above === undefined || (!/^\p{Ll}/u.test(text) && (isShort || /\d[.,]\d\d$/.test(end))))
+    if (above === undefined || (!/^\p{Ll}/u.test(text) && (isShort || /\d[.,]\d\d$/.test(end)))) {
       groups.push([]);
+    }
     groups.at(-1)!.push(row);
   }
   return groups;
@@ -94,8 +97,12 @@ function continues(paragraph: readonly Row[], row: Row, stepMax: number): boolea
   const above = paragraph.at(-1)!;
   const [a, b] = [above.cells.at(-1)!, row.cells[0]!];
   if (row.top - above.bottom > stepMax * row.size || Math.abs(a.size - b.size) > 0.12 * b.size) return false;
-  if (/^[•◦▪■●]/.test(b.text) || (/^\(.*\)$/.test(b.text) && !/\p{Ll}{3}/u.test(a.text) && a.text[0] !== '('))
+  if (
+    /^[•◦▪■●]/.test(b.text) ||
+    (/^\(.*\)$/.test(b.text) && !/\p{Ll}{3}/u.test(a.text) && a.text[0] !== '(')
+  ) {
     return false;
+  }
   const isItem = ({ cells }: Row) => /^(\d+\.|\d+(\.\d+)+\.?|\(?\w{1,3}\)) \p{Lu}/u.test(cells[0]!.text);
   const isNextItem = isItem(paragraph[0]!) && Math.abs(paragraph[0]!.cells[0]!.left - b.left) < 0.1 * b.size;
   if (isItem(row) && (isNextItem || /[.:;]$/.test(a.text) || a.right < b.right - 3 * b.size)) return false;
@@ -151,7 +158,7 @@ function createHeadingFinder(fragments: readonly Fragment[]) {
     if (size < 1.15 * bodySize && (!isOwnFont || /[.:]$/.test(text))) return undefined;
     const rank = Math.round(size);
     const style = `${font} ${rank}`;
-    const same = open.findIndex((one) => one.style === style);
+    const same = open.findIndex((ancestor) => ancestor.style === style);
     if (same >= 0) open.length = same;
     while ((open.at(-1)?.rank ?? rank) < rank) open.pop();
     return open.push({ style, rank });

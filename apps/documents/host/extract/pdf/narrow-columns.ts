@@ -32,29 +32,33 @@ function splitAligned(
   parts: readonly Fragment[],
   nearby: readonly Fragment[],
 ): readonly Fragment[] {
-  const others = nearby.filter((one) => !isProse(one.parts ?? [])).flatMap((one) => one.parts ?? one);
+  const others = nearby
+    .filter((fragment) => !isProse(fragment.parts ?? []))
+    .flatMap((fragment) => fragment.parts ?? fragment);
   const startsColumn = ({ text, left, right, size }: Fragment, before: Fragment) =>
     left > before.left &&
     Math.abs(size - before.size) < 0.1 * size &&
     /[\p{L}\d]/u.test(text) &&
     /[\p{L}\d]/u.test(before.text) &&
     others.some(
-      (one) =>
-        one.left > before.right &&
-        (isAligned(one.left, left, size) ||
-          (isAmount(text) && isAmount(one.text) && isAligned(one.right, right, size)) ||
-          isAligned(one.left + one.right, left + right, size)),
+      (fragment) =>
+        fragment.left > before.right &&
+        (isAligned(fragment.left, left, size) ||
+          (isAmount(text) && isAmount(fragment.text) && isAligned(fragment.right, right, size)) ||
+          isAligned(fragment.left + fragment.right, left + right, size)),
     );
   const cells: Fragment[] = [];
   for (const [at, part] of parts.entries()) {
     const last = cells.at(-1);
-    if (last === undefined || startsColumn(part, parts[at - 1]!)) cells.push(part);
-    else
+    if (last === undefined || startsColumn(part, parts[at - 1]!)) {
+      cells.push(part);
+    } else {
       cells[cells.length - 1] = {
         ...last,
         text: `${last.text}${part.isGlued ? '' : ' '}${part.text}`,
         right: part.right,
       };
+    }
   }
   return cells.length > 1 ? cells : [whole];
 }

@@ -45,12 +45,13 @@ export async function readLayers(
     if (!('str' in item) || item.str === '') continue;
     if (item.str.trim() === '') {
       const piece = last?.pop();
-      if (piece !== undefined)
+      if (piece !== undefined) {
         last?.push(
           item.dir === 'ltr' && isLeftToRight(piece)
             ? { ...piece, text: `${piece.text} ` }
             : { ...piece, isBeforeSpace: true },
         );
+      }
       continue;
     }
     const [a, b, c, d, e, f] = item.transform as unknown as Matrix;
@@ -87,8 +88,9 @@ export async function readLayers(
       (isField || annotation.subtype === 'FreeText') &&
       at < annotationsMax &&
       insertBesideLabel(upright, text, box)
-    )
+    ) {
       continue;
+    }
     const label = isField ? `${annotation.alternativeText || annotation.fieldName}: ` : '';
     notes.push({ text: label + text, left: 0, right: 1, y: 100 * notes.length, size: 1, font: '' });
   }
@@ -108,11 +110,13 @@ function writeAnnotation(annotation: Annotation): string {
     return text === '' || subtype === 'FreeText' ? text : `Comment: ${text}`;
   }
   if (annotation.pushButton || annotation.password) return '';
-  if (annotation.checkBox || annotation.radioButton)
+  if (annotation.checkBox || annotation.radioButton) {
     return writeCheckbox(
       fieldValue !== 'Off' && fieldValue === (annotation.exportValue ?? annotation.buttonValue),
     );
-  const show = (value: string) => options?.find((one) => one.exportValue === value)?.displayValue ?? value;
+  }
+  const show = (value: string) =>
+    options?.find((option) => option.exportValue === value)?.displayValue ?? value;
   const value = [fieldValue ?? []].flat().map(show).join(', ') || (annotation.textContent?.join(' ') ?? '');
   return value.replaceAll(/\s+/g, ' ').trim();
 }
@@ -134,12 +138,13 @@ function insertBesideLabel(
         y < box.top + size / 2 && y > box.top - 2 * size && left < box.right && right > box.left,
     );
     const [nearest] = above.sort((a, b) => b.y - a.y);
-    if (nearest !== undefined)
+    if (nearest !== undefined) {
       fragments[fragments.indexOf(nearest)] = {
         ...nearest,
         text: `${nearest.text.replace(/:$/, '')}: ${text}`,
         parts: undefined,
       };
+    }
     return nearest !== undefined;
   }
   const value = {

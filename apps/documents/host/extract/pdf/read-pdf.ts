@@ -65,8 +65,9 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
   let scans: Pdf | undefined;
   try {
     const { pagesMax } = extractionLimits;
-    if (pdf.numPages > pagesMax)
+    if (pdf.numPages > pagesMax) {
       throw new Unreadable(`has ${pdf.numPages} pages, more than the limit of ${pagesMax}`);
+    }
     const hasImages = hasLargeImages(bytes.toString('latin1'));
     const fonts = new Set<string>();
     const pages: PageText[] = [];
@@ -77,17 +78,19 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
       else if (found.kind === 'scan') {
         const scan = await recognisePage(async () => (scans ??= await open(bytes, pixelsMax)), page, reading);
         pages.push(found.text, ...(typeof scan === 'string' ? [] : scan));
-        if (typeof scan === 'string')
+        if (typeof scan === 'string') {
           gaps.push({ page, what: countChars(found.text) > stampCharsMax ? 'pictures' : scan });
+        }
       } else {
         pages.push(found.text);
         if (found.kind !== 'text') gaps.push({ page, what: found.kind });
       }
     }
-    for (const [what, where] of Map.groupBy(gaps, (gap) => gap.what))
+    for (const [what, where] of Map.groupBy(gaps, (gap) => gap.what)) {
       (/^(pictures|drawings)$/.test(what) ? reading.pictures : reading.missed).add(
         `${what} on page${where.length > 1 ? 's' : ''} ${listSome(where.map(({ page }) => page))}`,
       );
+    }
     const info: {
       Title?: string;
       Subject?: string;
@@ -146,14 +149,16 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set
   const share = hasImages || all.length < scannedCharsMax ? drawn.pictureShare : 0;
   page.cleanup();
   const decoded = layers.map((layer) =>
-    layer.map((one) => ({ ...one, text: one.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
+    layer.map((fragment) => ({ ...fragment, text: fragment.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
   );
   const text = { page: number, height: page.getViewport({ scale: 1 }).height, layers: decoded };
-  if (all.length < scannedCharsMax && share > (all === '' ? pictureShare.min : pictureShare.scanMin))
+  if (all.length < scannedCharsMax && share > (all === '' ? pictureShare.min : pictureShare.scanMin)) {
     return { text, kind: 'scan' };
+  }
   if (isGarbled(texts, drawn.glyphs)) return { text, kind: 'text in a font without correct Unicode' };
-  if (all.length < stampCharsMax && drawn.operationCount > drawingOperationsMin)
+  if (all.length < stampCharsMax && drawn.operationCount > drawingOperationsMin) {
     return { text, kind: 'drawings' };
+  }
   return {
     text,
     kind:
@@ -193,7 +198,7 @@ async function recognisePage(
   for (const image of stackStrips(large.sort((a, b) => b.bounds.y - a.bounds.y))) {
     const result = await recognise(image, reading);
     if ('failure' in result) return `scanned text (OCR failed: ${result.failure})`;
-    found.push(...result.map((one) => ({ ...one, page })));
+    found.push(...result.map((text) => ({ ...text, page })));
   }
   return found.some(({ layers }) => layers.flat().length > 0)
     ? found
@@ -205,10 +210,11 @@ function stackStrips(images: readonly { readonly data: Uint8Array; readonly widt
   return [...Map.groupBy(images, ({ width }) => width)].map(([width, strips]) => {
     const greys = strips.map(({ data }) => {
       const grey = Buffer.alloc(data.length / 4);
-      for (let at = 0; at < grey.length; at++)
+      for (let at = 0; at < grey.length; at++) {
         grey[at] =
           255 -
           ((255 - (data[4 * at]! + 2 * data[4 * at + 1]! + data[4 * at + 2]!) / 4) * data[4 * at + 3]!) / 255;
+      }
       return grey;
     });
     const height = greys.reduce((sum, { length }) => sum + length, 0) / width;

@@ -28,8 +28,9 @@ export function arrangeFlows(fragments: readonly Fragment[]): Row[][] {
   const runs: Fragment[][] = [];
   for (const [at, fragment] of fragments.entries()) {
     const last = fragments[at - 1];
-    if (last === undefined || last.y - fragment.y > columnJump * Math.min(last.size, fragment.size))
+    if (last === undefined || last.y - fragment.y > columnJump * Math.min(last.size, fragment.size)) {
       runs.push([]);
+    }
     runs.at(-1)!.push(fragment);
   }
   const flows: Fragment[][] = [];
@@ -42,11 +43,12 @@ export function arrangeFlows(fragments: readonly Fragment[]): Row[][] {
   }
   // Page footers are often drawn first.
   const isAbove = (a: Fragment[], b: Fragment[]) => extent(a).bottom < extent(b).top;
-  for (let at = 1; at < flows.length; at++)
+  for (let at = 1; at < flows.length; at++) {
     for (let to = at; to > Math.max(0, at - flowsBack) && isAbove(flows[to]!, flows[to - 1]!); to--) {
       if (flows[to - 1]!.length > 3) break;
       flows.splice(to - 1, 2, flows[to]!, flows[to - 1]!);
     }
+  }
   return flows.map((flow) => splitBands(flow).flatMap(readBand));
 }
 
@@ -76,8 +78,9 @@ function extent(fragments: readonly Fragment[]): { readonly top: number; readonl
 /** Cuts wherever everything drawn before is above everything drawn after. */
 function splitBands(flow: readonly Fragment[]): Fragment[][] {
   const highestAfter = [...flow];
-  for (let at = flow.length - 2; at >= 0; at--)
+  for (let at = flow.length - 2; at >= 0; at--) {
     if (highestAfter[at + 1]!.y < flow[at]!.y) highestAfter[at] = highestAfter[at + 1]!;
+  }
   const bands: Fragment[][] = [];
   let lowest: Fragment | undefined;
   for (const [at, fragment] of flow.entries()) {
@@ -108,9 +111,11 @@ function stackCells(band: readonly Fragment[]): Fragment[] | undefined {
   for (const fragment of attachSigns(band)) {
     const last = stacks.at(-1)?.at(-1);
     const step = last === undefined ? 0 : (fragment.y - last.y) / last.size;
-    if (last !== undefined && step > 0.5 && step < 2.2 && gapBetween(last, fragment) < 0)
+    if (last !== undefined && step > 0.5 && step < 2.2 && gapBetween(last, fragment) < 0) {
       stacks.at(-1)!.push(fragment);
-    else stacks.push([fragment]);
+    } else {
+      stacks.push([fragment]);
+    }
   }
   if (stacks.some((stack) => stack.filter(({ text }) => isAmount(text)).length > 1)) return undefined;
   const cells = stacks

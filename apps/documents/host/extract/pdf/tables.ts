@@ -31,15 +31,16 @@ export function findTables(rows: readonly Row[], previous: Grid | undefined): (R
   for (let at = 0; at < rows.length;) {
     const end = findEnd(rows, at);
     const run = rows.slice(at, end);
-    const isAtTop = found.length <= 2 && found.every((one) => 'cells' in one);
+    const isAtTop = found.length <= 2 && found.every((block) => 'cells' in block);
     const continued = previous !== undefined && isAtTop ? continueGrid(run, previous) : undefined;
     const isTable = run.filter(({ cells }) => cells.length > 1).length > 1;
     const columns = isTable && continued === undefined ? findColumns(run) : [];
     if (columns.length > 1 && columns.length <= columnsMax) {
       // A heading that spans several columns may be alone in its row.
       for (let above = found.at(-1); run.length < end - at + 3; above = found.at(-1)) {
-        if (above === undefined || !('cells' in above) || run[0]!.top - above.bottom > 2.2 * above.size)
+        if (above === undefined || !('cells' in above) || run[0]!.top - above.bottom > 2.2 * above.size) {
           break;
+        }
         if (above.cells[0]!.left < columns[1]!.left - 2 * above.size) break;
         // A caption is centred over the whole table.
         const { left, right } = above.cells[0]!;
@@ -69,8 +70,9 @@ function findEnd(rows: readonly Row[], start: number): number {
       const isValues = row.cells.slice(1).some(({ text }) => isAmount(text));
       // After a distance, a row without values is the header of the next table.
       const isNames = row.cells.length > 2 || first.left > lastFull.cells[0]!.right;
-      if (!isValues && (hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1))
+      if (!isValues && (hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1)) {
         break;
+      }
       // In a table without amounts, only the distance shows that a lone line is the caption of the next table.
       const stepTo = (index: number) => rows[index]!.top - rows[index - 1]!.bottom;
       if (!isValues && at > end && end > start + 1 && stepTo(end) > 1.25 * stepTo(start + 1)) break;
@@ -93,15 +95,16 @@ function findColumns(rows: readonly Row[]): Column[] {
   const fullestFirst = [...rows.entries()].sort(
     ([a, one], [b, other]) => other.cells.length - one.cells.length || b - a,
   );
-  for (const [at, { cells }] of fullestFirst)
+  for (const [at, { cells }] of fullestFirst) {
     for (const cell of cells) {
       if (columns.length > columnsMax) return columns;
-      const [column, another] = columns.filter((one) => gapBetween(one, cell) < 0);
+      const [column, another] = columns.filter((column) => gapBetween(column, cell) < 0);
       const { left, right } = cell;
       const hasAmount = isAmount(cell.text);
       if (column === undefined) columns.push({ left, right, rows: new Set([at]), hasAmount });
       else if (another === undefined) widen(column, { left, right, rows: new Set([at]), hasAmount });
     }
+  }
   columns.sort((a, b) => a.left - b.left);
   // A centred name may miss the right-aligned values below it.
   const isOnlyName = (column: Column) => !column.hasAmount && [...column.rows].every((row) => row < 3);
@@ -198,7 +201,9 @@ function splitAcross(cell: Fragment, columns: readonly Column[]): readonly Fragm
 
 function placeCells({ cells }: Row, columns: readonly Column[]): string[] {
   const texts = columns.map(() => '');
-  for (const cell of cells.flatMap((one) => (cells.length > 1 ? splitAcross(one, columns) : one))) {
+  for (const cell of cells.flatMap((fragment) =>
+    cells.length > 1 ? splitAcross(fragment, columns) : fragment,
+  )) {
     const gaps = columns.map((column) => gapBetween(column, cell));
     const first = gaps.findIndex((gap) => gap < 0);
     let at = first < 0 || isNumeric(cell.text) ? gaps.indexOf(Math.min(...gaps)) : first;

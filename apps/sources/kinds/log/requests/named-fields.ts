@@ -40,9 +40,11 @@ export const fieldsDirective = '#Fields: ';
 
 export const readNamedFields: LineReader = (line) => {
   const values = readJson(line) ?? new Map<string, string>();
-  if (values.size === 0)
-    for (const [, name, quoted, bare] of line.matchAll(line.includes('\tstatus:') ? ltsvPair : logfmtPair))
+  if (values.size === 0) {
+    for (const [, name, quoted, bare] of line.matchAll(line.includes('\tstatus:') ? ltsvPair : logfmtPair)) {
       values.set(name!.toLowerCase(), quoted ?? bare!);
+    }
+  }
   return toRequest(values);
 };
 
@@ -88,8 +90,9 @@ function toRequest(values: ReadonlyMap<string, string>): Request | undefined {
     if (set === setters.requestLine && !/^[A-Z]+ \S/.test(value) && values.get('status') !== '400') continue;
     set(request, value.replaceAll(/\p{Cc}/gu, ' '));
     // Without a question mark, the name may stand for the path alone.
-    if (set === setters.url && !value.includes('?') && !/^req|original/.test(name))
+    if (set === setters.url && !value.includes('?') && !/^req|original/.test(name)) {
       request.known &= ~bitOf('query');
+    }
   }
 
   addServerFields(request, values);

@@ -72,7 +72,7 @@ export function createRequestReader(
 
   function readAny(line: string): Request | undefined {
     if (line.startsWith('{')) return readNamedFields(line) ?? readFirst(looseReaders, line);
-    const reader = distinctReaders.find((one) => one(line) !== undefined);
+    const reader = distinctReaders.find((distinctReader) => distinctReader(line) !== undefined);
     readAsBefore = reader ?? readAsBefore;
     return reader?.(line) ?? readFirst(looseReaders, line) ?? readNamedFields(line);
   }
@@ -82,8 +82,9 @@ export function createRequestReader(
     if (requestLine.test(line) || (isAccessLine && status.test(line))) {
       counts.missedCount += 1;
       if (!isAccessLine && !status.test(line)) counts.quotedCount += 1;
-    } else if (requestParts.filter((part) => part.test(line)).length >= requestPartsMin)
+    } else if (requestParts.filter((part) => part.test(line)).length >= requestPartsMin) {
       counts.similarCount += 1;
+    }
   }
 
   function read(whole: string): Request | undefined {

@@ -40,6 +40,8 @@ export function doubtRivalled(request: Request, unexplained: string): void {
   for (const { bit, position, form, evidentForm } of rivals) {
     const own = request.values[position] || '-';
     if ((request.known & bit) === 0 || evidentForm?.test(own)) continue;
-    if (tokens.some((one) => form.test(one) && one !== own && one !== `"${own}"`)) request.known &= ~bit;
+    if (tokens.some((token) => form.test(token) && token !== own && token !== `"${own}"`)) {
+      request.known &= ~bit;
+}
   }
 }

@@ -149,7 +149,7 @@ const loose: Readonly<Record<string, Format>> = {
 };
 
 function compile(format: Format): LineReader {
-  const parts = format.map((part) => [part].flat().map((one) => toPattern(one, variables)));
+  const parts = format.map((part) => [part].flat().map((alternative) => toPattern(alternative, variables)));
   const sources = parts.map((choices) => `(?:${choices.map(({ source }) => source).join('|')})`);
   return toReader(
     `^${sources.join('')}`,
