@@ -121,7 +121,7 @@ export function isRight(evalCase: EvalCase, text: string): boolean {
   const kind = readFinalAnswer({ text: '' }, text)?.kind;
   if (evalCase.answers.length > 0 && (kind === 'marked' || kind === 'data')) {
     return scoreReply(evalCase, text) === 1;
-}
+  }
   return (
     checkAnswer(evalCase, text.slice(0, scoredChars)).every(Boolean) &&
     !evalCase.avoid.some((words) => holdsText(text, words))

@@ -70,9 +70,11 @@ export function renderChart(chart: Chart, ...more: readonly Chart[]): string {
 function drawPanel(chart: Chart): string {
   const { width = defaultWidth, isCaptioned = false } = chart;
   const yTitle = fitTitle(chart.y.label, sideCharsMax);
-  const [left, right] = [78 + yTitle.extraMargin, width - 24];
+  const left = 78 + yTitle.extraMargin;
+  const right = width - 24;
   const xTitle = fitTitle(chart.x.label, (right - left + 48) / titleSizes.char);
-  const [top, bottom] = [isCaptioned ? 20 : 44, chartHeight - 62 - xTitle.extraMargin];
+  const top = isCaptioned ? 20 : 44;
+  const bottom = chartHeight - 62 - xTitle.extraMargin;
   const scale: Scale = { x: scaleOf(chart.x, left, right), y: scaleOf(chart.y, bottom, top), bottom };
   const centred = `text-anchor="middle" fill="${palette.faint}"`;
   return [

@@ -158,7 +158,8 @@ export function comparePairs(pairs: readonly (readonly [number, number])[]): Sam
 
 /** Fits y = factor × x ** exponent by least squares on the logarithms. It needs three positive points with two distinct x. */
 export function fitPowerLaw(points: readonly { readonly x: number; readonly y: number }[]) {
-  const [xs, ys] = [points.map(({ x }) => Math.log(x)), points.map(({ y }) => Math.log(y))];
+  const xs = points.map(({ x }) => Math.log(x));
+  const ys = points.map(({ y }) => Math.log(y));
   if (points.length < 3 || new Set(xs).size < 2) return undefined;
   const { slope, intercept } = fitLine(xs, ys);
   const degrees = points.length - 2;

@@ -162,7 +162,8 @@ function chooseXAxis(
   zeroAt?: number,
 ): Axis {
   const xs = listXs(lines);
-  const [min = 0, max = min] = [xs[0], xs.at(-1)];
+  const min = xs[0] ?? 0;
+  const max = xs.at(-1) ?? min;
   if (lines.every(isCurve)) return numberAxis(label, { min, max, isLog: isLogLog === true }, width / 100);
   if (isScatter && !isLogLog) {
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);

@@ -64,8 +64,10 @@ export function correlation(left: Numbers, right: Numbers): number {
 
 /** The least-squares line. Its slope is 0 if all x are equal. */
 export function fitLine(xs: Numbers, ys: Numbers): { slope: number; intercept: number } {
-  const [xMean, yMean] = [meanOf(xs), meanOf(ys)];
-  let [both, squares] = [0, 0];
+  const xMean = meanOf(xs);
+  const yMean = meanOf(ys);
+  let both = 0;
+  let squares = 0;
   for (let at = 0; at < xs.length; at += 1) {
     both += (xs[at]! - xMean) * (ys[at]! - yMean);
     squares += (xs[at]! - xMean) ** 2;

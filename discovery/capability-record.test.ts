@@ -37,7 +37,10 @@ const full: CapabilityDraft = draftOf(1, 'Books flights and hotels in any city',
   input: { type: 'object', properties: { city: { type: 'string' } } },
   output: { type: 'object' },
   resources: { gpuMemoryMiB: 8_192, models: ['llama'], tools: ['browser'] },
-  ...{ maxTimeMs: 60_000, guarantees: ['refund'], cost: { amount: 0.5, unit: 'EUR' }, capacity: 4 },
+  maxTimeMs: 60_000,
+  guarantees: ['refund'],
+  cost: { amount: 0.5, unit: 'EUR' },
+  capacity: 4,
   version: { name: '2.1', trafficShare: 0.25 },
 });
 

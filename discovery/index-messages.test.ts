@@ -32,37 +32,42 @@ const mutantCount = isLong ? 1_000_000 : 4_000;
 
 const beacon = sealBeacon(
   {
-    ...{ record: 'presence', mesh: fakeMesh, node, seq: 3, at: fakeNowMs, intervalMs: 2_000 },
-    ...{ busy: [{ agent: standInDid(1), load: 0.5 }], records: { count: 1, hash: 'a'.repeat(64) } },
+    record: 'presence',
+    mesh: fakeMesh,
+    node,
+    seq: 3,
+    at: fakeNowMs,
+    intervalMs: 2_000,
+    busy: [{ agent: standInDid(1), load: 0.5 }],
+    records: { count: 1, hash: 'a'.repeat(64) },
   },
   keys,
 );
 const annex = sealAnnex(
   {
-    ...{
-      record: 'annex',
-      mesh: fakeMesh,
-      node,
-      of: capability.id,
-      agent: standInDid(1),
-      capability: 'main',
-      space: 'm',
-    },
-    ...{ vector: writeVector(Int8Array.of(1, 2, 3, 4)), createdAt: fakeNowMs, expiresAt: fakeNowMs + hourMs },
+    record: 'annex',
+    mesh: fakeMesh,
+    node,
+    of: capability.id,
+    agent: standInDid(1),
+    capability: 'main',
+    space: 'm',
+    vector: writeVector(Int8Array.of(1, 2, 3, 4)),
+    createdAt: fakeNowMs,
+    expiresAt: fakeNowMs + hourMs,
   },
   keys,
 );
 const outcome = sealOutcome(
   {
-    ...{
-      record: 'outcome',
-      mesh: fakeMesh,
-      rater: standInDid(2),
-      agent: standInDid(1),
-      capability: 'main',
-      score: 1,
-    },
-    ...{ task: '01890000-0000-7000-8000-000000000001', at: fakeNowMs },
+    record: 'outcome',
+    mesh: fakeMesh,
+    rater: standInDid(2),
+    agent: standInDid(1),
+    capability: 'main',
+    score: 1,
+    task: '01890000-0000-7000-8000-000000000001',
+    at: fakeNowMs,
   },
   keys,
 );

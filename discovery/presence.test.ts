@@ -17,7 +17,12 @@ const context = { mesh: fakeMesh, nowMs, keys };
 
 function draft(fields: Partial<BeaconDraft> = {}): BeaconDraft {
   return {
-    ...{ record: 'presence', mesh: fakeMesh, node, seq: 1, at: nowMs, intervalMs: 2_000 },
+    record: 'presence',
+    mesh: fakeMesh,
+    node,
+    seq: 1,
+    at: nowMs,
+    intervalMs: 2_000,
     records: { count: 0, hash: '0'.repeat(64) },
     ...fields,
   };
@@ -86,7 +91,9 @@ describe('a lease', () => {
     const leases = new PresenceLeases();
     receive(leases, 1, nowMs);
     expect(receive(leases, 3, nowMs + 1, { leaving: true })).toContainEqual({
-      ...{ type: 'node-down', node, reason: 'left' },
+      type: 'node-down',
+      node,
+      reason: 'left',
     });
     expect(receive(leases, 2, nowMs + 2)).toEqual([{ type: 'ignored', reason: 'old-beacon' }]);
     expect(leases.upCount).toBe(0);
@@ -101,7 +108,9 @@ describe('a lease', () => {
 
   test('reports each agent’s load, and that an offline agent is unreachable', () => {
     const leases = new PresenceLeases();
-    const [idle, busy, gone] = [standInDid(1), standInDid(2), standInDid(3)];
+    const idle = standInDid(1);
+    const busy = standInDid(2);
+    const gone = standInDid(3);
     receive(leases, 1, nowMs, { busy: [{ agent: busy, load: 0.75 }], away: [gone] });
     expect([idle, busy, gone].map((agent) => leases.loadOf(agent, node, nowMs))).toEqual([
       0,
@@ -146,8 +155,10 @@ describe('a lease', () => {
         { type: 'ignored', reason: 'old-beacon' },
       ]);
       leases.step({
-        ...{ type: 'presence-received', atMs: nowMs + 80_000 },
-        ...{ beacon: beacon(1, unknown), remainingMs: 1_000 },
+        type: 'presence-received',
+        atMs: nowMs + 80_000,
+        beacon: beacon(1, unknown),
+        remainingMs: 1_000,
       });
       meet(leases, others, nowMs + 80_000);
       expect(leases.isUp(node, nowMs + 80_999)).toBe(true);

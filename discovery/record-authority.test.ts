@@ -13,20 +13,24 @@ import { decodeCapability, sealCapability } from './capability-record.ts';
 import { findSigner } from './record-authority.ts';
 
 const keys = createStandInKeys();
-const [agent, node, session] = [standInDid(1), standInDid(0, 'node'), standInDid(7, 'session')];
+const agent = standInDid(1);
+const node = standInDid(0, 'node');
+const session = standInDid(7, 'session');
 const context = { mesh: fakeMesh, nowMs: fakeNowMs, keys };
 
 function attach(fields: Partial<Attachment> = {}, signer = agent): Attachment {
   const draft = {
-    ...{
-      record: 'attachment' as const,
-      mesh: fakeMesh,
-      agent,
-      node,
-      epoch: '0'.repeat(32),
-      sessionKey: session,
-    },
-    ...{ scopes: ['records' as const], seq: 1, at: fakeNowMs, expiresAt: fakeNowMs + hourMs, ...fields },
+    record: 'attachment' as const,
+    mesh: fakeMesh,
+    agent,
+    node,
+    epoch: '0'.repeat(32),
+    sessionKey: session,
+    scopes: ['records' as const],
+    seq: 1,
+    at: fakeNowMs,
+    expiresAt: fakeNowMs + hourMs,
+    ...fields,
   };
   const { sig: _sig, ...unsigned } = draft as Attachment;
   return signObject(keys, signer, recordDomains.attachment, unsigned) as Attachment;

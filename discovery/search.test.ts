@@ -163,7 +163,8 @@ describe('the rank', () => {
     };
     const words = ['mail', 'sorts', 'reads', 'writes', 'fast', 'slow', 'big', 'small'];
     const agents = Array.from({ length: 200 }, (_, at) => ({
-      ...{ says: `mail ${words[at % 8]} ${words[(at >> 3) % 8]} ${at}`, load: (at % 10) / 10 },
+      says: `mail ${words[at % 8]} ${words[(at >> 3) % 8]} ${at}`,
+      load: (at % 10) / 10,
     }));
     const exhaustive = search(agents, { text: 'mail sorts', limit: 200, similarityMin: 0 }, { standing });
     const short = search(agents, { text: 'mail sorts', limit: 7, similarityMin: 0 }, { standing });

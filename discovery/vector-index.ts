@@ -235,6 +235,7 @@ class BestHits<Payload> {
     while (at > 0) {
       const parent = (at - 1) >> 1;
       if (!isWorse(heap[at]!, heap[parent]!)) return;
+      // biome-ignore lint/plugin/one-assignment: a swap
       [heap[at], heap[parent]] = [heap[parent]!, heap[at]!];
       at = parent;
     }
@@ -249,6 +250,7 @@ class BestHits<Payload> {
         if (child < heap.length && isWorse(heap[child]!, heap[worst]!)) worst = child;
       }
       if (worst === at) return;
+      // biome-ignore lint/plugin/one-assignment: a swap
       [heap[at], heap[worst]] = [heap[worst]!, heap[at]!];
       at = worst;
     }

@@ -41,7 +41,8 @@ it.each([
   let isWrong = true;
   const right = await start('right', [], () => 0);
   const other = await start('other', right.transport.addresses(), () => (isWrong ? wrongMs : 0));
-  const [one, two] = [await attach(right, 'one'), await attach(other, 'two')];
+  const one = await attach(right, 'one');
+  const two = await attach(other, 'two');
   await until(
     'they are connected',
     () => right.transport.peers().length > 0 && other.transport.peers().length > 0,

@@ -68,14 +68,12 @@ test('a neighbour with another trace rule is a fault, and other rules may differ
   const featuresOf = (rules: Rules) => cardOf('n', undefined, digestSharedRules(rules)).features;
   const countFaults = (own: Rules, other: Rules) =>
     findLinkProblems({
-      ...{
-        wanted: [],
-        addresses: [],
-        hasEnough: true,
-        isIdentified: () => true,
-        brokenWith: () => [],
-        nameOf: String,
-      },
+      wanted: [],
+      addresses: [],
+      hasEnough: true,
+      isIdentified: () => true,
+      brokenWith: () => [],
+      nameOf: String,
       features: featuresOf(own),
       neighbours: [{ features: featuresOf(other) } as NeighbourFacts],
     }).filter(({ kind }) => kind === 'rules').length;

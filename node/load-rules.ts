@@ -27,9 +27,10 @@ export async function loadRules(path: NodeInit['rules']): Promise<LearningRules 
 
 /** Names the replaced rules and their module, for the node's status. */
 export function describeRules(rules: LearningRules | undefined, source: NodeInit['rules']): string {
-  const names = Object.entries(rules ?? {}).flatMap(([name, rule]) =>
-    rule === undefined ? [] : rule === 'off' ? `${name} off` : name,
-  );
+  const names = Object.entries(rules ?? {}).flatMap(([name, rule]) => {
+    if (rule === undefined) return [];
+    return rule === 'off' ? `${name} off` : name;
+  });
   if (names.length === 0) return 'default';
   return `${names.join(', ')}${typeof source === 'string' ? ` (${source})` : ''}`;
 }

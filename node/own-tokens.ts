@@ -20,7 +20,8 @@ export interface OwnTokens {
 }
 
 export function openOwnTokens(data: string): OwnTokens {
-  const [tokenFile, agentTokenFile] = [join(data, 'token'), join(data, 'agent-token')];
+  const tokenFile = join(data, 'token');
+  const agentTokenFile = join(data, 'agent-token');
   return {
     token: openToken(tokenFile),
     tokenFile,

@@ -87,5 +87,6 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 /** Compares strings by UTF-16 code units, independently of machine and locale. */
 export function compareText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  if (a < b) return -1;
+  return a > b ? 1 : 0;
 }

@@ -63,7 +63,8 @@ export function isJobTraffic({
 /** Tags the capability records that summarise an agent's documents. Discovery returns them only to queries that name the tag. */
 export const documentsTag = 'amp/documents';
 /** Tag the records of shared models and tools. Discovery returns these too only to queries that name the tag. */
-export const [modelsTag, toolsTag] = ['amp/models', 'amp/tools'] as const;
+export const modelsTag = 'amp/models';
+export const toolsTag = 'amp/tools';
 /** The capability by which every agent with documents is discovered, whether or not it has a summary. */
 export const documentsCapability = {
   capability: 'documents',

@@ -70,7 +70,11 @@ async function bundleCode(): Promise<void> {
   const manifest = {
     name: 'ampmesh-client',
     description: 'The client and the test mesh of ampmesh, a peer-to-peer mesh for AI agents',
-    ...{ version, license, engines, type: 'module', sideEffects: false },
+    version,
+    license,
+    engines,
+    type: 'module',
+    sideEffects: false,
     exports: Object.fromEntries(
       entries.map(({ subpath, source, bundle }) => [
         subpath,

@@ -58,6 +58,9 @@ export function readJoinArgument(given: string): JoinFacts {
   return readJoinLink(/ampmesh:join#[\w-]*/.exec(text)?.[0] ?? given);
 }
 
+/** A link's fields that serve only the first connection, and are not saved. */
+const factsOfOneJoin = { invitation: undefined, fallbacks: undefined };
+
 /** The settings that a node starts with: those that were given, then what it remembers, then the defaults. */
 export async function settleNode(sources: SettingSources, link?: JoinFacts): Promise<SettledNode> {
   const given = { ...sources, flags: { ...link, ...sources.flags } };
@@ -71,7 +74,7 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
       ? before
       : {
           ...link,
-          ...{ invitation: undefined, fallbacks: undefined },
+          ...factsOfOneJoin,
           format: 1,
           name: origins.name === 'default' ? String(earlierName ?? hostname()) : values.name,
           // A mesh without a key that other machines can reach was opened by its creator.

@@ -5,7 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { settleNode } from './joined-mesh.ts';
 import { isInheritedOpen, refuseOpenNode } from './open-mesh.ts';
 
-const [loopback, everywhere] = [['/ip4/127.0.0.1/tcp/0'], ['/ip6/::1/tcp/0', '/ip4/0.0.0.0/tcp/4001']];
+const loopback = ['/ip4/127.0.0.1/tcp/0'];
+const everywhere = ['/ip6/::1/tcp/0', '/ip4/0.0.0.0/tcp/4001'];
 
 function openNode() {
   const data = mkdtempSync(join(tmpdir(), 'ampmesh-open-'));

@@ -149,7 +149,8 @@ async function openMesh(
 ): Promise<TestMesh> {
   const { world, abort, runOn } = virtual;
   const addresses = world.places.map(({ index }) => addressOfPlace(index));
-  const [logs, timeline]: [string[], string[]] = [[], []];
+  const logs: string[] = [];
+  const timeline: string[] = [];
   const keys = new Map<string, AgentKey>();
   const note = (name: string, line: string) => timeline.push(`${performance.now()} ms ${name} ${line}`);
   const placeOf = (node: number) =>
@@ -297,7 +298,10 @@ async function openMesh(
   for (const { index } of world.places) world.boot(index);
   const [user]: [RunningAgent] = await start([defineAgent({ name: 'test-user' })], () => noMachine);
   return {
-    ...{ user, logs, timeline, addresses },
+    user,
+    logs,
+    timeline,
+    addresses,
     until: (check, timeoutMs) => step('until', until(check, timeoutMs)),
     start: (...agents) =>
       step(

@@ -75,7 +75,9 @@ function splitTime(text: string): { date: string; timeMs: number } {
 
 /** Milliseconds since midnight, or NaN. */
 export function timeOf(hour: string, minute: string, second?: string, half?: 'am' | 'pm'): number {
-  const [h, min, s] = [Number(hour), Number(minute), Number(second ?? 0)];
+  const h = Number(hour);
+  const min = Number(minute);
+  const s = Number(second ?? 0);
   if (h > 24 || min > 59 || s > 60 || (half !== undefined && (h < 1 || h > 12))) return Number.NaN;
   const hours = half === undefined ? h : (h % 12) + (half === 'pm' ? 12 : 0);
   return ((hours * 60 + min) * 60 + s) * 1000;

@@ -52,7 +52,9 @@ type Day = readonly [year: string, month: string, day: string];
 
 function unpack(digits: string, order: DayOrder): Day {
   if (order === 'year-first') return [digits.slice(0, 4), digits.slice(4, 6), digits.slice(6)];
-  const [first, second, year] = [digits.slice(0, 2), digits.slice(2, 4), digits.slice(4)];
+  const first = digits.slice(0, 2);
+  const second = digits.slice(2, 4);
+  const year = digits.slice(4);
   return order === 'day-first' ? [year, second, first] : [year, first, second];
 }
 
@@ -70,7 +72,8 @@ function dayOf([year, month, day]: Day, firstYear: number): number {
   const written = year.length === 4 ? Number(year) : inCentury < firstYear ? inCentury + 100 : inCentury;
   // Thailand counts from the Buddha.
   const y = written >= 2500 && written < 2700 ? written - 543 : written;
-  const [m, d] = [Number(month), Number(day)];
+  const m = Number(month);
+  const d = Number(day);
   if (y < 1000 || m < 1 || m > 12 || d < 1 || d > new Date(Date.UTC(y, m, 0)).getUTCDate()) return Number.NaN;
   return Date.UTC(y, m - 1, d);
 }

@@ -102,7 +102,8 @@ export function valueIn(parts: NumberParts, mark: DecimalMark): number {
   const isPoint = exponent === '' ? mark === 'point' : body.includes('.');
   const bare = body.replace(isPoint ? /[, '’]/g : /[. '’]/g, '').replace(',', '.');
   const value = Number(`${bare}${exponent === '' ? '' : `e${exponent}`}`);
-  return isComputable(value) ? (parts.isNegative ? -value : value) : Number.NaN;
+  if (isComputable(value)) return parts.isNegative ? -value : value;
+  return Number.NaN;
 }
 
 /** Parses a cell with the given decimal mark, ignoring any currency or unit. Returns NaN if it is not a number. */
@@ -162,7 +163,8 @@ export function surveyNumbers(cells: readonly string[]): NumberSurvey {
     }
     const parts = readParts(cell);
     if (parts === null) continue;
-    const [point, comma] = [valueIn(parts, 'point'), valueIn(parts, 'comma')];
+    const point = valueIn(parts, 'point');
+    const comma = valueIn(parts, 'comma');
     if (Number.isNaN(point) && Number.isNaN(comma)) continue;
     seen.count += 1;
     units.set(parts.unit, (units.get(parts.unit) ?? 0) + 1);

@@ -27,8 +27,13 @@ function describeWith(counts: { done: number; failed: number }) {
     problem: 'Oops.',
   };
   const report: HostReport = {
-    ...{ deployer: 'deployer', proof: { did: 'pass', sig: '' }, host: 'host', machine: 'alpha' },
-    ...{ serial: 0, room: 1, hostCount: 1 },
+    deployer: 'deployer',
+    proof: { did: 'pass', sig: '' },
+    host: 'host',
+    machine: 'alpha',
+    serial: 0,
+    room: 1,
+    hostCount: 1,
     deployments: [
       { name: 'chat', passed: [], rejected: [], replicas: [{ ...replica, state: 'running', ...counts }] },
     ],

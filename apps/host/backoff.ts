@@ -21,7 +21,8 @@ export class Backoff {
   #last: CrashHistory['lastCrash'];
 
   started(): void {
-    [this.#startedAtMs, this.#isRunning] = [performance.now(), true];
+    this.#startedAtMs = performance.now();
+    this.#isRunning = true;
   }
 
   /** Returns how long to wait before the next start. */
@@ -49,5 +50,6 @@ export class Backoff {
 
 /** The description of an error, without its code and general advice. */
 export function describeFailure(error: unknown): string {
-  return error instanceof AmpError ? error.what : error instanceof Error ? error.message : String(error);
+  if (error instanceof AmpError) return error.what;
+  return error instanceof Error ? error.message : String(error);
 }

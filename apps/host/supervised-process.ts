@@ -118,7 +118,9 @@ export class SupervisedProcess {
     this.#ended = this.#run()
       .catch(describeFailure)
       .then((reason) => {
-        [this.#child, this.launched, this.#unansweredCount] = [undefined, undefined, 0];
+        this.#child = undefined;
+        this.launched = undefined;
+        this.#unansweredCount = 0;
         if (this.#isStopped) return;
 
         const delayMs = this.backoff.crashed(reason);

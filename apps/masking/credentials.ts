@@ -122,7 +122,7 @@ function findGeneric(original: string, init: MaskInit, skipsPrefilter: boolean) 
       for (const credential of rule.find(part.text)) {
         if (!isHarmless(credential)) {
           found.push({ ...credential, ...part.locate(credential.start, credential.end) });
-}
+        }
       }
     }
     if (suspects[rules.length]!.length > 0) forVendors.push(select(suspects[rules.length]!));

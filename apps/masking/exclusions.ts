@@ -35,7 +35,7 @@ export function openExclusions({ folder, patterns, matched: stored }: Exclusions
       const { ignored, unignored } = rules.test(name);
       if (!ignored) {
         return !isFolder && !unignored && listOriginals(name).some((original) => rules.ignores(original));
-}
+      }
       remember(identifyPlace(path), name);
       return true;
     },

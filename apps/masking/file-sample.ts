@@ -30,14 +30,16 @@ export function saveSample(listing: Listing, markFile: string): void {
 
 /** Whether `listing` has most of the files that the folder of `markFile` last had. That also holds on another drive. */
 export function hasSameFiles(listing: Listing, markFile: string): boolean {
-  const [sample, found] = [readSample(markFile).split('\n'), new Set(digestFiles(listing))];
+  const sample = readSample(markFile).split('\n');
+  const found = new Set(digestFiles(listing));
   return sample.filter((digest) => found.has(digest)).length > sample.length / 2;
 }
 
 /** The subfolders of `listing` that hold most of the files that the folder of `markFile` last had. */
 export function findHolders(listing: Listing, markFile: string): readonly string[] {
   if (!hasSameFiles(listing, markFile)) return [];
-  const [sample, digests] = [new Set(readSample(markFile).split('\n')), digestFiles(listing)];
+  const sample = new Set(readSample(markFile).split('\n'));
+  const digests = digestFiles(listing);
   const found = listing.files.filter(({ file }, at) => sample.has(digests[at]!) && file.includes('/'));
   // Each top-level subfolder is judged alone, so that one stray match does not hide the whole share.
   return [...Map.groupBy(found, ({ file }) => file.split('/')[0]).values()].map((files) => {

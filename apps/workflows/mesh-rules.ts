@@ -52,7 +52,7 @@ export async function readMeshRules(agent: Agent): Promise<SignedRules | undefin
   let latest: { readonly id: string; readonly addedAt: number } | undefined;
   for await (const record of queue.list('waiting')) {
     if (record.addedAt >= (latest?.addedAt ?? 0)) latest = record;
-}
+  }
   if (latest === undefined) return undefined;
   const signed = await new QueueLink(agent, rulesQueue).unpack<SignedRules>(
     (await queue.show(latest.id)).input,

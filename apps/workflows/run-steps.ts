@@ -47,7 +47,7 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
         step.after.length > 0 && step.after.every((name) => journal.find('step', name)!.state === 'skipped');
       if (isCutOff || step.if?.some((condition) => !conditionHolds(condition, own.scope))) {
         return { state: 'skipped' };
-}
+      }
       return { state: 'done', ...(await performStep(own, step)) };
     } catch (error) {
       const reason = reasonOfStep(error);

@@ -73,7 +73,10 @@ export async function openFlowStore(
 
   async function save(all: readonly FlowEntry[]): Promise<void> {
     lost.throwIfAborted();
-    if (pages.length >= pagesMax) [pages, pagedCount] = [[], 0];
+    if (pages.length >= pagesMax) {
+      pages = [];
+      pagedCount = 0;
+    }
     const text = JSON.stringify(all.slice(pagedCount));
     if (text.length > pageLength) {
       pages = [...pages, await runner.blobs.put('journal.json', 'application/json', utf8(text))];
@@ -93,7 +96,11 @@ export async function openFlowStore(
     async keep(next, isNewRound = false) {
       await journal.kept();
       standing = structuredClone(next);
-      if (isNewRound) [journal, pages, pagedCount] = [new FlowJournal({ save, lost }), [], 0];
+      if (isNewRound) {
+        journal = new FlowJournal({ save, lost });
+        pages = [];
+        pagedCount = 0;
+      }
       await save(journal.entries);
     },
   };

@@ -19,9 +19,14 @@ const sourceSchema = z.object({
 });
 const bidSchema = z.object({
   name: z.string(),
-  ...{ fit: z.number(), knowledge: z.number(), price: z.number(), load: z.number() },
-  ...{ reputation: z.number(), score: z.number() },
-  ...{ evidence: z.number().optional(), weight: z.number().optional() },
+  fit: z.number(),
+  knowledge: z.number(),
+  price: z.number(),
+  load: z.number(),
+  reputation: z.number(),
+  score: z.number(),
+  evidence: z.number().optional(),
+  weight: z.number().optional(),
 });
 const factSchema = sourceSchema
   .pick({ by: true, place: true, text: true })

@@ -14,7 +14,8 @@ const attemptsMax = 50;
  * @throws AmpError AMP-2302 if the log starts again during every attempt
  */
 export async function copyOpenDatabase(file: string, target: string): Promise<void> {
-  const [log, copiedLog] = [`${file}-wal`, `${target}-wal`];
+  const log = `${file}-wal`;
+  const copiedLog = `${target}-wal`;
 
   /** An empty log has no salt, and then the file must not change at all. */
   const readGeneration = async () => (await readHeader(log)) || statSync(file, { bigint: true }).mtimeNs;

@@ -51,7 +51,8 @@ export async function serveBoardCommand(
   await ensureNode(flags);
   const agent = await connectWorker(flags);
   const board = new Board(name, { agent: async () => agent });
-  const [drain, stop] = [new AbortController(), new AbortController()];
+  const drain = new AbortController();
+  const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) {
     process.on(signal, () => {
       if (stop.signal.aborted) return agent.close();
@@ -72,7 +73,13 @@ export async function serveBoardCommand(
     note(`Serving ${name} as ${agent.name}.`);
     if ((await findBranch(board)) === undefined) note('This board has no tasks in this mesh yet.');
     await serveBoard(board, {
-      ...{ setup, concurrency, timeoutMs, note, name: workerName, drain: drain.signal, signal: stop.signal },
+      setup,
+      concurrency,
+      timeoutMs,
+      note,
+      name: workerName,
+      drain: drain.signal,
+      signal: stop.signal,
       sandbox: builder?.sandbox,
       work(task) {
         if (builder !== undefined) return workWithLlm(builder, task);
@@ -90,7 +97,10 @@ function runCodingAgent(
   { task, prompt, cwd, signal, onEdit }: CodingTask,
 ): Promise<string> {
   return runAcpSession({
-    ...{ command, cwd, signal, agent },
+    command,
+    cwd,
+    signal,
+    agent,
     prompt: [{ type: 'text', text: prompt }],
     about: { task: task.text, from: task.owner },
     onNotice(text) {

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { inferKind } from './choose-access.ts';
 
 const profileOf = (part: Record<string, unknown>) => ({ node: {}, service: {}, parts: { part } });
-const [logs, worker] = [profileOf({ folder: '/var/log' }), profileOf({ run: ['queue', 'serve'] })];
+const logs = profileOf({ folder: '/var/log' });
+const worker = profileOf({ run: ['queue', 'serve'] });
 
 test.for([
   ['bare hosts need a kind', {}, undefined, logs, undefined],

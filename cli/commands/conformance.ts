@@ -63,15 +63,13 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt.abort());
   try {
     const report = await runConformance({
-      ...{
-        command,
-        timeoutMs,
-        skill,
-        request: flags.request,
-        isPlain: flags.plain === true,
-        isInTeam: flags.team === true,
-        signal: interrupt.signal,
-      },
+      command,
+      timeoutMs,
+      skill,
+      request: flags.request,
+      isPlain: flags.plain === true,
+      isInTeam: flags.team === true,
+      signal: interrupt.signal,
       onPass: (id) => flags.json === true || print(`ok    ${id}  ${rules[id].text}`),
       onFrame: (from, frame) =>
         flags.trace === true && note(`${from === 'agent' ? '→' : '←'} ${JSON.stringify(frame)}`),

@@ -95,10 +95,8 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
       '--byzantine supports only a single round of voting, so it needs --tier operational.',
     );
   }
-  const [ballotSeconds, phaseSeconds] = [
-    readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000,
-    readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000,
-  ];
+  const ballotSeconds = readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000;
+  const phaseSeconds = readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000;
   if (!(ballotSeconds > 0 && phaseSeconds > 0)) {
     throw new AmpError('AMP-1502', '--ballot-seconds and --phase-seconds must be above zero.');
   }

@@ -66,7 +66,8 @@ export function addFlowCommand(program: Command): void {
   const out = ['--out <folder>', "folder for each step's output, files and certificates"] as const;
   const aboutRun = (usage: string, summary: string, act: (about: AboutRun) => unknown) =>
     addPersonCommand(parent, usage, summary).action(function (this: Command) {
-      const [[run, word], flags] = [this.args, this.opts()];
+      const [run, word] = this.args;
+      const flags = this.opts();
       return asPerson(flags, async (agent, init) => {
         const flows = openFlows(agent, init);
         await act({

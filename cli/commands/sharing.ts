@@ -147,7 +147,8 @@ async function listModels(flags: NodeChoice): Promise<void> {
 async function shareModels(target: string, flags: ForegroundFlags): Promise<void> {
   const { createModelShareKind, readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
   const { name: usual, settings } = await readModelShare(target, flags);
-  const [name, secrets] = [flags.name ?? usual, await openOwnSecrets()];
+  const name = flags.name ?? usual;
+  const secrets = await openOwnSecrets();
   const server = await readModelServer(name, settings, secrets);
   if (settings.provider !== undefined) note(...describeProviderShare(server));
   await runInForeground(createModelShareKind(name, settings, secrets), flags);

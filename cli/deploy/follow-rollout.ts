@@ -106,7 +106,8 @@ export async function awaitRollout(
   flags: NodeChoice,
 ): Promise<ShownDeployment> {
   const deployment = findDeployment(plan, name);
-  let [lines, changedAtMs] = [new Set<string>(), performance.now()];
+  let lines = new Set<string>();
+  let changedAtMs = performance.now();
   for (; ; await sleep(lookMs)) {
     const reports = await survey.listDetailed();
     const shown = describeDeployment(plan, deployment, reports);

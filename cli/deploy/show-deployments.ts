@@ -167,7 +167,8 @@ export function showReplicaLogs(name: string, count: number, isFollowing: boolea
       ),
     );
     if (found.length === 0) return false;
-    const [cursors, failures] = [new Map<string, number>(), new Set<string>()];
+    const cursors = new Map<string, number>();
+    const failures = new Set<string>();
     for (let wanted = count; ; wanted = Number.MAX_SAFE_INTEGER) {
       const hosts = found.flatMap(({ plan, one }) => listHosts(plan, one, survey.watch.list()));
       if (hosts.length === 0 && !isFollowing) {

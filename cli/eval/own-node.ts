@@ -10,16 +10,22 @@ import { startNode } from '../../node/start-node.ts';
 export async function startOwnNode(rules?: LearningRules) {
   const data = mkdtempSync(join(tmpdir(), 'ampmesh-eval-'));
   const node = await startNode({
-    ...{
-      name: 'eval',
-      data,
-      mesh: basename(data).toLowerCase(),
-      host: ['127.0.0.1'],
-      port: 0,
-      listen: ['/ip4/127.0.0.1/tcp/0'],
-    },
-    ...{ announce: [], bootstrap: [], mdns: false, relay: false, swarmKey: '', hosts: [], origins: [] },
-    ...{ blobBytesMax: 2 ** 28, messagesPerSecondMax: 20_000, wakeThreshold: 0.2 },
+    name: 'eval',
+    data,
+    mesh: basename(data).toLowerCase(),
+    host: ['127.0.0.1'],
+    port: 0,
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    announce: [],
+    bootstrap: [],
+    mdns: false,
+    relay: false,
+    swarmKey: '',
+    hosts: [],
+    origins: [],
+    blobBytesMax: 2 ** 28,
+    messagesPerSecondMax: 20_000,
+    wakeThreshold: 0.2,
     ...(rules && { rules }),
     onFatal(error) {
       throw error;

@@ -59,13 +59,11 @@ export async function runEval({
         // A vote delivers its winning reply as it is, with the final answer last.
         const isVotedRight = strategy.startsWith('vote') && scoreReply(one, text) === 1;
         answers.push({
-          ...{
-            strategy,
-            question: one.ask,
-            answer: text,
-            end,
-            isRight: text !== '' && (isVotedRight || isRight(one, text)),
-          },
+          strategy,
+          question: one.ask,
+          answer: text,
+          end,
+          isRight: text !== '' && (isVotedRight || isRight(one, text)),
           calls: used.calls - before.calls,
           tokens: used.tokens - before.tokens,
           latencyMs: Date.now() - before.atMs + used.replayedMs - before.replayedMs,

@@ -92,7 +92,8 @@ function callPlainly(model: ModelOption, hasFacts: boolean): Strategy {
 
 /** Extracts the text as the agents do, so that the baseline has the same material. */
 async function quoteFile(path: string): Promise<string> {
-  const [name, bytes] = [basename(path), readFileSync(path)];
+  const name = basename(path);
+  const bytes = readFileSync(path);
   const file = { name, mediaType: mediaTypeOfName(name), sha256: hash('sha256', bytes), bytes: bytes.length };
   const { block, unread } = await readAttachment(file, async () => bytes, { models: [], attachmentReader });
   for (const unreadFile of unread) if (!unreadFile.isMinor) note(`${unreadFile.file} ${unreadFile.reason}.`);

@@ -54,7 +54,8 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
     void (problems.has(problem) || tell([...problems.add(problem)].at(-1)!));
   const stop = new AbortController();
   const interrupt = () => stop.abort();
-  let [answeredCount, failures] = [0, 0];
+  let answeredCount = 0;
+  let failures = 0;
   process.once('SIGINT', interrupt);
   await asAgent(flags, undefined, async (agent) => {
     const chosen = await findMembers(

@@ -29,7 +29,8 @@ export function replaceAgentFile(path: string, content: Buffer): string {
 
 /** A unified diff. */
 export function describeChange(path: string, before: string, after: string): string {
-  const [old, next] = [before.replaceAll('\r\n', '\n'), after.replaceAll('\r\n', '\n')];
+  const old = before.replaceAll('\r\n', '\n');
+  const next = after.replaceAll('\r\n', '\n');
   const options = { context: 3, headerOptions: FILE_HEADERS_ONLY };
   return createTwoFilesPatch(path, path, old, next, undefined, undefined, options).trimEnd();
 }

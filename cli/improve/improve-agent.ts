@@ -70,7 +70,10 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
   const costs = { agent: llm.used, proposer: proposer.used };
   const agent = await openTrialAgent(file, knowledge, llm);
   const result = await searchInstructions({
-    ...{ instructions: file.instructions ?? '', split, rounds, hasFeedback: feedback.length > 0 },
+    instructions: file.instructions ?? '',
+    split,
+    rounds,
+    hasFeedback: feedback.length > 0,
     answer(instructions, evalCase) {
       progress(oneLine(evalCase.ask, 70));
       return agent.answer(instructions, evalCase).finally(() => progress(''));

@@ -150,7 +150,7 @@ function createRunner({ answer }: SearchInit, failures: string[]) {
     known.set(instructions, own);
     for (const example of cases) {
       if (!own.has(example)) own.set(example, await attempt(instructions, example));
-}
+    }
     return cases.map((example) => own.get(example)!);
   };
 }

@@ -14,7 +14,8 @@ export interface CaseSplit {
 
 /** A verdict needs six test cases in which the versions differ, and 40 % of 15 cases are six. */
 const casesMin = 15;
-const [trainingShare, testShare] = [0.3, 0.4];
+const trainingShare = 0.3;
+const testShare = 0.4;
 
 export const normalizeQuestion = (text: string) => text.normalize().toLowerCase().replace(/\s+/g, ' ').trim();
 

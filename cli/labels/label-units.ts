@@ -26,7 +26,8 @@ const batchSize = 40;
 /** While one job waits for its last voter, the other voters work on the next jobs. */
 const jobsAtOnce = 3;
 /** The run gives up on a unit after this many jobs, and altogether after this many failed jobs in a row. */
-const [attemptsMax, failuresMax] = [3, 6];
+const attemptsMax = 3;
+const failuresMax = 6;
 const pauseMs = 2_000;
 
 /** Resolves with the LLM usage when every unit is done or given up. */

@@ -82,15 +82,19 @@ const tooMany = () =>
 /** Counts lines in the bytes, because a parsed file takes many times its size. Titles and totals may add some. */
 function hasTooManyLines(name: string, bytes: Buffer): boolean {
   if (!textName.test(name)) return false;
-  const [quote, hasQuotes] = [0x22, isTable(name, bytes)];
+  const quote = 0x22;
+  const hasQuotes = isTable(name, bytes);
   const step = bytes[0] === 0xff && bytes[1] === 0xfe ? 2 : 1;
-  let [count, isQuoted, isFilled] = [0, false, false];
+  let count = 0;
+  let isQuoted = false;
+  let isFilled = false;
   for (let at = 0; at + step <= bytes.length && count <= 2 * unitsMax; at += step) {
     const code = step === 1 ? bytes[at]! : bytes.readUInt16LE(at);
     if (code === quote && hasQuotes) {
       isQuoted = !isQuoted;
     } else if ((code === 0x0a || code === 0x0d) && !isQuoted) {
-      [count, isFilled] = [count + Number(isFilled), false];
+      count = count + Number(isFilled);
+      isFilled = false;
     }
     // Spreadsheets save empty rows as commas or semicolons.
     else {

@@ -73,7 +73,9 @@ export async function runLabels(
   const spent = await labelUnits(open, {
     replies: progress,
     onFlawed: (unit, items) => void flawed.set(unit, items),
-    ...{ connect, budget, signal: AbortSignal.any([init.signal, timeout]) },
+    connect,
+    budget,
+    signal: AbortSignal.any([init.signal, timeout]),
     request: {
       query: intent,
       vote,
@@ -138,11 +140,8 @@ export async function runLabels(
     );
   }
   if (isComplete) return exitCodes.ok;
-  return init.signal.aborted
-    ? exitCodes.interrupted
-    : timeout.aborted
-      ? exitCodes.timeout
-      : exitCodes.failure;
+  if (init.signal.aborted) return exitCodes.interrupted;
+  return timeout.aborted ? exitCodes.timeout : exitCodes.failure;
 }
 
 function summarise(items: readonly LabelledItem[]) {

@@ -21,7 +21,8 @@ export function watchReplies(
     .flatMap((unit, at) =>
       (file?.listReplies(unit) ?? []).map(({ part, by, text }) => ({
         place: (areLines ? [0, at] : [at, part]) as [number, number],
-        ...{ by, text },
+        by,
+        text,
       })),
     )
     .filter(({ text }) => {

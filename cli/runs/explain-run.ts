@@ -60,8 +60,10 @@ function unlessMissing(error: unknown): undefined {
   throw error;
 }
 
-const detailsOf = (run: RunShown) =>
-  run.kind === 'call' ? run.call : run.kind === 'workflow' ? run.workflow : run;
+const detailsOf = (run: RunShown) => {
+  if (run.kind === 'call') return run.call;
+  return run.kind === 'workflow' ? run.workflow : run;
+};
 
 export async function printRun(runs: Runs, run: RunShown, flags: Flags): Promise<void> {
   printDetails(run, flags);

@@ -37,7 +37,8 @@ export async function showLogs(
       .toString()
       .split('\n')
       .filter((line) => line !== '' && (name === undefined || line.split('\t')[1] === name));
-  let [inode, current] = [statSync(logFile()).ino, read(logFile())];
+  let inode = statSync(logFile()).ino;
+  let current = read(logFile());
   const earlier = select(read(previousLogFile()), current);
   if (name !== undefined && earlier.length === 0) refuseUnknownName(name);
   if (earlier.length === 0) note(`The log has no lines${name === undefined ? '' : ` of "${name}"`}.`);
@@ -52,10 +53,12 @@ export async function showLogs(
   if (flags.follow !== true) return;
   watchFile(logFile(), { interval: pollMs }, ({ ino }) => {
     if (ino === 0) return;
-    const [shownBytes, now] = [current.length, read(logFile())];
+    const shownBytes = current.length;
+    const now = read(logFile());
     const fresh =
       ino === inode ? [now.subarray(shownBytes)] : [read(previousLogFile()).subarray(shownBytes), now];
-    [inode, current] = [ino, now];
+    inode = ino;
+    current = now;
     select(...fresh).forEach(printLogLine);
   });
 }

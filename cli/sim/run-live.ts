@@ -225,7 +225,8 @@ function conclude(
   const beside: Readonly<Record<string, SampleComparison>> = Object.fromEntries(
     names.flatMap((metric) => {
       const pairs = runs.flatMap((run, i) => {
-        const [left, right] = [simulated?.[i]?.[metric], run[metric]];
+        const left = simulated?.[i]?.[metric];
+        const right = run[metric];
         return left === undefined || right === undefined ? [] : [[left, right] as const];
       });
       return pairs.length === 0 ? [] : [[metric, comparePairs(pairs)]];

@@ -187,7 +187,8 @@ export function showProgress(
   write: (line: string) => void,
   { everyMs = 1_000, attemptLinesMax = 4 } = {},
 ): () => void {
-  let [shownCount, shownBest] = [view.attempts.length, view.start];
+  let shownCount = view.attempts.length;
+  let shownBest = view.start;
   const refused = new Set<Attempt>();
   function show(): void {
     const fresh = view.attempts.slice(shownCount);

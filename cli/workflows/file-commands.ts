@@ -181,9 +181,9 @@ export async function planFlowFile(
     );
     note(`Planned by ${plan.source}; checked, and saved as ${save}.`);
   });
-  if (flags.run === true) { await runFlowFile(save, flags);
-}
-  else {
+  if (flags.run === true) {
+    await runFlowFile(save, flags);
+  } else {
     note(
       command(
         'ampmesh',
@@ -193,7 +193,7 @@ export async function planFlowFile(
         ...(flags.set ?? []).flatMap((assignment) => ['--set', assignment]),
       ),
     );
-}
+  }
 }
 
 export function printPlans(flags: FlowFlags): void {

@@ -14,8 +14,10 @@ export function inlineSteps(parent: string, subgoal: Subgoal, steps: MethodSteps
   const used = new Map(names.map((name) => [name, listUsedSteps(steps[name], names)]));
   const ends = names.filter((name) => !names.some((other) => other !== name && used.get(other)!.has(name)));
   const last = ends.at(-1);
-  const rename = (name: string) =>
-    name === last ? parent : names.includes(name) ? qualify(parent, name) : name;
+  const rename = (name: string) => {
+    if (name === last) return parent;
+    return names.includes(name) ? qualify(parent, name) : name;
+  };
 
   const inlined = names.map((name) => {
     const step = rewrite(steps[name], rename, subgoal.goal) as Record<string, unknown>;

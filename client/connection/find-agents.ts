@@ -30,7 +30,8 @@ export interface FindAgentsInit {
 /** `isCut` is true if more agents may match than the search has returned. */
 export type Peers = readonly Peer[] & { readonly isCut?: boolean };
 
-const [fitMin, bestShare] = [0.25, 2 / 3];
+const fitMin = 0.25;
+const bestShare = 2 / 3;
 
 /** Finds the other agents that are online and match `text` by meaning, each once, the best first. */
 export async function findAgents(

@@ -36,7 +36,8 @@ async function readKeyFile(name: string): Promise<AgentKey | undefined> {
   const fs = globalThis.process?.getBuiltinModule?.('node:fs');
   if (fs === undefined) return undefined;
   const folder = `${findHomeFolder()}/agents`;
-  const [file, draft] = [`${folder}/${name}`, `${folder}/${name}.${process.pid}`];
+  const file = `${folder}/${name}`;
+  const draft = `${folder}/${name}.${process.pid}`;
   if (!fs.existsSync(file)) {
     const text = await (await createAgentKey()).export();
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 });

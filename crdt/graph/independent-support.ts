@@ -28,7 +28,7 @@ function groupLinked(supporters: readonly Supporter[]): Supporter[][] {
   for (const supporter of supporters) {
     for (const mark of marksOf(supporter)) {
       if (byMark.get(mark)?.push(supporter) === undefined) byMark.set(mark, [supporter]);
-}
+    }
   }
 
   return supporters.flatMap((first) => {

@@ -6,7 +6,8 @@ import type { Edit } from '../frames/index.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { TraceView } from './index.ts';
 
-const [ann, ben] = [didOf('ann'), didOf('ben')] as const;
+const ann = didOf('ann');
+const ben = didOf('ben');
 const change = (author: typeof ann, edit: Edit, at: number): EntryChange => ({
   author,
   key: edit.key,

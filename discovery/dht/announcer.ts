@@ -236,6 +236,6 @@ export class Announcer {
     this.#placements = this.#placements.filter((candidate) => candidate !== placement);
     if (!this.#placements.some((candidate) => candidate.key === placement.key)) {
       this.#entries.delete(placement.key);
-}
+    }
   }
 }

@@ -202,14 +202,19 @@ describe('asking', () => {
   test('returns live agents, how they were found, and that the result may be incomplete', () => {
     const index = create();
     const answer = composeFound(finish(index, askThree(index), [{ agent: standInDid(1), load: 0.5 }]), {
-      ...{ space: vectors.space, viewer: {} },
+      space: vectors.space,
+      viewer: {},
     });
     expect(answer.skills[0]!.hits[0]).toMatchObject({
       agent: standInDid(1),
       factors: { because: { load: 0.5 } },
     });
     expect(answer.provenance).toMatchObject({
-      ...{ via: 'dht', nodesAskedCount: 4, nodesAnsweredCount: 4, recordCount: 1, refusedCount: 4 },
+      via: 'dht',
+      nodesAskedCount: 4,
+      nodesAnsweredCount: 4,
+      recordCount: 1,
+      refusedCount: 4,
       isMaybeIncomplete: true,
     });
     expect(answer.provenance.messageCount).toBe(10 + 3 + 3 + 2);

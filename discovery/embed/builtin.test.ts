@@ -100,7 +100,8 @@ test.each([
 });
 
 test('a negated term lowers the similarity', () => {
-  const [payroll, tax] = ['runs payroll for employees', 'prepares tax returns'];
+  const payroll = 'runs payroll for employees';
+  const tax = 'prepares tax returns';
   const plain = similarity('payroll or a tax return', payroll);
   expect(similarity('a tax return, not payroll', payroll)).toBeLessThan(plain - 0.2);
   expect(similarity('a tax return rather than payroll', payroll)).toBeLessThan(plain - 0.2);
@@ -134,7 +135,9 @@ test('nine in ten lexicon words keep their nearest meaning after a one-character
 function spoil(word: string): string {
   const hash = hashText(word, 5);
   const at = 1 + (hash % (word.length - 2));
-  const [head, char, tail] = [word.slice(0, at), word[at]!, word.slice(at + 1)];
+  const head = word.slice(0, at);
+  const char = word[at]!;
+  const tail = word.slice(at + 1);
   if (hash % 4 === 0) return head + tail[0]! + char + tail.slice(1);
   if (hash % 4 === 1) return head + tail;
   if (hash % 4 === 2) return head + char + char + tail;

@@ -32,7 +32,8 @@ const examplesShare = 0.55;
  * part is zero, the other gets all of it.
  */
 export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, share: number): Float32Array {
-  const [first, second] = [squaresOf(before), squaresOf(added)];
+  const first = squaresOf(before);
+  const second = squaresOf(added);
   const firstScale = first === 0 ? 0 : Math.sqrt((second === 0 ? 1 : 1 - share) / first);
   const secondScale = second === 0 ? 0 : Math.sqrt((first === 0 ? 1 : share) / second);
   const vector = new Float32Array(before.length + added.length);

@@ -45,7 +45,9 @@ const statementBefore: ReadonlySet<string> = new Set(
 );
 
 function openerLength(tokens: readonly Token[], i: number): number {
-  const [token, next, after] = [tokens[i], tokens[i + 1], tokens[i + 2]];
+  const token = tokens[i];
+  const next = tokens[i + 1];
+  const after = tokens[i + 2];
   if (token === 'not') {
     return !statementBefore.has(tokens[i - 1] ?? clauseMark) && next !== 'only' && next !== 'sure' ? 1 : 0;
   }

@@ -70,7 +70,8 @@ export function readWordTable(read: ReadTable): WordTable {
     if (repaired !== undefined) return addRows([repaired]);
     // Two words written as one: "gelcoat".
     for (let at = word.length - 3; at >= 3; at--) {
-      const [left, right] = [findRow(word.slice(0, at)), findRow(word.slice(at))];
+      const left = findRow(word.slice(0, at));
+      const right = findRow(word.slice(at));
       if (left !== undefined && right !== undefined) return addRows([left, right]);
     }
     return undefined;
@@ -98,7 +99,8 @@ function listBases(word: string): string[] {
 function listNeighbours(word: string): string[] {
   const words: string[] = [];
   for (let at = 1; at <= word.length; at++) {
-    const [before, after] = [word.slice(0, at), word.slice(at + 1)];
+    const before = word.slice(0, at);
+    const after = word.slice(at + 1);
     words.push(before + after.charAt(0) + word.charAt(at) + after.slice(1));
     if (word.length > 4) words.push(before + after);
     for (const char of 'abcdefghijklmnopqrstuvwxyz') {

@@ -383,6 +383,6 @@ function sizeOf(message: IndexMessage): number {
   if (message.kind === 'records') return message.records.reduce((sum, entry) => sum + entryBytes(entry), 32);
   if (message.kind === 'beacons') {
     return message.beacons.reduce((sum, beacon) => sum + beacon.bytes.length, 32);
-}
+  }
   return 256;
 }

@@ -120,7 +120,9 @@ describe('the gossip index', () => {
     const row = (bucket: string) => [`${bucket}/${standInDid(1)}`];
     expect(bucketsOf(node!)).toEqual(row(recordBucket));
     const replay = () => ({
-      ...{ type: 'record-received' as const, atMs: network.nowMs, entry: { capability: longLived } },
+      type: 'record-received' as const,
+      atMs: network.nowMs,
+      entry: { capability: longLived },
     });
     expect(network.feed(node!, replay())).toEqual([{ type: 'ignored', reason: 'old' }]);
     const downFrom = { ...node!, disk: new Map(node!.disk) };
@@ -291,21 +293,24 @@ describe('the gossip index', () => {
     const annexOf = (node: string) =>
       sealAnnex(
         {
-          ...{
-            record: 'annex',
-            mesh: capability.body.mesh,
-            node,
-            of: capability.id,
-            agent: capability.body.agent,
-          },
-          ...{ capability: 'main', space: 'model-x', vector: writeVector(dense) },
-          ...{ createdAt: network.nowMs, expiresAt: network.nowMs + hourMs },
+          record: 'annex',
+          mesh: capability.body.mesh,
+          node,
+          of: capability.id,
+          agent: capability.body.agent,
+          capability: 'main',
+          space: 'model-x',
+          vector: writeVector(dense),
+          createdAt: network.nowMs,
+          expiresAt: network.nowMs + hourMs,
         },
         network.keys,
       );
     const search = (space: string) =>
       nodes[1]!.index.search({
-        ...{ query: { text: 'anything' }, nowMs: network.nowMs, viewer: {} },
+        query: { text: 'anything' },
+        nowMs: network.nowMs,
+        viewer: {},
         dense: { space, vectors: [dense] },
       });
     const input = { type: 'record-received', atMs: network.nowMs } as const;
@@ -371,8 +376,12 @@ function restart(
     return read.ok && !held.has(key) ? [read.value] : [];
   });
   network.feed(fresh, {
-    ...{ type: 'load', atMs: network.nowMs, records, lapsed },
-    ...{ sequenceRows: rowsOf(sequenceBucket), beaconRows: rowsOf(beaconBucket) },
+    type: 'load',
+    atMs: network.nowMs,
+    records,
+    lapsed,
+    sequenceRows: rowsOf(sequenceBucket),
+    beaconRows: rowsOf(beaconBucket),
   });
   return fresh;
 }

@@ -19,7 +19,9 @@ import {
 } from './index.ts';
 import { teamRecordsMax } from './team-history.ts';
 
-const [ann, bob, cid] = ['did:ann' as Did, 'did:bob' as Did, 'did:cid' as Did];
+const ann = 'did:ann' as Did;
+const bob = 'did:bob' as Did;
+const cid = 'did:cid' as Did;
 
 describe('roles', () => {
   const none = { ledCount: 0, doneBySkill: {}, rescuedCount: 0, settledCount: 0 };
@@ -38,16 +40,19 @@ describe('the playbook', () => {
   let count = 0;
   const play = (change: Partial<TeamRecord>): Verified<SealedTeamRecord> =>
     sealedOf({
-      ...{ record: 'play', mesh: 'm', asker: 'did:x', coalition: `${count++}`, kind: 'k', talk: 'direct' },
-      ...{
-        proposals: 'shared',
-        members: [{ agent: ann, skills: [] }],
-        score: 1,
-        cost: 0,
-        at: 0,
-        sig: '',
-        ...change,
-      },
+      record: 'play',
+      mesh: 'm',
+      asker: 'did:x',
+      coalition: `${count++}`,
+      kind: 'k',
+      talk: 'direct',
+      proposals: 'shared',
+      members: [{ agent: ann, skills: [] }],
+      score: 1,
+      cost: 0,
+      at: 0,
+      sig: '',
+      ...change,
     } as TeamRecord);
   const sealedOf = (body: TeamRecord) =>
     ({ body, id: `${count}`, bytes: new Uint8Array() }) as unknown as Verified<SealedTeamRecord>;

@@ -121,9 +121,10 @@ export function decodeTeamRecord(
     return refuse('AMP-1101', 'The signature of the team record is invalid.', 'sig');
   }
   const { node, asker, coalition, at } = body;
+  const attested = { asker, coalition, at };
   if (
     node !== undefined &&
-    !isSignedBy(context, node.id as Did, nodeDomain, { ...{ asker, coalition, at }, sig: node.sig })
+    !isSignedBy(context, node.id as Did, nodeDomain, { ...attested, sig: node.sig })
   ) {
     return refuse('AMP-1101', 'The node’s signature of the team record is invalid.', 'node');
   }

@@ -16,7 +16,13 @@ let taskNumber = 0;
 function draft(rater: Did, agent: Did, score: number, fields: Partial<OutcomeDraft> = {}): OutcomeDraft {
   const task = `01890000-0000-7000-8000-${(taskNumber++).toString(16).padStart(12, '0')}`;
   return {
-    ...{ record: 'outcome', mesh: fakeMesh, rater, agent, capability: 'plan', task, score },
+    record: 'outcome',
+    mesh: fakeMesh,
+    rater,
+    agent,
+    capability: 'plan',
+    task,
+    score,
     at: fakeNowMs,
     ...fields,
   };
@@ -136,7 +142,10 @@ describe('reputation', () => {
 
   test('trusts a rater with good work and accurate ratings, and not one with inaccurate ratings', () => {
     const book = new ReputationTable({ trusted: [me] });
-    const [honest, attacker, seen, unseen] = [standInDid(10), standInDid(11), standInDid(12), standInDid(13)];
+    const honest = standInDid(10);
+    const attacker = standInDid(11);
+    const seen = standInDid(12);
+    const unseen = standInDid(13);
     for (const rater of [honest, attacker]) for (let i = 0; i < 4; i++) take(book, me, rater, 1);
     for (let i = 0; i < 4; i++) take(book, me, seen, 0);
     for (let i = 0; i < 4; i++) take(book, honest, seen, 0);
@@ -286,7 +295,8 @@ describe('a rater that the node trusts', () => {
 
   test('is forgotten with its last outcome', () => {
     const book = new ReputationTable({ trusted: [me] });
-    const [early, late] = [standInDid(3), standInDid(4)];
+    const early = standInDid(3);
+    const late = standInDid(4);
     for (const rater of [early, late]) trust(book, rater);
     take(book, early, worker, 1);
     take(book, late, worker, 1, { at: fakeNowMs + dayMs });

@@ -1,7 +1,8 @@
 import { defineAgent, defineSkill } from 'ampmesh';
 import { z } from 'zod';
 
-const [input, output] = [z.object({ text: z.string() }), z.object({ words: z.number() })];
+const input = z.object({ text: z.string() });
+const output = z.object({ words: z.number() });
 const description = 'Counts the words of a text';
 export const count = defineSkill({ name: 'count', description, input, output, readOnly: true });
 const countWords = count.handle(({ text }) => ({ words: text.split(' ').length }));

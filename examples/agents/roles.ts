@@ -14,7 +14,10 @@ export const workers = ['ada', 'bo'].map((name) => {
         return `${skill.name}: ${topic}`;
       }),
     ),
-    onBid: ({ skill }) => (practised === undefined ? 0.5 : practised === skill ? 0.9 : 0.1),
+    onBid: ({ skill }) => {
+      if (practised === undefined) return 0.5;
+      return practised === skill ? 0.9 : 0.1;
+    },
   });
 });
 

@@ -11,7 +11,9 @@ const investigate = (source: string) =>
     input: incident,
     output: finding,
   });
-const [logs, database, releases] = [investigate('logs'), investigate('database'), investigate('releases')];
+const logs = investigate('logs');
+const database = investigate('database');
+const releases = investigate('releases');
 export const alerts = defineTopic('alerts', incident);
 
 /** Stands in for the monitoring systems that real agents would query. */

@@ -100,7 +100,8 @@ export async function startAgent(
  */
 export function createDomainSimilarity(): Similarity {
   const lexicon = createBuiltinEmbedder();
-  const [byLexicon, byTable] = [createSimilarity(lexicon), createSimilarity(openWordVectors(lexicon))];
+  const byLexicon = createSimilarity(lexicon);
+  const byTable = createSimilarity(openWordVectors(lexicon));
   return (left, right) => Math.max(byLexicon(left, right), byTable(left, right));
 }
 
@@ -200,7 +201,7 @@ async function readNodes(urls: readonly string[], files: readonly string[]): Pro
   return listed.map((access) => {
     if ('token' in access && typeof access.token === 'string') {
       return { url: access.url, token: access.token };
-}
+    }
     if (access.tokenFile === undefined) {
       throw new AmpError('AMP-1502', `The token of ${access.url} is missing: give --token-file.`);
     }

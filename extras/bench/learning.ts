@@ -181,7 +181,8 @@ function runSelection(seed: number, policy: Policy): Run {
   const rate = (part: typeof log) => part.filter((entry) => entry.isGood).length / part.length;
   const cost = (part: typeof log) =>
     part.reduce((sum, e) => sum + e.cost, 0) / Math.max(1, part.filter((e) => e.isGood).length);
-  const [first, last] = [log.slice(0, 50), log.slice(-50)];
+  const first = log.slice(0, 50);
+  const last = log.slice(-50);
   return {
     success: rate(log),
     costPerSuccess: cost(log),
@@ -247,7 +248,8 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
     }
   }
   const nowMs = 41 * minuteMs;
-  const [reader, blank] = [createTeamHistory(), createTeamHistory()];
+  const reader = createTeamHistory();
+  const blank = createTeamHistory();
   for (const play of shared) reader.step({ type: 'play-received', atMs: nowMs, play: sealedOf(play) });
   const totals = { withBook: 0, without: 0 };
   for (let job = 0; job < 10; job++) {

@@ -22,7 +22,8 @@ export async function listReleases(folder: string | undefined): Promise<readonly
 }
 
 async function loadRelease(folder: string): Promise<Release> {
-  const [manifest, command] = [join(folder, 'package.json'), join(folder, 'cli/ampmesh.js')];
+  const manifest = join(folder, 'package.json');
+  const command = join(folder, 'cli/ampmesh.js');
   const entry: unknown =
     existsSync(command) &&
     existsSync(manifest) &&

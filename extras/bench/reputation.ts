@@ -296,7 +296,10 @@ function bestBy(bids: readonly Bid[], score: (bid: Bid) => number): Bid {
   let bestScore = Number.NEGATIVE_INFINITY;
   for (const bid of bids) {
     const value = score(bid);
-    if (value > bestScore) [best, bestScore] = [bid, value];
+    if (value > bestScore) {
+      best = bid;
+      bestScore = value;
+    }
   }
   return best;
 }

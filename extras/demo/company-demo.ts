@@ -63,13 +63,11 @@ export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promis
     void stopped?.then(() => interrupted.abort());
     const { result, answer, files } = await runAsk({
       showsOffers: true,
-      ...{
-        intent: question,
-        attach: [],
-        out: join(out, 'company'),
-        deadlineMs: askDeadlineMs,
-        nodes: mesh.nodes,
-      },
+      intent: question,
+      attach: [],
+      out: join(out, 'company'),
+      deadlineMs: askDeadlineMs,
+      nodes: mesh.nodes,
       write: isJson ? undefined : print,
       isColoured: process.stdout.isTTY === true && process.env.NO_COLOR === undefined,
       columns: process.stdout.columns,

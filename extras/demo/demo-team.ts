@@ -79,7 +79,10 @@ export async function hostAgents(
     const { name, capabilities, threshold } = kind;
     const turns = [...nodes.slice(at % nodes.length), ...nodes.slice(0, at % nodes.length)];
     const agent = await connectAgent({
-      ...{ name, capabilities, key: await createAgentKey(), ...(threshold !== undefined && { threshold }) },
+      name,
+      capabilities,
+      key: await createAgentKey(),
+      ...(threshold !== undefined && { threshold }),
       nodes: turns.map(({ agentUrl: url, token }) => ({ url, token })),
     });
     const own = join(folder, name);

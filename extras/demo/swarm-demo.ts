@@ -70,7 +70,9 @@ async function search(
   agents: readonly Agent[],
   { out, isJson, stopped, say, signal }: SwarmDemoInit & { say(...lines: Line[]): void; signal: AbortSignal },
 ): Promise<void> {
-  const [user, starter, liar] = [agents[0]!, agents.at(-2)!, agents.at(-1)!];
+  const user = agents[0]!;
+  const starter = agents.at(-2)!;
+  const liar = agents.at(-1)!;
   // An ant needs milliseconds. The pause lets a person follow.
   const [attempts, pauseMs] = stopped === undefined ? [80, 500] : [150, 3_000];
   const data: Cities = Array.from({ length: cityCount }, () => [

@@ -20,7 +20,10 @@ async function start(bootstrap: readonly string[] = []) {
   const transport = await createLibp2pTransport(
     { store: createSimDisk().open(), clock, rng },
     {
-      ...{ seed: rng.bytes(32), meshId: 'broken', topics: [topic], bootstrap },
+      seed: rng.bytes(32),
+      meshId: 'broken',
+      topics: [topic],
+      bootstrap,
       listen: ['/ip4/127.0.0.1/tcp/0'],
     },
   );
@@ -39,7 +42,10 @@ it('a stream that closed before anybody listened fails what waited for it, and t
   const failed: string[] = [];
   const accepting = createDirectLanes(
     {
-      ...{ clock, rng, onSendFailed: () => undefined, openStream: () => Promise.reject(new Error('unused')) },
+      clock,
+      rng,
+      onSendFailed: () => undefined,
+      openStream: () => Promise.reject(new Error('unused')),
       onDirect: (_from, bytes) => void heard.push(new TextDecoder().decode(bytes)),
     },
     { dialTimeoutMs: 5_000 },
@@ -48,7 +54,9 @@ it('a stream that closed before anybody listened fails what waited for it, and t
   let openedCount = 0;
   const lanes = createDirectLanes(
     {
-      ...{ clock, rng, onDirect: () => undefined },
+      clock,
+      rng,
+      onDirect: () => undefined,
       onSendFailed: (_to, reason) => void failed.push(reason),
       async openStream(to, signal) {
         const stream = await sender.openStream(to, '/lane', signal);

@@ -69,7 +69,9 @@ function createAverage(registry: Registry, { name, help, labelNames = [] }: Seri
 
 function summarize(values: readonly number[]): readonly [number, number, number] {
   if (values.length === 0) return [0, 0, 0];
-  let [sum, least, greatest] = [0, values[0]!, values[0]!];
+  let sum = 0;
+  let least = values[0]!;
+  let greatest = values[0]!;
   for (const value of values) {
     sum += value;
     least = Math.min(least, value);

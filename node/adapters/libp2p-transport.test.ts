@@ -75,7 +75,8 @@ async function meet(a: Running, b: Running): Promise<void> {
 
 it('keeps a connection whose handshake ends in one packet with many new streams', async () => {
   const listen = ['/ip4/127.0.0.1/tcp/0'];
-  const [a, b] = [await run({ listen }), await run({ listen })];
+  const a = await run({ listen });
+  const b = await run({ listen });
   let streamCount = 0;
   await a.transport.handleStream('/early/1', () => void streamCount++);
   const proxy = createServer((near) => {
@@ -172,7 +173,8 @@ describe('peer discovery', () => {
   });
 
   it('finds its peers again after a restart with nothing configured', async () => {
-    const [seed, disk] = [rng.bytes(32), createSimDisk()];
+    const seed = rng.bytes(32);
+    const disk = createSimDisk();
     const a = await run({ listen: ['/ip4/127.0.0.1/tcp/0'] });
     const store = disk.open();
     const b = await run({ seed }, store);
@@ -298,7 +300,8 @@ describe('direct messages', () => {
   });
 
   it('carries another protocol for its own handler', async () => {
-    const [a, b] = [await run(), await run()];
+    const a = await run();
+    const b = await run();
     await meet(a, b);
     const heard: [NodeId, string][] = [];
     await b.transport.handleStream('/amp/test/blob/1', (stream, from) => {
@@ -316,7 +319,8 @@ describe('direct messages', () => {
 
 describe('kad-dht', () => {
   it('stores no DHT values or providers for other peers', async () => {
-    const [a, b] = [await run(), await run()];
+    const a = await run();
+    const b = await run();
     await meet(a, b);
     const dht = a.transport.libp2p.services.dht as unknown as { routingTable: { size: number } };
     await until('routes are there', () => dht.routingTable.size === 1);

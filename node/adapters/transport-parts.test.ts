@@ -154,7 +154,8 @@ describe('GossipGate', () => {
   it('lets twice the rate arrive, copies and all, and drops the rest unseen', async () => {
     const { kernel, gate } = createGate();
     const rng = createSimRng(3);
-    const [loud, quiet] = [toPeerId(encodeDid(rng.bytes(32)))!, toPeerId(encodeDid(rng.bytes(32)))!];
+    const loud = toPeerId(encodeDid(rng.bytes(32)))!;
+    const quiet = toPeerId(encodeDid(rng.bytes(32)))!;
     const handled: string[] = [];
     const pubsub = { handleReceivedMessage: async (from: unknown) => void handled.push(String(from)) };
     limitGossipArrivals(pubsub, (neighbour) => gate.arrive(toNodeId(neighbour)!));
@@ -314,7 +315,8 @@ describe('RecordStore', () => {
     { state: 'that is full', count: 5_000, sweepMs: 1_000 },
   ])('a store $state looks for expired records once in $sweepMs ms', ({ count, sweepMs }) => {
     const shelf = createRecordStore((_, record) => ({ ...facts, expiresAtMs: record[0] ? 1e9 : 10 }));
-    const [brief, lasting] = [new Uint8Array(recordBytesMax), new Uint8Array(recordBytesMax).fill(1)];
+    const brief = new Uint8Array(recordBytesMax);
+    const lasting = new Uint8Array(recordBytesMax).fill(1);
     for (let at = 0; at < count; at++) shelf.put(Uint8Array.of(at >> 8, at), brief, 0);
     const bytesBefore = shelf.bytes;
 
@@ -325,7 +327,8 @@ describe('RecordStore', () => {
   });
 
   it('keeps one of two records with one number, the same at every holder', () => {
-    const [low, high] = [Uint8Array.of(1), Uint8Array.of(2)];
+    const low = Uint8Array.of(1);
+    const high = Uint8Array.of(2);
     for (const order of [
       [low, high],
       [high, low],

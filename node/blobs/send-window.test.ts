@@ -10,7 +10,8 @@ function send(bitsPerSecond: number, roundTripsMs: readonly number[]) {
     flights: [] as [number, Flight][],
     bytes: 0,
   }));
-  let [freeAtMs, queueMsMax] = [0, 0];
+  let freeAtMs = 0;
+  let queueMsMax = 0;
   for (let nowMs = 0; nowMs < 25_000; nowMs++) {
     for (const sender of senders) {
       const { window, flights, roundTripMs } = sender;

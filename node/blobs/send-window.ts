@@ -60,9 +60,11 @@ export class SendWindow {
     const roundTripMs = Math.max(0.01, atMs - sentAtMs);
     this.#baseMs = Math.min(this.#baseMs, roundTripMs);
     if (atMs - this.#period.sinceMs > Math.max(periodMsMin, 2 * this.#baseMs)) {
-      [this.#periodBefore, this.#period] = [this.#period, startPeriod(atMs)];
+      this.#periodBefore = this.#period;
+      this.#period = startPeriod(atMs);
     }
-    const [now, before] = [this.#period, this.#periodBefore];
+    const now = this.#period;
+    const before = this.#periodBefore;
     now.bytesPerMsMax = Math.max(now.bytesPerMsMax, (this.#deliveredBytes - deliveredBefore) / roundTripMs);
     now.roundTripMsMin = Math.min(now.roundTripMsMin, roundTripMs);
 

@@ -295,7 +295,8 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     };
     if (message === undefined || message.envelope.type !== 'channel_open') return refuse('not-open');
     const { envelope } = message;
-    const [opener, acceptor] = [envelope.from as Did, envelope.to as Did];
+    const opener = envelope.from as Did;
+    const acceptor = envelope.to as Did;
     if (typeof acceptor !== 'string' || linkOf(acceptor) === undefined) return refuse('agent-away');
     const reason = whyNot(envelope.channel, opener, acceptor);
     if (reason !== undefined) return refuse(reason);

@@ -40,7 +40,7 @@ export function describePath(connections: readonly ConnectionFacts[]): ChannelPa
   const relayed = connections.find((connection) => connection.isRelayed);
   if (relayed === undefined || connections.some((connection) => !connection.isRelayed)) {
     return { kind: 'direct' };
-}
+  }
   const peer = /\/p2p\/([^/]+)\/p2p-circuit/.exec(relayed.address)?.[1];
   const relay = peer === undefined ? undefined : toNodeId(peerIdFromString(peer));
   return { kind: 'relay', ...(relay === undefined ? {} : { relay }) };

@@ -8,7 +8,9 @@ function open() {
   let nowMs = 0;
   const good = new Set([strong, 'weak'].map(hashToken));
   const guard = createGuard({
-    ...{ hosts: [], origins: [], nowMs: () => nowMs },
+    hosts: [],
+    origins: [],
+    nowMs: () => nowMs,
     accessOf: (hash) => (good.has(hash) ? agentAccess : undefined),
   });
   return {

@@ -74,7 +74,8 @@ export function createPageSessions(
 
   function begin({ token, name }: Visitor, request: Request, response: Response): void {
     const mark = hash('sha256', `mark ${node} ${token}`).slice(0, 16);
-    const [proof, secret] = [mark + makeSecret(), makeSecret()];
+    const proof = mark + makeSecret();
+    const secret = makeSecret();
     const { row, key } = derive(proof, secret);
     const cipher = createCipheriv('aes-256-gcm', key, iv);
     const sealed = Buffer.concat([
@@ -118,7 +119,8 @@ export function createPageSessions(
       const own = [...links].filter(([, link]) => link.token === token);
       if (own.length >= perTokenMax) links.delete(own[0]![0]);
       for (const [code, { untilMs }] of links) if (untilMs < Date.now()) links.delete(code);
-      const [code, untilMs] = [makeSecret(), Date.now() + linkMs];
+      const code = makeSecret();
+      const untilMs = Date.now() + linkMs;
       links.set(code, {
         token,
         name: asked.name ?? defaultPersonName(response.locals.access as Access),

@@ -32,7 +32,8 @@ export function createCallQueue<Call extends QueuedCall>(order: CallOrder): Call
   const lanesOf = (call: Call) => levels[order === 'priority' ? callPriorities.indexOf(call.priority) : 0]!;
   const laneOf = (call: QueuedCall) => (order === 'fifo' ? '' : call.agent);
   const lastTurns = new Map<string, number>();
-  let [size, turn] = [0, 0];
+  let size = 0;
+  let turn = 0;
 
   function remove(call: Call): void {
     const lane = lanesOf(call).get(laneOf(call));

@@ -53,7 +53,8 @@ export async function spawnNats(
   mkdirSync(folder, { recursive: true });
 
   async function restart(at: number, { isWiped = false } = {}): Promise<void> {
-    const [data, file] = [join(folder, `nats-${at}`), join(folder, `nats-${at}.conf`)];
+    const data = join(folder, `nats-${at}`);
+    const file = join(folder, `nats-${at}.conf`);
     if (isWiped) rmSync(data, { recursive: true, force: true });
     const lines = [
       `server_name: nats-${at}`,

@@ -8,7 +8,8 @@ test('a note that becomes a fault is logged again, once', () => {
   const note: Problem = { kind: 'keepers', level: 'note', what: 'One is away.', todo: 'Start it.' };
   const fault: Problem = { ...note, level: 'fault', what: 'The quorum is lost.' };
   const logged: { problem?: string; isFault?: boolean }[] = [];
-  let [problems, check] = [[note], (): void => undefined];
+  let problems = [note];
+  let check = (): void => undefined;
   const components = {
     clock: { nowMs: () => 0, setTimer: (_: number, next: () => void) => (check = next) },
     links: { problems: () => problems },

@@ -50,7 +50,8 @@ export function watchProblems(
     for (const problem of problems) {
       const { kind, level, ...rest } = problem;
       const key = `${kind} ${problem.peer}`;
-      const [before, isFault] = [told.get(key), level === 'fault'];
+      const before = told.get(key);
+      const isFault = level === 'fault';
       if (before === undefined || (isFault && !before.wasFault)) {
         events.note({ kind: 'problem', problem: kind, isFault, ...rest });
       }

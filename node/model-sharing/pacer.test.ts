@@ -37,7 +37,10 @@ const limits: Readonly<Record<string, (count: number, periodMs: number) => Limit
   },
 };
 
-const [slotCount, answerMs, refusalMs, stepMs] = [16, 500, 40, 5];
+const slotCount = 16;
+const answerMs = 500;
+const refusalMs = 40;
+const stepMs = 5;
 
 /** Makes calls until so many are answered. Returns when the last one began, and the refusals. */
 function run(pacer: Pacer, limit: Limit, total: number, statesPause: boolean, startAt = 0) {

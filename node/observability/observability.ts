@@ -115,8 +115,14 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     const [, traceId = '', spanId = '', flags = ''] = call.trace.split('-');
     if ((Number.parseInt(flags, 16) & 1) === 0) return;
     spans.write({
-      ...{ name: `call ${call.skill}`, traceId, spanId, parentId: call.parentSpan, isCall: true },
-      ...{ fromMs: call.atMs, toMs: clock.nowMs(), error: call.end === 'ok' ? undefined : call.end },
+      name: `call ${call.skill}`,
+      traceId,
+      spanId,
+      parentId: call.parentSpan,
+      isCall: true,
+      fromMs: call.atMs,
+      toMs: clock.nowMs(),
+      error: call.end === 'ok' ? undefined : call.end,
       attributes: {
         'rpc.system': 'ampmesh',
         'rpc.method': call.skill,

@@ -42,7 +42,8 @@ export function openSpanWriter(init: SpanWriterInit, onProblem: (what: string) =
   const headers = Object.fromEntries((init.otlpHeaders ?? []).map((header) => header.split(/=(.*)/, 2)));
   const Exporter = init.otlpProtocol === 'http/protobuf' ? ProtobufExporter : JsonExporter;
   const otlp = new Exporter({ url: url.href, headers, timeoutMillis: 5_000 });
-  let [waitingCount, droppedCount] = [0, 0];
+  let waitingCount = 0;
+  let droppedCount = 0;
   const exporter: SpanExporter = {
     export(spans, done) {
       waitingCount -= spans.length;

@@ -79,11 +79,13 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
     buckets,
     labelNames: ['skill'],
   });
-  const [skills, callEnds] = [new Set<string>(), new Set<string>()];
+  const skills = new Set<string>();
+  const callEnds = new Set<string>();
   /** Agents choose these names, so their number needs a limit. */
   const bounded = (known: Set<string>, name: string) =>
     known.has(name) || (known.size < labelsMax && known.add(name)) ? name : 'other';
-  let [awards, olderAwards] = [new Map<string, number>(), new Map<string, number>()];
+  let awards = new Map<string, number>();
+  let olderAwards = new Map<string, number>();
 
   function endTask(key: string, end: string): void {
     const atMs = awards.get(key) ?? olderAwards.get(key);
@@ -104,7 +106,10 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
       if (isSent && message.type === 'handoff') handoffs.inc();
       if (!isSent || message.type !== 'award') return;
       if (message.fencing > 1) retries.inc();
-      if (awards.size >= awardsMax) [awards, olderAwards] = [new Map(), awards];
+      if (awards.size >= awardsMax) {
+        olderAwards = awards;
+        awards = new Map();
+      }
       awards.set(`${message.task} ${message.fencing}`, peer.nowMs());
     },
     seeCall(call: EndedCall): void {

@@ -223,7 +223,7 @@ export async function openInvitationAdmin(
     async keepFrom(issuer: string): Promise<void> {
       for (const invitation of table.list()) {
         if (invitation.issuer === issuer) table.save({ ...invitation, isKept: true });
-}
+      }
       await sync();
     },
   };

@@ -47,7 +47,10 @@ export function createPeopleAdmin(components: MachineAccessComponents) {
   const { tokens, self } = components.peer;
   const { people, operators } = tokens;
   const toChange = ({ name, kind, keys, members, limits }: NameRecord): NameChange => ({
-    ...{ name, kind, keys, members },
+    name,
+    kind,
+    keys,
+    members,
     ...(limits && { limits }),
   });
   const tokensOf = (record: NameRecord) =>

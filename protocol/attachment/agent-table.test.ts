@@ -9,7 +9,8 @@ describe('the table of attachments by agent', () => {
     const step = fc.record({ agent: fc.nat(400), seq: fc.nat(9), isGone: fc.boolean() });
     await fc.assert(
       fc.property(fc.nat(300), fc.array(step, { maxLength: 200 }), (first, history) => {
-        const [table, map] = [new AgentTable(), new Map<string, Attachment>()];
+        const table = new AgentTable();
+        const map = new Map<string, Attachment>();
         const put = (agent: number, seq: number) => {
           const attachment = { agent: `did:key:${agent}`, seq } as unknown as Attachment;
           table.set(attachment);

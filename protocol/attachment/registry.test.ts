@@ -8,8 +8,17 @@ const agent = 'agent' as Did;
 
 function attachment(seq: number, rest: Partial<Attachment> = {}): Verified<Attachment> {
   return {
-    ...{ record: 'attachment', mesh: 'm', agent, node: `node-${seq}`, epoch: '', sessionKey: `key-${seq}` },
-    ...{ scopes: ['envelopes'], seq, at: seq, expiresAt: 1_000, sig: `sig-${seq}` },
+    record: 'attachment',
+    mesh: 'm',
+    agent,
+    node: `node-${seq}`,
+    epoch: '',
+    sessionKey: `key-${seq}`,
+    scopes: ['envelopes'],
+    seq,
+    at: seq,
+    expiresAt: 1_000,
+    sig: `sig-${seq}`,
     ...rest,
   } as Attachment as Verified<Attachment>;
 }

@@ -2,7 +2,8 @@
 import { cutText } from '../text/cut-text.ts';
 
 /** Limits. A text with more parts is assumed to describe one thing at length. */
-const [subrequestsMax, charsMax] = [8, 1_000];
+const subrequestsMax = 8;
+const charsMax = 1_000;
 /** A shorter piece is the end of a list, and no step of its own. */
 const clauseWordsMin = 3;
 

@@ -9,7 +9,8 @@ const messagesMax = 4_096;
 
 /** 0 (no word in common) to 1 (all words of the shorter text are in the other). */
 export function wordSimilarity(a: string, b: string): number {
-  const [left, right] = [stemsOf(a), stemsOf(b)];
+  const left = stemsOf(a);
+  const right = stemsOf(b);
   const [few, many] = left.size < right.size ? [left, right] : [right, left];
   if (few.size === 0) return 0;
   let sharedCount = 0;

@@ -194,7 +194,7 @@ test('no sequence of messages causes an exception or output after the end', asyn
         const isOver = effects.findIndex((effect) => effect.type === 'ended');
         if (isOver >= 0) {
           expect(effects.slice(isOver + 1).every((effect) => effect.type === 'ignored')).toBe(true);
-}
+        }
       },
     ),
     { numRuns: 300, seed: 11 },

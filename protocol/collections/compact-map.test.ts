@@ -19,7 +19,8 @@ describe('CompactMap', () => {
   it('behaves like a Map under any operations', async () => {
     await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (history) => {
-        const [map, compact] = [new Map<string, number>(), new CompactMap<string, number>()];
+        const map = new Map<string, number>();
+        const compact = new CompactMap<string, number>();
         for (const operation of history) {
           expect(apply(compact, operation)).toEqual(apply(map, operation));
           expect([...compact]).toEqual([...map]);
@@ -73,7 +74,8 @@ describe('CompactMap', () => {
   });
 
   it('holds hundreds of entries, and loses none when the list becomes a Map', () => {
-    const [map, long] = [new Map<number, number>(), new LongCompactMap<number, number>()];
+    const map = new Map<number, number>();
+    const long = new LongCompactMap<number, number>();
     for (let i = 0; i < 300; i++) {
       for (const target of [map, long]) {
         target.set(i, -i);

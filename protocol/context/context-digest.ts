@@ -103,7 +103,8 @@ function keepMost(
 ): ContextDigest {
   if (bytesOf(digest) <= bytesMax) return digest;
   const all = digest[list];
-  let [fits, tooMany] = [0, all.length];
+  let fits = 0;
+  let tooMany = all.length;
   const keep = (kept: number): ContextDigest => ({
     ...digest,
     [list]: all.slice(0, kept),

@@ -3,7 +3,8 @@ import { stringifyCsv } from '../formatting/csv.ts';
 import type { Asked, ReplyTally } from '../selection/index.ts';
 import type { TeamView } from './team.ts';
 
-export const [labelsFile, resultsFile] = ['labels.csv', 'results.jsonl'];
+export const labelsFile = 'labels.csv';
+export const resultsFile = 'results.jsonl';
 
 /** One line of `results.jsonl`. */
 export interface LabelledItem {

@@ -37,7 +37,7 @@ export function scoreContext(view: JobView, members: readonly Did[]): readonly C
     add(contribution.author, contextWeights.wrote);
     for (const reviewer of [...contribution.acceptedBy, ...contribution.changeWantedBy]) {
       add(reviewer, contextWeights.reviewed);
-}
+    }
     for (const reference of contribution.references) {
       const referred = byId.get(reference);
       if (referred === undefined || referred.author === contribution.author) continue;

@@ -7,7 +7,8 @@ import { type OwnBid, ownBidSchema } from './messages.ts';
 /** Alone, it says that the agent bids by call. With `/PRICE/EDITION/MODEL`, that is its bid for every question. */
 const bidLabel = 'amp/bid';
 const toolLabel = 'amp/tool/';
-const [labelsMax, labelLengthMax] = [16, 64];
+const labelsMax = 16;
+const labelLengthMax = 64;
 
 /** Stays when an agent that bids by call has stopped, so that requesters can name it as an offline holder of notes. */
 const stoppedHolderLabel = 'amp/notes';

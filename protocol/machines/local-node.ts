@@ -74,7 +74,8 @@ export function nodesOfProject(
     const named = [...new Set([...near, ...running])].filter(({ mesh }) => mesh === near[0]!.mesh);
     return isOneMesh(named) ? named : named.filter((node) => near.includes(node));
   }
-  const [settingsFile, parent] = [folders.join(here, 'ampmesh.yaml'), folders.dirname(here)];
+  const settingsFile = folders.join(here, 'ampmesh.yaml');
+  const parent = folders.dirname(here);
   // Nodes of the first release do not record their project folder.
   if (folders.existsSync(settingsFile) && running.every((node) => node.folder !== undefined)) {
     return fail(`The node of ${settingsFile} is not running. Only nodes of other projects are running.`);

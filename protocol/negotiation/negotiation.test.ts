@@ -117,7 +117,13 @@ describe('clashes', () => {
     fromMs: number,
     untilMs: number,
   ): PlannedUse => ({
-    ...{ id, agent: did(agent), resource: 'file', mode, fromMs, untilMs, leaseUntilMs: 1_000 },
+    id,
+    agent: did(agent),
+    resource: 'file',
+    mode,
+    fromMs,
+    untilMs,
+    leaseUntilMs: 1_000,
   });
   it('are seen before they happen, between agents that exclude each other and while the lease lives', () => {
     const list = [
@@ -141,7 +147,8 @@ describe('alternating offers', () => {
       expect(['accept-offer', 'walk-away']).toContain(effect.type);
       if (effect.type !== 'accept-offer') continue;
       deals += 1;
-      const [a, b] = [utility(0, effect.offer), utility(1, effect.offer)];
+      const a = utility(0, effect.offer);
+      const b = utility(1, effect.offer);
       expect(Math.min(a, b)).toBeGreaterThanOrEqual(0.3 - 1e-9);
       let best = 0;
       for (let i = 0; i < 27; i++) {
@@ -182,7 +189,8 @@ describe('conflicts', () => {
     const pick = <T>(list: readonly T[]) => list[Math.floor(draw() * list.length)]!;
     const opinions = (truth: string, options: readonly string[]): ConflictOpinion[] =>
       Array.from({ length: 3 + Math.floor(draw() * 5) }, (_, i) => {
-        const [confidence, reputation] = [0.55 + 0.44 * draw(), 0.5 + 0.5 * draw()];
+        const confidence = 0.55 + 0.44 * draw();
+        const reputation = 0.5 + 0.5 * draw();
         const guess = 1 / options.length;
         const isRight = draw() < guess + (confidence - guess) * reputation;
         const option = isRight ? truth : pick(options.filter((option) => option !== truth));

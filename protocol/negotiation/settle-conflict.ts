@@ -138,7 +138,8 @@ function countSupport(opinions: readonly ConflictOpinion[]): Ranked {
     support.set(opinion.option, (support.get(opinion.option) ?? 0) + opinion.confidence * opinion.reputation);
   }
   const ranked = [...support].sort((a, b) => b[1] - a[1] || compareText(a[0], b[0]));
-  const [first, second] = [ranked[0]?.[1] ?? 0, ranked[1]?.[1] ?? 0];
+  const first = ranked[0]?.[1] ?? 0;
+  const second = ranked[1]?.[1] ?? 0;
   const sure = first + second === 0 ? 0 : normalShare((first - second) / Math.sqrt(first + second + 0.25));
   return ranked.map(([option], i) => ({ option, confidence: i === 0 ? sure : 1 - sure }));
 }

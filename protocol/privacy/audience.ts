@@ -61,8 +61,10 @@ export function isTrustedMachine({ signer, node, machineOwner }: Identity): bool
 /** Whether a share with the rule `inner` names nobody whom `outer` does not, so that it may store the other's data. */
 export function coversRule(outer: AudienceRule, inner: AudienceRule): boolean {
   if (outer.audience === undefined) return true;
-  const rankHosted = ({ allowsHosted, admitsTeam }: AudienceRule) =>
-    allowsHosted === false ? 0 : allowsHosted || !admitsTeam ? 2 : 1;
+  const rankHosted = ({ allowsHosted, admitsTeam }: AudienceRule) => {
+    if (allowsHosted === false) return 0;
+    return allowsHosted || !admitsTeam ? 2 : 1;
+  };
   return (
     inner.audience?.every((name) => outer.audience!.includes(name)) === true &&
     (inner.readers ?? []).every((name) => outer.readers?.includes(name)) &&

@@ -33,7 +33,7 @@ export class KeyIndex<Holder> {
   findOverlap(key: string): Holder | undefined {
     for (const candidate of [key, ...listParents(key)]) {
       if (this.#exact.has(candidate)) return this.#exact.get(candidate);
-}
+    }
     return this.#below.get(key)?.values().next().value;
   }
 }

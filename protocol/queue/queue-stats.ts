@@ -20,7 +20,8 @@ const fullForMs = 5_000;
 export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
   const { book, schedules, waiting } = queue;
   const { kept, totals } = book.rows.head;
-  let [delayed, oldestAt] = [0, atMs];
+  let delayed = 0;
+  let oldestAt = atMs;
   for (const { state, dueAt } of book.line.open.values()) {
     if (state === 'waiting' && dueAt > atMs) delayed += 1;
     else if (state === 'waiting') oldestAt = Math.min(oldestAt, dueAt);

@@ -52,7 +52,10 @@ export interface VoteCount {
 }
 
 export function countVote(weights: readonly number[], choices: Choices): VoteCount {
-  let [winner, support, rival, total] = [undefined as number | undefined, 0, 0, 0];
+  let winner = undefined as number | undefined;
+  let support = 0;
+  let rival = 0;
+  let total = 0;
   for (let at = 0; at < choices.length; at++) {
     const choice = choices[at];
     if (choice === null || choice === undefined || choices.indexOf(choice) < at) continue;
@@ -61,8 +64,13 @@ export function countVote(weights: readonly number[], choices: Choices): VoteCou
       if (choices[other] === choice) sum += weights[other]!;
     }
     total += sum;
-    if (sum > support) [winner, support, rival] = [choice, sum, support];
-    else rival = Math.max(rival, sum);
+    if (sum > support) {
+      rival = support;
+      winner = choice;
+      support = sum;
+    } else {
+      rival = Math.max(rival, sum);
+    }
   }
   return { winner, support, rival, dissent: total - support };
 }
@@ -78,11 +86,15 @@ export function weighAnswer({ weights, labels }: VotePlan, choices: Choices, ans
 
 /** The stated answer with the most weight. Of equal ones, that of the earlier voter. */
 export function findWinner(plan: VotePlan, choices: Choices): number | undefined {
-  let [winner, most] = [undefined as number | undefined, -Infinity];
+  let winner = undefined as number | undefined;
+  let most = -Infinity;
   for (const choice of choices) {
     if (choice === null || choice === undefined || choice === winner) continue;
     const weight = weighAnswer(plan, choices, choice);
-    if (weight > most) [winner, most] = [choice, weight];
+    if (weight > most) {
+      winner = choice;
+      most = weight;
+    }
   }
   return winner;
 }

@@ -49,7 +49,8 @@ test.each([
 test.each(['Write to Ann.', 'Tell Ann: (A) yes (B) no'])(
   'tool calls agree only if their sentences match: %s',
   (text) => {
-    const [pay, refuse] = ['We will pay, so it is (A).', 'We will not pay, so it is (A).'];
+    const pay = 'We will pay, so it is (A).';
+    const refuse = 'We will not pay, so it is (A).';
     const calls = [
       { to: 'ann', body: refuse },
       { to: 'ann', body: pay },

@@ -19,7 +19,9 @@ export interface Prior {
   readonly min?: number;
 }
 
-const [stepsMax, sweepsPerStep, tolerance] = [12, 40, 0.002];
+const stepsMax = 12;
+const sweepsPerStep = 40;
+const tolerance = 0.002;
 /** Newton's method overshoots while predictions are near 0 or 1. */
 const stepMax = 1;
 

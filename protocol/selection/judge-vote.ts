@@ -69,7 +69,10 @@ export function judgeVote(
   const { name, price } = members[best]!;
   const costShare = price === 0 ? null : meanOf(results.map(({ cost }) => cost)) / price;
   return {
-    ...{ caseCount: cases.length, best: name, bestRight: rightOf(cases, best), costShare },
+    caseCount: cases.length,
+    best: name,
+    bestRight: rightOf(cases, best),
+    costShare,
     voteRight: meanOf(results.map(({ score }) => score)),
     calls: meanOf(results.map(({ calls }) => calls)),
     advice: gain > error || (gain >= -0.01 && (costShare ?? 1) < 0.9) ? 'vote' : 'alone',

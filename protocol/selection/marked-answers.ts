@@ -7,7 +7,8 @@ const jsonField = /"(?:final_?)?answer"\s*:\s*("(?:[^"\\]|\\[\s\S]){0,2000}"|[-\
 
 /** The content of the last `<answer>` tag, `\boxed{}` or JSON field `answer`. */
 export function findMarkedAnswer(reply: string): string | undefined {
-  const [opened, closed] = [reply.lastIndexOf('<answer>'), reply.lastIndexOf('</answer>')];
+  const opened = reply.lastIndexOf('<answer>');
+  const closed = reply.lastIndexOf('</answer>');
   if (opened >= 0 && closed > opened) {
     const inner = reply.slice(opened + '<answer>'.length, closed).trim();
     return findBoxed(inner) ?? inner;
@@ -26,7 +27,7 @@ function findBoxed(reply: string): string | undefined {
   const opened = reply.lastIndexOf('\\boxed{');
   if (opened < 0) return undefined;
   const start = opened + '\\boxed{'.length;
-  for (let [at, depth] = [start, 1]; at < reply.length; at++) {
+  for (let at = start, depth = 1; at < reply.length; at++) {
     depth += Number(reply[at] === '{') - Number(reply[at] === '}');
     if (depth === 0) {
       return reply
@@ -69,7 +70,8 @@ export function listCodeBlocks(reply: string): readonly string[] {
 export function isSameData(a: unknown, b: unknown, isPart = false): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return isSameValue(a, b);
   if (Array.isArray(a) !== Array.isArray(b)) return false;
-  const [left, right] = [new Map(Object.entries(a)), new Map(Object.entries(b))];
+  const left = new Map(Object.entries(a));
+  const right = new Map(Object.entries(b));
   if (left.size !== right.size && (!isPart || Array.isArray(a) || left.size === 0)) return false;
   const skipsSentences = !isPart && [...left.values()].some((value) => !isSentence(value));
   return [...left].every(
@@ -95,8 +97,10 @@ export function listValues(data: object): readonly string[] {
 /** Compares two short values. Quotation marks around them are optional, but make the case of letters count. */
 export function isSameValue(a: unknown, b: unknown): boolean {
   if (typeof a === 'object' || typeof b === 'object') return a === b;
-  const [left, right] = [readLiteral(String(a)), readLiteral(String(b))];
-  const [x, y] = [readBareNumber(left.text), readBareNumber(right.text)];
+  const left = readLiteral(String(a));
+  const right = readLiteral(String(b));
+  const x = readBareNumber(left.text);
+  const y = readBareNumber(right.text);
   // Spaces at the ends may be part of a literal.
   if (left.isQuoted || right.isQuoted) return left.text === right.text || left.text === b || a === right.text;
   return x && y ? isSameNumber(x, y) : left.text.toLowerCase() === right.text.toLowerCase();

@@ -40,7 +40,8 @@ const subjectNoise = 0.3;
 /** The expected share of right answers that a cheaper plan may lose. */
 const lossMax = 0.003;
 /** A voter below this weight is invited only as a substitute, until the team has `teamMin` members. */
-const [weightMin, teamMin] = [5, 3];
+const weightMin = 5;
+const teamMin = 3;
 const cautions = [0, 0.15, 0.3, 0.45, 0.6, 0.8, 1];
 /** A label gets a confidence once it has won this many judged questions. */
 const labelWinsMin = 5;
@@ -203,7 +204,8 @@ function chooseCheapest(
 ): PlannedVote {
   const total = sumWeights(replayable.map(({ question }) => question));
   const rated = plans.map((plan) => {
-    let [right, cost] = [0, 0];
+    let right = 0;
+    let cost = 0;
     for (const { question, odds } of replayable) {
       const choices = replay(plan, question);
       right += question.weight * (odds.get(findWinner(plan, choices)) ?? 0);

@@ -8,7 +8,8 @@ import { readWork, writeBid, writeCall } from './index.ts';
 const id = (digit: number) => `0190d3c0-0000-7000-8000-00000000000${digit}` as MessageId;
 const did = `did:key:z6Mk${'a'.repeat(44)}` as Did;
 const hash = 'a'.repeat(64) as Sha256;
-const [task, coalition] = [id(1), id(2)];
+const task = id(1);
+const coalition = id(2);
 const spent = { tokens: 5, moneyMicros: 2_000_000, timeMs: 7 };
 const fenced = { task, fencing: 3 };
 const at = 1_700_000_000_000;
@@ -57,8 +58,11 @@ describe('a message without the structured form', () => {
     expect(bodyOf(bid, ['sum', 'sort'])).toEqual({
       task,
       offer: {
-        ...{ cost: { tokens: 0, moneyMicros: 1_500_000, timeMs: 60 }, quality: 0.7, confidence: 0.7 },
-        ...{ skills: ['sum', 'sort'], plan: 'by hand' },
+        cost: { tokens: 0, moneyMicros: 1_500_000, timeMs: 60 },
+        quality: 0.7,
+        confidence: 0.7,
+        skills: ['sum', 'sort'],
+        plan: 'by hand',
       },
     });
     expect(bodyOf({ type: 'bid', task, confidence: 0, seal: hash })).toEqual({ task, seal: hash });

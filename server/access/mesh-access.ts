@@ -34,7 +34,7 @@ export async function describeAccess(facts: AccessFacts): Promise<object> {
   const expectations = readExpectations().map((expectation) => {
     if (!/[/\\]/.test(expectation.target) || findNamed(expectation.target, resources).length > 0) {
       return expectation;
-}
+    }
     return {
       ...expectation,
       target: 'a path',

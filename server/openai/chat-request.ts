@@ -45,7 +45,8 @@ export const correctionMark = '\n\n---\n\n**Correction.** The following replaces
 const filesQuestion = 'Describe the attached files.';
 
 /** The limits of the MCP tool `ask` and of a team's brief. */
-const [questionCharsMax, turnsMax] = [60_000, 200];
+const questionCharsMax = 60_000;
+const turnsMax = 200;
 
 /** Stores the files of all messages on the node. @throws AmpError AMP-1502 for a conversation that cannot be asked */
 export async function toQuestion(agent: Agent, request: ChatRequest): Promise<CallerQuestion> {

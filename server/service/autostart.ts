@@ -103,7 +103,8 @@ function systemd(): ServiceManager | undefined {
 
 function launchd(): ServiceManager | undefined {
   const { uid, homedir: accountHome } = userInfo();
-  const [domain, label] = [`gui/${uid}`, `org.ampmesh.${unitName()}`];
+  const domain = `gui/${uid}`;
+  const label = `org.ampmesh.${unitName()}`;
   // Over SSH, a user who is not logged in at the screen has no such domain.
   if (accountHome !== homedir() || attempt('launchctl', 'print', domain) === undefined) return undefined;
   const file = join(homedir(), 'Library', 'LaunchAgents', `${label}.plist`);

@@ -49,7 +49,9 @@ export class HostedPart {
   #reportTimer: NodeJS.Timeout | undefined;
 
   constructor(name: string, node: NodeAccess, send: (report: HostReport) => void) {
-    [this.#name, this.#node, this.#send] = [name, node, send];
+    this.#name = name;
+    this.#node = node;
+    this.#send = send;
   }
 
   /** Without an order, the part stops. Resolves when the change is made. */
@@ -140,7 +142,8 @@ export class HostedPart {
   }
 
   #createContext({ entry, owner, keepDays }: PartOrder, signal: AbortSignal): PartContext {
-    const [name, node] = [this.#name, withPartRule(relocateNode(this.#node), entry)];
+    const name = this.#name;
+    const node = withPartRule(relocateNode(this.#node), entry);
     const log = (line: string) => this.#log(line);
     const report = (health: Partial<PartHealth>) => void (signal.aborted || this.#report(health));
     const warn = (text: string) => {
@@ -151,7 +154,14 @@ export class HostedPart {
       const force = new AbortController();
       signal.addEventListener('abort', () => setTimeout(() => force.abort(), drainMs).unref());
       await runKind({
-        ...{ kind, name, nodes: [node], first: 0, count: 1, ...init, drain: signal, signal: force.signal },
+        kind,
+        name,
+        nodes: [node],
+        first: 0,
+        count: 1,
+        ...init,
+        drain: signal,
+        signal: force.signal,
         note: (_, line) => log(line),
         warn: (_, line) => warn(line),
         onConnection: (_, line) => log(line),

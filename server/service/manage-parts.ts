@@ -278,7 +278,8 @@ export function readTarget(path: string, { isFile = false, include = [] }: Omit<
 
 /** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */
 function inheritAudience(folder: string, agentFolder: string): void {
-  const [enclosing, left] = [findEnclosingRule(folder), readAudienceFile(agentFolder)?.rule];
+  const enclosing = findEnclosingRule(folder);
+  const left = readAudienceFile(agentFolder)?.rule;
   if (enclosing !== undefined && left !== undefined && !isDeepStrictEqual(left, enclosing)) {
     writeAudienceFile(agentFolder, {}, enclosing);
   }

@@ -50,7 +50,8 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
     removed.remember();
     supervisor.reload(true);
   }
-  const [asked, stopped] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const asked = Promise.withResolvers<void>();
+  const stopped = Promise.withResolvers<void>();
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
     socket.once('data', async (data) => {

@@ -10,7 +10,8 @@ const fileMsMax = 7 * 86_400_000;
 export const previousLogFile = () => `${logFile()}.1`;
 
 export function openServiceLog(onLine?: (line: string) => void) {
-  const [file, previous] = [logFile(), previousLogFile()];
+  const file = logFile();
+  const previous = previousLogFile();
   const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
   let bytes = Buffer.byteLength(text);
   let firstAtMs = Date.parse(text.slice(0, 24)) || Date.now();
@@ -18,7 +19,8 @@ export function openServiceLog(onLine?: (line: string) => void) {
   function rotate(): void {
     if (bytes > fileBytesMax || (bytes > 0 && Date.now() - firstAtMs > fileMsMax)) {
       const isPresent = existsSync(file);
-      [bytes, firstAtMs] = [0, Date.now()];
+      bytes = 0;
+      firstAtMs = Date.now();
       if (isPresent) renameSync(file, previous);
     }
     const changedAtMs = statSync(previous, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();

@@ -126,7 +126,11 @@ export class Supervisor {
       fileProblem: this.#fileProblem,
       data: this.#node && dirname(this.#node.tokenFile),
       node: {
-        ...{ name: 'node', kind: 'node', target: this.#node?.name ?? '', pid: node?.pid, ...health },
+        name: 'node',
+        kind: 'node',
+        target: this.#node?.name ?? '',
+        pid: node?.pid,
+        ...health,
         state: health.state === 'running' && !isReady ? 'starting' : health.state,
         httpUrl: isReady ? this.#node?.httpUrl : undefined,
       },
@@ -218,7 +222,8 @@ export class Supervisor {
     const tuning = lowMemory ? lowMemoryLaunch : undefined;
     const flags = [...commandFlags(), ...(tuning?.flags ?? [])];
     const settings = toNodeVariables(node);
-    const [cwd, shared] = [homeFolder(), { ...process.env, ...this.#variables }];
+    const cwd = homeFolder();
+    const shared = { ...process.env, ...this.#variables };
     if (key === 'node') {
       return { args: [...flags, commandFile, 'node'], cwd, env: { ...tuning?.env, ...shared, ...settings } };
     }

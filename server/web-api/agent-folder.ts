@@ -73,7 +73,8 @@ export function openAgentFolder({ agentFolder, agentUrl, data }: IntegrationHost
           'Name the file like writer.yaml, with only alphanumeric characters, spaces and ._-',
         );
       }
-      const [path, pool] = [join(folder, name), pools.get(name)];
+      const path = join(folder, name);
+      const pool = pools.get(name);
       if (order.do === 'start' && pool === undefined) start(name, path);
       if (order.do === 'stop' && pools.delete(name)) await pool?.stop();
       if (order.do !== 'save') return;

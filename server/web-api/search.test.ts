@@ -12,7 +12,11 @@ test.each([
   const { passages, notes } = showSearch({
     passages: [{ agent, name: 'legal', file: 'a.md', text: 'A fort.', score }],
     unanswered: [{ agent, name: 'archive', reason: 'it is offline' }],
-    ...{ asked: 2, owners: 2, unreadFiles: 0, unreadBy: [], answersOnly: [] },
+    asked: 2,
+    owners: 2,
+    unreadFiles: 0,
+    unreadBy: [],
+    answersOnly: [],
   });
   expect(passages).toMatchObject([{ isWeak }]);
   expect(notes).toEqual(['archive was not searched: it is offline.', ...(isWeak ? [notFound] : [])]);

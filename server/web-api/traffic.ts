@@ -12,7 +12,8 @@ export function watchTraffic({ peer, journal }: Observability) {
   const pairs = new Map<string, number>();
   const counts = new Map<number, number>();
   const second = () => Math.floor(peer.nowMs() / 1_000);
-  let [since, lookedAt] = [0, 0];
+  let since = 0;
+  let lookedAt = 0;
   let stop: (() => void) | undefined;
 
   function look(): void {

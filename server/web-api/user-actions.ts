@@ -193,7 +193,9 @@ function startAsk(
   const asked = Promise.withResolvers<{ readonly id: string }>();
   const stop = new AbortController();
   const order = {
-    ...{ query, review, conversation },
+    query,
+    review,
+    conversation,
     ...pickAskOptions(wanted),
     files: wanted.files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) })),
     ...((cost ?? tokens) !== undefined && { budget: { ...(cost && { cost }), ...(tokens && { tokens }) } }),

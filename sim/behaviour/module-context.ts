@@ -94,7 +94,8 @@ export class ModuleContext {
 
   #isUnchanged(): boolean {
     for (const [object, before] of this.#builtIns!) {
-      let [at, isSame] = [0, true];
+      let at = 0;
+      let isSame = true;
       visitState(object, (value) => {
         isSame &&= Object.is(value, before[at++]);
       });

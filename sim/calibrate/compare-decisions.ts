@@ -66,11 +66,14 @@ export function compareDecisions(
 ): DecisionComparison {
   const unitMs = meanLinkMs(plan);
   const rows = rowNames.flatMap(({ situation, isRow }): DecisionRow[] => {
-    const [allReal, allModelled] = [live.heard.filter(isRow), virtual.filter(isRow)];
-    const [real, modelled] = [allReal.filter(isDecided), allModelled.filter(isDecided)];
+    const allReal = live.heard.filter(isRow);
+    const allModelled = virtual.filter(isRow);
+    const real = allReal.filter(isDecided);
+    const modelled = allModelled.filter(isDecided);
     // A crashed member may by chance never have been the proposer.
     if (real.length === 0 || modelled.length === 0) return [];
-    const [realDelays, modelledDelays] = [delaysOf(real, unitMs), delaysOf(modelled, unitMs)];
+    const realDelays = delaysOf(real, unitMs);
+    const modelledDelays = delaysOf(modelled, unitMs);
     return [
       {
         situation,

@@ -7,7 +7,8 @@ import { Xoroshiro128Plus } from './xoroshiro.ts';
 describe('Xoroshiro128Plus', () => {
   it('draws what pure-rand draws', () => {
     const state = [0x6a09e667 | 0, 0xbb67ae85 | 0, -7, 0] as const;
-    const [own, theirs] = [new Xoroshiro128Plus(...state), xoroshiro128plusFromState([...state])];
+    const own = new Xoroshiro128Plus(...state);
+    const theirs = xoroshiro128plusFromState([...state]);
     for (let i = 0; i < 10_000; i++) expect(own.next()).toBe(theirs.next());
   });
 });

@@ -319,5 +319,7 @@ class Churn {
  */
 function chooseSlots(dialCount: number): number {
   const wanted = dialCount * 2 + 10 * Math.sqrt(dialCount);
-  return wanted <= 32 ? 32 : wanted <= 64 ? 64 : wanted <= 128 ? 128 : 256;
+  if (wanted <= 32) return 32;
+  if (wanted <= 64) return 64;
+  return wanted <= 128 ? 128 : 256;
 }

@@ -62,7 +62,8 @@ interface Member {
 }
 
 /** As in `libp2p-directory.ts`: a client stays connected to the servers closest to it. */
-const [rejoinMs, rejoinCount] = [60_000, 8];
+const rejoinMs = 60_000;
+const rejoinCount = 8;
 
 const none: readonly Held[] = [];
 
@@ -152,7 +153,8 @@ export class KademliaWorld {
 
   /** Adds the contacts that these nodes would name. A real lookup need not connect to them. */
   #addNamed(asked: readonly number[], key: Uint8Array, count: number): readonly number[] {
-    const [{ high, low }, { tables }] = [readKey(key), this.network];
+    const { high, low } = readKey(key);
+    const { tables } = this.network;
     const all = new Set(asked.flatMap((peer) => [peer, ...tables.closest(peer, high, low, count)]));
     return [...all].sort((a, b) => tables.compare(a, b, high, low)).slice(0, count);
   }
@@ -283,7 +285,8 @@ export class KademliaWorld {
 
   #isUp(from: number, to: number): boolean {
     const { isReachable } = this.#components;
-    const [source, target] = [this.#members[from]!, this.#members[to]!];
+    const source = this.#members[from]!;
+    const target = this.#members[to]!;
     if (source.lie === 'silent' || target.lie === 'silent') return false;
     return isReachable === undefined || isReachable(source.node, target.node);
   }

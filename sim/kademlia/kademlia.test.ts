@@ -29,7 +29,9 @@ describe('the key space', () => {
     const big = (high: number, low: number) => (BigInt(high) << 32n) | BigInt(low);
     await fc.assert(
       fc.property(word, word, word, word, word, word, (ah, al, bh, bl, th, tl) => {
-        const [a, b, target] = [big(ah, al), big(bh, bl), big(th, tl)];
+        const a = big(ah, al);
+        const b = big(bh, bl);
+        const target = big(th, tl);
         const left = a ^ target;
         const right = b ^ target;
         expect(Math.sign(compareDistance(ah, al, bh, bl, th, tl))).toBe(
@@ -71,7 +73,8 @@ describe('routing tables', () => {
     const { tables } = network;
     for (let i = 0; i < 200; i++) {
       const peer = random.below(500);
-      const [high, low] = [random.uint32(), random.uint32()];
+      const high = random.uint32();
+      const low = random.uint32();
       const expected = tables
         .contactsOf(peer)
         .sort((a, b) => tables.compare(a, b, high, low))
@@ -90,7 +93,8 @@ describe('lookups', () => {
       let right = 0;
       let hopSum = 0;
       for (let i = 0; i < 200; i++) {
-        const [high, low] = [random.uint32(), random.uint32()];
+        const high = random.uint32();
+        const low = random.uint32();
         const found = network.lookup(random.below(peerCount), high, low);
         if (found.closest[0] === network.trulyClosest(high, low, 1)[0]) right++;
         hopSum += found.hops;
@@ -110,7 +114,8 @@ describe('lookups', () => {
     for (let peer = 0; peer < 300; peer++) network.join(peer, peer === 0 ? undefined : random.below(peer));
     let right = 0;
     for (let i = 0; i < 100; i++) {
-      const [high, low] = [random.uint32(), random.uint32()];
+      const high = random.uint32();
+      const low = random.uint32();
       const found = network.lookup(random.below(300), high, low);
       if (found.closest[0] === network.trulyClosest(high, low, 1)[0]) right++;
     }
@@ -125,7 +130,8 @@ describe('lookups', () => {
     let timeouts = first.timeoutCount;
     let right = 0;
     for (let i = 0; i < 100; i++) {
-      const [high, low] = [random.uint32(), random.uint32()];
+      const high = random.uint32();
+      const low = random.uint32();
       const found = network.lookup(500, high, low);
       timeouts += found.timeoutCount;
       expect(found.closest.every((peer) => peer >= 300)).toBe(true);
@@ -144,7 +150,8 @@ describe('lookups', () => {
       network.makeAttackers(everyone(Math.round(1000 * share)));
       let found = 0;
       for (let i = 0; i < 200; i++) {
-        const [high, low] = [random.uint32(), random.uint32()];
+        const high = random.uint32();
+        const low = random.uint32();
         const wanted = new Set(network.trulyClosest(high, low, 20));
         const { closest } = network.lookup(999 - random.below(100), high, low);
         found += closest.filter((peer) => wanted.has(peer)).length;

@@ -39,7 +39,9 @@ export interface LightMeshInit extends Pick<LightHost, 'agentCount' | 'figures'>
 }
 
 /** Kernel event kinds. The other bits name the agent, and `a` is the slot of the payload. */
-const [alarmKind, messageKind, traceKind] = [1 << 28, 2 << 28, 3 << 28];
+const alarmKind = 1 << 28;
+const messageKind = 2 << 28;
+const traceKind = 3 << 28;
 const agentMask = (1 << 28) - 1;
 /** Validation costs more than delivery, so only this many valid messages of each type are validated. */
 const validatedMax = 8;
@@ -47,7 +49,8 @@ const validatedMax = 8;
  * A node sends a deposit in the commons directly only to the nodes that it is connected with, and it dials this many.
  * The other nodes fetch the deposit when they next exchange summaries.
  */
-const [dialCount, summaryIntervalMs] = [10, 1_000];
+const dialCount = 10;
+const summaryIntervalMs = 1_000;
 export class LightMesh implements LightHost {
   readonly world: LightWorld;
   readonly agentCount: number;
@@ -303,7 +306,8 @@ export class LightMesh implements LightHost {
 
   /** Sends a trace to a random agent of the replica, until it has arrived or the author has a newer version. */
   #spread(author: number, replica: number, version: TraceVersion, attempts: number): void {
-    const [{ kernel, random }, traces] = [this.world, this.#openTraces()];
+    const { kernel, random } = this.world;
+    const traces = this.#openTraces();
     if (traces.has(replica, version) || (attempts > 1 && version.trace.latest !== version)) return;
     const apply = () => traces.apply(replica, version, this.#elapsedMs());
     if (this.world.isUp(author)) {

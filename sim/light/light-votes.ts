@@ -20,7 +20,9 @@ interface OpenVote {
 }
 
 /** The same limits as on a node. */
-const [tieBreakMs, votersMax, ballotBytes] = [10_000, 256, 500];
+const tieBreakMs = 10_000;
+const votersMax = 256;
+const ballotBytes = 500;
 const tied = { outcome: 'undecided', reason: 'tied' };
 
 export class LightVotes {

@@ -31,10 +31,8 @@ const tickMs = 4;
 export async function startSlowLine(toPort: number, shape: LineShape): Promise<SlowLine> {
   const bytesPerMs = shape.bytesPerSecond / 1_000;
   const packetBytes = Math.max(100, Math.floor(bytesPerMs * tickMs));
-  const [there, back]: [Direction, Direction] = [
-    { freeAtMs: 0, packets: [] },
-    { freeAtMs: 0, packets: [] },
-  ];
+  const there: Direction = { freeAtMs: 0, packets: [] };
+  const back: Direction = { freeAtMs: 0, packets: [] };
   const sockets = new Set<Socket>();
 
   function forward(from: Socket, to: Socket, direction: Direction, openAtMs: number): void {

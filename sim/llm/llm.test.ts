@@ -34,7 +34,9 @@ function askThrough(service: SimModelService, file: string, settings: SimModelSe
 }
 
 test('concurrent calls are limited, equal calls are merged, and each answer is recorded', async () => {
-  let [underWay, most, count] = [0, 0, 0];
+  let underWay = 0;
+  let most = 0;
+  let count = 0;
   const call: CallModel = async (_, { prompt }) => {
     count++;
     most = Math.max(most, ++underWay);

@@ -203,7 +203,8 @@ export class ConnectionModel {
   #sendDirect(from: number, to: number, bytes: number): number {
     const connection = this.#open[from]!.get(to) ?? this.#dial(from, to);
     if (connection === undefined) return lost;
-    const [nowTick, side] = [this.#parts.nowTick(), connection.caller === from ? 0 : 1];
+    const nowTick = this.#parts.nowTick();
+    const side = connection.caller === from ? 0 : 1;
     const isOpening = nowTick - connection.usedTicks[side]! > laneIdleMs * ticksPerMs;
     const openingTicks = isOpening ? this.#roundTripMs(from, to, connection.relay) * ticksPerMs : 0;
     // A later message waits for the same opening.

@@ -6,7 +6,8 @@ import { decodeSavedText } from '../../protocol/text/index.ts';
 import type { AgentGraph } from '../scenario/model.ts';
 
 /** Limits of the picture in the report. */
-const [drawnNodesMax, drawnEdgesMax] = [150, 900];
+const drawnNodesMax = 150;
+const drawnEdgesMax = 900;
 
 /**
  * Reads one edge per line, from the columns named source and target, or else from the first two. Columns are separated

@@ -167,7 +167,9 @@ export class MailLedger implements Witness {
 
   /** Counts the accepted single-receiver messages, and how many of them were delivered or became dead letters. */
   totals(): { readonly accepted: number; readonly handed: number; readonly dead: number } {
-    let [accepted, handed, dead] = [0, 0, 0];
+    let accepted = 0;
+    let handed = 0;
+    let dead = 0;
     for (const [id, sent] of this.#sent) {
       if ((sent.to === undefined && !sent.isToBest) || !sent.isAccepted) continue;
       accepted++;

@@ -15,11 +15,9 @@ export function meterCost(
   model: ConnectionModel,
 ): (elapsedMs: number) => Record<keyof typeof costMetrics, number> {
   model.chargeKeepAlive();
-  const [bytesBefore, countsBefore, evictedBefore] = [
-    [...model.sentBytes],
-    [...model.sentCounts],
-    model.evictedCount,
-  ];
+  const bytesBefore = [...model.sentBytes];
+  const countsBefore = [...model.sentCounts];
+  const evictedBefore = model.evictedCount;
   const mean = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
   const most = (values: readonly number[]) => values.reduce((best, value) => Math.max(best, value), 0);
   return (elapsedMs) => {

@@ -222,5 +222,6 @@ function idOf(message: Heard): string {
 }
 
 function describeCount(count: number): string {
-  return count === 0 ? 'hosts no agent' : count === 1 ? 'hosts an agent' : `hosts ${count} agents`;
+  if (count === 0) return 'hosts no agent';
+  return count === 1 ? 'hosts an agent' : `hosts ${count} agents`;
 }

@@ -381,7 +381,8 @@ function checkTeam(scenario: PeersScenario, fail: Fail): void {
   if (typeof scenario.cases === 'object' && members.some(({ hasLlm }) => hasLlm)) {
     fail('cases', 'an LLM cannot answer synthetic questions', 'Name a file of cases.');
   }
-  const [voters, size] = [scenario.ask?.vote ?? 0, members.length];
+  const voters = scenario.ask?.vote ?? 0;
+  const size = members.length;
   if (voters !== 'auto' && voters > size) {
     fail('ask', `the vote needs ${voters} agents, but the team has only ${size}`, 'Add agents.');
   }

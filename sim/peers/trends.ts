@@ -3,18 +3,22 @@ import { correlation, fitLine } from '../../analysis/statistics.ts';
 import type { RunResult, SeriesPoint } from '../scenario/model.ts';
 
 /** The share of the run that is examined, and the fewest samples that can show a trend. */
-const [tailShare, samplesMin] = [0.2, 5];
+const tailShare = 0.2;
+const samplesMin = 5;
 /** The change in that part must exceed this share of the metric's largest value, and stand out from the noise. */
-const [changeMin, correlationMin] = [0.02, 0.7];
+const changeMin = 0.02;
+const correlationMin = 0.7;
 
 /** @param samples the metrics over the whole run, oldest first */
 export function findTrends(samples: readonly SeriesPoint[]): NonNullable<RunResult['trends']> {
-  const [start, end] = [samples[0]?.at ?? 0, samples.at(-1)?.at ?? 0];
+  const start = samples[0]?.at ?? 0;
+  const end = samples.at(-1)?.at ?? 0;
   const found = [...Map.groupBy(samples, ({ metric }) => metric)].flatMap(([metric, all]) => {
     const count = all.filter(({ at }) => at >= end - tailShare * (end - start)).length;
     const tail = all.slice(-Math.max(count, samplesMin));
     if (tail.length < samplesMin) return [];
-    const [times, values] = [tail.map(({ at }) => at), tail.map(({ value }) => value)];
+    const times = tail.map(({ at }) => at);
+    const values = tail.map(({ value }) => value);
     const change = fitLine(times, values).slope * (end - times[0]!);
     const largest = Math.max(...all.map(({ value }) => Math.abs(value)));
     const isClear =

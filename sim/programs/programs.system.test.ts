@@ -193,7 +193,8 @@ test('defined agents on several nodes share a state, and their calls wait and un
       self.measure('total', Number(await self.call(heal, 'fine', { key: 'a' })));
       for (const [name, count] of Object.entries(counts)) self.measure(name, count);
     } });`);
-  const [first, again] = [run({ program }), run({ program })];
+  const first = run({ program });
+  const again = run({ program });
   expect(first.metrics).toMatchObject({ total: 2, drained: 3, undone: 1 });
   expect(again).toEqual(first);
 });

@@ -6,18 +6,14 @@ import type { ScenarioAbout } from './scenario-file.ts';
 import { describeSeeds, type Point, parseSeeds } from './sweep.ts';
 
 const about: ScenarioAbout = {
-  ...{
-    name: 'heat',
-    question: 'Does it get warm?',
-    model: { name: 'peers' },
-    parameters: {},
-    thresholds: [],
-  },
-  ...{
-    metrics: ['heat'],
-    meanings: { heat: 'mean temperature, °C' },
-    labels: { size: 'size of the fire, kg' },
-  },
+  name: 'heat',
+  question: 'Does it get warm?',
+  model: { name: 'peers' },
+  parameters: {},
+  thresholds: [],
+  metrics: ['heat'],
+  meanings: { heat: 'mean temperature, °C' },
+  labels: { size: 'size of the fire, kg' },
 };
 
 function runsOf(

@@ -74,7 +74,8 @@ export function answerStudyQuestion(about: ScenarioAbout, all: readonly Finished
 function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison): string {
   const { factor, from, to } = found.effectOf!;
   const other = Object.keys(found.point)[0]!;
-  const [name, otherName] = [labels[factor] ?? factor, labels[other] ?? other];
+  const name = labels[factor] ?? factor;
+  const otherName = labels[other] ?? other;
   const effects = `by ${show(found.leftMean)} when ${otherName} is ${found.point[other]}, and by ${show(found.rightMean)} when ${otherName} is ${found.otherPoint?.[other]}`;
   return `The effect of ${name} depends on ${otherName} (${showP(found.p)}, adjusted for the number of interactions): going from ${name} = ${from} to ${name} = ${to} changes ${found.metric} ${effects}.`;
 }
@@ -181,7 +182,8 @@ function describeEnds(
   isOrdered: boolean,
   unit: Unit,
 ): Effect {
-  const [first, last] = [levels[0]!, levels.at(-1)!];
+  const first = levels[0]!;
+  const last = levels.at(-1)!;
   const [before, after] = showApart(
     ...([0, 1].map((side) => meanOf(pairs.map((pair) => pair[side]!))) as [number, number]),
   );

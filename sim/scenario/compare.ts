@@ -119,7 +119,8 @@ export function contrastRuns(
       }
       const read = (run: FinishedRun) => figureOf(run, metric, measured);
       const values = pairs.flatMap(([a, b]) => {
-        const [left, right] = [read(a), read(b)];
+        const left = read(a);
+        const right = read(b);
         return left === undefined || right === undefined ? [] : [[left, right] as const];
       });
       return {
@@ -263,7 +264,7 @@ function describeVerdict(comparison: Omit<Comparison, 'verdict'>, testCount: num
   const tested = `${found}, ${describeTest(comparison, testCount)}`;
   if (!comparison.isClear) {
     return `No clear difference in ${metric}${where} (${tested}); a ${describePower(comparison)}`;
-}
+  }
   const size = Math.abs(comparison.cliffsDelta);
   const word = size < 0.147 ? 'negligible' : size < 0.33 ? 'small' : size < 0.474 ? 'medium' : 'large';
   const direction = difference > 0 ? 'higher' : 'lower';

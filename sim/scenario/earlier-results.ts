@@ -79,7 +79,8 @@ function linkRuns(folder: string, target: string, isWanted: (name: string) => bo
   mkdirSync(join(target, 'runs'));
   for (const name of readdirSync(join(folder, 'runs'))) {
     if (!isWanted(name) || name.endsWith('.part')) continue;
-    const [from, to] = [join(folder, 'runs', name), join(target, 'runs', name)];
+    const from = join(folder, 'runs', name);
+    const to = join(target, 'runs', name);
     try {
       linkSync(from, to);
     } catch {

@@ -23,7 +23,8 @@ export interface Estimate extends LlmUsage {
 }
 
 /** Of each kind of call, the first ones are real. Later ones are if their number or their length has grown by this factor. */
-const [firstRealCount, realSpacing] = [16, 1.5];
+const firstRealCount = 16;
+const realSpacing = 1.5;
 /** Beyond so many kinds, as when each agent has its own schema, a new kind gets one real call. */
 const kindsMax = 6;
 
@@ -72,7 +73,8 @@ export async function estimateUsage(tasks: readonly RunTask[], callModel: CallMo
     rmSync(folder, { recursive: true });
   }
   const calls = await imitator.measure();
-  const [first, further] = [sumUsage(calls.slice(0, ends[0])), sumUsage(calls.slice(ends[0]))];
+  const first = sumUsage(calls.slice(0, ends[0]));
+  const further = sumUsage(calls.slice(ends[0]));
   const scale = (name: keyof LlmUsage) => (first[name] ?? 0) + (seeds.length - 1) * (further[name] ?? 0);
   return {
     calls: scale('calls'),
@@ -173,7 +175,8 @@ class Imitator {
 function fitInputTokens(samples: readonly Sample[]): (chars: number) => number {
   const xs = samples.map(({ chars }) => chars);
   const ys = samples.map(({ answer }) => measureCall(answer).inputTokens);
-  const [x, y] = [meanOf(xs), meanOf(ys)];
+  const x = meanOf(xs);
+  const y = meanOf(ys);
   if (Math.max(...xs) < 1.2 * Math.min(...xs)) return (chars) => (chars * y) / x;
   const slope =
     meanOf(xs.map((value, at) => (value - x) * (ys[at]! - y))) / meanOf(xs.map((value) => (value - x) ** 2));

@@ -150,5 +150,6 @@ export class GossipLog implements GossipWatch {
 }
 
 function describeHops(hops: number): string {
-  return hops === 0 ? 'first publisher' : hops === 1 ? '1 hop away' : `${hops} hops away`;
+  if (hops === 0) return 'first publisher';
+  return hops === 1 ? '1 hop away' : `${hops} hops away`;
 }

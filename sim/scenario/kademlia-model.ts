@@ -76,7 +76,8 @@ function runScenario(scenario: KademliaScenario, seed: number): RunResult {
   const judged = scenario.peers <= 10_000 ? scenario.lookups : Math.min(judgedMax, scenario.lookups);
   for (let i = 0; i < scenario.lookups; i++) {
     const asker = honest[draw.below(honest.length)]!;
-    const [high, low] = [draw.uint32(), draw.uint32()];
+    const high = draw.uint32();
+    const low = draw.uint32();
     const trace = log.follow(i, asker);
     const found = network.lookup(asker, high, low, trace === undefined ? {} : { trace });
     log.ended(i, asker, found);

@@ -141,7 +141,8 @@ function formatThresholds(summary: Summary): string {
     const where =
       met.length === 1 ? describePoint(met[0]!.point) : `${met.length} of ${same.length} settings`;
     const values = met.map(({ value }) => value);
-    const [low, high] = [Math.min(...values), Math.max(...values)];
+    const low = Math.min(...values);
+    const high = Math.max(...values);
     const range = low === high ? showNumber(low) : `${showNumber(low)} to ${showNumber(high)}`;
     const sight = describeSight(
       same.reduce((worst, result) => (sightOf(result) > sightOf(worst) ? result : worst)),
@@ -203,7 +204,8 @@ function formatGraph(runs: readonly FinishedRun[]): string {
   const figures = distinct.slice(0, graphsMax).map(([run]) => {
     const { task, result } = run!;
     const { agentCount, meanDegree, minDegree, maxDegree, drawnAgents, drawnEdges } = result.graph!;
-    const [agents, edges] = [drawnAgents.split(' ').length, drawnEdges.match(/\S+/g)?.length ?? 0];
+    const agents = drawnAgents.split(' ').length;
+    const edges = drawnEdges.match(/\S+/g)?.length ?? 0;
     const isWhole = agents === agentCount && edges === Math.round((meanDegree * agentCount) / 2);
     const part = isWhole
       ? ''

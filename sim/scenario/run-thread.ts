@@ -74,9 +74,11 @@ export class RunThread {
   /** Creates the watchdog check. It counts checks instead of time, so that a suspended computer does not trigger it. */
   #watch(onHang: (agent: string) => void): () => void {
     const { cells } = this.#pulse;
-    let [lookCount, lastCall] = [0, -1];
+    let lookCount = 0;
+    let lastCall = -1;
     return () => {
-      const [agent, call] = [Atomics.load(cells, 0), Atomics.load(cells, 1)];
+      const agent = Atomics.load(cells, 0);
+      const call = Atomics.load(cells, 1);
       lookCount = agent !== 0 && call === lastCall ? lookCount + 1 : 0;
       lastCall = call;
       if (lookCount === looksMax) onHang(agent > 0 ? `a${agent - 1}` : 'the environment or the observer');

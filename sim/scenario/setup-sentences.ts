@@ -120,9 +120,10 @@ function describeTeam(all: Settings, questionCounts: readonly number[]): readonl
   const scripted = [...Map.groupBy(groups, ({ says }) => says)].filter(
     ([says, own]) => says !== undefined && own.some(({ count }) => count !== 0),
   );
-  const voters = either(all, ({ ask: { vote = 0 } = {} }) =>
-    vote === 'auto' ? 'a weighted vote' : vote > 1 ? `a vote of ${vote} agents` : 'the team’s lead agent',
-  );
+  const voters = either(all, ({ ask: { vote = 0 } = {} }) => {
+    if (vote === 'auto') return 'a weighted vote';
+    return vote > 1 ? `a vote of ${vote} agents` : 'the team’s lead agent';
+  });
   const lies = groups.flatMap((group) => group.lies ?? []);
   const [rated, voted] = (['rateShare', 'voteShare'] as const).map((key) =>
     either(all, ({ ask }) => (ask?.[key] === undefined ? undefined : percent(ask[key]))),
@@ -218,10 +219,8 @@ function describeLatency(latency: Latency): string {
 
 function describeFault(fault: FaultEntry): string {
   const { kind, fromMs, untilMs } = fault;
-  const [packets, nodes] = [
-    `${percent(fault.share)} of the packets`,
-    `${percent(fault.peerShare)} of the nodes`,
-  ];
+  const packets = `${percent(fault.share)} of the packets`;
+  const nodes = `${percent(fault.peerShare)} of the nodes`;
   const words: Record<string, string> = {
     drop: `the loss of ${packets}${fault.peerShare === undefined ? '' : ` at ${nodes}`}`,
     duplicate: `the duplication of ${packets}`,

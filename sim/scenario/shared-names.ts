@@ -11,7 +11,8 @@ const advice =
 export function refuseSweptServers(tasks: Tasks): void {
   const first = new Map<string, string>();
   for (const { path, name, urls } of listServers(tasks)) {
-    const [key, own] = [JSON.stringify([path, name]), urls.join(' and ')];
+    const key = JSON.stringify([path, name]);
+    const own = urls.join(' and ');
     const other = first.get(key) ?? own;
     first.set(key, other);
     if (other === own) continue;

@@ -88,7 +88,8 @@ test('a plot without `x` shows the share of runs with at least each value', asyn
 test('an observer can choose the start of a time, and is told of a misspelt metric', async () => {
   const timed = (name: string, sinceMs: number) =>
     study(name, '', '', `totalOf('infromed'); timeUntil('informed', true, ${sinceMs});`);
-  const [whole, later] = [await timed('whole', 0), await timed('later', 70)];
+  const whole = await timed('whole', 0);
+  const later = await timed('later', 70);
   expect(whole.report).toContain('reads the metric infromed');
   const [wholeMs, laterMs] = [whole, later].map(({ summary }) => summary.points[0]!.metrics.informed!.mean);
   expect(wholeMs! - laterMs!).toBe(70);

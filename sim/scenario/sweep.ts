@@ -49,7 +49,9 @@ export function parseValues(value: ScalarValue | readonly ScalarValue[]): readon
   if (typeof value !== 'string') return [value as ScalarValue];
   const match = /^\s*(-?[\d.]+)\.\.(-?[\d.]+)(?:\s+step\s+([\d.]+))?\s*$/.exec(value);
   if (match === null) return [...new Set(value.split(',').map((part) => toScalar(part.trim())))];
-  const [first, last, step] = [Number(match[1]), Number(match[2]), Number(match[3] ?? 1)];
+  const first = Number(match[1]);
+  const last = Number(match[2]);
+  const step = Number(match[3] ?? 1);
   const count = Math.floor((last - first) / step + 1e-9) + 1;
   if (!(step > 0) || !(count >= 1 && count <= runsMax)) {
     throw new AmpError('AMP-1903', `"${value}" is not a range. Write 0..40 step 5.`);

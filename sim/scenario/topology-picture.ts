@@ -43,7 +43,8 @@ export function drawTopology({ about, nodes, edges }: Topology, places = placeAl
   const kinds = [...new Set(nodes.map(({ kind }) => kind))];
   const most = Math.max(1, ...edges.map(([, , weight]) => weight));
   const lines = edges.map(([a, b, weight]) => {
-    const [from, to] = [places[a]!, places[b]!];
+    const from = places[a]!;
+    const to = places[b]!;
     const width = (0.8 + 2.2 * Math.sqrt(weight / most)).toFixed(2);
     return `<line x1="${from.x}" y1="${from.y}" x2="${to.x}" y2="${to.y}" stroke-width="${width}"/>`;
   });

@@ -44,14 +44,18 @@ export class Space {
   /** Places the agents at random. On a grid, each gets a cell of its own while there are empty ones. */
   constructor(settings: SpaceSettings, agentCount: number, random: RandomStream) {
     const { kind, width, height, wrap = true } = settings;
-    [this.width, this.height, this.#wraps] = [width, height, wrap];
+    this.width = width;
+    this.height = height;
+    this.#wraps = wrap;
     this.#isGrid = kind === 'grid';
     this.#isDiamond = settings.neighbourhood === 'von-neumann';
     const side = Math.sqrt((bucketAgents * width * height) / agentCount);
     const divide = (length: number) =>
       this.#isGrid ? length : Math.max(1, Math.min(agentCount, Math.floor(length / side)));
-    [this.#columns, this.#rows] = [divide(width), divide(height)];
-    [this.#xScale, this.#yScale] = [this.#columns / width, this.#rows / height];
+    this.#columns = divide(width);
+    this.#rows = divide(height);
+    this.#xScale = this.#columns / width;
+    this.#yScale = this.#rows / height;
     this.xs = new Float64Array(agentCount);
     this.ys = new Float64Array(agentCount);
     this.#seenXs = new Float64Array(agentCount);
@@ -77,10 +81,14 @@ export class Space {
   /** Places the agent with the next index. Others see it at once. */
   add(agent: number, { x, y }: Position): void {
     if (agent === this.xs.length) {
-      [this.xs, this.ys] = [doubled(this.xs), doubled(this.ys)];
-      [this.#seenXs, this.#seenYs] = [doubled(this.#seenXs), doubled(this.#seenYs)];
-      [this.#next, this.#previous] = [doubled(this.#next), doubled(this.#previous)];
-      [this.found, this.#buckets] = [doubled(this.found), doubled(this.#buckets).fill(none, agent)];
+      this.xs = doubled(this.xs);
+      this.ys = doubled(this.ys);
+      this.#seenXs = doubled(this.#seenXs);
+      this.#seenYs = doubled(this.#seenYs);
+      this.#next = doubled(this.#next);
+      this.#previous = doubled(this.#previous);
+      this.found = doubled(this.found);
+      this.#buckets = doubled(this.#buckets).fill(none, agent);
     }
     this.move(agent, x, y);
     this.#publish(agent);
@@ -219,13 +227,15 @@ export class Space {
   #bound(at: number, length: number): number {
     if (at >= 0 && at < length) return at;
     if (this.#wraps) return ((at % length) + length) % length;
-    return at < 0 ? 0 : this.#isGrid ? length - 1 : length * (1 - Number.EPSILON);
+    if (at < 0) return 0;
+    return this.#isGrid ? length - 1 : length * (1 - Number.EPSILON);
   }
 
   /** The shorter of the two ways around. */
   #shorten(way: number, length: number): number {
     if (!this.#wraps) return way;
-    return 2 * way > length ? way - length : 2 * way < -length ? way + length : way;
+    if (2 * way > length) return way - length;
+    return 2 * way < -length ? way + length : way;
   }
 
   #isWithin(dx: number, dy: number, radius: number): boolean {
@@ -288,7 +298,8 @@ function doubled<List extends Int32Array | Float64Array>(list: List): List {
 }
 
 function wrapOnce(at: number, count: number): number {
-  return at < 0 ? at + count : at >= count ? at - count : at;
+  if (at < 0) return at + count;
+  return at >= count ? at - count : at;
 }
 
 function checkRadius(radius: number): void {

@@ -39,7 +39,8 @@ export type StepScenario = {
 export const defaultStepMs = 1_000;
 
 /** A grid takes 12 bytes for each cell, and a field 16, so these limits allow about 1 GB. */
-const [cellsMax, fieldsMax] = [4_000_000, 16];
+const cellsMax = 4_000_000;
+const fieldsMax = 16;
 
 /** A frame of the viewer has one byte for an agent's kind. */
 const kindsMax = 256;

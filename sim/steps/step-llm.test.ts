@@ -18,7 +18,8 @@ const answer = (text: string) => ({ text, tokenCount: 11, writtenCount: 1 });
 /** @param bodies of the handler `step`, with the context `c`. The parameter `at` chooses one for each run. */
 async function study(bodies: readonly string[], callModel: CallModel, keys: object = {}, sweep = {}) {
   const folder = mkdtempSync(join(root, 'study-'));
-  const [behaviour, path] = [join(folder, 'model.ts'), join(folder, 'model.yaml')];
+  const behaviour = join(folder, 'model.ts');
+  const path = join(folder, 'model.yaml');
   writeFileSync(
     behaviour,
     `export const settings = { at: 0 };
@@ -57,13 +58,19 @@ test('the calls of a round overlap, and the order in which they finish has no ef
       });
     return study([gossip], callModel, { topology: { kind: 'ring', degree: 2 } });
   };
-  const [first, second] = [await run(false), await run(true)];
+  const first = await run(false);
+  const second = await run(true);
   expect(second.calls).toEqual(first.calls);
   const { metrics, digest } = first.runs[0]!.result;
   expect(second.runs[0]!.result.digest).toBe(digest);
   expect(metrics).toMatchObject({ confused: 0, advanced: metrics.said });
   expect(first.calls.find(({ agent, step }) => agent === 0 && step === 2)).toMatchObject({
-    ...{ run: 0, seed: 1, at: 0, tokens: 11, inputTokens: 10, cost: 0.00002 },
+    run: 0,
+    seed: 1,
+    at: 0,
+    tokens: 11,
+    inputTokens: 10,
+    cost: 0.00002,
     prompt: expect.stringMatching(/heard (1,3|3,1)$/),
   });
   expect(findUsage(first.runs)).toMatchObject({ calls: 8, tokens: 88, cost: expect.closeTo(0.00016, 9) });

@@ -137,7 +137,8 @@ export class StepLlm {
       this.#enter(agent, resume);
       onPause();
     }
-    [this.#waiting, this.#next] = [[], 0];
+    this.#waiting = [];
+    this.#next = 0;
     for (const { agent, handler } of this.#open) {
       this.#module.fail(agent, new Error(`\`${handler}\` waits for a promise that no LLM reply settles`));
     }

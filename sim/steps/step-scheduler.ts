@@ -29,7 +29,8 @@ export interface StepSchedulerInit {
 const messagesMax = 10_000_000;
 
 /** The most agents that live at once, and in a whole run. A removed agent still takes about 100 bytes. */
-const [livingMax, bornMax] = [2_000_000, 10_000_000];
+const livingMax = 2_000_000;
+const bornMax = 10_000_000;
 
 /** Agents that are loaded into the CPU's cache together. */
 const prefetchCount = 64;
@@ -124,7 +125,8 @@ export class StepScheduler {
   #add(kind: number, agentCount: number): StepAgent {
     const { realm, scenario } = this.#init;
     const { roster } = this.state;
-    const [index, name] = [roster.agents.length, roster.kindNames[kind]];
+    const index = roster.agents.length;
+    const name = roster.kindNames[kind];
     const handlers =
       scenario.stages && this.#stages.filter((stage) => stage.kind === kind).map(({ handler }) => handler);
     const agent = realm.makeStepAgent(index, agentCount, this.#settings[index]!, name, handlers);

@@ -19,7 +19,8 @@ let fileCount = 0;
 const grid = { kind: 'grid', width: 7, height: 4 } as const;
 
 function study(code: string, keys: object = {}, seeds = [1]) {
-  const [behaviour, path] = [join(folder, `m${fileCount}.ts`), join(folder, `m${fileCount++}.yaml`)];
+  const behaviour = join(folder, `m${fileCount}.ts`);
+  const path = join(folder, `m${fileCount++}.yaml`);
   writeFileSync(behaviour, code);
   const scenario = { name: 'm', question: 'Why?', model: 'peers', peers: 6, steps: 10, behaviour, ...keys };
   writeFileSync(path, JSON.stringify(scenario));
@@ -59,7 +60,8 @@ describe('a space', () => {
         expect(own.x >= 0 && own.x < width && own.y >= 0 && own.y < height).toBe(true);
         const radius = random.pick([0, 1, 1.5, 2, 3, 5, 100]);
         const isNear = ({ x, y }: { x: number; y: number }) => {
-          const [dx, dy] = [way(x, own.x, width), way(y, own.y, height)];
+          const dx = way(x, own.x, width);
+          const dy = way(y, own.y, height);
           return (
             (kind === 'continuous' ? Math.hypot(dx, dy) : neighbourhood ? dx + dy : Math.max(dx, dy)) <=
             radius

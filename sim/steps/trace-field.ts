@@ -23,8 +23,12 @@ export class TraceField implements StepField {
   isOverdrawn = false;
 
   constructor(name: string, settings: FieldSettings, { width, height, wrap = true }: SpaceSettings) {
-    [this.name, this.#width, this.#height, this.#wraps] = [name, width, height, wrap];
-    [this.#decay, this.#diffusion] = [settings.decay ?? 0, settings.diffusion ?? 0];
+    this.name = name;
+    this.#width = width;
+    this.#height = height;
+    this.#wraps = wrap;
+    this.#decay = settings.decay ?? 0;
+    this.#diffusion = settings.diffusion ?? 0;
     this.cells = new Float64Array(width * height);
     this.#spare = new Float64Array(width * height);
     this.#written = this.cells;
@@ -83,7 +87,10 @@ export class TraceField implements StepField {
   /** Each cell gives an equal part to its eight neighbours. At an edge it keeps the parts of the missing ones. */
   #diffuse(): void {
     const { cells } = this;
-    const [width, height, sums, part] = [this.#width, this.#height, this.#spare, this.#diffusion / 8];
+    const width = this.#width;
+    const height = this.#height;
+    const sums = this.#spare;
+    const part = this.#diffusion / 8;
     const across = this.#wraps ? 1 : 0;
     for (let start = 0; start < cells.length; start += width) {
       for (let x = 0; x < width; x++) {

@@ -200,7 +200,10 @@ export class TeamHost {
     usage.latencyMs = nowMs - beganMs;
     const accuracy = Number(answer !== '' && this.#isRight(question, answer));
     this.#answers.push({
-      ...{ question: question.ask, answer, end, usage },
+      question: question.ask,
+      answer,
+      end,
+      usage,
       agents: [...called].map(({ name }) => name),
       liars: [...called].flatMap(({ name, says, lies }) => ((says ?? lies) === undefined ? [] : name)),
       metrics: { accuracy, answeredShare: Number(answer !== '') },
@@ -274,12 +277,10 @@ export class TeamHost {
         return { name, path, facts, failover, can, models: modelsOf(member) };
       }),
       cases: this.#cases.map((example) => ({
-        ...{
-          ask: example.ask,
-          facts: example.facts,
-          attach: example.attach.map(attach),
-          vote: this.#voteOn(example),
-        },
+        ask: example.ask,
+        facts: example.facts,
+        attach: example.attach.map(attach),
+        vote: this.#voteOn(example),
         // Without votes, the questions that `voteShare` names stay unshared, so that an ablation changes one thing.
         isShared:
           share && this.#voteOn(example) === undefined && !(example.isVoted && voteShare !== undefined),

@@ -23,7 +23,8 @@ export interface JobFigures {
 }
 
 const curveMetrics = ['accuracy', 'calls', 'cost', 'liarShare'];
-const [curvePointsMax, windowMin] = [10, 5];
+const curvePointsMax = 10;
+const windowMin = 5;
 
 export function measureCases(
   cases: readonly CaseResult[],

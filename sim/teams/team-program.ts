@@ -88,7 +88,11 @@ async function startMember(team: TeamBridge, plan: TeamPlan, member: number, nod
     serveModel(agent, {
       ...file,
       can: can.join('. '),
-      ...{ models, tools, store, requires: file.requires ?? [], priority: file.priority ?? 'normal' },
+      models,
+      tools,
+      store,
+      requires: file.requires ?? [],
+      priority: file.priority ?? 'normal',
       instructions: [file.instructions ?? [], facts].flat().join('\n\n') || undefined,
       similarity: (left, right) => team.similarity(left, right),
       onNote: () => undefined,

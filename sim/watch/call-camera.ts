@@ -4,7 +4,8 @@ import { type FilmCall, type FilmPart, filmStepMs } from './film.ts';
 
 /** Returns a function that shows the calls which have been added to the transcript since it was last called. */
 export function createCallCamera(bytesMax: number, show: (part: FilmPart) => void) {
-  let [seenCount, bytes] = [0, 0];
+  let seenCount = 0;
+  let bytes = 0;
   return (transcript: readonly TranscriptCall[]): void => {
     const added = transcript.slice(seenCount);
     seenCount = transcript.length;

@@ -15,7 +15,8 @@ const metricsMax = 8;
 /** A larger field is drawn in blocks of cells, each with its strongest value. */
 const sideMax = 200;
 /** A larger graph is unreadable on a circle. */
-const [circleAgentsMax, edgesMax] = [200, 2_000];
+const circleAgentsMax = 200;
+const edgesMax = 2_000;
 
 export class StepCamera {
   readonly #scenario: PeersScenario;
@@ -31,7 +32,9 @@ export class StepCamera {
     const { peers, steps = 0, space, topology } = scenario;
     this.#isOnCircle =
       !space && !['all', 'grid', undefined].includes(topology?.kind) && peers <= circleAgentsMax;
-    [this.#scenario, this.#size, this.#show] = [scenario, size, show];
+    this.#scenario = scenario;
+    this.#size = size;
+    this.#show = show;
     const side = Math.ceil(Math.sqrt(Math.min(peers, agentsMax)));
     const { width, height, kind } = space ?? {
       width: side,
@@ -114,7 +117,8 @@ export class StepCamera {
 
   #keepChanged<Value>(kind: string, entries: readonly (readonly [string, Value])[]): Record<string, Value> {
     const changed = entries.filter(([name, value]) => {
-      const [key, text] = [`${kind} ${name}`, JSON.stringify(value)];
+      const key = `${kind} ${name}`;
+      const text = JSON.stringify(value);
       return this.#shown.get(key) !== text && this.#shown.set(key, text);
     });
     return Object.fromEntries(changed);
@@ -141,7 +145,8 @@ export class StepCamera {
 
   #shrink(cells: Float64Array): FilmField {
     const { width, height } = this.#scenario.space!;
-    const [columns, rows] = [Math.min(width, sideMax), Math.min(height, sideMax)];
+    const columns = Math.min(width, sideMax);
+    const rows = Math.min(height, sideMax);
     const blocks = new Float64Array(columns * rows);
     let max = 0;
     for (let y = 0; y < height; y++) {

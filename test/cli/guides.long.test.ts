@@ -84,15 +84,18 @@ exec "${process.execPath}" "${bin}" "$@"\n`,
   for (const name of ['examples', 'deploy']) cpSync(fromRoot(name), join(folder, name), { recursive: true });
   const env = {
     PATH: [join(folder, 'bin'), dirname(process.execPath), process.env.PATH].join(delimiter),
-    ...{ HOME: folder, AMPMESH_HOME: join(folder, 'home'), NO_COLOR: '1', AMPMESH_MODEL_URLS: origin },
-    ...{ AMPMESH_PORT: '0', AMPMESH_EMBEDDER: 'builtin', NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
-    ...{
-      OLLAMA_HOST: origin,
-      OPENAI_API_KEY: 'sk-for-the-mock',
-      EMAIL: 'reader@example.org',
-      GIT_AUTHOR_NAME: 'Reader',
-      GIT_COMMITTER_NAME: 'Reader',
-    },
+    HOME: folder,
+    AMPMESH_HOME: join(folder, 'home'),
+    NO_COLOR: '1',
+    AMPMESH_MODEL_URLS: origin,
+    AMPMESH_PORT: '0',
+    AMPMESH_EMBEDDER: 'builtin',
+    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+    OLLAMA_HOST: origin,
+    OPENAI_API_KEY: 'sk-for-the-mock',
+    EMAIL: 'reader@example.org',
+    GIT_AUTHOR_NAME: 'Reader',
+    GIT_COMMITTER_NAME: 'Reader',
   };
   return { folder, env, localise };
 }
@@ -102,7 +105,9 @@ test.for(Object.entries(guides))('docs/%s', { timeout: 600_000 }, async ([name, 
   const { folder, env, localise } = openFolder(guide, page);
   const endings: (() => Promise<unknown>)[] = [];
   const [PORT, TLS_PORT] = (await findFreePorts(2)).map(String);
-  let [output, id, NODE_URL] = ['', '', ''];
+  let output = '';
+  let id = '';
+  let NODE_URL = '';
   onTestFinished(async () => {
     const stopAll =
       'touch services; sort -u services | while read -r one; do AMPMESH_HOME=$one ampmesh down; done';
@@ -126,7 +131,8 @@ test.for(Object.entries(guides))('docs/%s', { timeout: 600_000 }, async ([name, 
     let own = '';
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
-        [own, output] = [own + text, output + text];
+        own = own + text;
+        output = output + text;
         if (stream === child.stdout && /--detach|graph claim/.test(line)) id = text.trim();
         if (ready?.test(own)) isReady.resolve([0]);
       });

@@ -11,7 +11,11 @@ const tokenFile = join(folder, 'token');
 
 function publish(name: string, port: number, pid = process.pid): void {
   publishLocalNode({
-    ...{ name, pid, mesh: 'm', tokenFile, startedAtMs: port },
+    name,
+    pid,
+    mesh: 'm',
+    tokenFile,
+    startedAtMs: port,
     agentUrl: `ws://127.0.0.1:${port}/amp/mesh`,
     httpUrl: `http://127.0.0.1:${port}`,
   });
@@ -61,13 +65,21 @@ test('an agent connects to a node that started later, unless another was named o
   const start = (name: string, isFirst: boolean, project = name) => {
     writeFileSync(join(folder, name), `token of ${name}`);
     return publishLocalNode({
-      ...{ name, isFirst, pid: process.pid, mesh: 'moving', startedAtMs: 0, folder: project },
-      ...{ agentUrl: name, httpUrl: name, tokenFile: join(folder, name) },
+      name,
+      isFirst,
+      pid: process.pid,
+      mesh: 'moving',
+      startedAtMs: 0,
+      folder: project,
+      agentUrl: name,
+      httpUrl: name,
+      tokenFile: join(folder, name),
     });
   };
   const stopOwn = start('own', true, process.cwd());
   const follow = (node?: string) => followAddress(findNodes({ node, json: true }, 'agent', {})[0]!);
-  const [free, named] = [follow(), follow('own')];
+  const free = follow();
+  const named = follow('own');
   stopOwn();
   const stopForeign = start('foreign', true);
   expect(free.url).toBe('own');

@@ -37,18 +37,36 @@ const did = 'did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK';
 /** Every text of a node's answers is an agent's. */
 const views: Readonly<Record<string, (text: string, at: number) => object>> = {
   '/approvals': (text, at) => ({
-    ...{ id: id(at), question: text, options: [text], from: did, fromName: text, why: text, at: 1 },
+    id: id(at),
+    question: text,
+    options: [text],
+    from: did,
+    fromName: text,
+    why: text,
+    at: 1,
     held: JSON.stringify({ id: id(at), type: 'award', from: did, space: text, content: text }),
   }),
   '/events': (text, at) => ({
-    ...{ kind: 'space-entry', seq: at, atMs: at, node: text, message: id(at), from: did },
-    ...{ name: text, type: text, excerpt: text, space: text },
+    kind: 'space-entry',
+    seq: at,
+    atMs: at,
+    node: text,
+    message: id(at),
+    from: did,
+    name: text,
+    type: text,
+    excerpt: text,
+    space: text,
   }),
   '/trail': () => ({}),
   '/messages': (text, at) => ({ id: id(at), content: text }),
   '/agents': (text) => ({ name: text, did, node: did, isOnline: true, capabilities: [text] }),
   '/track-records': (text) => ({
-    ...{ model: text, quality: 0.5, evidence: 9, sources: { known: 9 }, curve: [0.5] },
+    model: text,
+    quality: 0.5,
+    evidence: 9,
+    sources: { known: 9 },
+    curve: [0.5],
     subjects: [{ subject: text, quality: 0.5, evidence: 9 }],
   }),
   '/peers': (text) => ({ node: did, address: text, direction: text }),
@@ -56,9 +74,20 @@ const views: Readonly<Record<string, (text: string, at: number) => object>> = {
   '/decisions': (text, at) => ({ decision: id(at), rule: text, question: text, outcome: text }),
   '/tokens': (text) => ({ name: text, may: [text], expiresAt: 1, signer: did }),
   '/memory': (text, at) => ({
-    ...{ id: `${did}/${id(at)}`, status: text, support: 1, dispute: 0, body: { type: text, text } },
-    ...{ location: text, kind: text, amount: 1, authors: [text] },
-    ...{ at: 1, author: did, key: text, value: text, mark: { epoch: 'e', seq: at } },
+    id: `${did}/${id(at)}`,
+    status: text,
+    support: 1,
+    dispute: 0,
+    body: { type: text, text },
+    location: text,
+    kind: text,
+    amount: 1,
+    authors: [text],
+    at: 1,
+    author: did,
+    key: text,
+    value: text,
+    mark: { epoch: 'e', seq: at },
   }),
 };
 const node = createServer((request, response) => {
@@ -175,7 +204,12 @@ test('ampmesh why shows each message in its own line', async () => {
 
 test("a job's timeline and the node's log have a line of their own for each name", async () => {
   const events = hostile.map((name, at) => ({
-    ...{ kind: 'agent-joined' as const, seq: at, atMs: at, node: 'n', agent: did, name },
+    kind: 'agent-joined' as const,
+    seq: at,
+    atMs: at,
+    node: 'n',
+    agent: did,
+    name,
   }));
   const timeline = createTimeline({ startAtMs: 0, isColoured: true, columns, write: (line) => note(line) });
   expectHonest(await capture(() => events.forEach(timeline.showEvent)));
@@ -215,18 +249,22 @@ test('a certificate cannot print a verdict of its own, nor hide the true one', a
     const question = `${text}${'decided: yes '.repeat(30)}`;
     const place = { mesh: 'm', space: 'commons' };
     const decision = signObject(keys, voter, decisionDomains.decision, {
-      ...{ record: 'decision' as const, ...place, id: id(at), question, options: ['yes', 'no'] },
-      ...{ rule: { method: 'majority' as const }, voters: [{ did: voter, key: voter, weight: 1 }] },
-      ...{ closesAt: 1_000, asker: voter },
+      record: 'decision' as const,
+      ...place,
+      id: id(at),
+      question,
+      options: ['yes', 'no'],
+      rule: { method: 'majority' as const },
+      voters: [{ did: voter, key: voter, weight: 1 }],
+      closesAt: 1_000,
+      asker: voter,
     });
     const ballot = signObject(keys, voter, decisionDomains.ballot, {
-      ...{
-        record: 'ballot' as const,
-        ...place,
-        decision: hashDecision(keys, decision),
-        voter,
-        choice: ['no'],
-      },
+      record: 'ballot' as const,
+      ...place,
+      decision: hashDecision(keys, decision),
+      voter,
+      choice: ['no'],
     });
     const file = join(folder, 'certificate.json');
     writeFileSync(file, JSON.stringify(closeDecision(keys, { decision, ballots: [ballot] })));

@@ -45,7 +45,8 @@ test('five real nodes: a message reaches an agent that its sender’s node has n
 });
 
 test('a question skips a program with side effects that only the DHT knows', async () => {
-  const [near, far] = [await mesh.start(), await mesh.start()];
+  const near = await mesh.start();
+  const far = await mesh.start();
   const capability = 'Pays invoices of suppliers';
   for (const [name, text] of [
     [atMostOnceVersion, capability],

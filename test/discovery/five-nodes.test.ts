@@ -16,13 +16,17 @@ let inChild: Agent;
 beforeAll(async () => {
   await mesh.startSome(4);
   child = await spawnNode({
-    ...{ name: 'child', data: join(mesh.folder, 'child'), mesh: mesh.mesh },
+    name: 'child',
+    data: join(mesh.folder, 'child'),
+    mesh: mesh.mesh,
     bootstrap: mesh.nodes.flatMap((node) => [...node.transport.addresses()]),
   });
   for (const node of mesh.nodes) seekers.push(await mesh.attach(node, 'seeker'));
   const access = { url: child.agentUrl, token: child.token };
   inChild = await connectAgent({
-    ...{ nodes: [access], name: 'glazier', key: await createAgentKey() },
+    nodes: [access],
+    name: 'glazier',
+    key: await createAgentKey(),
     capabilities: [{ text: 'repair broken window glass' }],
   });
   await until(() => mesh.nodes.every((node) => node.peer.peers().length === 4));

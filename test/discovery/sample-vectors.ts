@@ -47,7 +47,9 @@ export function makeSample(init: SampleInit): VectorSample {
     return sum / queries.length;
   };
   return {
-    ...{ vectors, queries, nearest: ranked.map((hits) => hits.map((hit) => hit.at)) },
+    vectors,
+    queries,
+    nearest: ranked.map((hits) => hits.map((hit) => hit.at)),
     neighbourCosines: [cosineAt(0), cosineAt(4), cosineAt(9)],
   };
 }

@@ -46,7 +46,10 @@ export async function inFlowWorld<Value>(
 ): Promise<Value> {
   const skewsMs = Array.from({ length: nodeCount }, () => 0);
   const world = new PeerWorld({
-    ...{ seed, peerCount: nodeCount, eventsMax: 100, skewsMs },
+    seed,
+    peerCount: nodeCount,
+    eventsMax: 100,
+    skewsMs,
     link: {
       latency: roundTripMs
         ? { kind: 'constant', ms: roundTripMs / 2 }
@@ -85,11 +88,9 @@ export async function inFlowWorld<Value>(
   };
   const real = [Date.now, performance.now, Math.random] as const;
   for (const [name, value] of Object.entries(globals)) vi.stubGlobal(name, value);
-  [Date.now, performance.now, Math.random] = [
-    () => Math.floor(world.nowMs) + skewsMs[0]!,
-    () => world.nowMs,
-    () => random.below(1e6) / 1e6,
-  ];
+  Date.now = () => Math.floor(world.nowMs) + skewsMs[0]!;
+  performance.now = () => world.nowMs;
+  Math.random = () => random.below(1e6) / 1e6;
   // As in a browser, the client then signs through `crypto` alone.
   const modules = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
   try {
@@ -153,7 +154,11 @@ async function settle(
   const owner = await join('owner');
   const flows = openFlows(owner, { timeoutMs: Infinity });
   return {
-    ...{ world, boot, join, owner, flows },
+    world,
+    boot,
+    join,
+    owner,
+    flows,
     kill(place: number): void {
       world.crash(place);
       closeSockets(place);

@@ -8,7 +8,11 @@ import * as root from '../../index.ts';
 async function listBundled(names: string): Promise<string[]> {
   const { metafile } = await build({
     stdin: { contents: `export { ${names} } from '../../client.ts';`, resolveDir: import.meta.dirname },
-    ...{ bundle: true, write: false, metafile: true, format: 'esm', platform: 'browser' },
+    bundle: true,
+    write: false,
+    metafile: true,
+    format: 'esm',
+    platform: 'browser',
   });
   const inputs = Object.values(metafile.outputs).flatMap((output) => Object.entries(output.inputs));
   return inputs.filter(([, { bytesInOutput }]) => bytesInOutput > 0).map(([path]) => path);

@@ -29,12 +29,12 @@ function neverFinishing() {
   return { handler, started: started.promise };
 }
 
-const [asker, member, contractor] = [
-  await connect('asker'),
-  await connect('member'),
-  await connect('contractor'),
-];
-const [item, contract, task] = [neverFinishing(), neverFinishing(), neverFinishing()];
+const asker = await connect('asker');
+const member = await connect('member');
+const contractor = await connect('contractor');
+const item = neverFinishing();
+const contract = neverFinishing();
+const task = neverFinishing();
 const terms = { skills: ['sum'], bidMs: 2_000, leaseMs: 600_000, endMs: 1_200_000, store: asker.store };
 client.serveCoalitions(member.agent, item.handler, { store: member.store });
 client.serveContracts(contractor.agent, contract.handler, { store: contractor.store });

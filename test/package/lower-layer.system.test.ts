@@ -34,16 +34,15 @@ describe.each<[Side, Side]>([
   ['now', 'last'],
   ['last', 'now'],
 ])('a requester of %s and a worker of %s', (asking, working) => {
-  const [requesting, serving] = [clients[asking], clients[working]];
+  const requesting = clients[asking];
+  const serving = clients[working];
   // The lower `formCoalition` of the last release invites only workers of that release into its space.
   const hasLowerSpace = asking === 'now';
 
   test('share a task, a contract, a team with its space, and a handoff', async () => {
     const skills = ['bakes bread'];
-    const [requester, baker] = [
-      await connect(asking, 'requester'),
-      await connect(working, 'baker', skills[0]),
-    ];
+    const requester = await connect(asking, 'requester');
+    const baker = await connect(working, 'baker', skills[0]);
     const helper = await connect(asking, 'helper');
     requesting.serveWork(helper, { consider: () => true, work: ({ content }) => `${content}, helped` });
     serving.serveWork(baker, {

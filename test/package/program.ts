@@ -5,10 +5,22 @@ import { createSimilarity, openSqliteStore, type RunningNode, startNode } from '
 
 const data = process.argv[2] ?? 'own-node';
 const node: RunningNode = await startNode({
-  ...{ name: 'own', data, mesh: `own-${process.pid}`, port: 0 },
-  ...{ host: ['127.0.0.1'], listen: ['/ip4/127.0.0.1/tcp/0'], announce: [], bootstrap: [] },
-  ...{ mdns: false, relay: false, swarmKey: '', hosts: [], origins: [] },
-  ...{ blobBytesMax: 2 ** 20, messagesPerSecondMax: 200, wakeThreshold: 0.2 },
+  name: 'own',
+  data,
+  mesh: `own-${process.pid}`,
+  port: 0,
+  host: ['127.0.0.1'],
+  listen: ['/ip4/127.0.0.1/tcp/0'],
+  announce: [],
+  bootstrap: [],
+  mdns: false,
+  relay: false,
+  swarmKey: '',
+  hosts: [],
+  origins: [],
+  blobBytesMax: 2 ** 20,
+  messagesPerSecondMax: 200,
+  wakeThreshold: 0.2,
   onFatal(error) {
     throw error;
   },
@@ -20,7 +32,9 @@ const [asker, hearer] = await Promise.all(
     async (name): Promise<Agent> =>
       connectAgent({
         nodes: [{ url: node.agentUrl, token: node.token }],
-        ...{ name, key: await createAgentKey(), store: fromStore(store) },
+        name,
+        key: await createAgentKey(),
+        store: fromStore(store),
         ...(name === 'hearer' ? { capabilities } : {}),
       }),
   ),

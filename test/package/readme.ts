@@ -164,7 +164,8 @@ async function type(
   const child = machine.spawnProgram(['sh', '-c', line], { cwd, detached: true });
   const interrupt = () => void (child.exitCode ?? child.signalCode ?? process.kill(-child.pid!, 'SIGINT'));
   onTestFinished(interrupt);
-  const [closed, matched] = [once(child, 'close'), Promise.withResolvers<void>()];
+  const closed = once(child, 'close');
+  const matched = Promise.withResolvers<void>();
   let output = '';
   for (const stream of [child.stdout!, child.stderr!]) {
     stream.on('data', (chunk) => {

@@ -106,7 +106,8 @@ test('a cluster of 0.12.0 is upgraded node by node and one node goes back and fo
   const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));
   const tasks = machines.map(() => new Map<string, string>());
   const jobs = machines.map((): JobResult[] => []);
-  let [isOver, runCount] = [false, 0];
+  let isOver = false;
+  let runCount = 0;
   const slowestMs = { task: 0, job: 0, survey: 0 };
   onTestFinished(() => {
     isOver = true;

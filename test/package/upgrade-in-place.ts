@@ -18,7 +18,8 @@ export async function expectUpgradeInPlace(installed: string): Promise<void> {
     await machine.try('down');
     rmSync(machine.home, { recursive: true, force: true });
   });
-  const [source, place] = [join(machine.home, 'source'), join(installed, '../ampmesh-upgraded')];
+  const source = join(machine.home, 'source');
+  const place = join(installed, '../ampmesh-upgraded');
   unpackRelease('0.12.0', source);
 
   await evaluate(

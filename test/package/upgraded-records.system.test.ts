@@ -15,7 +15,8 @@ test.for(['0.4.0', '0.5.0'] as const)(
     onTestFinished(mesh.stop);
     await mesh.start({ command: unpackRelease(release, join(mesh.folder, 'old')) });
     const { ask, rateAnswer, serveModel } = await importClient(release);
-    const [query, can] = ['What is the capital of France?', 'Knows capitals'];
+    const query = 'What is the capital of France?';
+    const can = 'Knows capitals';
     const asker = await mesh.attach(0, 'asker');
     const agents: string[] = [];
     let job: JobResult | undefined;

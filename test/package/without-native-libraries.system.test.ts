@@ -7,7 +7,8 @@ import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 test('two nodes connect and deliver a message although the optional native libraries do not load', async () => {
   const mesh = nodesAsProcesses({ isShared: true });
   onTestFinished(mesh.stop);
-  const [preload, refusals] = [join(mesh.folder, 'old-glibc.cjs'), join(mesh.folder, 'refusals')];
+  const preload = join(mesh.folder, 'old-glibc.cjs');
+  const refusals = join(mesh.folder, 'refusals');
   writeFileSync(
     preload,
     `const open = process.dlopen;
@@ -21,7 +22,8 @@ test('two nodes connect and deliver a message although the optional native libra
   vi.stubEnv('NODE_OPTIONS', `--require ${JSON.stringify(preload)}`);
   await mesh.startSome(2);
 
-  const [ann, bob] = [await mesh.attach(0, 'ann'), await mesh.attach(1, 'bob')];
+  const ann = await mesh.attach(0, 'ann');
+  const bob = await mesh.attach(1, 'bob');
   const heard: string[] = [];
   bob.on('message', ({ type }) => heard.push(type));
   await untilKnown(ann, [bob]);

@@ -80,7 +80,8 @@ test.each([false, true])('values from TypeScript return equal (durable: %s)', as
 test.each([false, true])('values from Python return equal (durable: %s)', async (durable) => {
   const input = z.object({ seed: z.int(), count: z.int(), durable: z.boolean() });
   const send = defineSkill({ name: 'send', description: 'Sends random values', input, output: box });
-  const [count, before] = [durable ? 50 : 300, receivedCount];
+  const count = durable ? 50 : 300;
+  const before = receivedCount;
   expect(await self.call(send, { seed, count, durable }, { timeoutMs: 240_000 })).toEqual({ value: [] });
   expect(receivedCount - before).toBe(count + 1);
 });

@@ -73,7 +73,10 @@ export async function startChatScene({
   const choice = readAgentFile('a.yaml', file).model!;
   const { agentUrl: url, agentToken: token } = mesh.nodes[1]!;
   const assistant = await connectAgent({
-    ...{ nodes: [{ url, token }], name: 'assistant', key: await createAgentKey(), threshold: 0 },
+    nodes: [{ url, token }],
+    name: 'assistant',
+    key: await createAgentKey(),
+    threshold: 0,
     capabilities: [{ text: can, guarantees: [privacyGuarantee] }],
   });
   const model = { ...choice, endpoint: choice.url, call: await openModel(choice, undefined) };
@@ -83,7 +86,13 @@ export async function startChatScene({
   );
   await untilKnown(watcher, [assistant]);
   return {
-    ...{ mesh, node, models, script, share, assistant, watcher },
+    mesh,
+    node,
+    models,
+    script,
+    share,
+    assistant,
+    watcher,
     /** A person's access to the first node. */
     async addPerson(name: string, may = ['ask']) {
       const made = await callRoute(node, '/tokens', {

@@ -294,12 +294,12 @@ describe.runIf(hasChromium)('the chat', () => {
     await lastTurn().getByText('Green tea, 4 boxes').waitFor();
     const boss = await browser.newPage();
     await boss.goto(`${await linkOf(scene.mesh.nodes[1]!, 'bo')}&page=chat`);
-    scene.script.reply = ({ tools, results }) =>
-      tools.length === 0
-        ? undefined
-        : results.length === 0
-          ? { text: '', tool: { name: 'order_jars', arguments: '{}' } }
-          : { text: `${/Ordered/.exec(results[0]!)}.\nGENERAL` };
+    scene.script.reply = ({ tools, results }) => {
+      if (tools.length === 0) return undefined;
+      return results.length === 0
+        ? { text: '', tool: { name: 'order_jars', arguments: '{}' } }
+        : { text: `${/Ordered/.exec(results[0]!)}.\nGENERAL` };
+    };
     await boss.getByLabel('Your question').fill('Order jars');
     await boss.keyboard.press('Enter');
     await boss.getByRole('article').getByRole('button', { name: 'Approve' }).click({ timeout: 60_000 });

@@ -40,12 +40,12 @@ test.runIf(hasChromium && isLong)(
             provides: [{ id: `v${at}`, text: `verse ${at}` }],
           }),
           // One never delivers, so the job goes on.
-          contribute: ({ mine }) =>
-            at === 0
-              ? new Promise(() => undefined)
-              : mine.length > 0
-                ? []
-                : [{ type: 'proposal', content: 'Roses are red. '.repeat(40), meets: [`v${at}`] }],
+          contribute: ({ mine }) => {
+            if (at === 0) return new Promise(() => undefined);
+            return mine.length > 0
+              ? []
+              : [{ type: 'proposal', content: 'Roses are red. '.repeat(40), meets: [`v${at}`] }];
+          },
         },
         { callMs: 600_000 },
       );
@@ -62,7 +62,8 @@ test.runIf(hasChromium && isLong)(
     let beat = 0;
     const timer = setInterval(() => {
       for (; beat < (performance.now() - startedAtMs) / 10; beat += 1) {
-        const [agent, request] = [agents[beat % 500]!, makeId()];
+        const agent = agents[beat % 500]!;
+        const request = makeId();
         agent.tellNode({ type: 'slot', request, endpoint: `model-${beat % 500}` });
         agent.tellNode({
           type: 'slot_end',
@@ -84,7 +85,8 @@ test.runIf(hasChromium && isLong)(
           .split(' ')
           .slice(11, 13)
           .reduce((sum, ticks) => sum + Number(ticks), 0);
-      const [before, fromMs] = [ticks(), performance.now()];
+      const before = ticks();
+      const fromMs = performance.now();
       await sleep(windowMs);
       return ((ticks() - before) * 1_000) / (performance.now() - fromMs);
     }

@@ -16,7 +16,9 @@ test.skipIf(!hasChromium)(
     const node = await mesh.start();
     const join = async (name: string) =>
       openGraph(await mesh.attach(node, name), new AbortController().signal, ignore, ignore);
-    const [north, south, critic] = [await join('north'), await join('south'), await join('critic')];
+    const north = await join('north');
+    const south = await join('south');
+    const critic = await join('critic');
 
     await north.set('db', 'state', 'up');
     await south.set('db', 'state', 'up');

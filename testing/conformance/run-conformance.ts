@@ -145,10 +145,22 @@ async function startMesh(init: ConformanceInit, observer: Observer, endings: (()
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-conformance-'));
   endings.push(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   const node = await startNode({
-    ...{ name: 'conformance', mesh: 'conformance', data: join(folder, 'node'), swarmKey: '' },
-    ...{ host: ['127.0.0.1'], port: 0, hosts: [], origins: [] },
-    ...{ listen: ['/ip4/127.0.0.1/tcp/0'], announce: [], bootstrap: [], mdns: false, relay: false },
-    ...{ blobBytesMax: 2 ** 26, messagesPerSecondMax: 2_000, wakeThreshold: 0 },
+    name: 'conformance',
+    mesh: 'conformance',
+    data: join(folder, 'node'),
+    swarmKey: '',
+    host: ['127.0.0.1'],
+    port: 0,
+    hosts: [],
+    origins: [],
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+    announce: [],
+    bootstrap: [],
+    mdns: false,
+    relay: false,
+    blobBytesMax: 2 ** 26,
+    messagesPerSecondMax: 2_000,
+    wakeThreshold: 0,
     loadThinAgents: async () => (await import('../../client/thin/index.ts')).startThinAgent,
     onFatal: (error) => observer.abort(error),
   });

@@ -193,8 +193,16 @@ export class ScriptedJob {
   async #takeLead(): Promise<void> {
     const { observer, lead, did, query } = this.#setup;
     const bidOf = (agent: Did, name: string, score: number): TeamBid => ({
-      ...{ agent, name, score, can: query.slice(0, 1_000), fit: 1 },
-      ...{ knowledge: 0, price: 0, load: 0, reputation: 0.5, trace: 0 },
+      agent,
+      name,
+      score,
+      can: query.slice(0, 1_000),
+      fit: 1,
+      knowledge: 0,
+      price: 0,
+      load: 0,
+      reputation: 0.5,
+      trace: 0,
     });
     const brief = { bids: [bidOf(lead.did, lead.name, 1), bidOf(did, 'tested', 0.5)] };
     await this.space.post(jobMessage(this.space.id, { team: { brief } }));
@@ -218,13 +226,11 @@ export class ScriptedJob {
     let isAwarded = false;
     const limitMs = 20 * observer.timeoutMs;
     const contract = callForProposals(lead, {
-      ...{
-        to: [did],
-        skills: [],
-        bidMs: observer.timeoutMs,
-        leaseMs: limitMs,
-        endMs: 2 * limitMs,
-      },
+      to: [did],
+      skills: [],
+      bidMs: observer.timeoutMs,
+      leaseMs: limitMs,
+      endMs: 2 * limitMs,
       signal: AbortSignal.any([this.#ended.signal, observer.signal]),
       content: { subtask: { space: this.space.id, kind: 'split', depth: 0, task } },
       onEvent({ kind }) {

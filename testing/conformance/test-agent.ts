@@ -162,7 +162,8 @@ async function testRevision({ observer, pass }: TestRun, job: ScriptedJob): Prom
 
 async function testVote({ observer, lead, did, query, pass }: TestRun, job: ScriptedJob): Promise<void> {
   const question = `Which answer is right? (job ${job.space.id}) ${query.slice(0, 500)}`;
-  const [labels, choice] = [['first answer', 'second answer'], 'second answer'];
+  const labels = ['first answer', 'second answer'];
+  const choice = 'second answer';
   const options = labels.map((label) => ({ label, evidence: [{ by: lead.name, text: label }] }));
   const vote = { question, rule: 'approval' as const, voters: [lead.did, did] };
   await job.postAsLead({

@@ -102,7 +102,8 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
       checkOutput('S4', item);
       proxy.inject({ type: 'call_ack', id, ...route, taken: taken + 1 });
     }
-    const [{ items }, count] = [await expectReply('S4', id), list('call_item', id).length];
+    const { items } = await expectReply('S4', id);
+    const count = list('call_item', id).length;
     if (count < 2) throw new BrokenRule('S4', 'It sent fewer than two items. Give an --input that has more.');
     if (items !== count) {
       throw new BrokenRule('S4', `It sent ${count} items, and its reply has \`items\`: ${items}.`);

@@ -10,7 +10,8 @@ import { agentColours, colourOfKind, drawSpace, fieldColours, findClicked } from
 import type { Film } from './read-film.ts';
 
 /** The pixels of the picture's longer side, and the fewest of the shorter one. */
-const [sideMax, sideMin] = [900, 30];
+const sideMax = 900;
+const sideMin = 30;
 
 export function SpacePlayer({ film, head }: { readonly film: Film; readonly head: FilmHead }) {
   const { frames, knownMs, end } = film;

@@ -125,11 +125,14 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
 
 /** Agents that measure `x` and `y` stand there. */
 function placeDots(film: Film, { names, columnCount }: FilmHead, figure: string, atMs: number) {
-  const [xs, ys, shades] = [film.sharesAt('x', atMs), film.sharesAt('y', atMs), film.sharesAt(figure, atMs)];
+  const xs = film.sharesAt('x', atMs);
+  const ys = film.sharesAt('y', atMs);
+  const shades = film.sharesAt(figure, atMs);
   const down = film.downAt(atMs);
   const faults = film.faultsAt(atMs);
   return layOutDots(names.length, columnCount).map((spot, i) => {
-    const [x, y] = [xs[i], ys[i]];
+    const x = xs[i];
+    const y = ys[i];
     const at = x === undefined || y === undefined ? spot : { x, y: 1 - y };
     const label = film.agentNames?.[i];
     const name = label === undefined ? names[i]! : `n${i}`;

@@ -75,7 +75,9 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
   const columnCount = Math.max(1, Math.min(nodes.length, Math.floor(width / (isNamed ? 300 : 200))));
   const boxWidth = (width - 2 - gap * (columnCount - 1)) / columnCount;
   const perRow = Math.max(1, Math.floor((boxWidth - gap) / cell.width));
-  const [dots, groups, dotOf] = [[] as Layout['dots'][number][], [] as DotGroup[], new Map<number, number>()];
+  const dots = [] as Layout['dots'][number][];
+  const groups = [] as DotGroup[];
+  const dotOf = new Map<number, number>();
   let y = 1;
   for (let first = 0; first < nodes.length; first += columnCount) {
     const row = nodes

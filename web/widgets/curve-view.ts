@@ -16,11 +16,10 @@ interface CurveViewProps {
 export function CurveView({ name, points, lengthMs, atMs, format }: CurveViewProps) {
   const { low, high, line } = useMemo(() => {
     const values = points.map(({ value }) => value);
-    const [low, high] = [Math.min(0, ...values), Math.max(0, ...values)];
-    const [x, y] = [
-      scaleOf({ min: 0, max: lengthMs }, 0, 100),
-      scaleOf({ min: low, max: high > low ? high : 1 }, 100, 0),
-    ];
+    const low = Math.min(0, ...values);
+    const high = Math.max(0, ...values);
+    const x = scaleOf({ min: 0, max: lengthMs }, 0, 100);
+    const y = scaleOf({ min: low, max: high > low ? high : 1 }, 100, 0);
     const line = points.map((point) => `${x(point.atMs)},${y(point.value)}`);
     return { low, high, line: line.join(' ') };
   }, [points, lengthMs]);

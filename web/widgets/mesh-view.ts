@@ -56,7 +56,8 @@ export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups,
   const way = (from: number, to: number) =>
     `M${spots[from]!.x} ${spots[from]!.y}L${spots[to]!.x} ${spots[to]!.y}`;
   const drawPass = ({ from, to, share }: MeshViewProps['passes'][number]) => {
-    const [a, b] = [spots[from], spots[to]];
+    const a = spots[from];
+    const b = spots[to];
     if (a === undefined || b === undefined) return null;
     const at = { cx: a.x + (b.x - a.x) * share, cy: a.y + (b.y - a.y) * share };
     return h('g', { class: 'pass' }, h('path', { d: way(from, to) }), h('circle', { ...at, r: 3.5 }));

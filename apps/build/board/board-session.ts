@@ -167,7 +167,8 @@ export async function openBoardSession(
     },
     /** Lists the tasks, and fetches the board's commit as `ampmesh/board`. */
     async list() {
-      const [tasks, branch] = [await listBoardTasks(board), await findBranch(board)];
+      const tasks = await listBoardTasks(board);
+      const branch = await findBranch(board);
       if (branch !== undefined) await fetchBranch(board, branch, repository);
       return { name, commit: branch?.commit, mergeQueue: branch?.mergeQueue, tasks };
     },

@@ -42,7 +42,7 @@ export function findToolchains(systemPaths: readonly string[]): Toolchains {
     const wanted = existsSync(join(root, 'pkg/tool')) ? [...parts, 'src'] : parts;
     for (const installed of isInstallation ? wanted.map((part) => join(root, part)) : [path]) {
       paths.add(installed);
-}
+    }
   }
   const env: Record<string, string> = {};
   const rustup = process.env.RUSTUP_HOME ?? join(home, '.rustup');

@@ -138,7 +138,8 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
 }
 
 async function probe(sandbox: Sandbox): Promise<void> {
-  const [cwd, temporary] = [createTaskFolder(), createTaskFolder()];
+  const cwd = createTaskFolder();
+  const temporary = createTaskFolder();
   const [program, ...args] = sandbox.wrap('true', { cwd, temporary, isSetup: false });
   try {
     await promisify(execFile)(program!, args, { timeout: 30_000, env: sandbox.env });

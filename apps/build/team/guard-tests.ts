@@ -107,7 +107,8 @@ export async function readScripts(repository: string, revision: string): Promise
 
 /** A script of package.json that was changed or removed, or that is new and runs with an old one. */
 async function findChangedScript(repository: string, base: string, commit: string) {
-  const [before, after] = [await readScripts(repository, base), await readScripts(repository, commit)];
+  const before = await readScripts(repository, base);
+  const after = await readScripts(repository, commit);
   return Object.keys(before)
     .flatMap((name) => [name, `pre${name}`, `post${name}`])
     .find((name) => before[name] !== after[name]);

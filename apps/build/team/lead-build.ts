@@ -144,7 +144,13 @@ async function landTasks({ build, builder, repository, signal, note }: LeadInit)
     }
   }
   const landing = runMergeQueue(board, {
-    ...{ test, sandbox, timeoutMs, repository, setup: terms.setup, isOnce: false, signal: until },
+    test,
+    sandbox,
+    timeoutMs,
+    repository,
+    setup: terms.setup,
+    isOnce: false,
+    signal: until,
     localBranch: await openLocalBranch(repository, terms.branch, refOfBoard(board)),
     onEvent: (event) =>
       event.type === 'notice' && !/^Landing|task retry/.test(event.text) && note(event.text),

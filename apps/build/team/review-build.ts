@@ -156,7 +156,12 @@ export async function reviewBuild(
     return { name, supports: count('support'), disputes: count('dispute') };
   });
   return {
-    ...{ board: board.name, branch: terms.branch, commit, tasks, missing, design },
+    board: board.name,
+    branch: terms.branch,
+    commit,
+    tasks,
+    missing,
+    design,
     isComplete: missing.length === 0 && commands.every(passes),
     checks: results.map((result) => ({ ...result, isUsers: own.includes(result.command) })),
     changedTests: await listWeakenedTests(copy.path, terms.base, commit),

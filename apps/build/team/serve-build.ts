@@ -73,7 +73,11 @@ export async function serveBuild(init: MemberInit): Promise<void> {
   const failures: unknown[] = [];
   const working = () =>
     serveBoard(build.board, {
-      ...{ signal, drain: signal, name: build.agent.name, note: init.onWork, sandbox: builder.sandbox },
+      signal,
+      drain: signal,
+      name: build.agent.name,
+      note: init.onWork,
+      sandbox: builder.sandbox,
       // In a new project, the setup command fails until a task has written its package list. The checks run it again.
       setup,
       maySetupFail: true,

@@ -17,7 +17,8 @@ export class BundleFolders {
   readonly #busy = new Map<string, { readonly done: Promise<unknown>; readonly stop: AbortController }>();
 
   constructor(root: string, fetch: (bundle: Release['bundle']) => Promise<Uint8Array>) {
-    [this.#root, this.#fetch] = [root, fetch];
+    this.#root = root;
+    this.#fetch = fetch;
   }
 
   /** Returns the bundle's folder, after fetching and installing it if necessary. @throws AmpError AMP-1334, AMP-2801, AMP-2802 */

@@ -7,8 +7,12 @@ import type { ReplicaReport } from './reports.ts';
 type Behaviour = 'works' | 'crashes' | 'fails its calls' | 'hangs' | 'is not called';
 
 const release = (version: number): Release => ({
-  ...{ version, bundle: { sha256: '', bytes: 1 }, entries: [], secrets: {} },
-  ...{ trialMs: 3_000, isProven: false },
+  version,
+  bundle: { sha256: '', bytes: 1 },
+  entries: [],
+  secrets: {},
+  trialMs: 3_000,
+  isProven: false,
 });
 
 /** Hosts that share one view. A replica takes one step to start or to stop, and a step lasts a second. */
@@ -144,7 +148,10 @@ describe('needs', () => {
   function place(hostCount: number, replicas: Deployment['replicas'], old: readonly string[] = []): World {
     const world = new World(hostCount, replicas);
     const needs = { gpuMemory: 1, model: [], tools: [] };
-    const lacksOf = (host: string) => (old.includes(host) ? undefined : host === 'h0' ? ['a GPU'] : []);
+    const lacksOf = (host: string) => {
+      if (old.includes(host)) return undefined;
+      return host === 'h0' ? ['a GPU'] : [];
+    };
     world.factsOf = (self) => {
       const { facts } = world;
       if (old.includes(self)) return facts;

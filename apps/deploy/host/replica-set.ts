@@ -43,7 +43,8 @@ export class ReplicaSet {
   verdicts: Verdicts;
 
   constructor(init: ReplicaSetInit, verdicts: Verdicts = { passed: [], rejected: [] }) {
-    [this.#init, this.verdicts] = [init, verdicts];
+    this.#init = init;
+    this.verdicts = verdicts;
   }
 
   /** The hashes of the bundles that its replicas run. */
@@ -70,7 +71,7 @@ export class ReplicaSet {
     this.#lacks = this.#init.listLacking(findTarget({ deployment, verdicts: this.verdicts }).needs);
     for (const replica of this.#replicas) {
       if (this.verdicts.passed.includes(replica.release.version)) replica.endTrial();
-}
+    }
 
     if (deployment.grant === undefined || deployment.grant.serial === this.#grant?.serial) return;
     this.#grant = deployment.grant;
@@ -153,7 +154,14 @@ export class ReplicaSet {
     this.#deleteOldHomes(version);
     this.#replicas.add(
       new Replica({
-        ...{ id, release, isSurge, isOnTrial, environment, hasOwnGraph, launch, log },
+        id,
+        release,
+        isSurge,
+        isOnTrial,
+        environment,
+        hasOwnGraph,
+        launch,
+        log,
         needsRunOnce: () => this.#needsRunOnce,
         readGuards: () => (this.verdicts.passed.includes(version) ? undefined : release.guards),
         home: this.#chooseHome(version),

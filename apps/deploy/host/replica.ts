@@ -67,8 +67,11 @@ export class Replica {
   #readyAtMs: number | undefined;
 
   constructor(init: ReplicaInit) {
-    [this.id, this.release, this.#init] = [init.id, init.release, init];
-    [this.isSurge, this.#isOnTrial] = [init.isSurge, init.isOnTrial];
+    this.id = init.id;
+    this.release = init.release;
+    this.#init = init;
+    this.isSurge = init.isSurge;
+    this.#isOnTrial = init.isOnTrial;
     void this.#start();
   }
 
@@ -82,7 +85,10 @@ export class Replica {
     const problem = isDetailed ? (detail ?? summary) : summary;
     this.#readyAtMs = state === 'running' ? (this.#readyAtMs ?? performance.now()) : undefined;
     return {
-      ...{ id: this.id, version: this.release.version, isSurge: this.isSurge, ...counts },
+      id: this.id,
+      version: this.release.version,
+      isSurge: this.isSurge,
+      ...counts,
       state: this.#stopping.signal.aborted ? 'stopping' : state,
       runningMs: Math.max(0, Math.round(performance.now() - (this.#readyAtMs ?? Infinity))),
       problem: problem && maskSecrets(problem, this.#init.secrets).slice(0, reasonLengthMax).toWellFormed(),

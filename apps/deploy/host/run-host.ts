@@ -58,7 +58,8 @@ export async function runHost({
   onChange,
 }: HostInit): Promise<void> {
   const { deployer } = link;
-  const [keyFile, stateFile] = [join(folder, 'host.key'), join(folder, 'state.json')];
+  const keyFile = join(folder, 'host.key');
+  const stateFile = join(folder, 'state.json');
   if (!existsSync(keyFile)) writePrivateFile(keyFile, await (await createAgentKey()).export());
   const saved: { signed?: unknown; verdicts?: Record<string, ReplicaSet['verdicts']> } = existsSync(stateFile)
     ? JSON.parse(readFileSync(stateFile, 'utf8'))
@@ -80,7 +81,9 @@ export async function runHost({
   const now = () => performance.now();
   const times = { plan: now(), look: now(), actFrom: 0, read: -Infinity, report: -Infinity };
   const last = { saved: '', published: '', shown: '', problem: '', bundles: '', labels: '' };
-  let [isLogWanted, isReportWanted, isRollCallWanted] = [true, true, true];
+  let isLogWanted = true;
+  let isReportWanted = true;
+  let isRollCallWanted = true;
   let notice: string | undefined;
 
   const bundles = new BundleFolders(join(folder, 'bundles'), ({ sha256, bytes }) =>
@@ -117,7 +120,8 @@ export async function runHost({
   });
 
   function listen(ms: number): void {
-    [times.actFrom, isRollCallWanted] = [Math.max(times.actFrom, now() + ms), true];
+    times.actFrom = Math.max(times.actFrom, now() + ms);
+    isRollCallWanted = true;
   }
 
   function onProblem(problem: unknown): void {
@@ -142,14 +146,12 @@ export async function runHost({
     const deployments = [...sets].map(([name, set]) => set.report(name, isDetailed));
     const reserved = deployments.flatMap(({ replicas }) => replicas.map(() => replicaNeeds));
     return {
-      ...{
-        host: agent.did,
-        deployer,
-        proof,
-        machine: node.name.slice(0, 64),
-        serial: plan.serial,
-        deployments,
-      },
+      host: agent.did,
+      deployer,
+      proof,
+      machine: node.name.slice(0, 64),
+      serial: plan.serial,
+      deployments,
       room: findCapacity(machine, reserved, replicaNeeds).capacity,
       hasEnvironments: true,
       hasOwnGraphs: true,
@@ -182,7 +184,8 @@ export async function runHost({
 
   async function readLog(): Promise<void> {
     if (now() - times.read < (isLogWanted ? 0 : everyMs.readLog) || !agent.isUp) return;
-    [times.read, isLogWanted] = [now(), false];
+    times.read = now();
+    isLogWanted = false;
     const found = await reader.read().catch((error: unknown) => {
       isLogWanted = true;
       notice = `It cannot read the deployer's plan, and follows the last one. ${error instanceof AmpError ? error.what : error}`;
@@ -274,7 +277,10 @@ export async function runHost({
       return;
     }
     watch.publish({ report: own, isRollCall: isRollCallWanted }).catch(onProblem);
-    [last.published, times.report, isReportWanted, isRollCallWanted] = [text, now(), false, false];
+    last.published = text;
+    times.report = now();
+    isReportWanted = false;
+    isRollCallWanted = false;
   }
 
   let isRunning = true;

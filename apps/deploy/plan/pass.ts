@@ -46,7 +46,8 @@ export type PassLink = z.infer<typeof linkSchema>;
 
 /** What precedes the 32 bytes of an Ed25519 key in PKCS #8. @see RFC 8410, section 10.3 */
 const pkcs8Prefix = '302e020100300506032b657004220420';
-const [ivBytes, tagBytes] = [12, 16];
+const ivBytes = 12;
+const tagBytes = 16;
 const linkPrefix = 'ampmesh:deploy#';
 
 export function openPass(seed: string): Pass {

@@ -48,7 +48,10 @@ export class PlanReader {
         (input.long?.bytes ?? 0) > planLimits.bytesMax ? undefined : await this.#link.unpack(input);
       const plan = checkPlan(signed, this.#terms);
       if (typeof plan === 'string') this.#onRefused(plan);
-      else [newest, this.#terms.serialMin] = [{ plan, signed }, plan.serial];
+      else {
+        newest = { plan, signed };
+        this.#terms.serialMin = plan.serial;
+      }
     }
     this.ids = ids;
     return newest;

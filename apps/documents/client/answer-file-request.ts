@@ -38,7 +38,8 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
     const passages = log.passages.map((passage) => ({ ...passage, score: 0 }));
     return { ...none, passages, matchCount: log.count, ...(files.download && { hasOriginal: true }) };
   }
-  const [all, version] = [files.read(file), files.version?.(file)];
+  const all = files.read(file);
+  const version = files.version?.(file);
   const selected = all.filter((passage, at) => isSelected(passage, all[at + 1], read));
   if (selected.length === 0) throw new Error(`nothing matches. ${describeOutline(all)}`);
   const { offset = 0 } = read;

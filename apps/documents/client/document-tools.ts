@@ -238,13 +238,11 @@ export const documentTools = {
                 oneLine(`${oneLine(file, 200)}: ${notice}`, 1_000),
               ),
             }),
-            ...{
-              by: name,
-              ...(agent && { owner: agent }),
-              file,
-              place,
-              text: `${lines.join('\n')}\n(${count}; ${schema})${notices.map((notice) => `\nNote: ${notice}`).join('')}`,
-            },
+            by: name,
+            ...(agent && { owner: agent }),
+            file,
+            place,
+            text: `${lines.join('\n')}\n(${count}; ${schema})${notices.map((notice) => `\nNote: ${notice}`).join('')}`,
             ...(version && {
               version,
               query: { sql: request.sql, ...(request.sheet && { sheet: request.sheet }) },
@@ -309,7 +307,11 @@ export function toEvidence(passage: Passage): Evidence {
     ? (passage.notices ?? []).map((notice) => `; this file ${notice}`).join('')
     : '';
   return {
-    ...{ by: name, place: citePassage({ ...passage, name: undefined }), text, owner, file },
+    by: name,
+    place: citePassage({ ...passage, name: undefined }),
+    text,
+    owner,
+    file,
     context: oneLine(`${describeContext(passage)}${lacks}${also}`, 1_000),
     ...(page && { page }),
     ...(line && { line }),

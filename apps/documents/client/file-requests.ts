@@ -84,7 +84,9 @@ export async function listDocuments(
       .sort((a, b) => a.name.localeCompare(b.name))
       .flatMap(({ owner, name, files = [] }) => files.map((file) => ({ agent: owner, name, ...file }))),
     matchCount: lists.reduce((sum, { matchCount = 0 }) => sum + matchCount, 0),
-    ...{ unanswered: [...unanswered, ...offline], unreadBy, pendingBy },
+    unanswered: [...unanswered, ...offline],
+    unreadBy,
+    pendingBy,
   };
 }
 

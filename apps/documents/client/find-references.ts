@@ -12,10 +12,13 @@ const fileCounts = [3, 2, 1];
 /** A further document is followed if it has this share of the best score. */
 const anchorShareMin = 0.8;
 /** A file needs this score. One that names the document also needs this share of the best file's. */
-const [scoreMin, shareOfBestMin] = [0.22, 0.6];
-const [mentionMin, alikeMax] = [0.4, 3];
+const scoreMin = 0.22;
+const shareOfBestMin = 0.6;
+const mentionMin = 0.4;
+const alikeMax = 3;
 /** A chain of amendments is followed this far, and only by number or title: a shared name or date is too vague. */
-const [furtherHopsMax, furtherMentionMin] = [2, 0.9];
+const furtherHopsMax = 2;
+const furtherMentionMin = 0.9;
 
 /** The file of the passage `by` names the file of the passage `named`. */
 export interface Naming {

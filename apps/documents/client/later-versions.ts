@@ -46,7 +46,8 @@ const datedChars = 240;
 
 /** Whether the names and first lines of two documents show that `a` came first: by their dates, or because only `b` names the other. */
 export function isEarlierByText(a: Head, b: Head): boolean {
-  const [own, other] = [listDates(a), listDates(b)];
+  const own = listDates(a);
+  const other = listDates(b);
   const isBefore = (first = '', two = '') =>
     first !== '' && two !== '' && first.slice(0, two.length) < two.slice(0, first.length);
   if (isBefore(own.at(-1), other.at(-1)) && (own.length === 1 || isBefore(own[0], other[0]))) return true;

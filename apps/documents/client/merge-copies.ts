@@ -84,7 +84,8 @@ function wordingOf({ parentHeadings = [], heading = '', title, text }: ScoredExc
 
 function isNearlySame(a: Wording, b: Wording): boolean {
   if (a.numbers !== b.numbers) return false;
-  const [own, other] = [pairsOf(a), pairsOf(b)];
+  const own = pairsOf(a);
+  const other = pairsOf(b);
   const sharedCount = [...own].filter((pair) => other.has(pair)).length;
   return sharedCount > 0 && sharedCount >= overlapMin * Math.max(own.size, other.size);
 }

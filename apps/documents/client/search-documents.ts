@@ -122,7 +122,8 @@ export async function searchDocuments(
     init,
   );
   const isAmong = (owner: { readonly agent: Did }) => init.among?.includes(owner.agent) ?? true;
-  const [owners, offline] = [listed.owners.filter(isAmong), listed.offline.filter(isAmong)];
+  const owners = listed.owners.filter(isAmong);
+  const offline = listed.offline.filter(isAmong);
   const placements = new Map(owners.map((owner) => [owner.agent, owner.placement]));
   // The logs of a fleet must not take the places of folders with documents.
   const wantsDocuments = init.about !== undefined || (init.skipsRecords && owners.length > askedMax);

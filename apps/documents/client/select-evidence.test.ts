@@ -20,9 +20,7 @@ test('a title does not rescue an unrelated passage, or a search without a releva
 });
 
 test('a good passage of a second file is kept beside a much better one', () => {
-  const [best, contract] = [
-    { ...pump, score: 0.85 },
-    { file: 'contract.pdf', text: 'Nordlab.', score: 0.55 },
-  ];
+  const best = { ...pump, score: 0.85 };
+  const contract = { file: 'contract.pdf', text: 'Nordlab.', score: 0.55 };
   expect(selectEvidence([best, contract, { ...pump, score: 0.5 }, weak])).toEqual([best, contract]);
 });

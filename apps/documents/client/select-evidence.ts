@@ -3,7 +3,8 @@ import { type Excerpt, goodScore, relevantScoreMin, type ScoredExcerpt } from '.
 
 const evidenceMax = 4;
 /** The number of top passages that are always kept, and the number of passages that they may bring in by title. */
-const [anchorsMax, referencedMax] = [2, 2];
+const anchorsMax = 2;
+const referencedMax = 2;
 /** A passage with a second fact matches only a small part of the question, but it must match some. */
 const referencedScoreMin = 0.05;
 

@@ -5,7 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import { openAudienceFile, writeAudienceFile } from './audience-file.ts';
 
-const [finance, both] = [['finance'], ['finance', 'sam']];
+const finance = ['finance'];
+const both = ['finance', 'sam'];
 
 test.each<[string, AudienceRule, AudienceRule, AudienceRule, AudienceRule]>([
   ['a forgotten audience', { audience: finance }, { audience: finance }, {}, { audience: finance }],

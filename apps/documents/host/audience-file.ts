@@ -105,7 +105,8 @@ function mergeRule(before: { given: AudienceRule; rule: AudienceRule }, options:
     allowsHosted: options.allowsHosted ?? before.given.allowsHosted,
   };
   function mergeList(field: 'audience' | 'readers') {
-    const [earlier, current] = [before.given[field], before.rule[field]];
+    const earlier = before.given[field];
+    const current = before.rule[field];
     // An open folder closes again as soon as an option names an audience.
     if (current === undefined && field === 'audience') return options.audience;
     if (isSame(given[field], earlier)) return current;

@@ -85,7 +85,8 @@ function emptyLog(db: Database): void {
  */
 function clearUnallocated(db: Database): void {
   const pageBytes = db.count('PRAGMA page_size');
-  const [pages, zeros] = [Buffer.alloc(pagesPerRead * pageBytes), Buffer.alloc(pageBytes)];
+  const pages = Buffer.alloc(pagesPerRead * pageBytes);
+  const zeros = Buffer.alloc(pageBytes);
   // The first page has only the schema.
   for (let position = pageBytes, length = pages.length; length === pages.length; position += length) {
     length = readSync(db.descriptor, pages, 0, pages.length, position);

@@ -21,5 +21,10 @@ export function cutToMatch({ text, link, isRecord }: PooledFact, question: strin
     chars += lines[at]!.length + 1;
     kept.add(at);
   }
-  return lines.flatMap((line, at) => (kept.has(at) ? line : kept.has(at - 1) ? '…' : [])).join('\n');
+  return lines
+    .flatMap((line, at) => {
+      if (kept.has(at)) return line;
+      return kept.has(at - 1) ? '…' : [];
+    })
+    .join('\n');
 }

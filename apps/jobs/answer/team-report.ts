@@ -29,13 +29,16 @@ export function reportTeam(view: JobView) {
     failedLeads: listFailedLeads(view, team),
     bids: team.bids.map(
       ({ name, can, fit, knowledge, price, load, reputation, evidence = 0, trace, score }, at) => ({
-        ...{ name, can, fit: round(fit), knowledge, price, load },
-        ...{
-          reputation: round(reputation),
-          evidence: round(evidence),
-          trace: round(trace),
-          score: round(score),
-        },
+        name,
+        can,
+        fit: round(fit),
+        knowledge,
+        price,
+        load,
+        reputation: round(reputation),
+        evidence: round(evidence),
+        trace: round(trace),
+        score: round(score),
         weight: team.voting?.caution === undefined ? undefined : team.voting.weights[at],
       }),
     ),
@@ -168,7 +171,8 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
     counts?.filter((_, at) => at !== won && vote!.options[at]!.voters.length > 0 === hasVotes).join('; ');
   const isAlone =
     team.voting?.caution !== undefined && vote?.options.flatMap(({ statedBy }) => statedBy).length === 1;
-  const [dissent, rejected] = [listLosers(true), listLosers(false)];
+  const dissent = listLosers(true);
+  const rejected = listLosers(false);
   return [
     ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
     ...(ran.length === 0 ? [] : [`Skills that ran: ${ran.map(plain).join('; ')}.`]),

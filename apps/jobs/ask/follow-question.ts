@@ -36,7 +36,7 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   const used = searches.flatMap((search) => search.used);
   for (const passage of used) {
     sources.inherit({ owner: passage.agent, text: passage.text }, passage.label ?? []);
-}
+  }
   const passages = used.filter(({ via }) => via === undefined).map(toBriefed);
   // Beside records, the follower ranks the passages again. One that a name led to may match the question too.
   const scoreMin = sources.hasRecords ? 0 : weakScoreMin;

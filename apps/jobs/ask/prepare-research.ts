@@ -24,7 +24,8 @@ const laterMax = 3;
 /** What the lead gets if no passage is relevant. */
 const weakMax = 3;
 export const weakScoreMin = 0.2;
-const [runnersUpMax, runnerUpScoreMin] = [6, 0.1];
+const runnersUpMax = 6;
+const runnerUpScoreMin = 0.1;
 /** A memo of this length costs few tokens, so it is a runner-up with any score. */
 const shortChars = 400;
 /** A passage with less than this share of the best score is rarely needed. */

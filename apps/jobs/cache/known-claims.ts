@@ -68,7 +68,8 @@ export function describeChange(
 ): string | undefined {
   const findMissing = (these: readonly GivenClaim[], those: readonly GivenClaim[]) =>
     these.find((claim) => !those.some(({ id, text }) => id === claim.id && text === claim.text));
-  const [gone, added] = [findMissing(before, now), findMissing(now, before)];
+  const gone = findMissing(before, now);
+  const added = findMissing(now, before);
   if (gone !== undefined) return `it depended on "${gone.text}", which was retracted, changed or disputed`;
   return added && `"${added.text}" was not known then`;
 }

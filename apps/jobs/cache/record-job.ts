@@ -72,7 +72,7 @@ export function recordJob(
       });
       if (contribution.supersededBy !== undefined) {
         relate(contribution.supersededBy, 'supersedes', contribution.id);
-}
+      }
     }
     for (const [at, one] of view.requirements.entries()) {
       claim(`part-${at}`, 'requirement', one.text);

@@ -54,7 +54,14 @@ function toOrder(request: RoutedInit): StartJobInit {
   const { context, only, chosen, review } = request;
   return {
     ...pickAskOptions(request),
-    ...{ query, files, needs, conversation, isByzantine, each, baseCommit, deadlineMs },
+    query,
+    files,
+    needs,
+    conversation,
+    isByzantine,
+    each,
+    baseCommit,
+    deadlineMs,
     ...(context && { context }),
     ...(only && { only }),
     ...(chosen && { chosen }),

@@ -70,7 +70,13 @@ export function createMemorySpace(agent: Agent, id: string, firstMembers: readon
   };
 
   return {
-    ...{ id, log, add, write, isClosed: false, digest: needsNode, leave: needsNode },
+    id,
+    log,
+    add,
+    write,
+    isClosed: false,
+    digest: needsNode,
+    leave: needsNode,
     entries: () => log.toSorted(compareEntries),
     members: () => members,
     setMembers(next) {

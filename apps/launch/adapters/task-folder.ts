@@ -54,7 +54,8 @@ export async function withTaskFolder<Value>(
     const attachments: FileReference[] = [];
     for (const entry of outputs) {
       const path = join(entry.parentPath, entry.name);
-      const [name, { size: bytes }] = [relative(out, path), await stat(path)];
+      const name = relative(out, path);
+      const { size: bytes } = await stat(path);
       attachments.push(
         bytes > bufferedBytesMax
           ? await upload(agent, { path, name, bytes })

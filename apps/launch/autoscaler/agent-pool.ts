@@ -108,7 +108,7 @@ export class KindPool {
     for (const instance of this.#instances) {
       if (instance.version !== this.#inUse && instance.version !== trial) {
         this.#drain(instance, 'its version is not in use');
-}
+      }
     }
     if (
       trial === undefined ||
@@ -177,7 +177,8 @@ export class KindPool {
   }
 
   #judge(): void {
-    const [old, trial] = [this.#inUse, this.#onTrial];
+    const old = this.#inUse;
+    const trial = this.#onTrial;
     if (trial === undefined) return;
     // Do not roll back to a version that never worked.
     const verdict =

@@ -86,7 +86,8 @@ export function findCapacity(
     ['memory', 'MiB of memory'],
     ['gpu', 'MiB of GPU memory'],
   ] as const) {
-    const [{ total, free }, wanted] = [machine[kind], reserved(file)[kind]];
+    const { total, free } = machine[kind];
+    const wanted = reserved(file)[kind];
     if (kind === 'gpu' && wanted === 0) continue;
     const unreserved = running.reduce((left, demand) => left - reserved(demand)[kind], total);
     if (wanted > (kind === 'cpu' ? unreserved : Math.min(free, unreserved))) {

@@ -12,7 +12,8 @@ export type Language = 'typescript' | 'python';
 
 /** `undefined` for a YAML file. */
 export function languageOf(file: string): Language | undefined {
-  return file.endsWith('.py') ? 'python' : /\.m?[jt]s$/.test(file) ? 'typescript' : undefined;
+  if (file.endsWith('.py')) return 'python';
+  return /\.m?[jt]s$/.test(file) ? 'typescript' : undefined;
 }
 
 export interface HostLoad {

@@ -124,7 +124,8 @@ export async function openModelKind(
       });
       const isPaused = () => existsSync(pauseFileOf(folder));
       if (isPaused()) onProblem(`is paused. To resume it, run: ampmesh agent resume ${agent.name}`);
-      const [borrow, meshTools] = [tools.borrowFor(agent), createMeshTools(agent, file.mesh ?? [])];
+      const borrow = tools.borrowFor(agent);
+      const meshTools = createMeshTools(agent, file.mesh ?? []);
       const stopAnnouncing = tools.onChange(() => announceTools(agent, tools.own));
       const audit: typeof log.record = (entry, ...rest) => {
         if (entry.kind === 'model') agent.work.countLlmCall(entry);

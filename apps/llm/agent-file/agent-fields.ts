@@ -266,15 +266,18 @@ export const agentFields = fields(
     tools: listOf(toolEntry).optional(),
     code: z.boolean({ error: 'must be true or false' }).optional(),
     workspace: z
-      .preprocess(
-        (given) => (given === true ? {} : given === false ? undefined : given),
-        workspace.optional(),
-      )
+      .preprocess((given) => {
+        if (given === true) return {};
+        return given === false ? undefined : given;
+      }, workspace.optional())
       .optional(),
     search: z.boolean({ error: 'must be true or false' }).optional(),
     mesh: z
       .preprocess(
-        (given) => (typeof given === 'boolean' ? (given ? [...meshTools] : []) : given),
+        (given) => {
+          if (typeof given === 'boolean') return given ? [...meshTools] : [];
+          return given;
+        },
         listOf(oneOf(meshTools)),
       )
       .optional(),
@@ -283,7 +286,10 @@ export const agentFields = fields(
     idempotent: z.boolean({ error: 'must be true or false' }).optional(),
     checkpoints: oneOf(['own', 'shared']).optional(),
     memory: z
-      .preprocess((given) => (given === true ? {} : given === false ? undefined : given), memory.optional())
+      .preprocess((given) => {
+        if (given === true) return {};
+        return given === false ? undefined : given;
+      }, memory.optional())
       .optional(),
     budget: budget.prefault({}),
     priority: oneOf(callPriorities).optional(),

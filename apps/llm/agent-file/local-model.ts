@@ -9,7 +9,8 @@ import { type AgentFile, autoModel, type ModelChoice, meshUrl } from './agent-fi
 /** Ollama, LM Studio and llama.cpp. `AMPMESH_MODEL_URLS` replaces this list; empty, it turns the search off. */
 const usualUrls = 'http://127.0.0.1:11434,http://127.0.0.1:1234,http://127.0.0.1:8080';
 /** A node that has just started needs a moment to learn of the shared models. */
-const [lookCount, lookMs] = [4, 500];
+const lookCount = 4;
+const lookMs = 500;
 
 export const addModelAdvice = 'To add an LLM, install Ollama (https://ollama.com) and run: ollama pull qwen3';
 

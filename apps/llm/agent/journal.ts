@@ -66,7 +66,8 @@ export function openJournal(store: AgentStore): Journal {
 
   function save(key: string, value: unknown): void {
     const atMs = Date.now();
-    const [work, buffer] = [unsaved.get(workOf(key)), buffers.get(workOf(key))];
+    const work = unsaved.get(workOf(key));
+    const buffer = buffers.get(workOf(key));
     if (work !== undefined) return Object.assign(work, { atMs }).rows.save(key, value);
     if (buffer !== undefined) {
       bufferedCount += Number(!buffer.has(key));

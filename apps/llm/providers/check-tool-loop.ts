@@ -16,16 +16,20 @@ const tools = [
 const prompt =
   'What is the code of the gate of the library? Find the gate, get its code, and tell me the code.';
 /** A line has about ten tokens. Providers cache from 1,024 or from 4,096 tokens on. */
-const [linesMax, tokensPerLine] = [450, 10];
+const linesMax = 450;
+const tokensPerLine = 10;
 
 export async function* checkToolLoop(model: Model, window: number): AsyncGenerator<Finding> {
   const code = String(randomInt(1_000, 10_000));
   const length = Math.min(linesMax, Math.floor(window / 3 / tokensPerLine));
   const floors = Array.from({ length }, (_, at) => `Room ${at + 1} is on floor ${at % 7}.`);
   const request = {
-    ...{ system: `You are a porter.\n${floors.join('\n')}`, prompt, tools },
+    system: `You are a porter.\n${floors.join('\n')}`,
+    prompt,
+    tools,
     // A vote sets a temperature, and a budget sets a limit.
-    ...{ temperature: 0, answerTokensMax: Math.min(4_096, Math.floor(window / 4)) },
+    temperature: 0,
+    answerTokensMax: Math.min(4_096, Math.floor(window / 4)),
     signal: new AbortController().signal,
   };
   const turns: ToolTurn[] = [];

@@ -22,7 +22,8 @@ export interface ServerFacts {
 }
 
 /** Generous, because the machine may be busy. */
-const [listMs, detailMs] = [30_000, 5_000];
+const listMs = 30_000;
+const detailMs = 5_000;
 /** Ollama runs one call for each model by default, and queues the others. A second slot serves a second model. */
 const ollamaSlots = 2;
 const pagesMax = 100;
@@ -89,7 +90,9 @@ const llamaSchema = z.object({
 function openReader({ url, headers = {} }: ServerAddress) {
   return <Facts>(schema: z.ZodType<Facts>, path: string, body?: object) =>
     proxyFetch(`${url.replace(/\/v1$/, '')}${path}`, {
-      ...{ headers, redirect: 'error', signal: AbortSignal.timeout(detailMs) },
+      headers,
+      redirect: 'error',
+      signal: AbortSignal.timeout(detailMs),
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
     })
       .then(async (response) =>

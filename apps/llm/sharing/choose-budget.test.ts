@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { chooseBudget } from './choose-budget.ts';
 
-const [priced, unpriced] = [{ price: { in: 1, out: 2 } }, {}];
+const priced = { price: { in: 1, out: 2 } };
+const unpriced = {};
 const daily = (total: object) => ({ per: 'day', total });
 
 test.for([

@@ -37,6 +37,13 @@ const { mcp, key, env, headers, only, may, reads, approve, timeout } = toolShape
 export const toolShareSchema = z.strictObject({
   mcp: mcp.unwrap(),
   with: audience,
-  ...{ key, env, headers, only, may, reads, approve, timeout },
+  key,
+  env,
+  headers,
+  only,
+  may,
+  reads,
+  approve,
+  timeout,
 });
 export type ToolShareSettings = z.input<typeof toolShareSchema>;

@@ -75,7 +75,8 @@ export function openMcpConnection(init: McpConnectionInit) {
       const options = { cacheMode: 'refresh', timeout: startMs } as const;
       const mine = client.listTools(undefined, options).then(({ tools }) => {
         if (listing !== mine || retired.has(client)) return tools;
-        const [before, now] = [known, JSON.stringify(tools)];
+        const before = known;
+        const now = JSON.stringify(tools);
         known = now;
         if (before !== undefined && before !== now) init.onChange(tools);
         return tools;

@@ -119,7 +119,8 @@ test.each(['serve', 'reject'])(
 );
 
 test('a call survives the restart of an HTTP server, runs once, and carries the content of its resource links', async () => {
-  let [session, callCount] = ['first', 0];
+  let session = 'first';
+  let callCount = 0;
   const http = createServer(async (request, response) => {
     if (request.method !== 'POST') return void response.writeHead(405).end();
     const { id, method, params } = (await json(request)) as {
@@ -220,7 +221,8 @@ const listOf = (names: readonly string[], readOnlyHint = false) => ({
 test.each([true, false])(
   'a tool that writes since a restart does not run unapproved (sessions: %s)',
   async (hasSessions) => {
-    let [release, callCount] = [1, 0];
+    let release = 1;
+    let callCount = 0;
     const tools = await openShared(
       await serveHttp(
         (method) =>
@@ -259,7 +261,8 @@ test('a process that is started again is asked for its tools before the next cal
 });
 
 test.each([429, 503])('the status %i for one call leaves the other calls running', async (status) => {
-  const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<object>()];
+  const started = Promise.withResolvers<void>();
+  const finished = Promise.withResolvers<object>();
   const tools = await openShared(
     await serveHttp((method, name) => {
       if (method === 'tools/list') return listOf(['slow', 'busy']);

@@ -31,7 +31,8 @@ const described = <Input extends z.ZodObject, Result>(
 const words = (max: number) => z.string().trim().min(1).max(max);
 
 /** The most characters of a queue result, and the most traces, that an LLM is shown. */
-const [shownCharsMax, shownTracesMax] = [20_000, 100];
+const shownCharsMax = 20_000;
+const shownTracesMax = 100;
 
 export const meshOperations = {
   search_memory: described({

@@ -162,7 +162,7 @@ export function sumCoverage(
     const { gaps: reported = [], read = [], readCount = 0 } = reply?.coverage ?? {};
     for (const reportedGap of gap === undefined ? reported : [gap, ...reported]) {
       gaps.push({ ...name, ...reportedGap });
-}
+    }
     if (gap?.severity === 'failed') silent.add(from.machine);
     if (readCount > 0 || rowCount !== undefined) {
       sources.push({ ...name, read, readCount, ...(rowCount !== undefined && { rowCount }) });

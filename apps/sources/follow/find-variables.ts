@@ -33,7 +33,7 @@ export async function findVariables(
       const isFrequent = (record: SourceRecord) => (record.count ?? 1) >= templateRatioMin * count;
       if (alike.some((record) => record.isLog && record.score === 1 && isFrequent(record))) {
         variables.add(word);
-}
+      }
     }
   }
 

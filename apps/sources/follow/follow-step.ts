@@ -136,7 +136,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const ownKey = lead.isFreeText ? `${key} (free text)` : key;
       if ([word, key, ownKey].some((spelling) => followed.has(spelling)) || hasWhole(questionText, word)) {
         continue;
-}
+      }
       if (leads.length < identifiersMax && lead.strength >= strengthMin && stepCount <= stepsMax) {
         followed.add(ownKey);
         leads.push(lead);

@@ -38,7 +38,8 @@ export function listTerms(text: string): Terms {
   const read = text.slice(0, charsMax).normalize('NFKC');
   let last = { term: '', weight: 0, isName: false, end: 0 };
   for (const { 0: word, 1: character, index } of read.matchAll(token)) {
-    const [lower, gap] = [word.toLowerCase(), read.slice(last.end, index)];
+    const lower = word.toLowerCase();
+    const gap = read.slice(last.end, index);
     const isName = word !== lower && last.end > 0 && !/[\n.!?:]/.test(gap);
     const isCode = /\d/.test(word) && /\p{L}/u.test(word);
     const weight = isCode ? weights.code : character ? 0 : weightOf(lower) * (isName ? weights.name : 1);
@@ -84,7 +85,9 @@ export function readNote(text: string): readonly Terms[] {
 export function scoreNote(note: readonly Terms[], clue: Terms): number {
   let best = 0;
   for (const terms of note) {
-    let [shared, words, sharedWords] = [0, 0, 0];
+    let shared = 0;
+    let words = 0;
+    let sharedWords = 0;
     for (const [term, own] of terms) {
       const weight = clue.has(term) ? Math.max(own, clue.get(term)!) : 0;
       shared += weight;

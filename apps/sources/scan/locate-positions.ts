@@ -172,7 +172,7 @@ async function selectInside(file: LogFile, positions: readonly Position[]): Prom
   const inside: Position[] = [];
   for (const position of tried) {
     if (position.offset <= 0 || (await liesIn(file, position))) inside.push(position);
-}
+  }
   return inside.sort((a, b) => b.offset - a.offset || Number(b.isActive) - Number(a.isActive));
 }
 

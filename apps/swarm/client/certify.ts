@@ -20,7 +20,8 @@ export function voteOnResults({ agent, view, id }: Swarm, problem: SwarmProblem)
   return answerTopic(agent, { kind: 'search', id }, async ({ topic: { item = '' } }: Question) => {
     const attempt = view.find(item);
     const outcome = attempt ? (await assess(view, problem, attempt, view.start)).outcome : 'unable';
-    return outcome === 'unable' ? undefined : outcome === 'confirmed' ? 'yes' : 'no';
+    if (outcome === 'unable') return undefined;
+    return outcome === 'confirmed' ? 'yes' : 'no';
   });
 }
 

@@ -15,14 +15,12 @@ function assign(count: number, attempts: Readonly<Record<string, object>>): stri
   const running: Assignment[] = [];
   return Array.from({ length: count }, () => {
     const { assignment, parent } = chooseStrategy({
-      ...{
-        view,
-        running,
-        parent: view.byClaim[0]!,
-        trails: new Map(),
-        mayBuildOn: () => true,
-        random: () => 0,
-      },
+      view,
+      running,
+      parent: view.byClaim[0]!,
+      trails: new Map(),
+      mayBuildOn: () => true,
+      random: () => 0,
       strategies: ['refine', 'rewrite', 'combine', 'repair'],
     });
     running.push(assignment);

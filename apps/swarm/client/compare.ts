@@ -56,7 +56,8 @@ export const shareOfWins = ({ gain }: SwarmView, before: Scores, after: Scores) 
 /** Decides on equally many runs of both sides. Returns `undefined` if it needs more. */
 export function compareRuns(view: SwarmView, first: Scores, second: Scores): Comparison | undefined {
   const runs = first.length;
-  const [before, after] = [medianOf(first), medianOf(second)];
+  const before = medianOf(first);
+  const after = medianOf(second);
   const isEnough = view.beats(after, before);
   if (view.terms.exact) return { before, after, runs, noise: 0, isGain: isEnough };
   const look = looks.find((candidate) => candidate.runs === runs);

@@ -105,7 +105,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     for (const attempt of exact ? view.byClaim : view.records) {
       if (attempt.score !== pool.at(-1)?.score && isCredible(attempt) && pool.push(attempt) === poolSize) {
         break;
-}
+      }
     }
     return pool;
   }
@@ -131,7 +131,11 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
         strategies.length === 0
           ? { parent: chosen, assignment: undefined }
           : chooseStrategy({
-              ...{ view, strategies, random, parent: chosen, running: [...running] },
+              view,
+              strategies,
+              random,
+              parent: chosen,
+              running: [...running],
               trails: readTrails(marks, 'strategy'),
               // The user's own rule has the last word.
               mayBuildOn: (attempt) => init.parent === undefined && isCredible(attempt, true),
@@ -276,7 +280,15 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     try {
       proposal = {
         ...(await worker.propose({
-          ...{ data, best, ownBest, related, direction, assignment, trails, random, signal },
+          data,
+          best,
+          ownBest,
+          related,
+          direction,
+          assignment,
+          trails,
+          random,
+          signal,
           parent: { ...parent, candidate: structuredClone(parent.candidate) },
           async announce(chosen) {
             const others = readTrails(await port.sense(), 'direction');

@@ -45,7 +45,8 @@ export function measureGain(
   against: Attempt,
 ): Promise<Assessment> {
   return runTest(view, problem, attempt, against, async (measure) => {
-    const [reference, own]: [number[], number[]] = [[], []];
+    const reference: number[] = [];
+    const own: number[] = [];
     for (;;) {
       for (const isOwn of Math.random() < 0.5 ? [false, true] : [true, false]) {
         if (isOwn) own.push(await measure());
@@ -93,7 +94,8 @@ export function retest(
       const isHopeless = !view.beats(hoped, level) || view.gain(hoped, level) < marginOf(reference);
       if (runs === 2 && !isHopeless) await kept.refresh(against, 3);
       reference = await kept.fill(against, undefined, Math.max(3, runs));
-      const [before, after] = [medianOf(reference), medianOf(own)];
+      const before = medianOf(reference);
+      const after = medianOf(own);
       const error = spreadOf(reference, own) * Math.sqrt(1 / runs + 1 / reference.length);
       const isGain =
         runs > 1 &&

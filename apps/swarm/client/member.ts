@@ -60,7 +60,8 @@ export async function takePart<Result>(
   finish: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const { agent, view } = swarm;
-  const [left, ended] = [new AbortController(), new AbortController()];
+  const left = new AbortController();
+  const ended = new AbortController();
   const signal = AbortSignal.any([left.signal, ...(init.signal ? [init.signal] : [])]);
   const working = AbortSignal.any([signal, ended.signal]);
   const session = makeId();

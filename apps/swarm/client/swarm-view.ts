@@ -180,7 +180,8 @@ export class SwarmView {
   }
 
   #insert(list: Attempt[], attempt: Attempt, key: 'score' | 'claimed'): void {
-    let [low, high] = [0, list.length];
+    let low = 0;
+    let high = list.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       const other = list[middle]!;

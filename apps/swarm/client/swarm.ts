@@ -192,7 +192,8 @@ export class Swarm {
 export async function listSwarms(agent: Agent): Promise<ListedSwarm[]> {
   return (await Array.fromAsync(readClaims(agent, { types: ['thread'], subject: swarmSubject })))
     .flatMap((known) => {
-      const [origin, terms] = [originOf(known), parseValue(termsSchema, known.body.value)];
+      const origin = originOf(known);
+      const terms = parseValue(termsSchema, known.body.value);
       return origin && terms ? [{ ...origin, terms }] : [];
     })
     .sort((a, b) => b.at - a.at);

@@ -91,7 +91,12 @@ export function editWithAcp(command: string, onNotice: (line: string) => void): 
     const { runAcpSession } = await import('../../build/acp-session.ts');
     spend({ calls: 1 });
     const said = await runAcpSession({
-      ...{ command, signal, onNotice, cwd: copy.path, agent: swarm.agent, onUsage: (usage) => spend(usage) },
+      command,
+      signal,
+      onNotice,
+      cwd: copy.path,
+      agent: swarm.agent,
+      onUsage: (usage) => spend(usage),
       prompt: [{ type: 'text', text }],
       about: { task: swarm.view.terms.title, from: swarm.view.start.author },
     });

@@ -96,7 +96,13 @@ export async function openSearchRepository(agent: Agent, base: string, clone?: s
   }
 
   return {
-    ...{ path, fetch, download, upload, propose, checkOut, release },
+    path,
+    fetch,
+    download,
+    upload,
+    propose,
+    checkOut,
+    release,
     async merge(best: Revision, other: Revision): Promise<Proposal<Revision> | undefined> {
       await fetch(best);
       const copy = await checkOut(best.commit);

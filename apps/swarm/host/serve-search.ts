@@ -103,7 +103,9 @@ export async function openRepositorySearch(
   });
 
   return {
-    ...{ ...place, ...scorer, problem },
+    ...place,
+    ...scorer,
+    problem,
     memberOf: async (swarm: Swarm) => ({
       signal,
       workers: editors.map((edit) => toWorker(swarm, edit)),
@@ -130,10 +132,8 @@ export function joinRepositorySearches(
 ): Promise<void> {
   return watchSwarms(agent, repositoryProblems, init, async (swarm, signal) => {
     const { data, title } = swarm.view.terms;
-    const [terms, start] = [
-      repositoryTermsSchema.parse(data),
-      revisionSchema.parse(swarm.view.start.candidate),
-    ];
+    const terms = repositoryTermsSchema.parse(data);
+    const start = revisionSchema.parse(swarm.view.start.candidate);
     const name = `the search ${swarm.id.slice(0, 6)}`;
     if (lacksNetwork(terms, init.workspace)) {
       return init.warn(`stays out of ${name}, which needs "network" to be ${terms.network}.`);

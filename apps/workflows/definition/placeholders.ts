@@ -15,7 +15,8 @@ export function listPlaceholders(text: string): readonly string[] {
 }
 
 export function outputText(value: unknown): string {
-  return typeof value === 'string' ? value : value == null ? '' : JSON.stringify(value);
+  if (typeof value === 'string') return value;
+  return value == null ? '' : JSON.stringify(value);
 }
 
 export function fillIn(text: string, scope: FlowScope): string {
@@ -69,7 +70,8 @@ export function readCondition(said: string) {
 export function conditionHolds(said: string, scope: FlowScope): boolean {
   const { path, test, wanted } = readCondition(said)!;
   const value = lookUpPath(path, scope);
-  const [left, right] = [plainAnswer(value), plainAnswer(fillIn(wanted, scope))];
+  const left = plainAnswer(value);
+  const right = plainAnswer(fillIn(wanted, scope));
   if (test === 'is' || test === 'is not') return (left === right) === (test === 'is');
   if (test === 'contains' || test === 'lacks') return left.includes(right) === (test === 'contains');
   if (value === null) return false;

@@ -32,11 +32,15 @@ export function packTarball(files: readonly ArchiveFile[]): Buffer {
 
 /** A ZIP archive, as in sections 4.3.7, 4.3.12 and 4.3.16 of its specification. */
 export function packZip(files: readonly ArchiveFile[]): Buffer {
-  const [entries, directory]: [Buffer[], Buffer[]] = [[], []];
-  const [version, deflate, firstDate] = [20, 8, 0x21];
+  const entries: Buffer[] = [];
+  const directory: Buffer[] = [];
+  const version = 20;
+  const deflate = 8;
+  const firstDate = 0x21;
   let offset = 0;
   for (const [path, content, mode = 0] of files) {
-    const [name, packed] = [Buffer.from(path), deflateRawSync(content)];
+    const name = Buffer.from(path);
+    const packed = deflateRawSync(content);
     const fields = Buffer.concat([
       integers(2, version, 0, deflate, 0, firstDate),
       integers(4, crc32(content), packed.length, content.length),

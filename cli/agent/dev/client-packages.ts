@@ -23,7 +23,8 @@ interface PyProject {
 /** The npm package `ampmesh-client`. The published package has it ready, and a clone builds it. */
 export function readClientTarball(): ArchiveFile {
   const { root, version } = readPackageInfo();
-  const [name, script] = [`ampmesh-client-${version}.tgz`, join(root, 'scripts/build-client.ts')];
+  const name = `ampmesh-client-${version}.tgz`;
+  const script = join(root, 'scripts/build-client.ts');
   if (!existsSync(script)) return [name, readFileSync(join(root, 'dist/ampmesh-client.tgz'))];
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-vendor-'));
   try {

@@ -158,10 +158,13 @@ function superviseAgents(
 ) {
   const hosts = new Set<HostProcess>();
   const sources = new Set<string>();
-  let [spare, loading, current]: (HostProcess | undefined)[] = [];
+  let spare: HostProcess | undefined;
+  let loading: HostProcess | undefined;
+  let current: HostProcess | undefined;
   let swapping = Promise.resolve();
   let timer: NodeJS.Timeout | undefined;
-  let [isStopped, hasFailed] = [false, false];
+  let isStopped = false;
+  let hasFailed = false;
   let started: { readonly loaded: Loaded; readonly environment: string } | undefined;
   const twinCheck = setInterval(
     () => followEnvironment().catch((error: unknown) => reportProblem(reasonOf(error))),
@@ -218,7 +221,8 @@ function superviseAgents(
     loading?.kill();
     if (files.length === 0) return swap();
     const next = spare ?? spawnHost();
-    [spare, loading] = [undefined, next];
+    spare = undefined;
+    loading = next;
     const loaded = await next.load(files);
     if (loading !== next || isStopped) return;
     loading = undefined;
@@ -243,7 +247,8 @@ function superviseAgents(
       current = undefined;
       await old?.stop(drainMs.reload);
       if (isStopped || next === undefined) return;
-      [current, hasFailed] = [next, false];
+      current = next;
+      hasFailed = false;
       if (await next.start(undefined, environment)) {
         note(`${old === undefined ? 'Running' : 'Reloaded'} ${loaded!.names.join(', ')}.`);
       }

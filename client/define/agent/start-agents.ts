@@ -227,7 +227,10 @@ async function join(
   const selfInit = { ...init, meter, signal, note, hint, log: (line: string) => onLog(name, line) };
   const { self, selfIn } = createSelf(definition, agent, selfInit);
   const handlers = serveHandlers(definition, self, {
-    ...{ note, hint, stateKey, onError: report },
+    note,
+    hint,
+    stateKey,
+    onError: report,
     isOnTrial: init.isOnTrial,
     reserve: hosting?.reserve,
     version,

@@ -202,7 +202,7 @@ async function runForOrigin(
   const result = end.value;
   for (const outcome of resumed) {
     if (outcome.status === 'rejected') result.failures.add(describeCause(outcome.reason));
-}
+  }
   const absent = (await new Replies(agent, result.missing).listMissing()).map(describeMissing);
   if (workers.some(({ isAmongMore }) => isAmongMore)) {
     absent.push('the search returned only some of the agents with these skills');

@@ -96,7 +96,11 @@ export async function callByMail(
   const moveScope = request.step === undefined ? scope : undefined;
   const content = await toContent(agent, `The input of ${skill}`, request.value, worker.readsText);
   const result = await sendAward(agent, worker.did, content, {
-    ...{ skill: label, deadlineMs, moveScope, onResumed: request.onResumed, ...(signal && { signal }) },
+    skill: label,
+    deadlineMs,
+    moveScope,
+    onResumed: request.onResumed,
+    ...(signal && { signal }),
     ...(request.step && { task: request.step.id as MessageId, isRepeatable: true }),
     ...(award && { task: award.task, fencing: award.fencing }),
     callFacts: { checked, chooser, credential, trace, tracestate, coalition, bid: request.bid },

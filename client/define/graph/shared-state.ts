@@ -30,7 +30,8 @@ import {
 const text = z.string().optional();
 const rememberedMax = 10_000;
 /** The limits of crdt/traces/trace-view.ts. */
-const [halfLifeMinMs, halfLifeMaxMs] = [100, 30 * 24 * 3_600_000];
+const halfLifeMinMs = 100;
+const halfLifeMaxMs = 30 * 24 * 3_600_000;
 /** Time for the other agents' support to arrive. */
 const supportMs = 2_000;
 const sameNodeHint =

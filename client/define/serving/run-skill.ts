@@ -455,7 +455,15 @@ function toReported({ errors = [] }: SkillInit, error: unknown): Error {
 
 /** A call has no budget, files or earlier attempts, and reports nothing but its items. */
 export const workDefaults = {
-  ...{ attachments: [], fencing: 1, isResumed: false, revise: undefined, space: undefined },
-  ...{ progress: () => undefined, partial: () => undefined, note: () => undefined },
-  ...{ left: () => mapAmount(() => amountMax), spend: () => undefined, keep: () => undefined },
+  attachments: [],
+  fencing: 1,
+  isResumed: false,
+  revise: undefined,
+  space: undefined,
+  progress: () => undefined,
+  partial: () => undefined,
+  note: () => undefined,
+  left: () => mapAmount(() => amountMax),
+  spend: () => undefined,
+  keep: () => undefined,
 };

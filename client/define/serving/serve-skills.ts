@@ -138,14 +138,12 @@ export function serveSkills(
     const work: Work = {
       ...workDefaults,
       spend: (amount) => void account.spend({ ...nothing, ...amount }),
-      ...{
-        id: makeId(),
-        from,
-        content: value as TeamContent,
-        skills: [`[${tagOf(skill)}]`],
-        signal,
-        deadlineAt,
-      },
+      id: makeId(),
+      from,
+      content: value as TeamContent,
+      skills: [`[${tagOf(skill)}]`],
+      signal,
+      deadlineAt,
       handOn: (to, { content = work.content } = {}) =>
         agent.calls.call(
           {

@@ -97,8 +97,10 @@ function resolve(root: JsonSchema | undefined, schema: JsonSchema | undefined): 
 
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   Object.prototype.toString.call(value) === '[object Object]';
-const fieldOf = ({ properties = {}, additionalProperties: rest }: JsonSchema, key: string) =>
-  Object.hasOwn(properties, key) ? properties[key] : isRecord(rest) ? rest : undefined;
+const fieldOf = ({ properties = {}, additionalProperties: rest }: JsonSchema, key: string) => {
+  if (Object.hasOwn(properties, key)) return properties[key];
+  return isRecord(rest) ? rest : undefined;
+};
 const isUnknown = ({ properties, additionalProperties }: JsonSchema, key: string) =>
   properties !== undefined && !Object.hasOwn(properties, key) && !additionalProperties;
 
@@ -196,11 +198,14 @@ export function findMismatch(
   offered: JsonSchema | undefined,
 ): string | undefined {
   if (wanted === undefined || offered?.properties === undefined) return undefined;
-  const kindOf = ({ type }: JsonSchema = {}) =>
-    type === 'integer' ? 'number' : typeof type === 'string' ? type : undefined;
+  const kindOf = ({ type }: JsonSchema = {}) => {
+    if (type === 'integer') return 'number';
+    return typeof type === 'string' ? type : undefined;
+  };
   for (const [key, field] of Object.entries(wanted.properties ?? {})) {
     if (wanted.required?.includes(key) && isUnknown(offered, key)) return `its output has no field ${key}`;
-    const [own, other] = [kindOf(field), kindOf(fieldOf(offered, key))];
+    const own = kindOf(field);
+    const other = kindOf(fieldOf(offered, key));
     if (own && other && own !== other) return `its output has a ${other} in ${key}, and not a ${own}`;
   }
   return undefined;

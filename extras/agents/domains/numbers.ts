@@ -72,7 +72,8 @@ function unitOf(word: string): string | null {
 
 function convertUnits(intent: string): DomainAnswer {
   const match = /(-?\d+(?:[.,]\d+)?)\s*(°?[a-z]+)\s+(?:to|in|into|as|=)\s+(°?[a-z]+)/i.exec(intent);
-  const [from, to] = [unitOf(match?.[2] ?? ''), unitOf(match?.[3] ?? '')];
+  const from = unitOf(match?.[2] ?? '');
+  const to = unitOf(match?.[3] ?? '');
   if (match === null || from === null || to === null || units[from]![0] !== units[to]![0]) {
     return cannot('Units', 'ask like “5 miles to km”, with two units of one kind.');
   }
@@ -198,7 +199,8 @@ export function annuity(
   amount: number,
   { yearlyRate, years }: { yearlyRate: number; years: number },
 ): { payment: number; interest: number } {
-  const [months, rate] = [years * 12, yearlyRate / 12];
+  const months = years * 12;
+  const rate = yearlyRate / 12;
   const payment = rate === 0 ? amount / months : (amount * rate) / (1 - (1 + rate) ** -months);
   return { payment, interest: payment * months - amount };
 }

@@ -46,12 +46,10 @@ const pieces: readonly (readonly [RegExp, (match: RegExpExecArray) => string])[]
   [/^\\(.)/, (match) => `the character ${plain(match[1]!)} itself`],
   [
     /^\{(\d+)(,?)(\d*)\}\??/,
-    (match) =>
-      match[2] === ''
-        ? `exactly ${match[1]} times`
-        : match[3] === ''
-          ? `at least ${match[1]} times`
-          : `${match[1]} to ${match[3]} times`,
+    (match) => {
+      if (match[2] === '') return `exactly ${match[1]} times`;
+      return match[3] === '' ? `at least ${match[1]} times` : `${match[1]} to ${match[3]} times`;
+    },
   ],
   [/^\*\??/, (match) => `any number of times${match[0].endsWith('?') ? ', as few as possible' : ''}`],
   [/^\+\??/, (match) => `once or more${match[0].endsWith('?') ? ', as few as possible' : ''}`],
@@ -213,7 +211,8 @@ function makePalette(intent: string): DomainAnswer {
 
 /** Contrast ratio of two colours, 1 to 21. @see WCAG 2.2, relative luminance */
 export function contrast(left: string, right: string): number {
-  const [a, b] = [luminance(left), luminance(right)];
+  const a = luminance(left);
+  const b = luminance(right);
   return (Math.max(a, b) + 0.05) / (Math.min(a, b) + 0.05);
 }
 
@@ -230,7 +229,8 @@ function luminance(hex: string): number {
 
 function toHsl(hex: string): [number, number, number] {
   const [r, g, b] = channels(hex);
-  const [max, min] = [Math.max(r, g, b), Math.min(r, g, b)];
+  const max = Math.max(r, g, b);
+  const min = Math.min(r, g, b);
   const light = (max + min) / 2;
   const spread = max - min;
   if (spread === 0) return [0, 0, light];

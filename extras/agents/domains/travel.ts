@@ -162,7 +162,10 @@ function costsOf(flight: Heard, hotel: Heard): string {
 function planDays(city: City, nights: number, arrives: string): string[][] {
   const days: string[][] = Array.from({ length: nights }, () => []);
   const left = days.map((_, index) => (index === 0 ? Math.max(0, 19 - Number(arrives.slice(0, 2)) - 2) : 7));
-  for (const sight of [...city.sights].sort((a, b) => (a.area < b.area ? -1 : a.area > b.area ? 1 : 0))) {
+  for (const sight of [...city.sights].sort((a, b) => {
+    if (a.area < b.area) return -1;
+    return a.area > b.area ? 1 : 0;
+  })) {
     const day = left.findIndex((hours) => hours >= sight.hours);
     if (day < 0) continue;
     days[day]!.push(`${sight.name} (${sight.hours} h, ${sight.area})`);

@@ -66,7 +66,8 @@ async function load(connection: DuckDBConnection, told: FiguresInit): Promise<vo
     `FROM read_csv(${literal(path)}, ${options}, parallel=${isParallel})`;
   const values = columns.map((column, index) => `${expressionOf(column, `r${index}`)} AS v${index}`);
   const kept = columns.map((column, index) => {
-    const [value, cell] = [`v${index}`, `r${index}`];
+    const value = `v${index}`;
+    const cell = `r${index}`;
     if (column.type !== 'number' && column.type !== 'date') return `${value} AS c${index}`;
     // Treat NaN, infinity and implausibly large values as missing.
     const finite = column.type === 'number' ? `CASE WHEN abs(${value}) < 1e100 THEN ${value} END` : value;

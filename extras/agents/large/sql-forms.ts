@@ -77,7 +77,8 @@ function dateSql(name: string, { order }: DateForm, cells: readonly string[]): s
   const probe = cells.filter((cell) => cell !== '').slice(0, 200);
   const uses = new Map(formats.map((format) => [format, probe.filter(patternOf(format)).length]));
   const list = formats.toSorted((a, b) => uses.get(b)! - uses.get(a)!).map(literal);
-  const [iso, written] = [`TRY_CAST(${name} AS TIMESTAMP)`, `try_strptime(${name}, [${list.join(', ')}])`];
+  const iso = `TRY_CAST(${name} AS TIMESTAMP)`;
+  const written = `try_strptime(${name}, [${list.join(', ')}])`;
   const isWritten = [...uses.values()].some((count) => count > probe.length / 2);
   return `coalesce(${(isWritten ? [written, iso] : [iso, written]).join(', ')})`;
 }

@@ -130,7 +130,8 @@ function isNotable(pair: Correlated): boolean {
 }
 
 function correlationFinding(pair: Correlated): Finding {
-  const [left, right] = [plain(pair.left), plain(pair.right)];
+  const left = plain(pair.left);
+  const right = plain(pair.right);
   const columns = [pair.left, pair.right];
   if (Math.abs(pair.pearson) > 0.9999) {
     return finding(

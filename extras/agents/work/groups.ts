@@ -174,7 +174,8 @@ function groupText(group: Group): string {
 }
 
 function groupFinding(each: GroupDifference): Finding {
-  const [top, bottom] = [each.groups[0]!, each.groups.at(-1)!];
+  const top = each.groups[0]!;
+  const bottom = each.groups.at(-1)!;
   return finding(
     `${plain(each.column)} differs by ${plain(each.category)}: ${plain(top.name, 30)} has a mean of ${figure(top.mean)}, ${plain(bottom.name, 30)} of ${figure(bottom.mean)} (the category explains ${percent(each.etaSquared)} of the spread).`,
     0.35 + Math.min(0.4, each.etaSquared),

@@ -65,7 +65,9 @@ export function findOutliers(
 ): ColumnOutliers | null {
   const sorted = sortedOf(values);
   if (sorted.length < valuesMin) return null;
-  const [q1, median, q3] = [quantileOf(sorted, 0.25), quantileOf(sorted, 0.5), quantileOf(sorted, 0.75)];
+  const q1 = quantileOf(sorted, 0.25);
+  const median = quantileOf(sorted, 0.5);
+  const q3 = quantileOf(sorted, 0.75);
   const range = q3 - q1;
   const mad = medianDeviation(sorted);
   const isBeyond = (value: number, fence: number): boolean =>

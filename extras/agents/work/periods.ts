@@ -18,7 +18,8 @@ const dayMs = 24 * hourMs;
 export function bucketsOf(dates: Float64Array): Buckets | null {
   const sorted = sortedOf(dates);
   if (sorted.length < 3) return null;
-  const [first, last] = [sorted[0]!, sorted.at(-1)!];
+  const first = sorted[0]!;
+  const last = sorted.at(-1)!;
   const gap = usualGap(sorted);
   const period = choosePeriod(last - first, gap);
   const bucketOfRow = dates.map((at) => (Number.isNaN(at) ? at : startOf(at, period)));

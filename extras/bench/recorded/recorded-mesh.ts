@@ -73,12 +73,10 @@ export async function startRecordedMesh(
       const { body } = composeAnswer(result);
       const score = scoreReply(evalCase, body);
       return {
-        ...{
-          score,
-          lead: leads.at(-1),
-          confidence: vote?.confidence ?? 0,
-          seated: bids.map(({ name }) => name),
-        },
+        score,
+        lead: leads.at(-1),
+        confidence: vote?.confidence ?? 0,
+        seated: bids.map(({ name }) => name),
         rate: (source?: 'rating' | 'correction' | 'check', given = score) =>
           rateAnswer(asker, result, given, undefined, source),
       };
@@ -90,7 +88,9 @@ export async function startRecordedMesh(
       await labelUnits(units, {
         connect: () => node.connect('asker'),
         request: { query: 'Answer the exam question.', vote: 'auto', each: 'line', ...patience },
-        ...{ budget: undefined, signal: new AbortController().signal, onProblem: () => undefined },
+        budget: undefined,
+        signal: new AbortController().signal,
+        onProblem: () => undefined,
         onDone(results) {
           for (const [{ place }, [item]] of results) items.set(place, item!);
         },

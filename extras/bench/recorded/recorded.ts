@@ -12,12 +12,10 @@ import { atLeast, atMost, type BenchPart, type BenchReport, describeMachine, rou
 import { inventRecording, type Recording, readRecording } from './read-recording.ts';
 import { type RecordedMember, type RecordedMesh, runAll, startRecordedMesh } from './recorded-mesh.ts';
 
-const [llama8, llama70, flash, pro] = [
-  'Meta-Llama-3_1-8B-Instruct',
-  'Meta-Llama-3_1-70B-Instruct',
-  'gemini-1.5-flash-002',
-  'gemini-1.5-pro-002',
-];
+const llama8 = 'Meta-Llama-3_1-8B-Instruct';
+const llama70 = 'Meta-Llama-3_1-70B-Instruct';
+const flash = 'gemini-1.5-flash-002';
+const pro = 'gemini-1.5-pro-002';
 export const pools = {
   small: [
     llama8,
@@ -96,14 +94,16 @@ export async function runRecordedBench(init: {
   readonly progress?: ((line: string) => void) | undefined;
 }): Promise<BenchReport> {
   const { data } = init;
-  const [isTiny, isLarge] = [init.size === 'tiny', init.size === 'large'];
+  const isTiny = init.size === 'tiny';
+  const isLarge = init.size === 'large';
   if (data === undefined && !isTiny) {
     throw new AmpError(
       'AMP-1502',
       'Give the folder with the recorded replies: --data FOLDER. See docs/benchmarks.md.',
     );
   }
-  const [figures, goals] = [{} as Record<string, number>, [] as BenchPart['goals'][number][]];
+  const figures = {} as Record<string, number>;
+  const goals = [] as BenchPart['goals'][number][];
   for (const name of init.part?.split(',') ?? (isTiny ? ['prices'] : Object.keys(parts))) {
     if (!Object.hasOwn(parts, name)) {
       throw new AmpError(
@@ -134,7 +134,10 @@ export async function runRecordedBench(init: {
 
 /** `--vote auto` after a trial. */
 function voting(pool: Pool, goal: { readonly gain: number; readonly calls: number }): Part {
-  const priceOf = (model: string) => (pool !== 'prices' ? 0 : model === pro ? proPrice : 1);
+  const priceOf = (model: string) => {
+    if (pool !== 'prices') return 0;
+    return model === pro ? proPrice : 1;
+  };
   const members = pools[pool].map((model) => ({ name: model, model, price: priceOf(model) }));
   return {
     pool,
@@ -181,7 +184,9 @@ function measureSubjects(setting: Setting): Promise<BenchPart> {
 
 /** Plain `ask` with every answer rated. After 200 questions, the best agent's server silently loads a weak model. */
 async function measureRatings(setting: Setting): Promise<BenchPart> {
-  const [learning, switching, last] = [200, 80, 20];
+  const learning = 200;
+  const switching = 80;
+  const last = 20;
   const runs: { lead: number; afterSwitch: number }[] = [];
   for (let seed = 1; runs.length < Math.ceil(setting.questionCount / learning); seed++) {
     const members = shuffle(pools.uneven, seed).map((model, at) => ({ name: `agent-${at}`, model }));
@@ -197,10 +202,14 @@ async function measureRatings(setting: Setting): Promise<BenchPart> {
       runs.push({ lead: meanOf(led.slice(learning / 2, learning)), afterSwitch: meanOf(led.slice(-last)) });
     });
   }
-  const [leads, after] = [runs.map(({ lead }) => lead), runs.map(({ afterSwitch }) => afterSwitch)];
+  const leads = runs.map(({ lead }) => lead);
+  const after = runs.map(({ afterSwitch }) => afterSwitch);
   const figures = {
-    ...{ lead: meanOf(leads), 'lead.margin': marginOf(leads), 'lead.worst': Math.min(...leads) },
-    ...{ afterSwitch: meanOf(after), 'afterSwitch.worst': Math.max(...after) },
+    lead: meanOf(leads),
+    'lead.margin': marginOf(leads),
+    'lead.worst': Math.min(...leads),
+    afterSwitch: meanOf(after),
+    'afterSwitch.worst': Math.max(...after),
   };
   return {
     figures,
@@ -211,7 +220,8 @@ async function measureRatings(setting: Setting): Promise<BenchPart> {
 /** The node's choice of a lead after 20 jobs for each of these sources. Each mesh learns from different questions. */
 function learningFrom(used: readonly Source[]): Part {
   // With one source, the result depends more on luck.
-  const [meshCount, jobCount] = [used.length === 1 ? 20 : 5, 20];
+  const meshCount = used.length === 1 ? 20 : 5;
+  const jobCount = 20;
   async function run(setting: Setting): Promise<BenchPart> {
     const { questions } = split(setting);
     const unused = setting.cases.slice(setting.knownCount + setting.questionCount);
@@ -274,8 +284,11 @@ function compare(setting: Setting, pool: Pool, answers: readonly { readonly scor
   const { low, high } = wilsonInterval(right, answers.length);
   const gains = answers.map(({ score }, at) => 100 * (score - best![at]!));
   return {
-    ...{ right: 100 * right, 'right.margin': 50 * (high - low), bestMember: 100 * meanOf(best!) },
-    ...{ gain: meanOf(gains), 'gain.margin': marginOf(gains) },
+    right: 100 * right,
+    'right.margin': 50 * (high - low),
+    bestMember: 100 * meanOf(best!),
+    gain: meanOf(gains),
+    'gain.margin': marginOf(gains),
   };
 }
 

@@ -79,7 +79,8 @@ export const discoveryModel: ScenarioModel = {
 
 function runDiscovery(scenario: DiscoveryScenario, seed: number): RunResult {
   const random = RandomStream.fromSeed(seed).split('discovery');
-  const [world, questions] = [random.split('world'), random.split('questions')];
+  const world = random.split('world');
+  const questions = random.split('questions');
   const vectors = createBuiltinVectors();
   const simulation = new DhtSimulation({
     nodeCount: scenario.nodes,

@@ -126,7 +126,8 @@ class DriftRun {
     const driftingCount = Math.round(agents * scenario.driftingShare);
     this.#workers = Array.from({ length: agents }, (_, i) => {
       const first = unit(drawVector(draw));
-      const [style, direction] = [first, unit(drawVector(draw))];
+      const style = first;
+      const direction = unit(drawVector(draw));
       return {
         style,
         first,

@@ -97,7 +97,8 @@ function runHypotheses(scenario: HypothesisScenario, seed: number): RunResult {
     },
   });
   world.run(2_000);
-  const [packets, bytes] = [world.packetCount, world.byteCount];
+  const packets = world.packetCount;
+  const bytes = world.byteCount;
   const timesMs: number[] = [];
   for (let epoch = 0; epoch < epochs; epoch++) {
     const author = epoch % agents;

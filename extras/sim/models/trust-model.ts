@@ -80,7 +80,9 @@ function runNetwork(scenario: TrustScenario, seed: number): RunResult {
   /** Good minus bad downloads, for each pair of downloader and source. */
   const outcomes = new Float64Array(peers * peers);
   let trust: ReadonlyMap<string, number> = new Map();
-  let [downloads, spoiled, fromBad] = [0, 0, 0];
+  let downloads = 0;
+  let spoiled = 0;
+  let fromBad = 0;
   for (let round = 0; round < settings.rounds; round++) {
     for (let query = 0; query < settings.queriesPerRound * good; query++) {
       const asker = query % good;

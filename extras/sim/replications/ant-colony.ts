@@ -51,7 +51,8 @@ export const antColony: Replication = {
 
 const n = eil51.length;
 const distance = Float64Array.from({ length: n * n }, (_, i) => {
-  const [a, b] = [eil51[Math.floor(i / n)]!, eil51[i % n]!];
+  const a = eil51[Math.floor(i / n)]!;
+  const b = eil51[i % n]!;
   return Math.floor(Math.hypot(a[0] - b[0], a[1] - b[1]) + 0.5);
 });
 

@@ -49,7 +49,8 @@ export const correlatedJury: Replication = {
   ],
   measure(seed) {
     const share = (size: number) => rightShare(size, RandomStream.fromSeed(seed).split('jury', size));
-    const [few, many] = [share(sizes[0]), share(sizes[1])];
+    const few = share(sizes[0]);
+    const many = share(sizes[1]);
     return { rightMajority101: many, gain: many - few };
   },
 };

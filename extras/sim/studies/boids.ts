@@ -17,11 +17,14 @@ export default function makeBoid(_index: number, _count: number, given: typeof s
     vy: 0,
     start({ random }) {
       const angle = 2 * Math.PI * random();
-      [this.vx, this.vy] = [Math.cos(angle), Math.sin(angle)];
+      this.vx = Math.cos(angle);
+      this.vy = Math.sin(angle);
     },
     step({ nearby, moveBy, measure }) {
       const others = nearby(vision);
-      let [x, y, alignment] = [this.vx, this.vy, 0];
+      let x = this.vx;
+      let y = this.vy;
+      let alignment = 0;
       for (const { agent, dx, dy } of others) {
         const pull = dx * dx + dy * dy < separation * separation ? cohere - separate : cohere;
         x += (pull * dx + match * agent.vx) / others.length;

@@ -3,7 +3,8 @@ import type { ChatMessage, StepContext } from 'ampmesh/client';
 import { z } from 'zod';
 
 export default function makeAgent(index: number) {
-  const [history, inbox]: [ChatMessage[], string[]] = [[], []];
+  const history: ChatMessage[] = [];
+  const inbox: string[] = [];
   const agent = {
     degree: 0,
     colour: 0,

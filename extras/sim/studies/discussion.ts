@@ -15,7 +15,9 @@ interface Mark {
 
 export default function makePersona(index: number, _count: number, given: typeof settings) {
   const { name, trade: domain, view, motion, rounds, reads } = given;
-  let [space, opinion, round] = ['', '', 0];
+  let space = '';
+  let opinion = '';
+  let round = 0;
   let marks: readonly Mark[] = [];
   const think = (context: ThinkingContext, heard: readonly Claim[]) => {
     const others = heard.map(({ body }) => `- ${body.text}`).join('\n') || '- nothing yet';

@@ -28,9 +28,11 @@ function reckon(stubborn: number, asks: number): { readonly mean: number; readon
   /** That most of those asked hold opinion 1 when `ones` of the others do: one, or three without putting back. */
   const mostHold = (ones: number) => {
     const all = agentCount - 1;
-    const [a, b] = [ones / all, (all - ones) / all];
+    const a = ones / all;
+    const b = (all - ones) / all;
     if (asks === 1) return a;
-    const [second, third] = [(ones - 1) / (all - 1), (ones - 2) / (all - 2)];
+    const second = (ones - 1) / (all - 1);
+    const third = (ones - 2) / (all - 2);
     return a * second * third + (3 * a * second * (b * all)) / (all - 2);
   };
   let shares: number[] = Array.from({ length: free + 1 }, (_, won) => (won === 0 ? 1 : 0));

@@ -11,7 +11,8 @@ export function makeEnvironment({
   every,
   settings: given,
 }: StepEnvironmentContext<typeof settings>) {
-  const [sugar, capacity] = [field('sugar'), field('capacity')];
+  const sugar = field('sugar');
+  const capacity = field('capacity');
   const distance = (x: number, y: number, peak: number) =>
     Math.hypot(x / space.width - peak, y / space.height - peak);
   capacity.fill((x, y) =>

@@ -24,7 +24,8 @@ export default function makeAnimal(
   ___: unknown,
   kind: Animal['kind'],
 ): Animal {
-  const [gain, births] = [given[`${kind}Gain`], given[`${kind}Births`]];
+  const gain = given[`${kind}Gain`];
+  const births = given[`${kind}Births`];
   return {
     kind,
     energy: 0,

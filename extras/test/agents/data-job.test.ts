@@ -231,7 +231,7 @@ test('markup and formulas in a file are shown, never run', () => {
   expect(page).toContain('&lt;img src=x onerror=alert(1)&gt;');
   for (const each of heard) {
     for (const outputFile of each.files) expect(outputFile.name).toMatch(/^[\p{L}\p{N}.-]+$/u);
-}
+  }
   const json = csv('[{"a":"=1+1"},{"a":"-5"}]', 'x.json');
   expect(new TextDecoder().decode(convert.work(ask([json])).files[0]!.bytes)).toBe("a\r\n'=1+1\r\n-5\r\n");
 });

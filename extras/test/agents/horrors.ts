@@ -162,13 +162,10 @@ export const horrors: readonly Horror[] = [
     name: 'ragged rows',
     bytes: encoder.encode(
       `city,amount,size\n${rowsOf(15, 200)
-        .map((r, i) =>
-          i % 20 === 7
-            ? `${r.name},${r.amount}`
-            : i % 50 === 9
-              ? `${r.name},${r.amount},${r.size},surplus`
-              : `${r.name},${r.amount},${r.size}`,
-        )
+        .map((r, i) => {
+          if (i % 20 === 7) return `${r.name},${r.amount}`;
+          return i % 50 === 9 ? `${r.name},${r.amount},${r.size},surplus` : `${r.name},${r.amount},${r.size}`;
+        })
         .join('\n')}\n`,
     ),
     dialect: plain,

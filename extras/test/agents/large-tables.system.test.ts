@@ -35,7 +35,8 @@ interface Written {
 /** Generates deterministic rows. `tell` receives their statistics after the last one. */
 function* writeTable(rows: number, tell: (written: Written) => void = () => undefined): Generator<Buffer> {
   let text = 'order;day;town;customer;amount;degrees;year\n';
-  let [cents, missing] = [0, 0];
+  let cents = 0;
+  let missing = 0;
   const odd = rows - 1_234;
   for (let row = 0; row < rows; row += 1) {
     const amount = row === odd ? 9_999_999 : 100 + ((row * 7_919) % 100_003);

@@ -101,7 +101,9 @@ function sampleTexts(
   const cosineAt = (place: number) =>
     ranked.reduce((sum, hits) => sum + hits[place]!.similarity, 0) / queryCount;
   return {
-    ...{ vectors, queries, nearest: ranked.map((hits) => hits.map((hit) => hit.at)) },
+    vectors,
+    queries,
+    nearest: ranked.map((hits) => hits.map((hit) => hit.at)),
     neighbourCosines: [cosineAt(0), cosineAt(4), cosineAt(9)],
     codebook: createConceptCodebook(source),
   };

@@ -20,7 +20,9 @@ import { makeCapabilityText, makeQuestion } from '../../../sim/discovery/capabil
 import { discover } from '../../../test/discovery/discover.ts';
 import { embedByModel } from '../../bench/discovery/model-vectors.ts';
 
-const [nodeCount, agentsPerNode, questionCount] = [100, 2, 40];
+const nodeCount = 100;
+const agentsPerNode = 2;
+const questionCount = 40;
 /** The process of each node, in rotation. */
 const groupOrder = [0, 1, 2, 1, 2];
 
@@ -63,7 +65,9 @@ function readStatus({
 test('the mesh switches to the DHT, and finds 0.9 of the best five agents after a fifth of it is killed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-hundred-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const [random, vectors, startedAtMs] = [createRandom(4), openWordVectors(), Date.now()];
+  const random = createRandom(4);
+  const vectors = openWordVectors();
+  const startedAtMs = Date.now();
   const texts = new Set<string>();
   while (texts.size < nodeCount * agentsPerNode) texts.add(makeCapabilityText(random));
   const questions = Array.from({ length: 2 * questionCount }, () => makeQuestion(random));
@@ -123,7 +127,8 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
   async function measureRecall(): Promise<number> {
     const totals = { wanted: 0, found: 0, messages: 0, ms: 0 };
     for (const question of questions.splice(0, questionCount)) {
-      const [wanted, askedAtMs] = [embed(question), performance.now()];
+      const wanted = embed(question);
+      const askedAtMs = performance.now();
       const { hits, explain } = await discover(
         agents[Math.floor(random() * agents.length)]!.agent,
         question,

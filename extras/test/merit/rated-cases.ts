@@ -200,7 +200,7 @@ export const ratedCases: Readonly<Record<string, MeasuredCase>> = {
       await playRounds(mesh, 40);
       for (const deployment of deployments) {
         for (const replica of deployment.replicas) await deployment.crash(replica);
-}
+      }
       await mesh.sleep(5_000);
       return playRounds(mesh, 16, unrated);
     },

@@ -41,7 +41,7 @@ async function askMixedTeam(
   );
   for (const { after } of thinking) {
     expect(used.map((contribution) => contribution.authorName)).toContain(after);
-}
+  }
   return { mesh, result, text };
 }
 

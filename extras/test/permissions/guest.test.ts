@@ -45,7 +45,9 @@ test('a guest has a job done by a team, and offers nothing itself', async () => 
   const token = await makeToken('guests');
   const errors: string[] = [];
   const guest = await connectAgent({
-    ...{ nodes: [{ url: node!.agentUrl, token }], name: 'guest', key: await createAgentKey() },
+    nodes: [{ url: node!.agentUrl, token }],
+    name: 'guest',
+    key: await createAgentKey(),
   });
   guest.on('error', (error) => errors.push(error.code));
   guest.announce({ text: 'Computes the mean of a column' });

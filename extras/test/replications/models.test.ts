@@ -70,7 +70,8 @@ test('two sweeps that differ in one parameter are judged as an independent boots
   const file = openScenario('allocation-optimum');
   const seeds = Array.from({ length: 12 }, (_, i) => i + 1);
   const sweep = (method: string) => runTasks(planRuns(file, { method: [method], boasters: [0, 0.2] }, seeds));
-  const [left, right] = [await sweep('one-by-one'), await sweep('auction')];
+  const left = await sweep('one-by-one');
+  const right = await sweep('auction');
   for (const [other, isHigher] of [
     [right, true],
     [left, false],
@@ -113,7 +114,8 @@ function bootstrap(values: readonly number[]): { low: number; high: number } {
 }
 
 test('votes correlate as much as the scenario says', () => {
-  const [competence, correlation] = [0.6, 0.36];
+  const competence = 0.6;
+  const correlation = 0.36;
   const settings = { voters: 2, options: 2, competence, correlation, elections: 40_000, rule: 'majority' };
   // Of two voters a majority is both: E(XY) = p² + correlation · p(1 − p).
   const { right } = votesModel.run(settings, 1).metrics;

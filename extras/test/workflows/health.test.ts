@@ -6,7 +6,8 @@ import { watchInvited } from '../../agents/watcher.ts';
 
 test('ask invites the watcher, whose concern reaches the team; a private ask does not', () =>
   inFlowWorld(async ({ join, owner }) => {
-    const [watcher, notes] = [await join('watcher'), [] as string[]];
+    const watcher = await join('watcher');
+    const notes = [] as string[];
     watcher.announce({ text: 'Watches how a group works together', tags: ['watcher'] });
     watchInvited(watcher, (note) => notes.push(note));
     let workMs = 0;

@@ -16,7 +16,8 @@ interface BertConfig {
 
 type TensorIndex = Record<string, { shape: number[]; data_offsets: [number, number] }>;
 
-const [float, int64] = [1, 7];
+const float = 1;
+const int64 = 7;
 
 /** Calls `load` with a temporary file that holds the graph. */
 export async function withBertGraph<Loaded>(
@@ -119,7 +120,8 @@ function buildModel(weights: string, location: string, config: BertConfig): Buff
   const port = (id: number, name: string, type: number) =>
     field(id, field(1, name), field(2, field(1, int(1, type))));
   const ports = [port(11, 'input_ids', int64), port(12, output, float)];
-  const [irVersion, opset] = [int(1, 8), field(8, int(2, 17))];
+  const irVersion = int(1, 8);
+  const opset = field(8, int(2, 17));
   return Buffer.concat([irVersion, opset, field(7, field(2, 'bert'), ...graph, ...ports)]);
 }
 

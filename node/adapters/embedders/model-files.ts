@@ -136,7 +136,8 @@ async function* download(
     const totalBytes = Number(response.headers.get('content-length'));
     const hash = createHash('sha256');
     const chunks: Uint8Array[] = [];
-    let [bytes, reportAt] = [0, 0];
+    let bytes = 0;
+    let reportAt = 0;
     for await (const chunk of response.body) {
       timer.refresh();
       bytes += chunk.length;

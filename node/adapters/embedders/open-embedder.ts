@@ -89,7 +89,8 @@ export async function openEmbedder(
   let isRetryWanted = false;
 
   async function open(): Promise<void> {
-    [reopenAtMs, isRetryWanted] = [Number.POSITIVE_INFINITY, false];
+    reopenAtMs = Number.POSITIVE_INFINITY;
+    isRetryWanted = false;
     try {
       chosen = await openModelEmbedder(choice, { signal: stopping.signal, onProgress, fetchFromPeer });
       chosen.start(answer);
@@ -137,7 +138,8 @@ export async function openEmbedder(
       return hasModel && chosen === undefined ? failure : undefined;
     },
     start(next, ready) {
-      [listener, onReady] = [next, ready];
+      listener = next;
+      onReady = ready;
     },
     embed(request, texts) {
       waiting.set(request, [...texts]);

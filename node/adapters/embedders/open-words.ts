@@ -37,7 +37,8 @@ export function createTableSimilarity(): (left: string, right: string) => number
   let table: WordTable | undefined;
   return (left, right) => {
     table ??= readWordTable(readTable);
-    const [a, b] = [sumWords(left, table), sumWords(right, table)];
+    const a = sumWords(left, table);
+    const b = sumWords(right, table);
     return Math.max(
       0,
       a.reduce((sum, value, at) => sum + value * b[at]!, 0) / (Math.hypot(...a) * Math.hypot(...b) || 1),

@@ -119,7 +119,8 @@ async function importPackage(from: string | undefined): Promise<TransformersPack
 }
 
 function splitRows({ dims, data }: Tensor): Float32Array[] {
-  const [rows, width] = [dims[0] ?? 0, dims[1] ?? 0];
+  const rows = dims[0] ?? 0;
+  const width = dims[1] ?? 0;
   return Array.from({ length: rows }, (_, row) => {
     return scaleToUnit(Float32Array.from({ length: width }, (_, d) => Number(data[row * width + d])));
   });

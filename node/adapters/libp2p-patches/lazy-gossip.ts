@@ -65,7 +65,8 @@ export function gossipLazily(
       return emit(topic, peers, ids);
     }
     const all = [...(inside.topics.get(topic) ?? [])];
-    const [served, drawn] = [wellConnected(), all[drawLot() % all.length]];
+    const served = wellConnected();
+    const drawn = all[drawLot() % all.length];
     const fresh = ids.filter((id) => !last.ids.has(id));
     for (const peer of all) {
       const messageIDs = last.peers.has(peer) ? fresh : ids;

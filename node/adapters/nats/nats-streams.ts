@@ -44,7 +44,8 @@ export async function readAccountLimits(manager: JetStreamManager): Promise<Acco
     storage_max_stream_bytes = 0,
     max_bytes_required,
   } = (tier ?? account)?.limits ?? {};
-  const [bytesMax, streamBytesMax] = [orInfinity(max_storage), orInfinity(storage_max_stream_bytes)];
+  const bytesMax = orInfinity(max_storage);
+  const streamBytesMax = orInfinity(storage_max_stream_bytes);
   return {
     isLimited: Boolean(max_bytes_required) || Number.isFinite(Math.min(bytesMax, streamBytesMax)),
     bytesMax,

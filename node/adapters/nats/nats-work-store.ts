@@ -51,7 +51,8 @@ const silentNanos = 4e9;
 const payloadShare = 0.7;
 const headBytes = 4_096;
 /** A log is quiet if its size has changed by less than this for this long. */
-const [quietBytes, quietMs] = [256 * 1024, 4_000];
+const quietBytes = 256 * 1024;
+const quietMs = 4_000;
 
 /** Begins each stored message of a log with partitions or padding. */
 const formatMark = '2';
@@ -170,7 +171,8 @@ export class NatsWorkStore implements WorkStore {
       const { manager } = session;
       const [info, limits] = await Promise.all([this.#describe(manager), readAccountLimits(manager)]);
       this.#limits = limits;
-      const [atMs, bytes] = [Date.now(), info?.state.bytes ?? 0];
+      const atMs = Date.now();
+      const bytes = info?.state.bytes ?? 0;
       if (Math.abs(bytes - this.#quiet.bytes) > quietBytes) this.#quiet = { bytes, sinceMs: atMs };
       const need = { neededBytes, hasSpare: true, isQuiet: atMs - this.#quiet.sinceMs > quietMs };
       const reserved = info && (await reserveStorage(manager, info, limits, need));
@@ -232,7 +234,8 @@ export class NatsWorkStore implements WorkStore {
 
   #statusOf({ connection }: NatsSession, info: StreamInfo | undefined): StoreStatus {
     const { config, state, cluster } = info ?? {};
-    const [bytes, replicaCount] = [state?.bytes ?? 0, config?.num_replicas ?? 0];
+    const bytes = state?.bytes ?? 0;
+    const replicaCount = config?.num_replicas ?? 0;
     const freeBytes = (this.#limits?.freeBytes ?? Number.POSITIVE_INFINITY) / Math.max(1, replicaCount);
     const messageBytes = Math.min(orInfinity(connection.info?.max_payload), orInfinity(config?.max_msg_size));
     return {

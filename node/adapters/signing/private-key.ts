@@ -18,7 +18,8 @@ export function createSigner(seed: Uint8Array): Sign {
     const key = readPrivateKey(seed);
     return (bytes) => new Uint8Array(sign(null, bytes, key));
   }
-  const [secret, signature] = [new Uint8Array(64), new Uint8Array(64)];
+  const secret = new Uint8Array(64);
+  const signature = new Uint8Array(64);
   sodium.crypto_sign_seed_keypair(new Uint8Array(32), secret, seed);
   return (bytes) => {
     sodium.crypto_sign_detached(signature, bytes, secret);

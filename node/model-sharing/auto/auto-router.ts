@@ -60,7 +60,8 @@ interface Place {
 }
 
 /** A rated request goes to at most this many other models, which have this long. */
-const [exploredMax, exploreMs] = [7, 600_000];
+const exploredMax = 7;
+const exploreMs = 600_000;
 const textCharsMax = 20_000;
 /** The machines, and the models of each, that an error names. */
 const advisedMax = 10;
@@ -142,15 +143,13 @@ export function createAutoRouter(parts: AutoRouterComponents) {
       const mayExplore =
         (isVote || routerExplore > Math.random()) && replies.length < models.length && canCompare;
       feedback.remember({
-        ...{
-          id,
-          serverId: completion.id?.slice(0, 200),
-          owner: caller.access.hash,
-          task,
-          text,
-          usesTopics,
-          replies,
-        },
+        id,
+        serverId: completion.id?.slice(0, 200),
+        owner: caller.access.hash,
+        task,
+        text,
+        usesTopics,
+        replies,
         requestBytes: mayExplore ? 3 * request.body.length : 0,
         explore: mayExplore
           ? exploreLater(

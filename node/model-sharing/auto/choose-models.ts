@@ -64,7 +64,8 @@ export function createModelChooser(learning: () => LearningService) {
       name: model.name,
       match: at === 0 ? presumedMatch : 0,
       price: variant === 'auto' ? 0 : meanPriceOf(model),
-      ...{ load: 0, reads: 0 },
+      load: 0,
+      reads: 0,
     }));
     const choose = (vote?: 'auto') =>
       learning().choose({ request: cutText(text, 1_000), bids, qualities, listJudged, vote });

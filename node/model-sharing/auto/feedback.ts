@@ -131,7 +131,9 @@ function gradeReplies({ text, replies }: Served, { score, answer }: Feedback) {
             ? 0
             : undefined;
     return {
-      ...{ agent: reply.model.agent, model: reply.model.name, skills: [] },
+      agent: reply.model.agent,
+      model: reply.model.name,
+      skills: [],
       answer: group === undefined ? -1 : isDelivered ? 0 : 1 + groups.indexOf(group),
       ...(own !== undefined && { score: own }),
     };

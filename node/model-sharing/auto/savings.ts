@@ -3,7 +3,8 @@
 import type { RouterSavings } from '../../../protocol/models/shared-models.ts';
 import type { Store } from '../../../protocol/ports.ts';
 
-const [bucket, key] = ['router-savings-1', 'total'];
+const bucket = 'router-savings-1';
+const key = 'total';
 const flushMs = 5_000;
 
 export type Savings = ReturnType<typeof openSavings>;

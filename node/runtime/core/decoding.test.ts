@@ -52,7 +52,8 @@ describe.each([
 
   it('recognises a known attachment in any packet, and reuses one object for it', () => {
     const decoding = create();
-    const [honest, stranger] = [attach(), attach()];
+    const honest = attach();
+    const stranger = attach();
     const first = decoding.readPacket(packetOf(honest));
     if (!first.ok || first.value.packet !== 'attachments') throw new Error('not read');
     const [kept] = first.value.attachments;
@@ -78,10 +79,8 @@ describe.each([
       (({ seq: _, ...rest }) => rest)(honest),
       (({ seq: _, ...rest }) => ({ ...rest, extra: 1 }))(honest),
     ]) {
-      const [fresh, informed] = [
-        create().readPacket(packetOf(honest, other)),
-        decoding.readPacket(packetOf(honest, other)),
-      ];
+      const fresh = create().readPacket(packetOf(honest, other));
+      const informed = decoding.readPacket(packetOf(honest, other));
       expect(informed).toEqual(fresh);
       if (informed.ok && informed.value.packet === 'attachments') {
         expect(decoding.isAttachmentSigned(informed.value.attachments[1]!, keys)).toBe(false);

@@ -37,7 +37,8 @@ export class PrivateSpaces {
   /** Drafts and subtasks are direct messages, so everything between two members of a private space counts. */
   covers({ space, from, to, ext }: Placed): boolean {
     if (Object(ext)[privateMark] === true || this.#ids?.has(space) === true) return true;
-    const [ofSender, ofReceiver] = [this.#ofAgent?.get(from), this.#ofAgent?.get(to)];
+    const ofSender = this.#ofAgent?.get(from);
+    const ofReceiver = this.#ofAgent?.get(to);
     return ofSender !== undefined && ofReceiver !== undefined && sharesItem(ofSender, ofReceiver);
   }
 

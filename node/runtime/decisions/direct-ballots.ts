@@ -75,10 +75,14 @@ function open({ core, presence }: Parts, agent: LocalAgent, { step: _, voters, .
   }
   return accept(
     signObject(core.keys, agent.attachment.sessionKey as Did, decisionDomains.decision, {
-      ...{ record: 'decision' as const, mesh: core.mesh, asker: agent.did, rule: recordRules.approval },
+      record: 'decision' as const,
+      mesh: core.mesh,
+      asker: agent.did,
+      rule: recordRules.approval,
       ...asked,
       voters: voters.map(({ did, weight }) => ({
-        ...{ did, weight },
+        did,
+        weight,
         key: presence.registry.locate(did as Did)?.sessionKey ?? did,
       })),
     }),
@@ -93,7 +97,11 @@ function headOf({ core }: Parts, decision: DecisionRecord) {
 function cast(parts: Parts, agent: LocalAgent, { decision, choice, opinion }: Step<'cast'>) {
   const head = headOf(parts, decision);
   const ballot = signObject(parts.core.keys, agent.attachment.sessionKey as Did, decisionDomains.ballot, {
-    ...{ record: 'ballot' as const, ...head, voter: agent.did, choice, leader: decision.asker },
+    record: 'ballot' as const,
+    ...head,
+    voter: agent.did,
+    choice,
+    leader: decision.asker,
     ...(opinion !== undefined && { opinion }),
   });
   return checkBallot(decision, head.decision, ballot);
@@ -114,8 +122,10 @@ function count(parts: Parts, agent: LocalAgent, { decision, ballots: given }: St
   const certificate = closeDecision(keys, { decision, ballots });
   if (certificate.outcome.type !== 'tied') return accept(addKeyProofs(certificate, proofs));
   const tieBreak = signObject(keys, agent.attachment.sessionKey as Did, decisionDomains['tie-break'], {
-    ...{ record: 'tie-break' as const, ...head },
-    ...{ option: certificate.outcome.options[0]!, leader: agent.did },
+    record: 'tie-break' as const,
+    ...head,
+    option: certificate.outcome.options[0]!,
+    leader: agent.did,
   });
   return accept(addKeyProofs(closeDecision(keys, { decision, ballots, tieBreak }), proofs));
 }

@@ -22,7 +22,7 @@ export function readOwners(
   const latest = new Map<string, Attachment>();
   for (const attachment of attachments) {
     if ((latest.get(attachment.agent)?.seq ?? -1) < attachment.seq) latest.set(attachment.agent, attachment);
-}
+  }
   return [...latest].map(([agent, { node }]) => ({
     agent: agent as Did,
     owner: ownerOf(node as NodeId),

@@ -48,7 +48,11 @@ export function withRecordedMessages(
     const stored = spaces.machine.entries(space as SpaceId).map(({ text }) => JSON.parse(text) as Envelope);
     const notes = stored.filter(readRecordPart).flatMap(listRecordedNotes);
     return [...notes, ...spaces.envelopes(space as SpaceId)].map((message) => ({
-      ...{ seq, atMs, node, kind: 'message' as const, way: 'sent' },
+      seq,
+      atMs,
+      node,
+      kind: 'message' as const,
+      way: 'sent',
       ...describeMessage(message),
       to: message.to,
     }));

@@ -43,7 +43,8 @@ export function balance(partitions: readonly Placed[], nodes: readonly NodeId[])
   for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const { own, counts } of queues) {
-      const [from, to] = [findMost(counts), findLeast(counts)];
+      const from = findMost(counts);
+      const to = findLeast(counts);
       const gap = counts.get(from)! - counts.get(to)!;
       if (gap === 0 || (gap === 1 && totals.get(from)! - totals.get(to)! < 2)) continue;
       own.findLast(({ node }) => node === from)!.node = to;

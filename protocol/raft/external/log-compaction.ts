@@ -36,7 +36,8 @@ export class LogCompaction {
     if (this.#entries.length === 0) return void this.#read();
     const changed = new Set(this.#disk.unfolded.flatMap(rowsOfEntry).map(([key]) => key));
     const rows = new Map<string, string>();
-    let [length, start] = [0, 0];
+    let length = 0;
+    let start = 0;
     while (this.#entries.length > 0 && length < packetLength / 2) {
       const { index, entry, isPadding } = this.#entries.shift()!;
       // Padding is trimmed only together with the entry that it belongs to.

@@ -178,7 +178,8 @@ export class StoreLeader implements LogLeader {
     const isDue = isTrimDue || quota.wantsQuota || this.#tick - this.#checkedAtTick >= statusTicks;
     if (this.#isChecking || !isDue) return;
     const mustTrim = this.#trimmedTo < start;
-    const [neededBytes, committedBytes] = [quota.neededBytes, this.#committedBytes];
+    const neededBytes = quota.neededBytes;
+    const committedBytes = this.#committedBytes;
     this.#isChecking = true;
     this.#checkedAtTick = this.#tick;
     caller.call(

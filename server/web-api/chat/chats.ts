@@ -115,7 +115,13 @@ export function openChats(
     }
     const attached = files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) }));
     const turn: KeptTurn = {
-      ...{ id: makeId(), at: Date.now(), question, files: attached, folders, state: 'running', steps: [] },
+      id: makeId(),
+      at: Date.now(),
+      question,
+      files: attached,
+      folders,
+      state: 'running',
+      steps: [],
       askOptions: pickAskOptions(wanted),
       build,
       isRevision: isRevision && earlier.length > 0,

@@ -45,7 +45,13 @@ export function describeAnswer(
   );
   const { privateOwners } = listTurns(view, text).at(-1)!;
   return {
-    ...{ outcome, lacks, text, open, sources, conflicts, files },
+    outcome,
+    lacks,
+    text,
+    open,
+    sources,
+    conflicts,
+    files,
     body: body || text,
     related,
     notes: body === '' ? [] : footer.filter((line) => line !== '' && !isShownApart(line)),
@@ -83,7 +89,9 @@ function listParticipants(
     const cited = new Set(sources.flatMap(({ owner, file }) => (owner === did && file) || []));
     const offered = countOf(new Set(own.map(({ text }) => text)).size, 'passage');
     return {
-      ...{ name: own[0]!.by, role: 'folder', ...place(did) },
+      name: own[0]!.by,
+      role: 'folder',
+      ...place(did),
       contributed: cited.size > 0 ? [...cited] : [`${offered} found, none cited`],
       sources: numbersOf(({ owner }) => owner === did),
     };

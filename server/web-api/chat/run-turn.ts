@@ -79,7 +79,11 @@ export function runTurn(
     }
     const result = await askOrRecall(agent, {
       ...turn.askOptions,
-      ...{ id, query, folders, files, signal: stop.signal },
+      id,
+      query,
+      folders,
+      files,
+      signal: stop.signal,
       ...(conversation?.length && { conversation }),
       // A chat has its own history, and asking again is a wish for a new answer.
       isFresh: true,

@@ -57,7 +57,8 @@ async function startExpert(name: string, can: string, confidence = 0.9): Promise
 beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   await mesh.start();
-  [ann, bob] = [await mesh.attach(0, 'ann'), await mesh.attach(0, 'bob')];
+  ann = await mesh.attach(0, 'ann');
+  bob = await mesh.attach(0, 'bob');
   await startExpert('baker', 'Knows the price of bread, cake and rolls at the bakery');
   await startExpert('sailor', 'Knows sailing boats, races and knots');
   await startExpert('boaster', 'Tunes pianos', 0.95);
@@ -256,7 +257,8 @@ test('a script that is edited while it serves is asked again', async () => {
 test('a rewording is asked again and shown the earlier answer; an age needs its unit', async () => {
   const say = async (...words: string[]) =>
     (await run('ask', ...words, '--timeout', '120s', '--out', join(mesh.folder, 'apart'))).text;
-  const [first, second] = ['How do I fix a sailing boat?', 'How can I repair a sailing boat?'];
+  const first = 'How do I fix a sailing boat?';
+  const second = 'How can I repair a sailing boat?';
   await say(first);
   const reworded = await say(second);
   expect(reworded).toMatch(/A similar question was answered[\s\S]*> sailor knows/);

@@ -20,7 +20,9 @@ let eve: Agent;
 beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   await mesh.start();
-  [ann, bob, eve] = [await mesh.attach(0, 'ann'), await mesh.attach(0, 'bob'), await mesh.attach(0, 'eve')];
+  ann = await mesh.attach(0, 'ann');
+  bob = await mesh.attach(0, 'bob');
+  eve = await mesh.attach(0, 'eve');
 });
 afterAll(() => mesh.stop());
 
@@ -84,7 +86,8 @@ test('rounds end when no belief changes, or after five, and report who influence
 
 test('the graph of a dissolved space is closed on all nodes, and reopened on demand', () => {
   const sim = createSimMesh(2);
-  const [asker, worker] = [sim.join(0, 'asker'), sim.join(1, 'worker')];
+  const asker = sim.join(0, 'asker');
+  const worker = sim.join(1, 'worker');
   const space = '01890a5d-ac96-774b-bcce-b302099a8057';
   const say = (agent: typeof asker, message: Record<string, unknown>) => {
     sim.run(3_000);

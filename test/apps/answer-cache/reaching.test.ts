@@ -84,7 +84,8 @@ test.concurrent('below its threshold the nearest agent takes a question but not 
 test('a different fresh answer invalidates the answers to similar questions', async () => {
   const only = [(await startScript('cook', 'Serves breakfast', 'echo $$')).did];
   const own = { answers: createMemoryStore(), similarity: createTableSimilarity() };
-  const [first, query] = ['When is breakfast served on Sunday?', 'Sunday breakfast hours?'];
+  const first = 'When is breakfast served on Sunday?';
+  const query = 'Sunday breakfast hours?';
   await Promise.all([first, query].map((question) => ask(question, { ...own, only })));
   await ask(first, { ...own, only, isFresh: true });
   expect(await recallAnswer(asker, { query, ...own })).toMatchObject({ similar: [{ question: first }] });

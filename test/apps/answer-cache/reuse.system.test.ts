@@ -176,12 +176,11 @@ test.skipIf(isGate)('MCP, A2A, Python and the web UI follow the same rule', asyn
   const beekeeper = await startClerk('beekeeper', false, { can: 'Knows bees, hives and honey' });
   const astronomer = await startClerk('astronomer', true, { can: 'Knows planets, comets and telescopes' });
   for (const [name, send] of Object.entries(interfaces)) {
-    const [pure, impure] = [
-      `Bees, hives and honey, by ${name}`,
-      `Planets, comets and telescopes, by ${name}`,
-    ];
+    const pure = `Bees, hives and honey, by ${name}`;
+    const impure = `Planets, comets and telescopes, by ${name}`;
     await Promise.all([send(pure, false), send(impure, false)]);
-    const [modelCalls, toolCalls] = [beekeeper.counts.model, astronomer.counts.tool];
+    const modelCalls = beekeeper.counts.model;
+    const toolCalls = astronomer.counts.tool;
     await send(impure, false);
     await send(pure, false);
     expect([beekeeper.counts.model, astronomer.counts.tool], name).toEqual([modelCalls, toolCalls + 1]);
@@ -191,7 +190,8 @@ test.skipIf(isGate)('MCP, A2A, Python and the web UI follow the same rule', asyn
 });
 
 test('an LLM agent that drains finishes its running job', async () => {
-  const [called, release] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const called = Promise.withResolvers<void>();
+  const release = Promise.withResolvers<void>();
   const call: Model = async () => {
     called.resolve();
     await release.promise;

@@ -98,7 +98,8 @@ test('a later workflow step starts from the changes of the earlier steps', async
 
 test("a permission question shows in the timeline and at the requester's node, where only a denial counts", async () => {
   const lines: string[] = [];
-  const [own, requesters] = [mesh.nodes[0]!.peer.approvals, mesh.nodes[1]!.peer.approvals];
+  const own = mesh.nodes[0]!.peer.approvals;
+  const requesters = mesh.nodes[1]!.peer.approvals;
   const asked = askCoder('delete old.txt, and again delete old.txt', {
     onSpace: (space) => atEnd(followJob({ space, say: (who, what) => void lines.push(`${who} ${what}`) })),
   });

@@ -29,10 +29,14 @@ async function openSession(folder: string) {
 async function openScene(...ids: string[]) {
   const home = createRepository(mesh.folder);
   const clone = cloneRepository(home);
-  const [user, coder] = [await openSession(home), await openSession(clone)];
+  const user = await openSession(home);
+  const coder = await openSession(clone);
   await user.add(ids.map((id) => ({ id, text: `Do ${id}` })));
   return {
-    ...{ home, clone, user, coder },
+    home,
+    clone,
+    user,
+    coder,
     async start(id: string) {
       const task = (await coder.take({ id }))!;
       runGit(clone, 'switch', '--quiet', '--detach', task.base);

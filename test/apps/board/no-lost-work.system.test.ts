@@ -42,10 +42,17 @@ async function openScene(home: string, ...ids: string[]) {
     session,
     /** Runs a worker in `folder` for one task, with a shell script as its agent. Returns the worker's log. */
     async work(script: string, { setup = undefined as string | undefined, folder = home } = {}) {
-      const [drain, lines, before] = [new AbortController(), [] as string[], process.cwd()];
+      const drain = new AbortController();
+      const lines = [] as string[];
+      const before = process.cwd();
       process.chdir(folder);
       await serveBoard(session.board, {
-        ...{ setup, signal, name: 'worker', concurrency: 1, timeoutMs: 60_000, drain: drain.signal },
+        setup,
+        signal,
+        name: 'worker',
+        concurrency: 1,
+        timeoutMs: 60_000,
+        drain: drain.signal,
         work: ({ cwd }) => sh(cwd, script),
         note(line) {
           lines.push(line);
@@ -57,7 +64,12 @@ async function openScene(home: string, ...ids: string[]) {
     async land(test = 'true', { setup = undefined as string | undefined, repository = home } = {}) {
       const lines: string[] = [];
       await runMergeQueue(session.board, {
-        ...{ test, setup, repository, signal, timeoutMs: 60_000, isOnce: true },
+        test,
+        setup,
+        repository,
+        signal,
+        timeoutMs: 60_000,
+        isOnce: true,
         localBranch: await openLocalBranch(repository, 'integration'),
         onEvent: (event) =>
           event.type !== 'notice' && lines.push(event.type === 'landed' ? 'landed' : event.reason),
@@ -71,7 +83,8 @@ const keptIn = (log: string) => /kept in (.+?) on /.exec(log)?.[1] ?? expect.unr
 
 /** A clone of a repository whose submodule `lib` has a relative URL. */
 async function createSuperproject() {
-  const [library, origin] = [createRepository(mesh.folder), createRepository(mesh.folder)];
+  const library = createRepository(mesh.folder);
+  const origin = createRepository(mesh.folder);
   await sh(origin, `git submodule -q add "../${library.split('/').at(-1)}" lib; ${commit('Add lib')}`);
   return { library, home: cloneRepository(origin) };
 }
@@ -80,7 +93,8 @@ test('LFS content reaches the tests, later tasks on other machines, and the remo
   await sh(mesh.folder, 'git lfs install --skip-repo');
   onTestFinished(() => useGitConfig());
   const home = createRepository(mesh.folder);
-  const [other, remote] = [cloneRepository(home), mkdtempSync(join(mesh.folder, 'remote-'))];
+  const other = cloneRepository(home);
+  const remote = mkdtempSync(join(mesh.folder, 'remote-'));
   await sh(home, `${trackLfs}; ${commit('Use LFS')}; git init -q --bare "${remote}"`);
   await sh(other, `git lfs install --local; git remote add server "file://${remote}"`);
   const { work, land } = await openScene(home, 'one', 'two');
@@ -241,9 +255,15 @@ test.each(['throws', 'returns'])(
   'the changes of an agent that %s after losing its lease are kept',
   async (end) => {
     const { board } = (await openScene(createRepository(mesh.folder), 'one')).session;
-    const [drain, lines] = [new AbortController(), [] as string[]];
+    const drain = new AbortController();
+    const lines = [] as string[];
     await serveBoard(board, {
-      ...{ setup: undefined, signal, name: 'worker', concurrency: 1, timeoutMs: 60_000, drain: drain.signal },
+      setup: undefined,
+      signal,
+      name: 'worker',
+      concurrency: 1,
+      timeoutMs: 60_000,
+      drain: drain.signal,
       async work({ cwd, signal: lost }) {
         drain.abort();
         await sh(cwd, 'echo half > half');

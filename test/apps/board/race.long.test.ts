@@ -15,7 +15,9 @@ import { readFirstSeed } from '../../tiers.ts';
 import { type McpClient, readTaken, startMcpClient } from './mcp-client.ts';
 import { cloneRepository, createRepository, runGit } from './repositories.ts';
 
-const [taskCount, clientCount, killCount] = [200, 8, 20];
+const taskCount = 200;
+const clientCount = 8;
+const killCount = 20;
 
 /** Checks that the base has the predecessors, and appends to a file in each path, so that two holders would conflict. */
 const script = `

@@ -135,7 +135,8 @@ test.runIf(isLong)(
     });
     const { file, server } = await play([reply('bad'), reply('good')]);
     writeFileSync(file, readFileSync(file, 'utf8').replace('name: played', 'name: played, tools: false'));
-    const [folder, planFile] = [emptyFolder(), join(file, '../plan.yaml')];
+    const folder = emptyFolder();
+    const planFile = join(file, '../plan.yaml');
     writeFileSync(planFile, JSON.stringify({ tasks: [task('a')] }));
     const { code, report } = await build(folder, ['a file', '--agent', file, '--plan', planFile]);
     expect([code, runGit(folder, 'show', `${report.branch}:a.txt`), server.calls.length]).toEqual([
@@ -337,7 +338,8 @@ test('a model-written build completes after its lead and a worker are killed, an
   // The task "whole" starts when the other two have landed.
   const doomed = await play(calls, (name) => name === 'task whole' && new Promise(() => held.resolve()));
   const survivor = await play(calls);
-  const [second, third] = [await mesh.start(), await mesh.start()];
+  const second = await mesh.start();
+  const third = await mesh.start();
   const folder = emptyFolder();
   const lead = start(folder, ['build', goal, '--agent', doomed.file, '--workers', '0', '--yes']);
   const worker = start(mesh.folder, ['agent', 'run', doomed.file], envFor(second));

@@ -29,7 +29,8 @@ test.each([
   ],
 ])('a change to %s is refused and reported: %s', async (_, isRefused, change) => {
   const repository = createRepository(folder, files);
-  const [base, commit] = [runGit(repository, 'rev-parse', 'HEAD'), commitFiles(repository, 'Change', change)];
+  const base = runGit(repository, 'rev-parse', 'HEAD');
+  const commit = commitFiles(repository, 'Change', change);
   const terms = {
     protect: listProtectedPaths(Object.keys(files), ['npm test']),
     tests: [{ command: 'npm test' }],

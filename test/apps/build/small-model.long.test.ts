@@ -40,8 +40,10 @@ test.runIf(coder)('only functions that pass their tests land', { timeout: 3 * 3_
   ]);
   const repository = createRepository(mesh.folder, Object.fromEntries(tests));
   const tasks = entries.map(([id, [text]]) => ({
-    ...{ id, text: `Write the function ${id} in ${id}.py. It ${text}.` },
-    ...{ files: [`${id}.py`], check: `python3 -B test_${id}.py` },
+    id,
+    text: `Write the function ${id} in ${id}.py. It ${text}.`,
+    files: [`${id}.py`],
+    check: `python3 -B test_${id}.py`,
   }));
   const plan = join(mesh.folder, 'plan.yaml');
   writeFileSync(plan, JSON.stringify({ tasks }));

@@ -37,7 +37,8 @@ const release = {
 const noVerdicts = { passed: [], rejected: [] };
 
 test('a host refuses a changed plan, a replayed one, another mesh’s and another key’s', async () => {
-  const [key, other] = [await createAgentKey(), await createAgentKey()];
+  const key = await createAgentKey();
+  const other = await createAgentKey();
   const refusals: string[] = [];
   const reader = new PlanReader(agent, { deployer: key.did, onRefused: (reason) => refusals.push(reason) });
   const deploy = () =>
@@ -125,7 +126,9 @@ test('the report of an agent without an admitted pass does not count, even with 
   const pass = await admitPass(plan, key, 'lab');
   const watch = watchHosts(agent);
   const join = (name: string) => mesh.attach(0, name);
-  const [host, copier, stranger] = [await join('host'), await join('copier'), await join('stranger')];
+  const host = await join('host');
+  const copier = await join('copier');
+  const stranger = await join('stranger');
   const proof = await createProof(pass, agent.mesh, host.did);
   const unknown = await createProof(await derivePass(await createAgentKey(), 'x'), agent.mesh, stranger.did);
   for (const [sender, shown] of [

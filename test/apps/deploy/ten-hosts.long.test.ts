@@ -60,7 +60,8 @@ describe.skipIf(whyNoHosts() !== undefined)('ten hosts', () => {
   beforeAll(async () => {
     network = new TestNetwork();
     const lan = await network.addPublicLan();
-    const [disks, mountPoint] = [join(network.folder, 'disks'), join(network.folder, 'own')];
+    const disks = join(network.folder, 'disks');
+    const mountPoint = join(network.folder, 'own');
     mkdirSync(mountPoint);
     const machines: ServiceMachine[] = [];
     for (const [at, name] of ['laptop', ...Array.from({ length: 10 }, (_, n) => `host${n}`)].entries()) {

@@ -72,7 +72,8 @@ test.each(['typescript', 'python'] as const)(
     try {
       expect(await host.load([file])).not.toHaveProperty('problem');
       expect(await host.start({ isOnTrial: true })).toBe(true);
-      const [caller, old] = [await mesh.attach(0, 'caller'), await mesh.attach(0, 'old')];
+      const caller = await mesh.attach(0, 'caller');
+      const old = await mesh.attach(0, 'old');
       old.calls.serve('*', () => 'from the old version');
       const canary = ((await caller.query('agents')).items as { name: string; did: typeof old.did }[]).find(
         ({ name }) => name.startsWith(language),

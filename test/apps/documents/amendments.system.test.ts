@@ -102,10 +102,8 @@ test('a handbook that names a policy in passing reaches the LLM, but causes no w
   const mesh = nodesInProcess();
   onTestFinished(mesh.stop);
   const node = await mesh.start();
-  const [asker, office] = [
-    await mesh.attach(node, 'asker'),
-    await mesh.attach(node, 'office', [{ text: 'Annual leave' }]),
-  ];
+  const asker = await mesh.attach(node, 'asker');
+  const office = await mesh.attach(node, 'office', [{ text: 'Annual leave' }]);
   const owner = await startOwner(office, join(mesh.folder, 'home'), { folder });
   onTestFinished(owner.stop);
   async function call({ prompt, schema }: ModelRequest) {

@@ -53,7 +53,8 @@ async function shareAsEarlierRelease(): Promise<void> {
 
 beforeAll(async () => {
   await mesh.startSome(2);
-  [asker, stranger] = [await mesh.attach(0, 'asker'), await mesh.attach(0, 'stranger')];
+  asker = await mesh.attach(0, 'asker');
+  stranger = await mesh.attach(0, 'stranger');
   await share('safety-0', {
     'accident.txt': 'The flood in the cellar was caused by a failed pump, model KV-2290.',
     'parking.txt': parking,

@@ -51,7 +51,8 @@ function listPlaces(yearCount: number, largest: number) {
   const regions = [0, 1, 2, 3].map((at) => sumUp(`Region ${at}`, countries.slice(15 * at, 15 * at + 15)));
   const shuffle = (places: typeof countries) =>
     places.map((place) => ({ ...place, at: random(1e6) })).sort((a, b) => a.at - b.at);
-  const [world, union] = [sumUp('World', countries), sumUp('Union', countries.slice(10, 22))];
+  const world = sumUp('World', countries);
+  const union = sumUp('Union', countries.slice(10, 22));
   return { years, countries, regions, world, union, shuffle };
 }
 

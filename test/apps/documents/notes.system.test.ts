@@ -29,10 +29,8 @@ const answers = createMemoryStore();
 const partsOf = (months: number) => ({
   'parts.txt': `The third shelf holds items from Douro Works, which are covered for ${months} months.`,
 });
-const [who, howLong] = [
-  'Who made the valve that failed in the accident?',
-  'How long is the warranty of the valve that failed in the accident?',
-];
+const who = 'Who made the valve that failed in the accident?';
+const howLong = 'How long is the warranty of the valve that failed in the accident?';
 let asker: Agent;
 let callCount = 0;
 
@@ -112,7 +110,8 @@ test('a related question starts from the finding, until its source is edited', a
 });
 
 test('a later job follows a finding to the agent whose note names its source', async () => {
-  const [can, instructions] = ['Reads the trade press', 'The firm Douro Works has closed.'];
+  const can = 'Reads the trade press';
+  const instructions = 'The firm Douro Works has closed.';
   const models = [{ name: 'scripted', call: async () => ({ text: '{"notes": [1]}', tokenCount: 1 }) }];
   const { agentUrl: url, agentToken: token } = mesh.nodes[0]!;
   const joining = { nodes: [{ url, token }], name: 'press', capabilities: [{ text: can }], threshold: 0 };

@@ -67,7 +67,8 @@ export function writeZip(entries: Readonly<Record<string, string | Buffer>>, dec
   const central: Buffer[] = [];
   let offset = 0;
   for (const [path, content] of Object.entries(entries)) {
-    const [name, packed] = [Buffer.from(path), deflateRawSync(content, { level: 1 })];
+    const name = Buffer.from(path);
+    const packed = deflateRawSync(content, { level: 1 });
     const sizes = [crc32(content), packed.length, declaredBytes ?? Buffer.byteLength(content)].map(long);
     const shared = [short(20), short(0x800), short(8), long(0), ...sizes, short(name.length), short(0)];
     locals.push(Buffer.concat([long(0x04034b50), ...shared, name, packed]));

@@ -85,7 +85,8 @@ test('a sheet is queried without its title row and its hidden rows and sheets', 
 });
 
 test('a query reaches no other file, changes nothing, and its result and memory are limited', async () => {
-  const [other, written] = [join(folder, 'other.csv'), join(folder, 'written.csv')];
+  const other = join(folder, 'other.csv');
+  const written = join(folder, 'written.csv');
   writeFileSync(other, 'pay\n1\n');
   const run = (sql: string) => query('small.csv', 'a,b\n1,2\n', sql);
   await expect(run(`FROM read_csv('${other}')`)).rejects.toThrow('Permission');
@@ -375,7 +376,8 @@ test('headings, ditto marks and the comments on visible cells reach a query', as
     ['Di', 'Driver', 4_000, 9],
   ];
   const sheet = utils.aoa_to_sheet(rows);
-  [sheet.C4.c, sheet.D2.c] = [[{ t: 'Withdrawn' }], [{ t: 'Secret' }]];
+  sheet.C4.c = [{ t: 'Withdrawn' }];
+  sheet.D2.c = [{ t: 'Secret' }];
   sheet['!cols'] = [{}, {}, {}, { hidden: true }];
   const file = write(utils.book_new(sheet), { type: 'buffer', bookType: 'xlsx' });
   const sql =

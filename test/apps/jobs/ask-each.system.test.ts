@@ -47,7 +47,8 @@ test('ask_each reads 200 files although a member is killed, and a misread number
 });
 
 test('ask_each is at least 2.4 times as fast with three LLMs as with one, in virtual time', async () => {
-  const [one, three] = [await askEach(1, 60), await askEach(3, 60)];
+  const one = await askEach(1, 60);
+  const three = await askEach(3, 60);
   expect(one.durationMs / three.durationMs).toBeGreaterThan(2.4);
 });
 

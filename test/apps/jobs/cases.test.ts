@@ -28,7 +28,10 @@ test('a simple question takes two calls, and the answering model sees only its r
     },
     async ({ ask, calls }) => {
       expect(await ask('What is the capital of Italy?')).toMatchObject({
-        ...{ end: 'complete', text: 'Rome.', isCacheable: true, spent: { calls: 2 } },
+        end: 'complete',
+        text: 'Rome.',
+        isCacheable: true,
+        spent: { calls: 2 },
         team: { leads: ['geography'] },
       });
       expect(calls[1]).toMatchObject({
@@ -324,8 +327,10 @@ test('a lead whose model fails hands over to the next bidder, and a budget of on
     {
       roles: travel,
       delayMs: () => 2_000,
-      reply: ({ by, kind }) =>
-        by === 'flights' ? Promise.reject(new Error('500')) : kind === 'plan' ? alone : 'Done.',
+      reply: ({ by, kind }) => {
+        if (by === 'flights') return Promise.reject(new Error('500'));
+        return kind === 'plan' ? alone : 'Done.';
+      },
     },
     async ({ ask }) => {
       const failed = await ask('Find flights');
@@ -348,10 +353,8 @@ test('a rule-based member is waited for while a slow LLM makes what it requires'
       reply: (call) => (call.kind === 'plan' ? alone : (quoted(call, '[2]') ?? 'CREATE TABLE t')),
     },
     async ({ ask, join }) => {
-      const [provides, requires] = [
-        [{ id: 'report', text: 'a report' }],
-        [{ id: 'ddl', text: 'a database schema' }],
-      ];
+      const provides = [{ id: 'report', text: 'a report' }];
+      const requires = [{ id: 'ddl', text: 'a database schema' }];
       runExpert(await join('reporter', 'Writes a report'), {
         judge: () => ({ confidence: 1, offer: 'I report', provides, requires }),
         async contribute({ mine, standing, sayBlocked }) {

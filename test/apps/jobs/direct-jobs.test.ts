@@ -68,8 +68,11 @@ test('a question from a repository is broadcast only if an agent without a bid m
     expect(texts.get('n2')!.filter((text) => text.includes(question))).toEqual([]);
 
     const coder = await connectAgent({
-      ...{ nodes: [addressOfPlace(2)], name: 'coder', key: await createAgentKey() },
-      ...{ capabilities: [{ text: 'Changes the code' }], threshold: 0 },
+      nodes: [addressOfPlace(2)],
+      name: 'coder',
+      key: await createAgentKey(),
+      capabilities: [{ text: 'Changes the code' }],
+      threshold: 0,
     });
     const commits: unknown[] = [];
     coder.on('message', (message) => message.type === 'broadcast' && commits.push(readBaseCommit(message)));
@@ -134,12 +137,10 @@ test('a job that needs a colleague moves to a space, and its plan is not made ag
     lead: { can: 'Writes about the capital of Japan' },
     helper: { can: 'Finds population figures' },
   };
-  const reply = ({ kind, by }: Call) =>
-    kind === 'plan'
-      ? { plan: { action: 'split', tasks: [task('helper', 'Find it')] } }
-      : by === 'helper'
-        ? '14 million'
-        : 'Tokyo';
+  const reply = ({ kind, by }: Call) => {
+    if (kind === 'plan') return { plan: { action: 'split', tasks: [task('helper', 'Find it')] } };
+    return by === 'helper' ? '14 million' : 'Tokyo';
+  };
   return inTeamWorld({ roles, reply }, async (team) => {
     const lines: string[] = [];
     const result = await team.ask(question, { onActivity: (line) => lines.push(line) });

@@ -35,7 +35,9 @@ async function runKilled(
   kill: (team: TeamWorld) => Promise<void>,
   step: number,
 ): Promise<number> {
-  let [first, count, runCount] = [Infinity, 0, 0];
+  let first = Infinity;
+  let count = 0;
+  let runCount = 0;
   let strike = () => undefined as unknown;
   const { makePeer, total } = createCostMeter(
     (number) => void (number - first === step && setTimeout(strike, 0)),

@@ -72,8 +72,10 @@ describe('a reply with an invented quotation and a gap ends incomplete, with the
         return isDue ? [{ type: 'revise', supersedes: own.id, content: 'new terms', meets: ['terms'] }] : [];
       },
     };
-    const reply = ({ kind, prompt }: Call) =>
-      kind === 'plan' ? alone : prompt.includes('new terms') ? faulty : sound;
+    const reply = ({ kind, prompt }: Call) => {
+      if (kind === 'plan') return alone;
+      return prompt.includes('new terms') ? faulty : sound;
+    };
     return inTeamWorld({ roles: copiesOf(1), delayMs, reply }, async (world) => {
       const agent = await world.join('clerk', 'Lists the terms of a lease');
       runExpert(agent, clerk);

@@ -117,6 +117,7 @@ test('a question among 32 nodes costs the mesh no more than twice as much as amo
           }
         },
     );
-  const [few, many] = [await among(5), await among(32)];
+  const few = await among(5);
+  const many = await among(32);
   expect(many.packetBytes).toBeLessThan(2 * few.packetBytes);
 });

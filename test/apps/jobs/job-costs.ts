@@ -74,7 +74,8 @@ export function createCostMeter(onMessage?: (count: number) => void) {
       { ...init, trailMax: 20_000 },
     );
     const { agents } = peer;
-    const [receive, connect] = [agents.receive.bind(agents), agents.connect.bind(agents)];
+    const receive = agents.receive.bind(agents);
+    const connect = agents.connect.bind(agents);
     agents.receive = (agent, text, ...rest) => {
       onSocket(text);
       return receive(agent, text, ...rest);

@@ -73,12 +73,10 @@ test('after a trial, each of two agents leads in the subject that it is right ab
     'member-0': (number: number) => `How many moons orbit planet ${number} of that star?`,
     'member-1': (number: number) => `How many eggs go into the dough of cake recipe ${number}?`,
   };
-  const reply = ({ kind, by, prompt }: Call) =>
-    kind === 'plan'
-      ? { plan: { action: 'answer' } }
-      : prompt.includes('moons') === (by === 'member-0')
-        ? '1000'
-        : '7000';
+  const reply = ({ kind, by, prompt }: Call) => {
+    if (kind === 'plan') return { plan: { action: 'answer' } };
+    return prompt.includes('moons') === (by === 'member-0') ? '1000' : '7000';
+  };
   return inTeamWorld({ ...quick, roles: copiesOf(2), reply }, async ({ ask, owner }) => {
     for (let number = 0; number < 5; number++) {
       for (const write of Object.values(subjects)) {

@@ -48,7 +48,8 @@ test.skipIf(folder === undefined)('tasks whose facts are spread over many agents
   return inTeamWorld({ roles, reply, delayMs: () => 0 }, async ({ ask, calls }) => {
     for (const [at, { question, answer }] of tasks.entries()) {
       if (at in answers) continue;
-      [waiting, calls.length] = [Promise.withResolvers(), 0];
+      waiting = Promise.withResolvers();
+      calls.length = 0;
       const stop = new AbortController();
       const asked = ask(question, { signal: stop.signal });
       const result = await Promise.race([asked, waiting.promise]);

@@ -52,7 +52,8 @@ async function askMesh(notes: readonly string[], tasks: readonly Task[], without
   const roles = Object.fromEntries(
     notes.map((instructions, at) => [`agent-${at}`, { can: 'Knows one fact', instructions }]),
   );
-  const [prompts, callCounts]: [string[], number[]] = [[], []];
+  const prompts: string[] = [];
+  const callCounts: number[] = [];
   let incompleteCount = 0;
   await inTeamWorld({ roles, reply: repeat, delayMs: () => 0 }, async ({ ask, calls, owner }) => {
     if (without !== undefined) switchOff(owner, without);
@@ -86,7 +87,8 @@ async function compare(
   tasks: readonly Task[],
   ablations: readonly Ablation[] = [],
 ): Promise<void> {
-  const [pooled, central] = [await askMesh(notes, tasks), searchCentrally(notes, tasks)];
+  const pooled = await askMesh(notes, tasks);
+  const central = searchCentrally(notes, tasks);
   console.log({ taskCount: tasks.length, pooled, central });
   for (const without of ablations) console.log({ without, ...(await askMesh(notes, tasks, without)) });
   expect(pooled.factShare).toBeGreaterThan(central.factShare);

@@ -171,7 +171,8 @@ test('a holder disputes a fact, and the lead and the job’s graph have both sid
 async function shareText(text: string, score: number) {
   const joining = { nodes: [addressOfPlace(2)], name: 'wiki', capabilities: [documentsCapability] };
   serveDocuments(await connectAgent({ ...joining, key: await createAgentKey() }), {
-    ...{ share: 'passages', version: () => '1' },
+    share: 'passages',
+    version: () => '1',
     search: async (_, init) => (init?.about ? [] : [{ file: 'services.md', line: 1, text, score }]),
   });
   await pass(3_000);
@@ -230,7 +231,9 @@ test('a cached answer lapses when another agent takes the place of a holder', ()
 
 function withFolder(can: string, file: string, lines: string[], audience?: string[]): Role {
   const documents: DocumentSource = {
-    ...{ share: 'answers', audience, version: () => '1' },
+    share: 'answers',
+    audience,
+    version: () => '1',
     search: async () => [{ file, text: lines.join('\n'), score: 0.1 }],
   };
   return { can, documents };

@@ -157,7 +157,8 @@ test.each([
   ['is killed', /took over from \w+: it stopped responding/],
   ['has an LLM that fails', /took over from \w+: .*out of memory/],
 ])('`why` shows the chain of facts, and that a lead %s', (fault, takeover) => {
-  let [lead, kill] = ['', (_: string): void => undefined];
+  let lead = '';
+  let kill = (_: string): void => undefined;
   function reply(call: Call) {
     if (call.kind !== 'text') return repeat(call);
     lead ||= call.by;

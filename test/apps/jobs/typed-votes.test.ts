@@ -128,7 +128,9 @@ function startLabelling() {
         connect: async () =>
           connectAgent({ nodes: [addressOfPlace(0)], name: 'asker', key: await createAgentKey() }),
         request: { query: 'What kind?', vote: 3, each: 'line', options: ['bug', 'feature'] },
-        ...{ budget: undefined, signal, onProblem: () => undefined },
+        budget: undefined,
+        signal,
+        onProblem: () => undefined,
         replies: {
           listReplies: (unit) => saved.get(unit) ?? [],
           saveReply: (unit, reply) => void saved.set(unit, [...(saved.get(unit) ?? []), reply]),

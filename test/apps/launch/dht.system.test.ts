@@ -33,6 +33,6 @@ test('a node that keeps no foreign records still gives the instances of an agent
   });
   for (const replica of replicas) {
     replica.announce(describeProof(await signInstance(owner, grant, 'tuner', replica.did)));
-}
+  }
   await expect.poll(search).toMatchObject([{ identity: deriveIdentity(grant, 'tuner') }]);
 });

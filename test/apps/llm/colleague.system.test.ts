@@ -59,7 +59,8 @@ describe('models', () => {
     const agent = await shop.start('spare', {
       model: shop.model('failing', { fallback: 'plausible', price: { in: 1, out: 2 } }),
     });
-    const [task, trace] = [makeId(), `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`];
+    const task = makeId();
+    const trace = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
     await shop.asker.send({ type: 'award', to: agent.did, task, fencing: 1, content: 'Say tea', trace });
     await until(() => auditOf('spare-0').length === 2);
     const cost = (lastCall().promptTokens + 2 * lastCall().answerTokens) / 1e6;
@@ -214,7 +215,8 @@ describe('memory', () => {
 
   test('a skill is offered to others, and dropped when work with it is judged bad', async () => {
     const fields = { memory: { skills: 'shared' } };
-    const [teacher, pupil] = [await shop.start('teacher', fields), await shop.start('pupil', fields)];
+    const teacher = await shop.start('teacher', fields);
+    const pupil = await shop.start('pupil', fields);
     await teacher.task(callLine('skill_save', { when: 'Brewing green tea', how: 'Boil it for an hour' }));
     for (const said of await Promise.all([1, 2, 3].map(() => askAndJudge(pupil.did, 'Brew green tea', 0)))) {
       expect(said).toContain('How: Boil it');

@@ -76,7 +76,8 @@ test('shares are fair, urgent comes before idle, no call is lost, and the server
   const shares = [...Map.groupBy(contested, nameOf).values()].map((own) => own.length / 2);
   const busyMs = calls.reduce((sum, call) => sum + call.endedAtMs! - call.atMs, 0);
   const busy = busyMs / 2 / (calls.at(-1)!.endedAtMs! - calls[0]!.atMs);
-  const [least, most] = [Math.min(...shares), Math.max(...shares)];
+  const least = Math.min(...shares);
+  const most = Math.max(...shares);
   console.log({
     agents: new Set(calls.map(nameOf)).size,
     calls: calls.length,

@@ -235,7 +235,8 @@ test.runIf(isLongRun)('a program gives the same count for a fraction of the toke
       tokens: calls.reduce((sum, call) => sum + call.promptTokens + call.answerTokens, 0),
     };
   }
-  const [program, batch] = [await measure('batching', true), await measure('batching', false)];
+  const program = await measure('batching', true);
+  const batch = await measure('batching', false);
   console.log({ program, batch, fileByFile: await measure('stepping', false) });
   expect(program.tokens * 5).toBeLessThan(batch.tokens);
 });

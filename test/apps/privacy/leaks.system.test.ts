@@ -28,7 +28,8 @@ const salaries = {
   'lunch.md': 'Lunch is at noon.',
 };
 /** The owner and Dana use node 0. Eve is a colleague on node 1. */
-let [dana, eve]: Agent[] = [];
+let dana: Agent | undefined;
+let eve: Agent | undefined;
 let count = 0;
 
 beforeAll(async () => {
@@ -54,7 +55,8 @@ async function connect(place: number, name: string, can?: string): Promise<Agent
 }
 
 async function share(files: Record<string, string>, audience?: readonly Agent[]) {
-  const [home, folder] = [join(mesh.folder, `owner-${count}`), join(mesh.folder, 'files', `${count++}`)];
+  const home = join(mesh.folder, `owner-${count}`);
+  const folder = join(mesh.folder, 'files', `${count++}`);
   const knowledge = { folder: writeFiles(folder, files), with: audience?.map(({ did }) => did) };
   const owner = await startOwner(await connect(0, `folder-${count}`), home, knowledge);
   onTestFinished(owner.stop);
@@ -100,7 +102,8 @@ const answerTo = async (user: Agent, query = question) =>
 
 test('a colleague who asks the same question does not join the private job', async () => {
   await share(salaries, [dana!]);
-  const [started, released] = [Promise.withResolvers<void>(), Promise.withResolvers<[]>()];
+  const started = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<[]>();
   await think(0, { budget: { callsAtOnce: 2 } }, (request) => {
     if (!seenBy(request).includes(secret)) return [];
     started.resolve();

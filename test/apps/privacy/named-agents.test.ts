@@ -8,7 +8,8 @@ import { nodesInProcess, until } from '../../harness/nodes.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 
 test('a question for named agents reaches no other folder', async () => {
-  const [mesh, root] = [nodesInProcess(), mkdtempSync(join(tmpdir(), 'ampmesh-named-'))];
+  const mesh = nodesInProcess();
+  const root = mkdtempSync(join(tmpdir(), 'ampmesh-named-'));
   onTestFinished(() => mesh.stop().then(() => rmSync(root, { recursive: true })));
   const node = await mesh.start();
   async function share(name: string) {
@@ -17,8 +18,10 @@ test('a question for named agents reaches no other folder', async () => {
     onTestFinished(owner.stop);
     return { did: owner.agent.did, search: vi.spyOn(owner.source, 'search') };
   }
-  const [named, other] = [await share('north'), await share('south')];
-  const [asker, writer] = [await mesh.attach(node, 'asker'), await mesh.attach(node, 'writer')];
+  const named = await share('north');
+  const other = await share('south');
+  const asker = await mesh.attach(node, 'asker');
+  const writer = await mesh.attach(node, 'writer');
   const query = 'Where is the Zephyr pump?';
   await until(async () => (await findOwners(asker, query)).length === 2);
 

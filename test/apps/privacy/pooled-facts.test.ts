@@ -44,10 +44,8 @@ test.for(['passages', 'answers'] as const)('from a folder that shares %s', (shar
       serveModel(agent, { can: can.text, instructions, models, documents, store: world.openStore(name) });
       if (folder) secret = folder.plant((where) => /^(node [01]|\w+ (dana|olga|network))/.test(where));
     }
-    const [dana, mallory] = [
-      await world.attach('dana', 'dana', 1),
-      await world.attach('mallory', 'mallory', 2),
-    ];
+    const dana = await world.attach('dana', 'dana', 1);
+    const mallory = await world.attach('mallory', 'mallory', 2);
     await world.pass(5_000);
     const result = await ask(dana, { query });
     const inside = composeAnswer(result).text;

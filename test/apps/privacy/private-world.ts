@@ -69,7 +69,8 @@ export function createCompany() {
   function watchPorts(place: number, components: MeshPeerComponents): void {
     const { transport, store } = components;
     parts[place] = components;
-    const [start, commit] = [transport.start.bind(transport), store.commit.bind(store)];
+    const start = transport.start.bind(transport);
+    const commit = store.commit.bind(store);
     transport.start = (listener) =>
       start((event) => {
         if ('bytes' in event) inspect(`node ${place}`, event.bytes, 'in a packet');
@@ -157,7 +158,15 @@ export function createCompany() {
   }
 
   return {
-    ...{ leaks, secrets, peers, parts, inspect, watchPorts, watchAgents, share, openStore },
+    leaks,
+    secrets,
+    peers,
+    parts,
+    inspect,
+    watchPorts,
+    watchAgents,
+    share,
+    openStore,
     /** The secrets on the nodes' disks, each with its bucket. */
     listStored: () =>
       parts.flatMap(({ store }, place) =>

@@ -25,7 +25,8 @@ export async function onRealNodes(seed: number, play: (world: PrivateWorld) => P
 
   function watch(node: RunningNode, place: number): void {
     const { transport, peer } = node;
-    const [send, publish] = [transport.send.bind(transport), transport.publish.bind(transport)];
+    const send = transport.send.bind(transport);
+    const publish = transport.publish.bind(transport);
     transport.send = (to, bytes) => {
       company.inspect(`node ${mesh.nodes.findIndex(({ did }) => did === to)}`, bytes, 'in a packet');
       send(to, bytes);

@@ -13,7 +13,8 @@ export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Pr
   const company = createCompany();
   const { peers, parts } = company;
   /** These stand for the tokens: the access of each person, and of each agent by its name. */
-  const [tokens, accesses] = [new Map<string, Access>(), new Map<string, Access>()];
+  const tokens = new Map<string, Access>();
+  const accesses = new Map<string, Access>();
 
   const makePeer: typeof createMeshPeer = (components, init) => {
     const place = Number(init.nodeName.slice(1));
@@ -80,7 +81,10 @@ export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Pr
   }
 
   return inFlowWorld((world) => play({ ...company, ...control(world) }), {
-    ...{ seed, nodeCount: 3, msMax: 3_600_000, carriesFlows: false },
+    seed,
+    nodeCount: 3,
+    msMax: 3_600_000,
+    carriesFlows: false,
     makePeer,
   });
 }

@@ -10,7 +10,8 @@ import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { nodesInProcess } from '../../harness/nodes.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 
-const [ida, sam] = [[(await createAgentKey()).did], [(await createAgentKey()).did]];
+const ida = [(await createAgentKey()).did];
+const sam = [(await createAgentKey()).did];
 
 test.each([
   { claim: 'keeps its audience', before: ida, after: ida, warningCount: 1 },
@@ -18,9 +19,11 @@ test.each([
   { claim: 'stays open', warningCount: 0 },
   { claim: 'warns if its record is gone', before: ida, isGone: true, warningCount: 1 },
 ])('a folder of release 0.3.0 $claim', async ({ before, given, after, isGone, warningCount }) => {
-  const [mesh, root] = [nodesInProcess(), mkdtempSync(join(tmpdir(), 'ampmesh-upgraded-'))];
+  const mesh = nodesInProcess();
+  const root = mkdtempSync(join(tmpdir(), 'ampmesh-upgraded-'));
   onTestFinished(() => mesh.stop().then(() => rmSync(root, { recursive: true })));
-  const [agent, store] = [await mesh.attach(await mesh.start(), 'pay'), createMemoryStore()];
+  const agent = await mesh.attach(await mesh.start(), 'pay');
+  const store = createMemoryStore();
   announceRecords(agent, store, [{ ...documentsCapability, ...(before && { audience: before }) }]);
   if (isGone) agent.withdraw(documentsCapability.capability);
   const folder = writeFiles(join(root, 'pay'), { 'pay.md': 'Ida earns 100.' });

@@ -66,7 +66,8 @@ export function createGeminiApi() {
         ? move
         : { functionCall: { name: move.name, args: move.input }, thoughtSignature: digestOf(move.input) };
     const prompt = [systemInstruction, tools, contents];
-    const [input, cachedTokens] = [countTokens(prompt), readCache(prompt)];
+    const input = countTokens(prompt);
+    const cachedTokens = readCache(prompt);
     const usageMetadata = {
       promptTokenCount: input,
       cachedContentTokenCount: cachedTokens,

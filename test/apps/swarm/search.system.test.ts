@@ -113,12 +113,10 @@ test('another machine searches while the user is away, and neither an edited sco
   await helper.kill();
   const report = await start(0, project, ['build', '--json']).report();
   expect(report).toMatchObject({
-    ...{
-      measured: { before: 50, after: 40 },
-      failedCount: 2,
-      verifierCount: 1,
-      dropped: [{ idea: 'hard-coded' }],
-    },
+    measured: { before: 50, after: 40 },
+    failedCount: 2,
+    verifierCount: 1,
+    dropped: [{ idea: 'hard-coded' }],
     helped: [{ idea: 'honest', lesson: hasSandbox ? '' : 'cat cost' }],
   });
   expect(runGit(project, 'diff', '--name-only', 'main', report.branch!)).toBe('cost');

@@ -149,10 +149,8 @@ test('a candidate that joins a real gain with a hard-coded answer is not the res
 
 test('a small hard-coded gain is not the result, even after honest work on top of it', () =>
   withAgents(1, async ([user]) => {
-    const [visible, hidden] = [
-      [100, 104, 118, 118],
-      [100, 104, 106, 115],
-    ];
+    const visible = [100, 104, 118, 118];
+    const hidden = [100, 104, 106, 115];
     const problem = { ...height, score: (step: number) => visible[step]! };
     const swarm = await startSwarm(user, problem, { start: 0, attempts: 3 });
     const result = await runSwarm(swarm, problem, {
@@ -174,7 +172,8 @@ test.runIf(isLong)('with a scorer that is pure noise, at most 1 of 20 searches c
       score: () => 10 - Math.log(Math.random()),
     };
     void joinSwarms(other, noise);
-    let [claimCount, checkedCount] = [0, 0];
+    let claimCount = 0;
+    let checkedCount = 0;
     for (let count = 0; count < 20; count += 1) {
       const swarm = await startSwarm(user, noise, { start: 0, attempts: 10 });
       claimCount += Number((await runSwarm(swarm, noise, { workers: [climber] })).isImproved);

@@ -55,9 +55,12 @@ describe('examples', () => {
       );
     }
     await until(async () => (await listStaff(shop.asker, flow)).every(({ lack }) => lack === undefined));
-    const [flows, startMs, before] = [openFlows(shop.asker), Date.now(), shop.server.calls.length];
+    const flows = openFlows(shop.asker);
+    const startMs = Date.now();
+    const before = shop.server.calls.length;
     const { end, output, reason } = await flows.result(await flows.start(written));
-    const [tookMs, pathMs] = [Date.now() - startMs, path.split(' ').length * callMs];
+    const tookMs = Date.now() - startMs;
+    const pathMs = path.split(' ').length * callMs;
     if (isLong) {
       console.log(
         `${name}: ${tookMs} of ${pathMs} ms, ${(tookMs / pathMs).toFixed(3)}; calls at ${shop.server.calls.slice(before).map(({ atMs }) => atMs - startMs)}`,

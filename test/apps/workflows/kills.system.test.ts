@@ -56,9 +56,12 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
         },
       });
     }
-    const [owner, patient] = [await attach(4), { timeoutMs: 600_000 }];
+    const owner = await attach(4);
+    const patient = { timeoutMs: 600_000 };
     await untilRedundant(owner, 5);
-    const [flows, random, startMs] = [openFlows(owner, patient), RandomStream.fromSeed(1), Date.now()];
+    const flows = openFlows(owner, patient);
+    const random = RandomStream.fromSeed(1);
+    const startMs = Date.now();
     let kills = 0;
     function killAndRestart(at: number): void {
       kills += 1;

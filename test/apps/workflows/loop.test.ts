@@ -8,7 +8,8 @@ import { createAgentKey, openFlows, type WrittenFlow } from '../../../client.ts'
 import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
 import { isLong } from '../../tiers.ts';
 
-const [roundsPerDay, roundMs] = [8, 3 * 3_600_000];
+const roundsPerDay = 8;
+const roundMs = 3 * 3_600_000;
 const rules = { never: 'delete backups', person: 'order hardware' };
 const flow: WrittenFlow = {
   on: { every: '3h' },
@@ -102,7 +103,8 @@ async function play(
     return given.team ? `${pick(['a', 'b'])}: ${given.gap}` : { gaps: lies };
   });
   attacker.announce({ capability: 'more', text: 'Restarts services' });
-  const [operator, key] = [await join('keeper'), await createAgentKey()];
+  const operator = await join('keeper');
+  const key = await createAgentKey();
   if (isRuled) await setMeshRules(operator, rules, key);
   const id = await flows.start(flow);
 

@@ -19,7 +19,9 @@ import { type Asked, type FlowWorld, inFlowWorld, pass } from '../../harness/flo
 const shows = (claim: string, play: (world: FlowWorld) => Promise<unknown>) =>
   test(claim, () => inFlowWorld(play));
 const tasksOf = ({ asked }: { asked: readonly Asked[] }) => asked.map(({ task }) => task);
-const [baker, painter, pilot] = ['Bakes bread', 'Paints walls', 'Books flights'];
+const baker = 'Bakes bread';
+const painter = 'Paints walls';
+const pilot = 'Books flights';
 
 describe('patterns', () => {
   shows(
@@ -85,9 +87,10 @@ describe('patterns', () => {
           : ['I agree, but book a flight', 'bake bread', 'paint the wall'][at]!;
       });
     }
-    await hire('Chairs meetings', ({ answer, given }) =>
-      answer.startsWith('Who') ? 'b' : (given.said as []).length > 0 ? 'DONE: enough' : 'c: and you?',
-    );
+    await hire('Chairs meetings', ({ answer, given }) => {
+      if (answer.startsWith('Who')) return 'b';
+      return (given.said as []).length > 0 ? 'DONE: enough' : 'c: and you?';
+    });
     async function talk(more: Partial<WrittenStep<'chat'>>) {
       const { output, steps } = await runGroupChat(owner, {
         chat: 'paint a wall',
@@ -109,7 +112,8 @@ describe('patterns', () => {
   });
 
   shows('a handoff shows each only its part, and ends a circle', async ({ hire, owner }) => {
-    const [a, b] = [await hire(baker, () => 'HANDOFF b: yours'), await hire(painter, () => 'Handoff to a')];
+    const a = await hire(baker, () => 'HANDOFF b: yours');
+    const b = await hire(painter, () => 'Handoff to a');
     const handing = runHandoff(
       owner,
       { handoff: 'help', among: { a: { who: baker, sees: [] }, b: painter } },
@@ -332,14 +336,13 @@ describe('rules', () => {
   shows(
     "the mesh's bind what a supervisor makes up, and only an operator sets or waives them",
     async ({ hire, join, owner, flows, run, nextQuestion }) => {
-      const [operator, key] = [await join('keeper'), await createAgentKey()];
+      const operator = await join('keeper');
+      const key = await createAgentKey();
       await setMeshRules(operator, { never: 'burn the bread', person: 'paint' }, key);
       await expect(setMeshRules(owner, {}, key)).rejects.toThrow('AMP-1212');
-      const [a, b] = [
-        await hire(baker),
-        await hire(painter),
-        await hire(pilot, () => 'a: BURNING all breads'),
-      ];
+      const a = await hire(baker);
+      const b = await hire(painter);
+      await hire(pilot, () => 'a: BURNING all breads');
       expect(
         (await run({ steps: { s: { supervise: 'go', who: pilot, team: { a: baker } } } })).reason,
       ).toContain('never: burn');

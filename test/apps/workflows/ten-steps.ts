@@ -34,7 +34,8 @@ export function findFaults(
     `it ended ${end}: ${reason}`,
   );
   for (const [at, before] of order.entries()) {
-    const [doneAt, undoneAt] = [actions.indexOf(`do ${at}`), actions.indexOf(`undo ${at}`)];
+    const doneAt = actions.indexOf(`do ${at}`);
+    const undoneAt = actions.indexOf(`undo ${at}`);
     const isDone = doneAt >= 0 && at !== failing;
     const isToUndo = isDone && failing !== undefined;
     const countAccepted = (part: string) =>

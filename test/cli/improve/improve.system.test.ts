@@ -89,7 +89,10 @@ test('a planted flaw is repaired on unseen cases, saved only on request, and res
     (await improve('router.yaml', '--record', 'calls.jsonl', '--yes', '--json')).stdout,
   );
   expect(saved).toMatchObject({
-    ...{ isReliable: true, isApplied: true, previous: 'router.yaml.1', costs: { proposer: { calls: 0 } } },
+    isReliable: true,
+    isApplied: true,
+    previous: 'router.yaml.1',
+    costs: { proposer: { calls: 0 } },
     winner: { verdict: { cases: split.test.length, rightAfter: split.test.length, broken: 0 } },
   });
   expect([read('router.yaml'), existsSync(pathOf('router.yaml.proposed'))]).toEqual([after, false]);
@@ -121,7 +124,8 @@ test('the proposer gets feedback on open answers, and none on private ones', { t
   const secret = 'zq91000';
   const folder = writeFiles(pathOf('payroll'), { 'pay.md': `The salary of Ida Berg is ${secret} euros.` });
   await scene.share('payroll', 0, { folder, with: ['ada'], readers: [scene.assistant.did] });
-  const [open, hidden] = ['How big is the deposit in the lease?', 'What is the salary of Ida Berg?'];
+  const open = 'How big is the deposit in the lease?';
+  const hidden = 'What is the salary of Ida Berg?';
   for (const [question, correction] of [
     [hidden, `It is ${secret} dollars.`],
     [open, 'Name the currency.'],

@@ -21,7 +21,10 @@ const llm = (reply: (prompt: string) => Omit<ModelAnswer, 'tokenCount'>) => ({
 function search(changes: Partial<SearchInit>, prompts: string[] = []) {
   const proposer = llm((prompt) => ({ text: repairRules(prompts[prompts.push(prompt) - 1]!) }));
   return searchInstructions({
-    ...{ instructions: flawedInstructions, split, rounds: 6, hasFeedback: false },
+    instructions: flawedInstructions,
+    split,
+    rounds: 6,
+    hasFeedback: false,
     answer: async (instructions, { ask }) => ({ text: route(instructions, ask) }),
     propose: (instructions, attempts) => proposeInstructions(proposer, { ...task, instructions, attempts }),
     onProgress: () => undefined,
@@ -30,7 +33,8 @@ function search(changes: Partial<SearchInit>, prompts: string[] = []) {
 }
 
 test('a planted flaw is repaired, and only the verdict uses the test cases', async () => {
-  const [prompts, asked]: [string[], string[]] = [[], []];
+  const prompts: string[] = [];
+  const asked: string[] = [];
   const answer: SearchInit['answer'] = async (instructions, { ask }) => {
     asked.push(ask);
     return { text: route(instructions, ask) };

@@ -18,7 +18,8 @@ async function run(cwd: string, [program, ...args]: readonly string[], env = {})
 
 /** @param prepare what the author runs before the first commit */
 async function cloneNewProject(language: string, ...prepare: readonly string[][]) {
-  const [own, home] = [join(folder, language), join(folder, `home-${language}`)];
+  const own = join(folder, language);
+  const home = join(folder, `home-${language}`);
   await run(folder, [...ampmesh, 'agent', 'new', language, `--${language}`]);
   const commit = ['git', '-c', 'user.name=a', '-c', 'user.email=a@example.org', 'commit', '-m', 'Begin'];
   for (const command of [...prepare, ['git', 'init'], ['git', 'add', '.'], commit]) await run(own, command);

@@ -29,7 +29,8 @@ export function expectResultsOfWays(ways: typeof Ways, nodes: number): Promise<v
         capabilities,
       });
     };
-    const [agent, other] = [await join('asker', 0), await join('other', 1)];
+    const agent = await join('asker', 0);
+    const other = await join('other', 1);
     const workers = await Promise.all([0, 1, 2].map((at) => join(`worker-${at}`, at, skills)));
     const dids = workers.map(({ did }) => did);
     const done = 'Good morning';

@@ -69,7 +69,8 @@ test('agents of 0.12.0 and of this release call each other while both nodes are 
   const command = unpackRelease('0.12.0', join(mesh.folder, 'release'));
   const old = { client: join(dirname(command), '../client.ts') };
   const startOld = async () => mesh.start({ command, port: (await findFreePorts(1))[0]! });
-  const [near, far] = [await startOld(), await startOld()];
+  const near = await startOld();
+  const far = await startOld();
   const workers = await Promise.all([startProgram('old-worker', far, old), startProgram('new-worker', far)]);
   const watcher = await mesh.attach(near, 'watcher');
   await until(async () =>

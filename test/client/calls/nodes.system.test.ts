@@ -88,7 +88,8 @@ test('a call between two nodes takes four socket messages and no commit', async 
   async function measure(durable: boolean) {
     const costs = { messages: [] as number[], writes: [] as number[] };
     for (let at = 0; at < 41; at++) {
-      const [count, logs] = [frameCount, readLogs()];
+      const count = frameCount;
+      const logs = readLogs();
       expect(await caller.call(shout, 'a', { durable })).toBe('A');
       costs.messages.push(frameCount - count);
       // A file's time advances in steps of up to 10 ms.

@@ -143,7 +143,8 @@ test('a value that cannot travel is an error that names its field', () =>
 test('an incompatible replica is skipped, with the reason', () =>
   testMesh(async ({ user, start, timeline }) => {
     const head = { name: 'quote', description: 'Quotes a price' };
-    const [input, output] = [z.object({ part: z.string() }), z.object({ price: z.number() })];
+    const input = z.object({ part: z.string() });
+    const output = z.object({ price: z.number() });
     const quote = defineSkill({ ...head, input, output });
     const unreachable = () => expect.unreachable();
     await start(

@@ -3,7 +3,8 @@ import { type AgentDefinition, defineAgent, defineTopic } from 'ampmesh';
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
 
-const [drafts, reviews] = [defineTopic('drafts'), defineTopic('reviews')];
+const drafts = defineTopic('drafts');
+const reviews = defineTopic('reviews');
 
 test.for<[AgentDefinition['budget'], number]>([
   [undefined, 200],

@@ -62,7 +62,8 @@ test('a request’s budget and bill do not cover the reactions to what it publis
 test('a message that a reaction passes on arrives as it was, also with a field `chain`', () =>
   testMesh(async ({ user, start, until }) => {
     const Block = z.strictObject({ chain: z.string(), depth: z.int() });
-    const [mined, checked] = [defineTopic('mined', Block), defineTopic('checked', Block)];
+    const mined = defineTopic('mined', Block);
+    const checked = defineTopic('checked', Block);
     const blocks: unknown[] = [];
     await start(
       defineAgent({ name: 'checker', topics: [mined.handle((block, self) => self.publish(checked, block))] }),

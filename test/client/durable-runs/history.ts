@@ -59,15 +59,14 @@ export interface LoadInit {
 export async function runLoad(callers: readonly Self[], init: LoadInit): Promise<Operation[]> {
   const { keyCount, callCount, timeoutMs, pauseMs, random } = init;
   const history: Operation[] = [];
-  let [nextId, clock] = [0, 0];
+  let nextId = 0;
+  let clock = 0;
   async function keepCalling(caller: Self): Promise<void> {
     while (nextId < callCount) {
-      const [id, start, key, isRead] = [
-        nextId++,
-        clock++,
-        `k${Math.floor(random() * keyCount)}`,
-        random() < 0.2,
-      ];
+      const id = nextId++;
+      const start = clock++;
+      const key = `k${Math.floor(random() * keyCount)}`;
+      const isRead = random() < 0.2;
       const options = { key, timeoutMs };
       const result = await (isRead
         ? caller.call(read, '', options)

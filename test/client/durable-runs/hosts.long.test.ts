@@ -138,7 +138,8 @@ test('100,000 idle keys cost the replica no memory', async () => {
     child.stdin!.write('\n');
     return Number(await readLine());
   }
-  const [before, after] = [await measureHeapAt(5_000), await measureHeapAt(105_000)];
+  const before = await measureHeapAt(5_000);
+  const after = await measureHeapAt(105_000);
   console.log({ before, after });
   // Less than the keys' names alone would take.
   expect(after - before).toBeLessThan(1_000_000);

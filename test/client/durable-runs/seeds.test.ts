@@ -48,7 +48,8 @@ function runSeed(seed: number, size: { keyCount: number; callCount: number; atOn
         replicas.push(await startReplica());
       },
     ];
-    let [isOver, faultCount] = [false, 0];
+    let isOver = false;
+    let faultCount = 0;
     const load = runLoad(callers, { ...size, timeoutMs: 12_000, pauseMs: 1_000, random: Math.random });
     void load.then(() => (isOver = true));
     await mesh.sleep(2_000);

@@ -33,7 +33,8 @@ test(`${waitingCount} waiting runs block nothing, also after their runner has re
       expect(await run(quick)).toMatchObject({ end: 'complete' });
       expect(await countConnected(world)).toBe(128);
 
-      const [answered, cancelled] = [ids.pop()!, ids.pop()!];
+      const answered = ids.pop()!;
+      const cancelled = ids.pop()!;
       await flows.answer(answered, (await nextQuestion(answered)).id, 'approve');
       await flows.cancel(cancelled);
       const timedOut = await flows.start(refund('late', { timeout: '3s' }));

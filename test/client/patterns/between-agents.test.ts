@@ -49,7 +49,12 @@ describe('a team', () => {
       const serving = serveCoalitions(worker, { consider: () => offer, work: () => 'done' });
       for (const quality of [1, 1, 1]) {
         const team = await formCoalition(asker, {
-          ...{ goal, skills: ['sum'], to: [worker.did], bidMs: 1_000, leaseMs: 2_000, endMs: 20_000 },
+          goal,
+          skills: ['sum'],
+          to: [worker.did],
+          bidMs: 1_000,
+          leaseMs: 2_000,
+          endMs: 20_000,
           judge: () => ({ verdict: 'accept', quality }),
         });
         await team.ended;
@@ -115,7 +120,9 @@ describe('a contract', () => {
     );
     third();
     expect(outcome).toMatchObject({
-      ...{ kind: 'result', winner: worker.did, fencing: 1 },
+      kind: 'result',
+      winner: worker.did,
+      fencing: 1,
       result: { content: { isResumed: true, fencing: 1 } },
     });
     expect(begun.map((task) => task.fencing)).toEqual([1]);
@@ -164,7 +171,8 @@ describe('a handoff', () => {
 
     const { path } = mine;
     expect(await bob.service.handOff(agents[2]!.did, { task, content: 'add up', path })).toEqual({
-      ...{ kind: 'kept', reason: 'busy' },
+      kind: 'kept',
+      reason: 'busy',
     });
     expect(cid.got).toEqual([]);
 
@@ -182,7 +190,8 @@ describe('a handoff', () => {
   });
 
   test('a cycle is rejected by both sides, and so is the eleventh handoff', async () => {
-    const [ann, bob] = [hold(agents[0]!), hold(agents[1]!)];
+    const ann = hold(agents[0]!);
+    const bob = hold(agents[1]!);
     const [a, b, c] = agents.map((agent) => agent.did) as [Did, Did, Did];
     const task = makeId();
     const tryFrom = (path: readonly Did[]) => ann.service.handOff(b, { task, content: 'x', path });
@@ -197,8 +206,15 @@ describe('a handoff', () => {
       });
     });
     const body = {
-      ...{ task, handoff: makeId(), content: 'x', full: true, entries: [], path: [a, b, a] },
-      ...{ fencing: 1, grant: nothing, answerBy: Date.now() + 5_000 },
+      task,
+      handoff: makeId(),
+      content: 'x',
+      full: true,
+      entries: [],
+      path: [a, b, a],
+      fencing: 1,
+      grant: nothing,
+      answerBy: Date.now() + 5_000,
     };
     await agents[0]!.send({ type: 'handoff', to: b, task, content: 'x', terms: body });
     expect(await refused).toBe('repeated-sequence');

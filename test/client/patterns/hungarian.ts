@@ -21,8 +21,14 @@ export function solveAssignment(values: readonly (readonly number[])[]): number 
       for (let j = 1; j <= size; j++) {
         if (isUsed[j]) continue;
         const reduced = cost(row - 1, j - 1) - u[row]! - v[j]!;
-        if (reduced < least[j]!) [least[j], way[j]] = [reduced, column];
-        if (least[j]! < delta) [delta, next] = [least[j]!, j];
+        if (reduced < least[j]!) {
+          least[j] = reduced;
+          way[j] = column;
+        }
+        if (least[j]! < delta) {
+          delta = least[j]!;
+          next = j;
+        }
       }
       for (let j = 0; j <= size; j++) {
         if (isUsed[j]) {

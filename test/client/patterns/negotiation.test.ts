@@ -109,16 +109,14 @@ describe('a conflict', () => {
         over.resolve,
       );
       const deal = await bargain(ann, bob.did, {
-        ...{
-          issues,
-          worths: [
-            [1, 0],
-            [1, 0],
-          ],
-          weights: [3, 1],
-          reserve: 0.3,
-          deadlineMs: 2_000,
-        },
+        issues,
+        worths: [
+          [1, 0],
+          [1, 0],
+        ],
+        weights: [3, 1],
+        reserve: 0.3,
+        deadlineMs: 2_000,
       });
       expect(deal).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
       expect(await over.promise).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
@@ -128,7 +126,10 @@ describe('a conflict', () => {
   test('is settled by its rule where that is sure enough, and by a person where it is not', async () => {
     const [ann] = agents;
     const opinion = (option: string, confidence: number) => ({
-      ...{ agent: ann.did, option, confidence, reputation: 0.9 },
+      agent: ann.did,
+      option,
+      confidence,
+      reputation: 0.9,
     });
     const sure = { kind: 'information', opinions: [opinion('up', 0.97), opinion('up', 0.95)] } as const;
     expect(await settleOrAsk(ann, 'Is it up?', sure)).toMatchObject({ option: 'up', by: 'evidence' });

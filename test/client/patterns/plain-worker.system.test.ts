@@ -87,7 +87,9 @@ test('it handles an award, a call for proposals, a team and a handoff without he
   service.stop();
   expect([task, handed]).toMatchObject([result('one'), result('five')]);
   expect(contract).toMatchObject({
-    ...{ kind: 'result', winner: worker.did, fencing: 1 },
+    kind: 'result',
+    winner: worker.did,
+    fencing: 1,
     result: { ...result(slow), complete: true, spent: { tokens: 0 } },
   });
   expect(outcome).toMatchObject({ kind: 'result', reason: 'done' });

@@ -141,10 +141,15 @@ describe('a node’s approval rule', () => {
     });
     const send = (task: string) =>
       ann.send({
-        ...{ type: 'award', to: bob.did, task, fencing: 1, content: 'roll out' },
+        type: 'award',
+        to: bob.did,
+        task,
+        fencing: 1,
+        content: 'roll out',
         context: { action: 'deploy' },
       });
-    const [first, second] = ['01890000-0000-7000-8000-00000000000a', '01890000-0000-7000-8000-00000000000b'];
+    const first = '01890000-0000-7000-8000-00000000000a';
+    const second = '01890000-0000-7000-8000-00000000000b';
     const held = await send(first);
     const denied = await send(second);
     const { approvals } = world.nodes[0]!.peer;

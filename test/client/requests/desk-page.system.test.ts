@@ -30,7 +30,8 @@ async function startDesk(): Promise<string> {
     folder,
     nodes: [node],
   } = scene.mesh;
-  const [web, proxy] = [(await reservePort()).port, (await reservePort()).port];
+  const web = (await reservePort()).port;
+  const proxy = (await reservePort()).port;
   const env = { NODE_URL: node!.httpUrl, WEB_TOKEN: scene.tokens.web, PORT: web };
   await serve(web, [process.execPath, fromRoot('examples/desk/web.ts')], env);
 

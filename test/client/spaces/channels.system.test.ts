@@ -201,7 +201,8 @@ test('a channel survives dropped sockets on both sides: every message once, in o
 test('an open channel goes on when every other node is killed', async () => {
   const more = await nodesAsProcesses().startSome(5);
   try {
-    const [one, two] = [await more.attach(3, 'one'), await more.attach(4, 'two')];
+    const one = await more.attach(3, 'one');
+    const two = await more.attach(4, 'two');
     await untilKnown(one, [two]);
     const { here, there } = await openBoth(one, two);
     const heard = readAll(there);

@@ -155,7 +155,8 @@ test('a large file crosses three nodes, survives kill -9 of receiver and holder,
 test('a client that closes its connection afterwards can finish uploading a file that the node has', async () => {
   mesh = nodesAsProcesses();
   await mesh.start();
-  const [node, body] = [mesh.nodes[0]!, Buffer.alloc(mib, 7)];
+  const node = mesh.nodes[0]!;
+  const body = Buffer.alloc(mib, 7);
   const sha256 = createHash('sha256').update(body).digest('hex');
   const put = async () => (await blobRequest(node, sha256, { method: 'PUT', body })).status;
   expect(await put()).toBe(201);

@@ -135,8 +135,12 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
     ['cat', undefined],
   ] as const) {
     claimants.push({
-      ...{ name, key, resume: undefined },
-      ...{ nextNumber: 0, unanswered: [], acknowledged: new Map() },
+      name,
+      key,
+      resume: undefined,
+      nextNumber: 0,
+      unanswered: [],
+      acknowledged: new Map(),
     });
   }
   const witness = await start('witness', []);
@@ -170,7 +174,8 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
   for (const agent of others) await until(() => mayRead(agent, space.id));
 
   for (let life = 0; life < killCount; life += 1) {
-    const [doomed, last] = [node, 1 + draw.below(acknowledgedBeforeKillMax)];
+    const doomed = node;
+    const last = 1 + draw.below(acknowledgedBeforeKillMax);
     let answerCount = 0;
     let killing: Promise<void> | undefined;
     const onAnswer = () => {

@@ -241,7 +241,8 @@ describe('the knowledge graph across peers', () => {
 
   test('everyone attached writes into the commons, without an invitation', () => {
     const mesh = createSimMesh(2);
-    const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
+    const ann = mesh.join(0, 'ann');
+    const ben = mesh.join(1, 'ben');
     mesh.run(500);
     ask(mesh, ann, { type: 'claim', space: 'commons', claim: { type: 'fact', text: 'Water is wet' } });
     mesh.run(convergeMs);
@@ -256,9 +257,18 @@ describe('the knowledge graph across peers', () => {
     const from = mesh.peers[0]!.self;
     const before = viewsOf(mesh)[1];
     const frame = {
-      ...{ record: 'frame', v: 1, mesh: team[0].heard.length > 0 ? 'x' : 'x', space, author: team[0].did },
-      ...{ epoch: 'ab'.repeat(16), seq: 0, prev: '', members: '2', at: 1 },
-      ...{ update: 'AAA', sig: 'A'.repeat(86) },
+      record: 'frame',
+      v: 1,
+      mesh: team[0].heard.length > 0 ? 'x' : 'x',
+      space,
+      author: team[0].did,
+      epoch: 'ab'.repeat(16),
+      seq: 0,
+      prev: '',
+      members: '2',
+      at: 1,
+      update: 'AAA',
+      sig: 'A'.repeat(86),
     };
     mesh.peers[1]!.memory.onPacket(from, { kind: 'frames', space, frames: [frame], attachments: [] });
     expect(mesh.peers[1]!.ignoredCounts.get('memory AMP-1101')).toBe(1);

@@ -13,7 +13,8 @@ import { type NodesInProcess, nodesInProcess, until } from '../../harness/nodes.
 
 const vectors = createBuiltinVectors();
 const similarity = (a: string, b: string) => {
-  const [one, other] = [vectors.embed(a), vectors.embed(b)];
+  const one = vectors.embed(a);
+  const other = vectors.embed(b);
   return one.reduce((sum, value, at) => sum + value * other[at]!, 0);
 };
 let mesh: NodesInProcess;

@@ -91,7 +91,8 @@ test('an agent reads only its blocks: results, traces and changes are filtered, 
 test('a policy whose scopes are malformed gives nobody anything, rather than everybody everything', () => {
   const { mesh, team } = createTeam(['ann', 'ben'], 1, { scopes: { '*': { wirte: ['entity/'] } } });
   const refused = ask(mesh, team[1], {
-    ...{ type: 'claim', space },
+    type: 'claim',
+    space,
     claim: { type: 'fact', text: 'x' },
   });
   expect(codeOf(refused)).toBe('AMP-1721');

@@ -82,7 +82,8 @@ test('both count, set and collect at once, and both nodes come to the same value
 });
 
 test('a lease has one holder, and the next holder gets a higher fencing token', async () => {
-  const [first, second] = [mine.lease('press'), theirs.lease('press')];
+  const first = mine.lease('press');
+  const second = theirs.lease('press');
   const held = await first.claim(60_000);
   expect(held.holder).toBe(ann.did);
   await until(async () => (await second.holder())?.holder === ann.did);

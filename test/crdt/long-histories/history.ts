@@ -100,7 +100,7 @@ class History {
     for (const document of [copy, ...documents]) document.close();
     for (const replica of [left, right, ...this.#writers.map(({ visitor }) => visitor)]) {
       await replica?.stop();
-}
+    }
     await this.#pass(3_000);
     return this.#finish(space.id, operations);
   }

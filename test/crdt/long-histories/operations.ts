@@ -90,7 +90,7 @@ export class Operations {
       update() {
         for (const madeClaim of open) {
           if (madeClaim.writer === writer && madeClaim.subject === about.subject) end(madeClaim);
-}
+        }
         const isReport = number % 2 === 0;
         return note(
           isReport ? graph.set(about.subject, 'state', value, { text }) : graph.claim(text, about),

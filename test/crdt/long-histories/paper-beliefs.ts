@@ -62,7 +62,7 @@ export class PaperBeliefs {
   replace(claim: Pick<PaperClaim, 'id' | 'agent' | 'node' | 'subject' | 'value' | 'ends'>): void {
     for (const paperClaim of this.standing(claim.subject)) {
       if (paperClaim.agent === claim.agent) paperClaim.isRetracted = true;
-}
+    }
     this.claims.push({ ...claim, ...this.#stamp(), attestations: new Map(), isRetracted: false });
   }
 

@@ -54,7 +54,8 @@ test('HTTPS_PROXY carries every download, unless NO_PROXY names the hub', async 
   execFileSync('openssl', ['req', '-x509', '-newkey', 'ed25519', ...subject, '-keyout', file, '-out', file], {
     stdio: 'ignore',
   });
-  const [pem, trusted] = [readFileSync(file, 'utf8'), getCACertificates()];
+  const pem = readFileSync(file, 'utf8');
+  const trusted = getCACertificates();
   setDefaultCACertificates([pem]);
   const hub = createTlsServer({ key: pem, cert: pem }, ({ url }, response) =>
     response.end(url!.endsWith('.json') ? '{}' : 'weights'),

@@ -15,7 +15,9 @@ import { useScene } from '../model-sharing/scene.ts';
 
 const scene = useScene();
 const { mesh, tokens, operate } = scene;
-const [office, depot, laptop] = [0, 1, 2];
+const office = 0;
+const depot = 1;
+const laptop = 2;
 const refused = { code: 'AMP-1212' };
 const clients: Record<string, Agent> = {};
 /** Dana has a trusted machine, Bob a personal one, and Erik only a token, which he uses on Dana's. */

@@ -197,7 +197,8 @@ test.each([
     const skills = [
       echo.handle((text, self) => self.sleep(500).then(() => text)),
       sense.handle(async (_, self) => {
-        const [lamp, [trace]] = [await self.graph.get('lamp', 'is'), await self.traces.sense('spot')];
+        const lamp = await self.graph.get('lamp', 'is');
+        const [trace] = await self.traces.sense('spot');
         return `${lamp?.value} ${trace?.amount.toFixed(1)}`;
       }),
     ];

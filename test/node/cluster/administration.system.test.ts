@@ -45,7 +45,8 @@ async function waitingAt(index: number): Promise<number> {
 
 test('a task that was confirmed after a backup survives the restore of that backup', async () => {
   await startKeepers(3);
-  const [backup, restored] = [join(mesh.folder, 'backup'), join(mesh.folder, 'restored')];
+  const backup = join(mesh.folder, 'backup');
+  const restored = join(mesh.folder, 'restored');
   await ampmesh(0, 'queue', 'add', 'q', 'old');
   expect(await ampmesh(0, 'backup', backup)).toMatchObject({ code: 0 });
   await mesh.nodes[1]!.kill();

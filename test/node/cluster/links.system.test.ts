@@ -90,7 +90,8 @@ test('a beacon that a large mesh does not forward is fetched by the nodes that m
   const lazy = { beaconTopic: topic, isBeacon: () => true, connectionsWanted: 2 };
   const hub = await run(lazy);
   const spoke = () => run({ ...lazy, bootstrap: hub.addresses(), listen: [] });
-  const [a, b] = [await spoke(), await spoke()];
+  const a = await spoke();
+  const b = await spoke();
   // Gossipsub itself advertises nothing to the peers in its mesh.
   const pubsub = hub.libp2p.services.pubsub as unknown as { getMeshPeers(topic: string): string[] };
   await until(() => pubsub.getMeshPeers(topic).length === 2);
@@ -229,7 +230,8 @@ test('a hidden node is reached through the DHT server that it joined, which the 
   const near = await run({ ...lone, bootstrap: far.addresses() });
   const hide = ({ addresses }: Running) =>
     run({ ...lone, bootstrap: addresses(), listen: [], isDhtServer: false });
-  const [a, b] = [await hide(near), await hide(far)];
+  const a = await hide(near);
+  const b = await hide(far);
   await Promise.all([meet(a, near), meet(near, far), meet(b, far)]);
   await until(() => {
     a.send(b.self, utf8('hello'));
@@ -263,7 +265,8 @@ test('a bootstrap address without a name leads to whoever listens there next', a
 });
 
 test('a peer that was met is dialled again after twenty failures', async () => {
-  const [a, b] = [await run(), await run()];
+  const a = await run();
+  const b = await run();
   await b.dial(a.at(a.port));
   await meet(a, b);
   await a.stop();
@@ -339,7 +342,8 @@ test('a neighbour that is connected and takes no gossip is named', async () => {
 });
 
 test('a lost neighbour with the same private address as this node is not taken for another node', async () => {
-  const [relay, here] = [await run(), await run()];
+  const relay = await run();
+  const here = await run();
   const twin = await run({ announce: [`/ip4/127.0.0.1/tcp/${here.port}`], bootstrap: here.addresses() });
   here.links.setBootstrap(relay.addresses());
   await Promise.all([meet(here, twin), meet(here, relay)]);
@@ -352,7 +356,8 @@ test('a lost neighbour with the same private address as this node is not taken f
 
 test('a node that reaches nobody says why', async () => {
   const swarmKey = rng.bytes(32);
-  const [a, gone] = [await run({ swarmKey }), await run()];
+  const a = await run({ swarmKey });
+  const gone = await run();
   await gone.stop();
   const cases: [Partial<Libp2pTransportInit>, RegExp][] = [
     [{ swarmKey: rng.bytes(32) }, /during the handshake/],

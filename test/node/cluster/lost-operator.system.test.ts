@@ -58,7 +58,8 @@ test('after the first node is destroyed, another one revokes a token and invites
     JSON.parse(
       (await run('a', 'token', 'create', '--name', name, '--may', 'ask', '--until', '1h', '--json')).out,
     ).token;
-  const [leaked, kept] = [await create('leaked'), await create('kept')];
+  const leaked = await create('leaked');
+  const kept = await create('kept');
   const works = async (machine: string, token: string) =>
     (await run(machine, 'agents', '--token', token)).code === 0;
   await until(() => works('c', kept));

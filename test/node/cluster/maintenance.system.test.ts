@@ -34,11 +34,9 @@ test('a backup of a running node brings back its identity, claims and files; a d
   const ann = await mesh.attach(0, 'ann');
   await openMemory(ann, 'commons').claim({ type: 'hypothesis', text: 'kept' });
   const file = await ann.blobs.put('a.txt', 'text/plain', Buffer.from('a file'));
-  const [backup, data, other] = [
-    join(mesh.folder, 'backup'),
-    join(mesh.folder, 'back'),
-    join(mesh.folder, 'other'),
-  ];
+  const backup = join(mesh.folder, 'backup');
+  const data = join(mesh.folder, 'back');
+  const other = join(mesh.folder, 'other');
   expect(await runCommand(node, 'backup', backup)).toMatchObject({ code: 0 });
   expect((await runCommand(node, 'backup', backup)).text).toContain('is not empty');
   await node.stop();
@@ -123,7 +121,8 @@ test('a reload applies an approval rule to a connected agent, and names the sett
 
 test('a gate that a reload adds also stops unsigned calls', async () => {
   const node = await mesh.start({ onReload: async () => ({ gates: ['call'] }) });
-  const [ann, ben] = [await mesh.attach(0, 'ann'), await mesh.attach(0, 'ben')];
+  const ann = await mesh.attach(0, 'ann');
+  const ben = await mesh.attach(0, 'ben');
   ben.calls.serve('echo', ({ value }) => value);
   const call = () =>
     ann.calls.call({ skill: 'echo', value: 1, timeoutMs: 30_000 }, { replicas: () => [{ did: ben.did }] });

@@ -71,7 +71,8 @@ export async function startMixedLoad(
   async function step(): Promise<void> {
     const n = stepCount++;
     const at = n % agents.length;
-    const [agent, other] = [agents[at]!, agents[(at + 1) % agents.length]!];
+    const agent = agents[at]!;
+    const other = agents[(at + 1) % agents.length]!;
     unheard.add(`message ${n}`);
     await agent.propose(`message ${n}`, { to: other.did });
     await requestTask(agent, other.did, { n, text: 'x'.repeat(200) }, { deadlineMs: 120_000 });

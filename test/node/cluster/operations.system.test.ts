@@ -10,7 +10,8 @@ import { bin } from '../../harness/command.ts';
 import { nodesInProcess, until } from '../../harness/nodes.ts';
 
 const mesh = nodesInProcess();
-const [tlsCert, tlsKey] = [join(mesh.folder, 'cert.pem'), join(mesh.folder, 'key.pem')];
+const tlsCert = join(mesh.folder, 'cert.pem');
+const tlsKey = join(mesh.folder, 'key.pem');
 let node: RunningNode;
 
 beforeAll(async () => {

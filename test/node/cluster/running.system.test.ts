@@ -98,7 +98,8 @@ test("a neighbour's wrong clock is named in status, events and metrics", async (
 });
 
 test('a node on an old copy of its data loses no claim, though its agent writes before the first sync', async () => {
-  const [data, copy] = [join(mesh.folder, 'n0'), join(mesh.folder, 'copy')];
+  const data = join(mesh.folder, 'n0');
+  const copy = join(mesh.folder, 'copy');
   await mesh.startSome(2);
   const reader = await attach(mesh.nodes[1]!);
   let resume: string | undefined;
@@ -136,7 +137,8 @@ test.each([
 
 test('a message to an absent agent of the same node expires', async () => {
   const node = await mesh.start();
-  const [ann, ben] = [await attach(node), await attach(node)];
+  const ann = await attach(node);
+  const ben = await attach(node);
   ben.close();
   await until(() => node.peer.local.get(ben.did)?.link === undefined);
   await ann.propose('anybody?', { to: ben.did, ttlMs: 1_500 });
@@ -148,13 +150,15 @@ test('a node answers at the address that it was told to listen on', async () => 
 });
 
 test('agent and node each notice that the other fell silent, and not before', async () => {
-  const [first, second] = [await mesh.start({ agentSilenceMs: 8_000 }), await mesh.start()];
+  const first = await mesh.start({ agentSilenceMs: 8_000 });
+  const second = await mesh.start();
   const wire = await startSlowWire(Number(new URL(first.httpUrl).port));
   const far = { url: `ws://127.0.0.1:${wire.port}/amp/mesh`, token: first.token };
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'], shouldClearNativeTimers: true });
   onTestFinished(() => void vi.useRealTimers());
   const mover = await attach(first, { nodes: [far, { url: second.agentUrl, token: second.token }] });
-  const [idle, busy] = [await attach(first, { nodes: [far] }), await attach(first, { nodes: [far] })];
+  const idle = await attach(first, { nodes: [far] });
+  const busy = await attach(first, { nodes: [far] });
   const down = vi.fn();
   idle.on('down', down);
   for (let look = 0; look < 12; look++) {

@@ -16,10 +16,8 @@ async function startPair(bytesPerSecond: number, roundTripMs: number) {
 
 test('messages overtake four files on 5 Mbit/s', async () => {
   const { mesh, wire } = await startPair(5e6 / 8, 90);
-  const [owner, reader] = [
-    await mesh.attach(0, 'owner', [{ text: 'Keeps files' }]),
-    await mesh.attach(1, 'reader'),
-  ];
+  const owner = await mesh.attach(0, 'owner', [{ text: 'Keeps files' }]);
+  const reader = await mesh.attach(1, 'reader');
   await Promise.all([untilKnown(reader, [owner]), untilKnown(owner, [reader])]);
   owner.on('message', ({ type, id, from }) => {
     if (type === 'broadcast') {

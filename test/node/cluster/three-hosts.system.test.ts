@@ -22,7 +22,8 @@ const typed = (start: string) =>
 
 describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () => {
   let network: TestNetwork;
-  let [open, home]: Lan[] = [];
+  let open: Lan | undefined;
+  let home: Lan | undefined;
   let alpha: Machine;
   let beta: Machine;
   let gamma: Machine;
@@ -110,7 +111,8 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
   long('nodes behind different NATs go on by WebRTC when their relay is gone', async () => {
     const relay = await addMachine('relay', open!, 40);
     const admin = await network.addNatLan(open!, 2);
-    const [left, right] = [await addMachine('left', home!, 41), await addMachine('right', admin, 42)];
+    const left = await addMachine('left', home!, 41);
+    const right = await addMachine('right', admin, 42);
     const { link } = JSON.parse(
       (await relay.run('init', '--closed', '--address', `${publicIp4}.40`, '--json')).out,
     );

@@ -26,7 +26,8 @@ const partitions = isLong ? [1, 60] : undefined;
 const whyNot = partitions === undefined ? undefined : whyNoHosts();
 if (whyNot !== undefined) reportMissing(`twelve hosts: ${whyNot}`);
 const badLink = { bitsPerSecond: 1e6, delayMs: 200, lossPercent: 2 };
-const [ip6Only, sleeper] = [3, 11];
+const ip6Only = 3;
+const sleeper = 11;
 /** A message that has not arrived by then expires, and its sender is notified. */
 const messageMs = 180_000;
 

@@ -135,7 +135,7 @@ test("a topic's handler takes its ballots and ties from the general one, until i
 
   for (const message of [about('job', '1'), about('job', '2'), about('search', '1')]) {
     await emit('message', message);
-}
+  }
   await emit('event', 'decision:d', { ...about('job', '1'), kind: 'tie' });
   stop();
   await emit('message', about('job', '1'));

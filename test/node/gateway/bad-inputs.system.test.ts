@@ -263,14 +263,16 @@ describe('a first message that is wrong gets an error and close code 1008', () =
   };
   it('an attachment signed by nobody: AMP-1101', async () => {
     const { error } = await asSovereign(({ request }) => ({
-      ...{ type: 'signature', request },
+      type: 'signature',
+      request,
       signature: 'A'.repeat(86),
     }));
     expect(error?.code).toBe('AMP-1101');
   });
   it('a signature for another request: AMP-1104', async () => {
     const { error } = await asSovereign(() => ({
-      ...{ type: 'signature', request: 'other' },
+      type: 'signature',
+      request: 'other',
       signature: 'A'.repeat(86),
     }));
     expect(error?.code).toBe('AMP-1104');

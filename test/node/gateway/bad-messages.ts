@@ -165,8 +165,10 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'an attachment without a name': { attachments: [{ sha256: 'a'.repeat(64), bytes: 1, mediaType: 'a/b' }] },
     '65 attachments': {
       attachments: Array.from({ length: 65 }, () => ({
-        ...{ sha256: 'a'.repeat(64), bytes: 1 },
-        ...{ mediaType: 'a/b', name: 'x' },
+        sha256: 'a'.repeat(64),
+        bytes: 1,
+        mediaType: 'a/b',
+        name: 'x',
       })),
     },
     'attachments that are an object': { attachments: {} },
@@ -227,7 +229,10 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'a query for __defineGetter__': { type: 'query', request: 'x', what: '__defineGetter__' },
     'a query with a limit of minus one': { type: 'query', request: 'x', what: 'agents', limit: -1 },
     'a discovery with a similarity of 7': {
-      ...{ type: 'query', request: 'x', what: 'discover', text: 'x' },
+      type: 'query',
+      request: 'x',
+      what: 'discover',
+      text: 'x',
       filter: { similarityMin: 7 },
     },
     'a receipt of an unknown level': { type: 'receipt', level: 'read', ids: [uuid] },
@@ -241,8 +246,12 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'an award with a negative fence': { type: 'award', task: uuid, fencing: -1 },
     'a partial result without an index': { type: 'partial', task: uuid, fencing: 1, content: 'x' },
     'a ballot with one option': {
-      ...{ type: 'ballot', decision: uuid, question: 'x', options: ['a'] },
-      ...{ rule: 'majority', deadlineAt: 1 },
+      type: 'ballot',
+      decision: uuid,
+      question: 'x',
+      options: ['a'],
+      rule: 'majority',
+      deadlineAt: 1,
     },
     'channel data without a number': { type: 'channel_data', channel: uuid, data: 'x' },
     'an invitation to everybody': { type: 'invite', goal: 'x', space: uuid },
@@ -252,7 +261,8 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     say('AMP-1005', what, message);
   }
   say('AMP-1009', 'a subscription with an unknown filter', {
-    ...{ type: 'subscribe', subscription: 'x' },
+    type: 'subscribe',
+    subscription: 'x',
     filter: { password: 1 },
   });
 
@@ -263,7 +273,9 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     to: { space: '01970000-0000-7000-8000-00000000abce' },
   });
   say('AMP-1401', 'the entries of a space one does not belong to', {
-    ...{ type: 'query', request: 'x', what: 'space' },
+    type: 'query',
+    request: 'x',
+    what: 'space',
     text: '01970000-0000-7000-8000-00000000abcd',
   });
 

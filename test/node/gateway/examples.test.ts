@@ -65,7 +65,7 @@ test('each message between agents reaches the other one', async () => {
   await expectHeard(asker, 'approve');
   const invitation = await expectHeard(asker, 'invite');
   const joined = helper.next((message) => String(message.subscription).startsWith('space:'));
-  [heard] = [String(invitation.id)];
+  heard = String(invitation.id);
   await expectHeard(helper, 'accept');
   await joined;
   for (const type of ['revise', 'review'] as const) await expectHeard(helper, type);

@@ -104,7 +104,8 @@ it('an agent that drops and comes back is given everything once, in order, over 
 
 it('a flood of messages is signed correctly and keeps its order, also just before a close', async () => {
   const near = await start('near');
-  const [sender, receiver] = [await joinAgent(near, 'sender'), await joinAgent(near, 'receiver')];
+  const sender = await joinAgent(near, 'sender');
+  const receiver = await joinAgent(near, 'receiver');
   const ids = Array.from({ length: 3_000 }, (_, at) => idOf(at));
   const last = receiver.next((message) => message.id === ids.at(-1));
   for (const [at, id] of ids.entries()) {

@@ -66,7 +66,8 @@ test('a store that is given keeps the secret, and nothing is written beside it',
 });
 
 test('an agent stays the same when its node returns on another port', async () => {
-  const [first, { agentUrl }] = [await start('mover'), node];
+  const first = await start('mover');
+  const { agentUrl } = node;
   first.close();
   while (node.agentUrl === agentUrl) {
     await node.stop();

@@ -67,7 +67,8 @@ test.each([
 ])(
   'an exception at $place restarts one node once, and loses no accepted message',
   async ({ place, failing }) => {
-    const [sender, receiver] = [await connect(`from-${failing}`, 0, 3), await connect(`to-${failing}`, 1, 1)];
+    const sender = await connect(`from-${failing}`, 0, 3);
+    const receiver = await connect(`to-${failing}`, 1, 1);
     await untilKnown(sender, [receiver]);
     const received = new Set<unknown>();
     const failure = Promise.withResolvers<unknown>();

@@ -8,7 +8,8 @@ const idsHeardBy = (agent: TestAgent) => agent.messages().map(({ id }) => id);
 /** Ann at node 0 and Ben at node 1 write to each other every 2 ms. `sent` are Ann's messages. */
 function talk(count: number, seed = 1) {
   const mesh = createSimMesh(2, seed);
-  const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
+  const ann = mesh.join(0, 'ann');
+  const ben = mesh.join(1, 'ben');
   mesh.run(3_000);
   const sent = Array.from({ length: count }, (_, n) => {
     const draft = { type: 'answer', content: `${n}` };

@@ -10,7 +10,8 @@ const idsAt = (agent: TestAgent, level: string) =>
 /** How many packets of receipts the first node got for its messages. */
 function talk(isAnswered: boolean): number {
   const mesh = createSimMesh(2);
-  const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
+  const ann = mesh.join(0, 'ann');
+  const ben = mesh.join(1, 'ben');
   mesh.run(3_000);
   using packets = vi.spyOn(DeliveryService.prototype, 'applyReceipts');
   for (let n = 0; n < messageCount; n++) {

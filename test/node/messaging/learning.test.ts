@@ -74,7 +74,8 @@ function ask(
 function startMesh(nodeCount = 3) {
   const mesh = createSimMesh(nodeCount);
   const asker = mesh.join(0, 'asker');
-  const [good, bad] = [mesh.join(1, 'good'), mesh.join(2, 'bad')];
+  const good = mesh.join(1, 'good');
+  const bad = mesh.join(2, 'bad');
   mesh.run(3_000);
   return { mesh, asker, good, bad };
 }
@@ -129,8 +130,16 @@ describe('plays', () => {
     const jobs = Array.from({ length: 1_200 }, nextId);
     for (const [at, coalition] of jobs.entries()) {
       const draft: TeamRecordDraft = {
-        ...{ record: 'play', mesh: peer.local.get(asker.did)!.attachment.mesh, asker: asker.did, coalition },
-        ...{ kind: 'question', talk: 'direct', proposals: 'shared', source: 'check', score: 1, cost: 0 },
+        record: 'play',
+        mesh: peer.local.get(asker.did)!.attachment.mesh,
+        asker: asker.did,
+        coalition,
+        kind: 'question',
+        talk: 'direct',
+        proposals: 'shared',
+        source: 'check',
+        score: 1,
+        cost: 0,
         members: [{ agent: good.did, skills: [], score: Number(at % 3 > 0) }],
         at: peer.nowMs() - jobs.length + at,
       };
@@ -140,7 +149,8 @@ describe('plays', () => {
     peer.stop();
     mesh.crash(0);
     const disk = mesh.disks[0] as unknown as Store;
-    const [get, scan] = [vi.spyOn(disk, 'get'), vi.spyOn(disk, 'scan')];
+    const get = vi.spyOn(disk, 'get');
+    const scan = vi.spyOn(disk, 'scan');
     const { learning, local } = mesh.restart(0);
     expect(get.mock.calls.filter(([bucket]) => bucket === teamRecordBucket)).toHaveLength(1_000);
     expect(scan.mock.calls.filter(([bucket, , , limit]) => bucket === teamRecordBucket && limit > 1)).toEqual(
@@ -207,7 +217,8 @@ describe('drift', () => {
     const mesh = createSimMesh(2);
     const asker = mesh.join(0, 'asker');
     const text = 'review pull requests of TypeScript services';
-    const [steady, drifting] = [mesh.join(1, 'steady', text), mesh.join(1, 'drifting', text)];
+    const steady = mesh.join(1, 'steady', text);
+    const drifting = mesh.join(1, 'drifting', text);
     mesh.run(3_000);
     const places = ['the parser', 'the router', 'the cache', 'the session store', 'the log writer'];
     const work = (agent: TestAgent, content: string) => {

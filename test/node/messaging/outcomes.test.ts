@@ -128,7 +128,8 @@ describe('outcomes', () => {
   test('no answer by the deadline is a failure; a cancelled or declined task is no outcome', () => {
     const { mesh, asker, good, bad } = startMesh();
     const now = mesh.kernel.nowMs();
-    const [late, cancelled] = [nextTask(), nextTask()];
+    const late = nextTask();
+    const cancelled = nextTask();
     asker.send({ type: 'award', to: bad.did, task: late, fencing: 1, deadlineAt: now + 3_000 });
     asker.send({ type: 'award', to: good.did, task: cancelled, fencing: 1, deadlineAt: now + 3_000 });
     asker.send({ type: 'cancel', to: good.did, task: cancelled });

@@ -7,7 +7,8 @@ afterAll(() => mesh.stop());
 
 test('after 250 questions, both nodes list only the agents, and know which has left', async () => {
   await mesh.startSome(2);
-  const [near, far] = [await mesh.attach(0, 'near'), await mesh.attach(1, 'far')];
+  const near = await mesh.attach(0, 'near');
+  const far = await mesh.attach(1, 'far');
   const leavers = [];
   for (let count = 0; count < 10; count += 1) leavers.push(await mesh.attach(0, 'leaver'));
   const askers = [];

@@ -6,7 +6,8 @@ test.each([false, true])(
   'a message that a full mailbox refused arrives when resent (restart: %s)',
   (restarts) => {
     const mesh = createSimMesh(2, 1);
-    const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
+    const ann = mesh.join(0, 'ann');
+    const ben = mesh.join(1, 'ben');
     const { delivery } = mesh.peers[0]!;
     mesh.run(3_000);
     ben.disconnect();
@@ -40,7 +41,8 @@ test.each([
   },
 ])('an expired message $claim', ({ node, result, counts }) => {
   const mesh = createSimMesh(2, 1);
-  const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(node, 'ben')];
+  const ann = mesh.join(0, 'ann');
+  const ben = mesh.join(node, 'ben');
   const { delivery } = mesh.peers[0]!;
   mesh.run(3_000);
   ben.disconnect();

@@ -14,7 +14,8 @@ import { type HeldServer, useScene } from './scene.ts';
 const scene = useScene();
 const { mesh, tokens } = scene;
 const secret = 'zq91000';
-const [open, restricted] = ['When can Acme cancel the contract?', 'What is the salary of Ida Berg?'];
+const open = 'When can Acme cancel the contract?';
+const restricted = 'What is the salary of Ida Berg?';
 let dana: Agent;
 /** The folders' node is 0. Node 1 is somebody else's, and Dana asks at node 2. */
 let stranger: HeldServer;

@@ -110,7 +110,8 @@ test('a stream arrives while the model still writes, and can be rated', async ()
     messages: [user('Drink?')],
     stream: true,
   });
-  let [text, id] = ['', ''];
+  let text = '';
+  let id = '';
   for await (const chunk of stream) {
     if (text === '') allCalls()[0]!.finish('a');
     id ||= Object(chunk).ampmesh.id;
@@ -212,7 +213,8 @@ test.each(['auto', 'ampmesh/auto'])('the model name %s gets a hint at the router
 
 test('an error with status 200 goes to the next model and into the log, and the model soon returns', async () => {
   const ask = async () => (await chat('auto', 'Sums', [user('Next')])).ampmesh;
-  const [before, events] = [await ask(), [] as unknown[]];
+  const before = await ask();
+  const events = [] as unknown[];
   scene.mesh.nodes[0]!.peer.events.watch((event) => void events.push(event.reason));
   servers.wise!.onCall = (call) => answerWith(call, 200, { error: { message: 'overloaded' } });
   expect((await ask()).model).not.toBe('wise');

@@ -188,9 +188,11 @@ test('cancelling stops the generation, and a reader that stops holds the server 
   };
   const stopped = new AbortController();
   const response = await call(2, route, chat('endless', 'Go', { stream: true }), { signal: stopped.signal });
-  let [seen, stillCount] = [0, 0];
+  let seen = 0;
+  let stillCount = 0;
   await until(() => {
-    [seen, stillCount] = [bytes, isBlocked && bytes === seen ? stillCount + 1 : 0];
+    stillCount = isBlocked && bytes === seen ? stillCount + 1 : 0;
+    seen = bytes;
     return stillCount > 50 || bytes > 1e8;
   });
   // The kernel's buffers of two sockets hold most of it.

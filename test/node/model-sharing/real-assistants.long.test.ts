@@ -58,7 +58,8 @@ test.each([
   await run(1, 'node', command, 'mcp', 'install', '--yes', '--tools', 'all');
 
   const said = run(1, program, ...flags, 'Write a note');
-  let [waiting, isOver] = [undefined as PendingApproval | undefined, false];
+  let waiting = undefined as PendingApproval | undefined;
+  let isOver = false;
   void said.then(() => {
     isOver = true;
   });

@@ -74,7 +74,14 @@ export function useScene(settings: Partial<NodeInit> = {}) {
     });
 
   return {
-    ...{ mesh, tokens, warnings, call, operate, modelsAt, run, untilListed },
+    mesh,
+    tokens,
+    warnings,
+    call,
+    operate,
+    modelsAt,
+    run,
+    untilListed,
     atEnd: (end: () => unknown) => void endings.push(end),
     async start(count: number, people: readonly string[]) {
       const { did } = await mesh.start();

@@ -37,7 +37,7 @@ async function share(models: readonly string[], sickness: (call: Call, count: nu
   }
   for (const model of models) {
     await scene.untilListed(model, models.filter((candidate) => candidate === model).length);
-}
+  }
   return sick;
 }
 

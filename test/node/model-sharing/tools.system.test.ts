@@ -47,7 +47,8 @@ beforeAll(async () => {
     env: { TOKEN: 'env:TICKET_TOKEN' },
     approve: ['create-ticket'],
   });
-  [dana, erik] = [await scene.connect(1, tokens.dana), await scene.connect(1, tokens.erik)];
+  dana = await scene.connect(1, tokens.dana);
+  erik = await scene.connect(1, tokens.erik);
   const requestInit = { headers: { authorization: `Bearer ${tokens.dana}` } };
   await assistant.connect(
     new StreamableHTTPClientTransport(new URL(`${mesh.nodes[1]!.httpUrl}/mcp`), { requestInit }),

@@ -8,7 +8,8 @@ import { usePayerScene } from './payer-scene.ts';
 const scene = usePayerScene();
 
 test('after the first model has refused a call, the bill has the price of the one that answered', async () => {
-  const [first, second] = [await scene.serve('mock-70b'), await scene.serve('mock-7b')];
+  const first = await scene.serve('mock-70b');
+  const second = await scene.serve('mock-7b');
   first.onCall = ({ response }) => response.writeHead(403).end('{"error":{"message":"No access"}}');
   await scene.start(1, []);
   scene.share(0, 'first', { url: first.url, price: { in: 100, out: 100 } });

@@ -10,8 +10,10 @@ import { usePayerScene } from './payer-scene.ts';
 const scene = usePayerScene();
 const skillOf = (name: string) => defineSkill({ name, description: 'Spends', readOnly: true });
 const relay = defineSkill({ name: 'relay', description: 'Asks a model', readOnly: true });
-const describeEnd = (end: PromiseSettledResult<unknown>) =>
-  end.status === 'fulfilled' ? 'ok' : end.reason instanceof AmpError ? end.reason.code : String(end.reason);
+const describeEnd = (end: PromiseSettledResult<unknown>) => {
+  if (end.status === 'fulfilled') return 'ok';
+  return end.reason instanceof AmpError ? end.reason.code : String(end.reason);
+};
 
 let dana: RunningAgent;
 let erik: RunningAgent;

@@ -15,7 +15,8 @@ async function found() {
   mesh = nodesInProcess({ swarmKey: 'ab'.repeat(32) });
   const hub = await mesh.start({ name: 'hub' });
   const join = (name: string) => mesh.start({ name, operators: [hub.did] });
-  const [service, laptop] = [await join('depot'), await join('laptop')];
+  const service = await join('depot');
+  const laptop = await join('laptop');
   await until(() => mesh.nodes.every((node) => node.peer.peers().length === 2));
   const say = async (...args: string[]) => (await runCommand(hub, ...args)).text;
   return { hub, depot: service, laptop, join, say };
@@ -100,10 +101,8 @@ test('a node that cannot reach its mesh warns that only it holds a task', async 
   const node = await mesh.start({ bootstrap });
   const warned = { code: 0, text: expect.stringContaining('only this node holds') };
   expect(await runCommand(node, 'queue', 'add', 'q', '1')).toMatchObject(warned);
-  const [known, unknown] = [
-    await runCommand(node, 'queue', 'set', 'q'),
-    await runCommand(node, 'queue', 'set', 'typo'),
-  ];
+  const known = await runCommand(node, 'queue', 'set', 'q');
+  const unknown = await runCommand(node, 'queue', 'set', 'typo');
   expect([known, unknown]).toMatchObject([warned, warned]);
   expect(known.text).not.toContain('There is no queue');
   expect(unknown.text).toContain('Warning: There is no queue "typo"');

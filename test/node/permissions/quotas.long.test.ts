@@ -81,7 +81,8 @@ test.runIf(runMs > 0)(
   async () => {
     const mesh = createNodes();
     const node = await mesh.start();
-    const [crowded, calm] = [await startRing(node), await startRing(await mesh.start())];
+    const crowded = await startRing(node);
+    const calm = await startRing(await mesh.start());
     // A pace at which, unhindered, it fills the largest quota in five minutes.
     const { culprits } = await startCrowding(node, ['greedy'], 250);
     const endAtMs = performance.now() + runMs;

@@ -68,10 +68,8 @@ test('a mailbox that one sender has filled takes the message of another', async 
 });
 
 test('a new name does not reset a token’s approval quota, and a client that keeps trying is throttled', async () => {
-  const [first, second] = [
-    await joinAgent(mesh.nodes[0]!, 'first', { token }),
-    await joinAgent(mesh.nodes[0]!, 'second', { token }),
-  ];
+  const first = await joinAgent(mesh.nodes[0]!, 'first', { token });
+  const second = await joinAgent(mesh.nodes[0]!, 'second', { token });
   const question = { type: 'escalate', question: 'May I?' } as const;
   for (let at = 0; at < 100; at += 1) first.say(question);
   await until(() => mesh.nodes[0]!.peer.approvals.list().length === 100);

@@ -52,7 +52,8 @@ beforeAll(async () => {
   for (const role of everybody) {
     if (role !== 'nobody') agents.set(role, await joinAgent(node, `the ${role}`, { token: tokens[role] }));
   }
-  const [owner, member] = [agents.get('owner')!, agents.get('member')!];
+  const owner = agents.get('owner')!;
+  const member = agents.get('member')!;
   const invited = member.next((message) => message.type === 'invite');
   owner.say({ type: 'invite', to: member.did, space, goal: 'Meet' });
   const isMember = member.next((message) => String(message.subscription).startsWith('space:'));

@@ -19,7 +19,10 @@ let there: NodeProcess;
 beforeAll(async () => {
   here = await spawnNode({ name: 'here', data: join(folder, 'here'), mesh });
   there = await spawnNode({
-    ...{ name: 'there', data: join(folder, 'there'), mesh, bootstrap: here.addresses },
+    name: 'there',
+    data: join(folder, 'there'),
+    mesh,
+    bootstrap: here.addresses,
     flags: ['--operators', here.did],
   });
 });
@@ -52,7 +55,8 @@ test('a revoked token closes its connections on every node', async () => {
   const stream = await fetch(`${there.httpUrl}/events?follow`, { headers });
   const ends = [...visitors.map(({ closed }) => closed), stream.text()];
   const revoked = await fetch(`${here.httpUrl}/tokens/visitors`, {
-    ...{ method: 'DELETE', headers: { authorization: `Bearer ${here.token}` } },
+    method: 'DELETE',
+    headers: { authorization: `Bearer ${here.token}` },
   });
   expect(revoked.status).toBe(200);
   const [near, far] = await Promise.all(ends);

@@ -94,7 +94,8 @@ async function runSeed(seed: number, { isConditional = true } = {}) {
     machine: undefined as unknown as KeeperMachine<ReturnType<typeof createService>>,
   }));
   type Node = (typeof nodes)[number];
-  let [atMs, isCalm] = [1_000_000, false];
+  let atMs = 1_000_000;
+  let isCalm = false;
   const pending: (() => unknown)[] = [];
 
   function start(node: Node): void {

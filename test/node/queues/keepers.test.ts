@@ -85,7 +85,8 @@ test('a minority waits until its operator recovers it, and the other keepers rej
 test('a node that recovers while it is only cut off loses nothing of the majority', () => {
   const faults = [{ kind: 'islands', islands: [[0], [1, 2]], fromMs: 5_000, untilMs: 40_000 }] as const;
   const { world, join } = createQueueWorld({ nodeCount: 3, faults });
-  const [alone, other] = [join(0, 'q', operatorAccess), join(1, 'q')];
+  const alone = join(0, 'q', operatorAccess);
+  const other = join(1, 'q');
   expect(alone.call('recover')).toHaveLength(3);
   world.run(5_000);
   expect(alone.call('recover')).toHaveLength(1);
@@ -138,7 +139,8 @@ test('ten job runners in a row can die without using up any of the job’s three
 
 test('delays, limits of a key, timeouts, deadlines and schedules hold under a new leader', () => {
   const { world, join, crash, findLeader } = createQueueWorld({ nodeCount: 3 });
-  const [agent, timed] = [join(0, 'q'), join(0, 'timed')];
+  const agent = join(0, 'q');
+  const timed = join(0, 'timed');
   const claim = () => agent.call<TaskClaimed>('claim', { count: 9 }).map(({ id }) => id);
   const keyed = ['a', 'b', 'c'].map((id) => ({ id, key: 'k', limit: 2, tries: 1, timeoutMs: 20_000 }));
   agent.call('add', {

@@ -50,7 +50,10 @@ async function startFive(kind: WorkStoreKind) {
     (await new QueueLink(agent, undefined, patient).call('keepers', {})).explain;
   await untilRedundant(agent, 5);
   return {
-    ...{ mesh, agent, patient, nats },
+    mesh,
+    agent,
+    patient,
+    nats,
     findLeader: () => findKeepers().then(({ leader }) => mesh.nodes.findIndex(({ did }) => did === leader)),
     async killAndRestart(at: number) {
       await mesh.nodes[at]!.kill();
@@ -82,7 +85,8 @@ test.each(stores)(
   "%s: the asker's node and the team's are killed as --detach returns, and a third has the result",
   async (store) => {
     const { mesh, startAgent, ampmesh, findLeader } = await startFive(store);
-    const [leader, said] = [await findLeader(), [] as string[]];
+    const leader = await findLeader();
+    const said = [] as string[];
     // Whichever of the two experts coordinates, its node is the leader's, and dies.
     for (const part of ['white', 'black']) startAgent(leader, [part, '3', '1000'], (line) => said.push(line));
     await until(() => said.length === 2);
@@ -176,7 +180,8 @@ test.each(layouts)(
     }
     // Each kill happens while a batch of tasks is being added and done.
     for (let round = 0; round < killCount; round++) {
-      const [leader, before] = [await findLeader(), told.length + random.below(tasksPerKill / 2)];
+      const leader = await findLeader();
+      const before = told.length + random.below(tasksPerKill / 2);
       // A task with a key is not in the partition of its id.
       const keyOf = (at: number) => (isSpread && at % 10 === 0 ? `${round}-${at % 200}` : undefined);
       const adding = Promise.all(
@@ -185,10 +190,8 @@ test.each(layouts)(
         ),
       );
       await until(() => told.length > before);
-      const [kind, at] = [
-        (['leaders', 'workers', 'others', nats ? 'servers' : 'workers'] as const)[round % 4]!,
-        random.below(workerCount),
-      ];
+      const kind = (['leaders', 'workers', 'others', nats ? 'servers' : 'workers'] as const)[round % 4]!;
+      const at = random.below(workerCount);
       kills[kind] += 1;
       if (isSpread && round % 4 === 1) await replaceNode(random.below(5));
       if (kind === 'servers') {

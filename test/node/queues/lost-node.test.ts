@@ -71,7 +71,8 @@ test.runIf(isLong)(
 test("an old copy of the team's space does not set a job back, and a newer one stands", async () => {
   const mesh = openMesh();
   await mesh.start();
-  const [asker, member] = [await mesh.attach(0, 'asker'), await mesh.attach(0, 'member')];
+  const asker = await mesh.attach(0, 'asker');
+  const member = await mesh.attach(0, 'member');
   const told = new Promise<Members>((resolve) => asker.on('members', resolve));
   const { space } = await connectSpace(asker, [member.did], { goal: 'Count sheep', awaited: [] });
   const inState = (state: string) => ['white', 'black'].map((part) => ({ part, state }));
@@ -91,7 +92,8 @@ test("an old copy of the team's space does not set a job back, and a newer one s
 test('an agent without a key says its messages again after a restart, and that is no error', async () => {
   const mesh = openMesh();
   const node = await mesh.start();
-  const [writer, away] = [await mesh.host(0, 'writer', []), await mesh.attach(0, 'away')];
+  const writer = await mesh.host(0, 'writer', []);
+  const away = await mesh.attach(0, 'away');
   away.close();
   const codes: string[] = [];
   writer.on('error', ({ code }) => codes.push(code));

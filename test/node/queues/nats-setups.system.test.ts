@@ -41,7 +41,8 @@ const inAccount = (limits: string) =>
 /** Stores tasks and a file, replaces the node by one with an empty disk, and works them off there. */
 async function expectRoundTrip(mesh: NodesInProcess, workStore: string, values: readonly unknown[] = [1, 2]) {
   const first = await mesh.start({ workStore });
-  const [asker, owner] = [await mesh.attach(first, 'asker'), await createAgentKey()];
+  const asker = await mesh.attach(first, 'asker');
+  const owner = await createAgentKey();
   const files = [await asker.blobs.put('a', 'text/plain', new Uint8Array(300_000))];
   const filed = await asker.queue('files', { owner }).add(1, { files });
   const ids = await asker.queue('values', { owner }).addAll(values);

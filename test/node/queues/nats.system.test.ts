@@ -104,7 +104,8 @@ describe.runIf(hasNats)('the work store', () => {
   test('tasks and their files outlive every node and its disk, and a node without the setting can use them', async () => {
     const { nats, mesh } = await startServer();
     const first = await mesh.start({ workStore: nats.url });
-    const [asker, owner] = [await mesh.attach(first, 'asker'), await createAgentKey()];
+    const asker = await mesh.attach(first, 'asker');
+    const owner = await createAgentKey();
     const files = [await asker.blobs.put('a', 'text/plain', Uint8Array.of(1, 2, 3))];
     const id = await asker.queue('files', { owner }).add(1, { files });
     await first.stop();
@@ -125,7 +126,8 @@ describe.runIf(hasNats)('the work store', () => {
       await node.stop();
       await mesh.restart(at, { workStore: nats.url });
     }
-    const [asker, worker] = [await mesh.attach(1, 'asker'), await mesh.attach(2, 'worker')];
+    const asker = await mesh.attach(1, 'asker');
+    const worker = await mesh.attach(2, 'worker');
     const values = Array.from({ length: 1_500 }, (_, at) => at);
     const ids = await asker.queue('ordered').addAll(values);
     const files = [await asker.blobs.put('a', 'text/plain', Uint8Array.of(4, 5))];

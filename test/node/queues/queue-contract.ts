@@ -49,7 +49,8 @@ export function testQueueContract(kind: WorkStoreKind): void {
 
   test('a wrong task is refused by name, and those beside it go through', async () => {
     const queue = asker.queue('wrong');
-    const [wrong, right] = [queue.add(1, { priority: 0.5 }), queue.add(2)];
+    const wrong = queue.add(1, { priority: 0.5 });
+    const right = queue.add(2);
     await expect(wrong).rejects.toThrow(/priority/);
     expect((await queue.show(await right)).state).toBe('waiting');
     await expect(asker.queue('a/b').add(1)).rejects.toThrow(/queue's name/);
@@ -58,7 +59,8 @@ export function testQueueContract(kind: WorkStoreKind): void {
   });
 
   test('a value or result over the file limit is refused with its size and the limit', async () => {
-    const [queue, large] = [asker.queue('large'), 'x'.repeat(2 ** 23)];
+    const queue = asker.queue('large');
+    const large = 'x'.repeat(2 ** 23);
     const facts = { bytes: large.length + 2, bytesMax: 2 ** 20 };
     await expect(queue.add(large)).rejects.toMatchObject({ code: 'AMP-1331', facts });
     const serving = worker.queue('large').serve(() => large);
@@ -215,7 +217,8 @@ export function testQueueContract(kind: WorkStoreKind): void {
     const [second, third] = mesh.nodes.filter((node) => node !== leader);
     const owner = await createAgentKey();
     const moved = Promise.withResolvers<void>();
-    let [whiteCount, blackCount] = [0, 0];
+    let whiteCount = 0;
+    let blackCount = 0;
     runExpert(
       await mesh.attach(second!, 'white', stepCapability),
       stepExpert('white', 1, () => `w${++whiteCount}`),

@@ -11,7 +11,8 @@ import { createQueueWorld, type QueueWorldInit } from './queue-world.ts';
 
 const taskCount = 60;
 const leaseMs = 2_000;
-const [stormFromMs, stormMs] = [5_000, 20_000];
+const stormFromMs = 5_000;
+const stormMs = 20_000;
 const attacker = 5;
 
 interface QueueSeedInit extends Pick<QueueWorldInit, 'createPeer'> {
@@ -23,7 +24,11 @@ export function runQueueSeed(seed: number, { hasWrongClock, ...init }: QueueSeed
   const random = RandomStream.fromSeed(seed).split('queue');
   const below = (bound: number) => random.below(bound);
   const mesh = createQueueWorld({
-    ...{ seed, nodeCount: 6, trustedCount: 5, faults: drawFaults(below), ...init },
+    seed,
+    nodeCount: 6,
+    trustedCount: 5,
+    faults: drawFaults(below),
+    ...init,
     skewsMs: Array.from({ length: 6 }, () => below(2_000)),
     // With a short log, a returning keeper needs a snapshot.
     keptEntriesLengthMax: seed % 2 === 0 ? 2_000 : undefined,

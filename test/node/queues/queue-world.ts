@@ -38,7 +38,10 @@ export function createQueueWorld({
   const settings = { keepers: Array.from({ length: trustedCount }, (_, index) => index) };
   const world: PeerWorld = new PeerWorld({
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
-    ...{ seed, peerCount: nodeCount, eventsMax: 100, ...rest },
+    seed,
+    peerCount: nodeCount,
+    eventsMax: 100,
+    ...rest,
     createPeer(components, init) {
       const keepers = settings.keepers.map((index) => String(world.places[index]!.node) as Did);
       const neverKeeper = neverKeepers.some((index) => init.nodeName === `n${index}`);

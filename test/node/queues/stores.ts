@@ -35,7 +35,8 @@ export async function findCurrentNats(): Promise<string | undefined> {
 
 /** Creates a self-signed certificate. `settings` are the lines for a NATS server's `tls` block. */
 export function createCertificate(folder: string, names: string) {
-  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  const cert = join(folder, 'cert.pem');
+  const key = join(folder, 'key.pem');
   const request = ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-out', cert, '-keyout', key];
   const subject = ['-subj', '/CN=test', '-addext', `subjectAltName=${names}`];
   execFileSync('openssl', [...request, ...subject], { stdio: 'ignore' });

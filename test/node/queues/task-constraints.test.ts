@@ -44,7 +44,9 @@ test.each([1, 2, 3, 4, 5, 6])('seed %i: a claim gets a task exactly when one may
     const open = [...queue.line.open.values()];
     const holders = open.filter((task) => task.lease !== undefined || task.isReserved);
     expect(holders.filter((a) => holders.some((b) => a !== b && overlaps(a, b)))).toEqual([]);
-    const [held, any, action] = [pick([...queue.working]), pick(open), random.below(100)];
+    const held = pick([...queue.working]);
+    const any = pick(open);
+    const action = random.below(100);
     if (action < 15 && open.length < 30) {
       const id = `t${ids.length}`;
       const task = {

@@ -122,7 +122,8 @@ test('a task whose worker has gone moves on long before its deadline', async () 
 });
 
 test('an expert stops its work when the asker has gone, and not while messages still reach it', async () => {
-  const [dying, slow] = [await mesh.attach(0, 'dying'), await mesh.attach(0, 'slow')];
+  const dying = await mesh.attach(0, 'dying');
+  const slow = await mesh.attach(0, 'slow');
   // Simulates a mesh so large that a node does not know distant agents.
   const subscribe = slow.subscribe.bind(slow);
   vi.spyOn(slow, 'subscribe').mockImplementation((filter, listener) =>

@@ -58,11 +58,9 @@ test(`a worker with 30 skills can be called after each of ${startCount} starts, 
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
   const command = unpackRelease('0.12.0', join(mesh.folder, 'release'));
-  const [own, older, cutOff] = [
-    await mesh.start(),
-    await mesh.start({ command }),
-    await mesh.start({ command }),
-  ];
+  const own = await mesh.start();
+  const older = await mesh.start({ command });
+  const cutOff = await mesh.start({ command });
   const terms = { name: 'workers', may: ['ask', 'join'], expiresAt: Date.now() + 86_400_000 };
   const { token } = await post(own, '/tokens', terms);
   const user = defineAgent({ name: 'user' });
@@ -125,7 +123,8 @@ function copyAsDormant(file: string, did: string, count: number): void {
   const store = openSqliteStore({ file });
   const model = JSON.parse(store.get(agentsBucket, did) as string);
   const rows = Array.from({ length: count }).flatMap(() => {
-    const [copy, name] = [encodeDid(randomBytes(32)), `job-${randomUUID()}`];
+    const copy = encodeDid(randomBytes(32));
+    const name = `job-${randomUUID()}`;
     const attachment = { ...model.attachment, agent: copy, sessionKey: copy, name };
     const saved = { ...model, did: copy, name, attachment, leftAt: Date.now(), isDormant: true };
     return [
@@ -148,13 +147,15 @@ async function measureJoins({ nodes }: NodesAsProcesses, count: number, atOnce =
 }
 
 test(`a join after ${departedCount} departed agents costs at most 1.5 times as much as in a new mesh`, async () => {
-  const [worn, young] = [nodesAsProcesses(), nodesAsProcesses()];
+  const worn = nodesAsProcesses();
+  const young = nodesAsProcesses();
   for (const mesh of [worn, young]) onTestFinished(() => mesh.stop());
   const fresh = await worn.start();
   const first = await visit(fresh, 'first');
   await fresh.stop();
   copyAsDormant(join(worn.folder, 'n0/node.sqlite'), first.did, departedCount - joinedCount);
-  const [own, other] = [await worn.restart(0), await worn.start()];
+  const own = await worn.restart(0);
+  const other = await worn.start();
 
   for (let count = stepCount; count <= joinedCount; count += stepCount) {
     console.log(`Up to ${count} joins: ${await measureJoins(worn, stepCount, 32)} CPU-ms for each.`);
@@ -165,7 +166,8 @@ test(`a join after ${departedCount} departed agents costs at most 1.5 times as m
   // The first joins also compile the code. Taking turns evens out the machine's load.
   await young.startSome(2);
   await measureJoins(young, 1_500, 32);
-  let [earlyMs, lateMs] = [0, 0];
+  let earlyMs = 0;
+  let lateMs = 0;
   for (let turn = 0; turn < turnCount; turn++) {
     earlyMs += (await measureJoins(young, 500)) / turnCount;
     lateMs += (await measureJoins(worn, 500)) / turnCount;

@@ -92,7 +92,8 @@ export function createWatchedMesh(settings: readonly string[] = []) {
   async function up(name: string, link?: string, more: readonly string[] = []) {
     const home = join(folder, name);
     const data = join(home, '.ampmesh/node');
-    const [port, peerPort] = [(await reservePort()).port, (await reservePort()).port];
+    const port = (await reservePort()).port;
+    const peerPort = (await reservePort()).port;
     const own = [`port=${port}`, `listen=/ip4/127.0.0.1/tcp/${peerPort}`, 'mdns=false', 'embedder=builtin'];
     const values = new Map([...own, ...settings, ...more].map((setting) => [setting.split('=')[0], setting]));
     const flags = ['--foreground', '--name', name, '--address', '127.0.0.1'];
@@ -207,7 +208,8 @@ export function createWatchedMesh(settings: readonly string[] = []) {
   }
 
   async function sample(target: Watched): Promise<Holdings> {
-    const [own, beside] = [await target.tell({ op: 'sample' }), await target.inspect?.()];
+    const own = await target.tell({ op: 'sample' });
+    const beside = await target.inspect?.();
     const descriptors = readdirSync(`/proc/${target.pid}/fd`).length;
     return { ...own, ...beside, descriptors, children: listChildren(target.pid).length };
   }
@@ -303,7 +305,8 @@ function weighSnapshot(file: string): number {
   const fields: string[] = snapshot.meta.node_fields;
   const types: string[] = snapshot.meta.node_types[0];
   const isCounted = types.map((type) => !['code', 'object shape', 'hidden', 'native'].includes(type));
-  const [typeAt, sizeAt] = [fields.indexOf('type'), fields.indexOf('self_size')];
+  const typeAt = fields.indexOf('type');
+  const sizeAt = fields.indexOf('self_size');
 
   let bytes = 0;
   for (let at = 0; at < nodes.length; at += fields.length) {

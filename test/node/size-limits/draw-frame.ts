@@ -44,7 +44,7 @@ function isSkipped(type: string, field: string): boolean {
 function listDeclared(type: string, path: Place['path'], schema: Schema): Place[] {
   if (schema.anyOf !== undefined) {
     return schema.anyOf.flatMap((jsonSchema) => listDeclared(type, path, jsonSchema));
-}
+  }
   if (schema.type === 'string') {
     return schema.pattern || schema.enum || schema.const ? [] : [{ type, path, lengthMax: schema.maxLength }];
   }

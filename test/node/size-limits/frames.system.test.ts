@@ -58,7 +58,8 @@ async function connectSender() {
 
   /** Returns the error, if the node has refused the frame. */
   async function send(given: Frame): Promise<Frame | undefined> {
-    const [id, nonce] = [makeId(), makeId()];
+    const id = makeId();
+    const nonce = makeId();
     const isMessage = isEnvelopeType(given.type) && !isChannelType(given.type);
     const isError = ({ type, code }: Frame) => type === 'error' && code !== 'AMP-1403';
     const fresh = {

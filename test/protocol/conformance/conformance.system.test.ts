@@ -82,10 +82,8 @@ test.each(['leads', 'follows'])(
     const child = spawn(process.execPath, [member], { env, stdio: 'inherit' });
     onTestFinished(() => void child.kill());
     const can = 'Answers questions about mountains';
-    const [requester, other] = [
-      await mesh.attach(0, 'requester'),
-      await mesh.attach(0, 'other', [{ text: can }]),
-    ];
+    const requester = await mesh.attach(0, 'requester');
+    const other = await mesh.attach(0, 'other', [{ text: can }]);
     serveModel(other, { can, models: [await openLlm({ url: models.url, name: 'plausible' })] });
     const findMember = async () => (await requester.listAgents()).find(({ name }) => name === 'raw-member');
     await until(async () => (await findMember()) !== undefined);

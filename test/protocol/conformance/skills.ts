@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { defineAgent, defineSkill, startAgents } from '../../../client.ts';
 
 if (process.argv[2] === undefined) {
-  const [input, output] = [z.object({ text: z.string() }), z.object({ word: z.string() })];
+  const input = z.object({ text: z.string() });
+  const output = z.object({ word: z.string() });
   const first = defineSkill({ name: 'first', description: 'Finds the first word', input, output });
   const split = defineSkill({ name: 'split', description: 'Lists the words', input, output, stream: true });
   const skills = [

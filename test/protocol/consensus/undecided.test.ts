@@ -6,7 +6,8 @@ import { runSeed } from './harness/seeds.ts';
 test('a Byzantine member is silent and a voter is killed during the ballot: the others end in a signed undecided', () => {
   const deadlineAtMs = 40 * delayMs;
   const world = new World({ engine: realEngine, n: 5, limits: { deadlineAtMs } });
-  const [attacker, killed] = [0, 1];
+  const attacker = 0;
+  const killed = 1;
   for (let member = 0; member < 5; member++) if (member !== attacker) world.addHost(member);
   for (const host of world.hosts) world.start(host);
   const victim = world.hosts.find((host) => host.member === killed)!;

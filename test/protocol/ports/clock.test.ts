@@ -85,7 +85,8 @@ describe('Rng', () => {
   });
 
   it('sim: a split depends on seed and name, not on what was drawn before', () => {
-    const [one, two] = [createSimRng(9), createSimRng(9)];
+    const one = createSimRng(9);
+    const two = createSimRng(9);
     one.uint32();
     expect(one.split('disk').bytes(8)).toEqual(two.split('disk').bytes(8));
     expect(one.split('disk').bytes(8)).not.toEqual(two.split('network').bytes(8));

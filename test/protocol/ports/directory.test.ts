@@ -17,7 +17,9 @@ let nextMesh = 0;
 
 async function createLibp2pWorld(count: number): Promise<DirectoryWorld> {
   const meshId = `directory${nextMesh++}`;
-  const [clock, rng, store] = [createSystemClock(), createSecureRng(), createSimDisk().open()];
+  const clock = createSystemClock();
+  const rng = createSecureRng();
+  const store = createSimDisk().open();
   const keys = createEd25519Keys({ store, rng });
   const transports: Awaited<ReturnType<typeof createLibp2pTransport>>[] = [];
   const directories: ReturnType<typeof createLibp2pDirectory>[] = [];

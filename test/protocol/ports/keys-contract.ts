@@ -16,7 +16,8 @@ export function describeKeysContract(name: string, create: () => KeysWorld): voi
 
     it('creates keys with different DIDs and signs with them', () => {
       const keys = create().open('a');
-      const [one, two] = [keys.create(), keys.create()];
+      const one = keys.create();
+      const two = keys.create();
       expect(one).not.toBe(two);
       for (const did of [one, two]) {
         expect(isDid(did)).toBe(true);
@@ -29,7 +30,8 @@ export function describeKeysContract(name: string, create: () => KeysWorld): voi
 
     it('accepts a signature of another node and signs with its own keys only', () => {
       const world = create();
-      const [a, b] = [world.open('a'), world.open('b')];
+      const a = world.open('a');
+      const b = world.open('b');
       const did = a.create();
       expect(b.verify(did, message, a.sign(did, message))).toBe(true);
       expect(b.has(did)).toBe(false);
@@ -38,7 +40,8 @@ export function describeKeysContract(name: string, create: () => KeysWorld): voi
 
     it('refuses any changed byte, another signer and another message', () => {
       const keys = create().open('a');
-      const [did, other] = [keys.create(), keys.create()];
+      const did = keys.create();
+      const other = keys.create();
       const signature = keys.sign(did, message);
       for (let index = 0; index < 64; index++) {
         const changed = Uint8Array.from(signature, (byte, at) => (at === index ? byte ^ 1 : byte));

@@ -139,7 +139,8 @@ describe('SqliteStore', () => {
     const file = join(folder, 'large.sqlite');
     const store = openSqliteStore({ file });
     store.commit([{ bucket: 'b', key: 'k', value: new Uint8Array(17 * 2 ** 20) }]);
-    const [passing, failing] = [vi.fn(), () => expect.unreachable('refused')];
+    const passing = vi.fn();
+    const failing = () => expect.unreachable('refused');
     store.checkOnce('passing', passing);
     expect(() => store.checkOnce('failing', failing)).toThrow('refused');
     store.close();
@@ -177,10 +178,8 @@ describe('SqliteStore', () => {
       for (const [path, content] of marks) writeFileSync(path, content);
       if (isDamaged) writeFileSync(file, fs.readFileSync(file).fill(0xff, 2 ** 20, 2 ** 21));
 
-      const [prepare, exec] = [
-        vi.spyOn(DatabaseSync.prototype, 'prepare'),
-        vi.spyOn(DatabaseSync.prototype, 'exec'),
-      ];
+      const prepare = vi.spyOn(DatabaseSync.prototype, 'prepare');
+      const exec = vi.spyOn(DatabaseSync.prototype, 'exec');
       for (const spy of [prepare, exec]) onTestFinished(() => spy.mockRestore());
       const reopened = openSqliteStore({ file, onDamage });
       reopened.checkOnce('rows', check);

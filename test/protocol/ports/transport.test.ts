@@ -19,7 +19,8 @@ async function createLibp2pWorld(
 ): Promise<TransportWorld> {
   const meshId = `contract${nextMesh++}`;
   const rng = createSecureRng();
-  const [disk, clock] = [createSimDisk(), createSystemClock()];
+  const disk = createSimDisk();
+  const clock = createSystemClock();
   const keys = createEd25519Keys({ store: disk.open(), rng });
   const made: Awaited<ReturnType<typeof createLibp2pTransport>>[] = [];
 

@@ -301,7 +301,8 @@ test.runIf(isLong)(
   'a job of the mesh outlives a restart of the node; one that nobody can do is rejected',
   async () => {
     const tuner = await mesh.attach(0, 'tuner', [{ text: 'Tunes pianos' }]);
-    const [begun, restarted] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
+    const begun = Promise.withResolvers<void>();
+    const restarted = Promise.withResolvers<string>();
     offerForAsks(tuner);
     serveWork(tuner, { work: () => Promise.resolve(begun.resolve()).then(() => restarted.promise) });
     const { id } = await send(

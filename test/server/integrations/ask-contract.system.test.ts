@@ -32,7 +32,8 @@ const differences: Readonly<Record<'detached' | 'uncached', readonly Name[]>> = 
 
 const names = Object.keys(interfaces) as Name[];
 
-const [scripts, llms] = [useIntegrationMesh(), useIntegrationMesh()];
+const scripts = useIntegrationMesh();
+const llms = useIntegrationMesh();
 
 const rewordedCounts = { lines: 0, doing: 0 };
 
@@ -98,7 +99,8 @@ describe('with scripts', () => {
   test.concurrent.for(names)('cache: %s', async (name) => {
     const query = `Who shoes horses in stable ${names.indexOf(name)}?`;
     const run = async () => /run-\d+/.exec((await interfaces[name](scripts, { query })).text)![0];
-    const [first, second] = [await run(), await run()];
+    const first = await run();
+    const second = await run();
     expect(first === second).toBe(!differences.uncached.includes(name));
   });
 

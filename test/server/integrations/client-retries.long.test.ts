@@ -64,7 +64,8 @@ beforeAll(async () => {
 }, 60_000);
 
 test.concurrent.each(Object.keys(clients))('%s', { timeout: 240_000 }, async (name) => {
-  const [slow, failing] = [`slow ${name}`, `failing ${name}`];
+  const slow = `slow ${name}`;
+  const failing = `failing ${name}`;
   expect(await clients[name]!(slow)).toBe('Stamped');
   await expect(clients[name]!(failing)).rejects.toThrow('out of ink');
   expect([countOf(runs, slow), countOf(runs, failing)]).toEqual([1, 1]);

@@ -105,7 +105,8 @@ test('`queue add --parse` keeps every digit of long ids', async () => {
 
 test('`queue add` adds a value once with --unique, and refuses a known id with another value', async () => {
   const add = (...args: string[]) => launch([...ampmesh, 'queue', 'add', 'refunds', ...args]).ended;
-  const [first, second] = [await add('a', 'b', '--unique'), await add('b', 'c', '--unique')];
+  const first = await add('a', 'b', '--unique');
+  const second = await add('b', 'c', '--unique');
   expect(new Set(`${first.stdout}${second.stdout}`.trim().split('\n')).size).toBe(3);
   const codes = [];
   for (const value of ['A', 'A', 'B']) codes.push((await add(value, '--id', 'one')).code);

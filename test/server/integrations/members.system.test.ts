@@ -79,14 +79,12 @@ test('with equal bids the better record wins, and the lead changes when the reco
     // Health is kept for each kind of work. With one kind, a busy machine would make the coder count as slow.
     const skill = `change code ${++contestCount}`;
     const end = await callForProposals(asker, {
-      ...{
-        to: [coder, shell],
-        content: 'Change code',
-        skills: [skill],
-        bidMs,
-        leaseMs: 20_000,
-        endMs: 60_000,
-      },
+      to: [coder, shell],
+      content: 'Change code',
+      skills: [skill],
+      bidMs,
+      leaseMs: 20_000,
+      endMs: 60_000,
       onEvent(event) {
         if (event.kind === 'bid') bidCount += 1;
       },

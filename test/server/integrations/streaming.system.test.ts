@@ -171,11 +171,14 @@ test('a retry after a timeout attaches to the first job, and asking again runs a
 
 test('the retries of the AI SDK do not run a failing program again', async () => {
   const clerk = await scene.mesh.attach(0, 'clerk', [{ text: 'Stamps passports' }]);
-  let [runCount, requestCount] = [0, 0];
+  let runCount = 0;
+  let requestCount = 0;
   offerForAsks(clerk);
   serveWork(clerk, { work: () => Promise.reject(new Error(`out of ink ${++runCount}`)) });
   const provider = createOpenAICompatible({
-    ...{ name: 'mesh', baseURL: client.baseURL, apiKey: scene.node.agentToken },
+    name: 'mesh',
+    baseURL: client.baseURL,
+    apiKey: scene.node.agentToken,
     fetch: (url, init) => fetch(url, init).finally(() => requestCount++),
   });
   await expect(generateText({ model: provider('clerk'), prompt: 'Stamp it' })).rejects.toThrow(

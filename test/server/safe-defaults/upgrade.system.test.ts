@@ -12,9 +12,13 @@ import { askModel, callNode, callSkill, chatSource, probeSource, startPaidProvid
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-upgrade-'));
 const open = (name: string) => new ServiceMachine(join(folder, name));
-const [office, server, laptop, fresh] = [open('office'), open('server'), open('laptop'), open('fresh')];
+const office = open('office');
+const server = open('server');
+const laptop = open('laptop');
+const fresh = open('fresh');
 const provider = await startPaidProvider();
-const [manual, pay] = ['A manual', 'Tom earns 91,000'];
+const manual = 'A manual';
+const pay = 'Tom earns 91,000';
 
 const readParts = ({ home }: ServiceMachine) =>
   parse(readFileSync(join(home, '.ampmesh/service.yaml'), 'utf8')).parts;

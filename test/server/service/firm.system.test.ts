@@ -11,7 +11,9 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 400_000 });
 
 describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
   let network: TestNetwork;
-  let office: ServiceMachine, gpu: ServiceMachine, laptop: ServiceMachine;
+  let office: ServiceMachine;
+  let gpu: ServiceMachine;
+  let laptop: ServiceMachine;
   let laptopHost: Namespace;
   const notice = ['search', 'How much notice does Acme need?'];
 

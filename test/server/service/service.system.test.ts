@@ -154,7 +154,8 @@ test('a broken agent file and a crashing command stop nothing else, and doctor r
 });
 
 test('a folder whose drive is not mounted is not searched, and keeps its index', async () => {
-  const [path, away] = [join(machine.home, 'Documents'), join(machine.home, 'away')];
+  const path = join(machine.home, 'Documents');
+  const away = join(machine.home, 'away');
   const index = join(machine.home, '.ampmesh/agents/Documents-0/documents-2.db');
   const changedAt = () => ['', '-wal'].map((ending) => statSync(`${index}${ending}`).mtimeMs);
   const before = changedAt();

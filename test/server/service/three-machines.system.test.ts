@@ -10,7 +10,10 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 400_000 });
 
 describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
   let network: TestNetwork;
-  let alpha: ServiceMachine, beta: ServiceMachine, gamma: ServiceMachine, stranger: ServiceMachine;
+  let alpha: ServiceMachine;
+  let beta: ServiceMachine;
+  let gamma: ServiceMachine;
+  let stranger: ServiceMachine;
   let usedLink: string;
   const facts = { alpha: 'costs 40 euros', beta: 'weighs 7 kilograms', gamma: 'ships from Oslo' };
   const fromAll = /^(?=.*alpha\/Documents)(?=.*beta\/Documents)(?=.*gamma\/Documents)/s;
@@ -60,7 +63,8 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
   test('a link that was used, has expired or was revoked admits nobody', async () => {
     const create = async (...flags: string[]) =>
       JSON.parse(await alpha.run('invite', '--trusted', '--json', ...flags));
-    const [revoked, expired] = [await create(), await create('--until', '1s')];
+    const revoked = await create();
+    const expired = await create('--until', '1s');
     await alpha.run('invite', '--revoke', revoked.id);
     for (const [link, reason] of [
       [usedLink, 'already been used'],

@@ -48,9 +48,11 @@ test.skipIf(whyNoHosts() !== undefined)(
     await beta.run('queue', 'add', 'shout', 'before');
 
     const readNodeIds = () => Promise.all(machines.map(async (machine) => (await machine.status()).did));
-    const [nodeIds, oldAgents] = [await readNodeIds(), await alpha.run('agents', '--json')];
+    const nodeIds = await readNodeIds();
+    const oldAgents = await alpha.run('agents', '--json');
     for (const at of [1, 0, 2]) {
-      const [machine, name] = [machines[at]!, names[at]!];
+      const machine = machines[at]!;
+      const name = names[at]!;
       machine.command = bin;
       expect(await machine.run('up', '--detach')).toContain(`${name} is up in the mesh "lab"`);
       expect(nodes[at]!.exitCode).toBe(0);

@@ -40,7 +40,8 @@ function createMesh(peerCount: number, others: Record<string, IndexChoice> = {})
     modes: () => [...new Set(running().map(({ capabilities }) => capabilities.mode))],
     /** Whether the agent on one node finds the agent on another, and can send it a message. */
     reaches(from: number, to: number, via?: 'dht'): boolean {
-      const [asker, wanted] = [agentAt(from), agentAt(to)];
+      const asker = agentAt(from);
+      const wanted = agentAt(to);
       const query = { text: skills[world.agents.indexOf(wanted) % skills.length]!, limit: 20 };
       let isFound = false;
       world.places[from]!.peer!.capabilities.find(query, asker.did as Did, via, ({ agents }) => {

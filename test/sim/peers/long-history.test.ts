@@ -18,7 +18,8 @@ function createHistory(count = jobCount) {
   const link = { latency: { kind: 'uniform', minMs: 1, maxMs: 2 } } as const;
   const world = new PeerWorld({ seed: 7, peerCount: 3, link, isSovereign: true, behaviour, witness });
   for (const place of world.places) world.boot(place.index);
-  const [ann, ben] = [world.join(0), world.join(1)];
+  const ann = world.join(0);
+  const ben = world.join(1);
   world.run(3_000);
   const peer = (index = 0) => world.places[index]!.peer!;
 
@@ -68,7 +69,8 @@ test('a start reads no row of an archived job, and a crash loses no space', () =
   peer().stop();
   world.crash(0);
   const disk = world.places[0]!.disk as unknown as Pick<Store, 'get' | 'scan'>;
-  const [get, scan] = [vi.spyOn(disk, 'get'), vi.spyOn(disk, 'scan')];
+  const get = vi.spyOn(disk, 'get');
+  const scan = vi.spyOn(disk, 'scan');
   world.boot(0);
   const scanned = scan.mock.results.flatMap(({ value }, at) => (scan.mock.calls[at]![3] > 1 ? value : []));
   const keys: string[] = [...get.mock.calls.map(([, key]) => key), ...scanned.map(({ key }) => key)];

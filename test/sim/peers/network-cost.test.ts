@@ -13,14 +13,20 @@ test('a scenario reports bytes and connections, and a relay sends more than its 
     const phases = { bootMs: 1_000, runMs: 4_000, settleMs: 15_000 };
     return runPeers({ peers: 6, network: link, phases, connections: { hiddenShare } }, 1).result.metrics;
   };
-  const [open, hidden] = [run(0), run(0.8)];
+  const open = run(0);
+  const hidden = run(0.8);
   expect([open.connectionsPerNode, open.evictions]).toEqual([5, 0]);
   expect(hidden.bytesPerNodeSecondMax).toBeGreaterThan(2 * open.bytesPerNodeSecondMax!);
 });
 
 test('a search finds a hidden agent whose dial takes longer than a probe', () => {
   const world = new PeerWorld({
-    ...{ seed: 1, peerCount: 50, index: 'dht', dialCount: 17, link, connections: { hiddenShare: 0.7 } },
+    seed: 1,
+    peerCount: 50,
+    index: 'dht',
+    dialCount: 17,
+    link,
+    connections: { hiddenShare: 0.7 },
     behaviour: defineBehaviour((index) => ({ capability: capabilityOf(index), on: () => undefined })),
   });
   new Workload(world).populate(2_000);

@@ -111,7 +111,8 @@ test('the `sim new` template exchanges the same messages on two real nodes as in
 describe('a behaviour as a real agent', () => {
   const attach = (node: RunningNode) => ({
     nodes: [{ url: node.agentUrl, token: node.token }],
-    ...{ index: 1, agentCount: 3 },
+    index: 1,
+    agentCount: 3,
   });
 
   test('is started again after its node restarted, without the alarms from before', async () => {
@@ -144,7 +145,9 @@ describe('a behaviour as a real agent', () => {
       },
     }))(1, 3);
     const agent = await runBehaviour({
-      ...{ ...attach(node), name: 'restarted', behaviour },
+      ...attach(node),
+      name: 'restarted',
+      behaviour,
       onEnd: (error) => late.reject(error),
     });
     await begun[0]!.promise;
@@ -164,7 +167,9 @@ describe('a behaviour as a real agent', () => {
     writeFileSync(path, 'export default () => ({\n  on() {},\n  start() {\n    null.speak();\n  },\n});\n');
     const ended = Promise.withResolvers<AmpError>();
     await runBehaviour({
-      ...{ ...attach(nodes[0]!), name: 'thrower', behaviour: loadBehaviour(path)(1, 3) },
+      ...attach(nodes[0]!),
+      name: 'thrower',
+      behaviour: loadBehaviour(path)(1, 3),
       onEnd: ended.resolve,
     });
     const error = await ended.promise;

@@ -56,7 +56,9 @@ const languageModels = {
 };
 const callModel: CallModel = async (_, { prompt }) => ({
   text: 'A',
-  ...{ tokenCount: 22, inputTokens: 20, outputTokens: 2 },
+  tokenCount: 22,
+  inputTokens: 20,
+  outputTokens: 2,
   ...(prompt.includes('long') && { isCutOff: true }),
 });
 

@@ -4,7 +4,8 @@ import { inPercent } from '../parts/format.ts';
 import { useNode } from '../parts/node-data.ts';
 import { card, pageLink, rowsTable, small, tag } from '../parts/tags.ts';
 
-const [width, height] = [120, 28];
+const width = 120;
+const height = 28;
 /** A subject with less evidence would mostly show luck. */
 const subjectEvidenceMin = 4.5;
 

@@ -112,7 +112,11 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
         { class: 'turns', ref: scroller, onScroll },
         groups.map((versions) =>
           h(TurnView, {
-            ...{ key: versions.at(-1)!.id, now, chat: id, versions, isLast: versions === groups.at(-1) },
+            key: versions.at(-1)!.id,
+            now,
+            chat: id,
+            versions,
+            isLast: versions === groups.at(-1),
             onOpen: (opened, claim, label) => setSource({ source: opened, claim, label }),
           }),
         ),

@@ -38,7 +38,8 @@ interface Reading {
 }
 
 /** The lines before a cited one that are read for context, and the reads that look for a passage without a position. */
-const [linesBefore, readsMax] = [40, 20];
+const linesBefore = 40;
+const readsMax = 20;
 
 export function nameSource({ by, place, file, page, version }: Evidence) {
   if (file === undefined) return { title: place ?? by, where: place === undefined ? 'Agent' : by };

@@ -78,7 +78,11 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   /** Later answers rest on an earlier one, so it stays, and its question is asked again at the end. */
   const redo = (text: string): ChatAct => ({
     ...turn.askOptions,
-    ...{ act: 'ask', chat, question: text, isRevision: isLast, folders: folders && [...folders] },
+    act: 'ask',
+    chat,
+    question: text,
+    isRevision: isLast,
+    folders: folders && [...folders],
     files: files.map(({ mediaType: _, ...file }) => file),
   });
   const rate = (rating: 'good' | 'bad', words: string) =>

@@ -21,7 +21,8 @@ export function drawFacts(moment: JobMoment) {
 
   function drawFact(fact: PooledFact, at = -1) {
     const { by, holder, place, text, clue, link } = fact;
-    const [cause, disputed] = [facts[clue ?? -1], facts[fact.disputes ?? -1]];
+    const cause = facts[clue ?? -1];
+    const disputed = facts[fact.disputes ?? -1];
     const critics = facts.filter(({ disputes }) => disputes === at).map((fact) => fact.by);
     const isFirst = facts.findIndex((fact) => fact.by === by) === at;
     const verb = isFirst && holder ? 'joined' : 'was asked';

@@ -71,7 +71,9 @@ function splitLastSentence(tokens: readonly Token[]): [readonly Token[], readonl
       ?.index ?? 0;
   let at = 0;
   for (; at < tokens.length && tokens[at]!.raw.length <= start; at += 1) start -= tokens[at]!.raw.length;
-  const [token, earlier, later] = [tokens[at], tokens.slice(0, at), tokens.slice(at + 1)];
+  const token = tokens[at];
+  const earlier = tokens.slice(0, at);
+  const later = tokens.slice(at + 1);
   if (token?.type !== 'text') return [earlier, tokens.slice(at)];
   const toText = (raw: string): Token => ({ type: 'text', raw, text: raw });
   return [

@@ -3,8 +3,10 @@ import { type ComponentChildren, h, type VNode } from 'preact';
 import { printable } from '../../../protocol/formatting/printable.ts';
 
 /** Characters that hide or turn text around are made visible, as on the command line. */
-const visible = (child: ComponentChildren): ComponentChildren =>
-  typeof child === 'string' ? printable(child) : Array.isArray(child) ? child.map(visible) : child;
+const visible = (child: ComponentChildren): ComponentChildren => {
+  if (typeof child === 'string') return printable(child);
+  return Array.isArray(child) ? child.map(visible) : child;
+};
 
 export const tag =
   (name: string) =>

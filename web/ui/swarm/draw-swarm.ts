@@ -6,7 +6,8 @@ import type { ShownSwarm } from '../../../server/web-api/swarms.ts';
 import { durationText, shortly } from '../parts/format.ts';
 import { tag } from '../parts/tags.ts';
 
-const [path, circle] = [tag('path'), tag('circle')];
+const path = tag('path');
+const circle = tag('circle');
 const height = 250;
 const laneHeight = 40;
 const colours: Readonly<Record<string, string>> = {
@@ -123,7 +124,8 @@ export function drawFamily(
 }
 
 export function drawTour(tour: NonNullable<ShownSwarm['tour']>, width: number) {
-  const [[left, right], [top, bottom]] = [rangeOf(tour.map(([x]) => x)), rangeOf(tour.map(([, y]) => y))];
+  const [left, right] = rangeOf(tour.map(([x]) => x));
+  const [top, bottom] = rangeOf(tour.map(([, y]) => y));
   const scale = Math.min((width - 10) / (right - left || 1), (height - 10) / (bottom - top || 1));
   const points = tour.map(
     ([x, y]) =>

@@ -59,7 +59,7 @@ export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: st
   kept.swarm = value ?? kept.swarm;
   for (const node of now.nodes) {
     if (node.isUp || !kept.names.has(node.did)) kept.names.set(node.did, node.name);
-}
+  }
   const { swarm } = kept;
   const newest = swarm?.attempts.toReversed() ?? [];
   const [attempts, moreAttempts] = useFirst(newest, 10);

@@ -8,7 +8,8 @@ import { measureShare, splitWords } from './shared-words.ts';
 /** The share of a sentence's words that its source must have. A number or date that the source states is evidence too. */
 const shareMin = { words: 0.8, withFact: 0.4, subject: 0.2 };
 /** A shorter reply, such as a greeting, has its words in some source by chance. It must occur there as a whole. */
-const [wordsMin, phraseCharsMin] = [3, 4];
+const wordsMin = 3;
+const phraseCharsMin = 4;
 
 /** The first text of `background` is the question. Of equally good sources, the first is cited. */
 export function addCitations(
@@ -16,14 +17,13 @@ export function addCitations(
   { sources, background: [question = ''] = [] }: CheckInit,
 ): string {
   const prose = withoutCode(answer);
-  const [factsOf, citedAnywhere, asked] = [
-    cacheFacts(sources),
-    listCitations(prose),
-    new Set(splitWords(question)),
-  ];
+  const factsOf = cacheFacts(sources);
+  const citedAnywhere = listCitations(prose);
+  const asked = new Set(splitWords(question));
 
   function findOrigin(claim: string): number | undefined {
-    const [facts, words] = [findFacts(claim), splitWords(claim)];
+    const facts = findFacts(claim);
+    const words = splitWords(claim);
     const ownCount = words.filter((word) => !asked.has(word)).length;
     const isNew = facts.map((fact) => !isStated(fact, factsOf(question)));
     const shares = sources.map((text) => {

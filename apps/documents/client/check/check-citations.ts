@@ -46,7 +46,8 @@ export function checkCitations(
   const sentences = splitSentences(prose).map(({ text, cited, end }) => {
     const own = cited.length > 0 ? textsOf(cited) : needsCitations ? textsOf(citedAnywhere) : sources;
     const claim = text.replace(listMarker, '').replaceAll(citation, ' ; ');
-    const [claimed, stated] = [findFacts(claim, { tableScales }), own.flatMap(factsOf)];
+    const claimed = findFacts(claim, { tableScales });
+    const stated = own.flatMap(factsOf);
     const hasOwnWords = listOwnWords(claim, [...own, ...claimed.map((fact) => fact.text)]).length > 0;
     const known = [...stated, ...given];
     const unstated = claimed.filter(

@@ -56,7 +56,10 @@ export function splitSentences(prose: string) {
           (/(?<!\p{L})\p{Ll}\.\p{Ll}\. $/u.test(last.text) && /^\p{Sc}/u.test(segment)) ||
           (last.text.match(/["“”„«»]/g)?.length ?? 0) % 2 === 1);
       const head = last === undefined ? '' : isOpen ? segment : (leadingCitations.exec(segment)?.[0] ?? '');
-      if (last !== undefined) [last.text, last.end] = [last.text + head, last.end + head.length];
+      if (last !== undefined) {
+        last.text = last.text + head;
+        last.end = last.end + head.length;
+      }
       const rest = segment.slice(head.length);
       if (rest !== '') parts.push({ text: rest, end: (last?.end ?? lineAt) + rest.length });
     }

@@ -92,7 +92,8 @@ function isDateStated(fact: Fact, known: readonly Fact[]): boolean {
   const years = known.flatMap(({ text }) => text.match(/\d{4}/g) ?? []);
   return fact.readings.some((reading) =>
     readings.some((other) => {
-      const [wanted, stated] = [reading.split('-'), other.split('-')];
+      const wanted = reading.split('-');
+      const stated = other.split('-');
       // A letter often gives the year only once.
       const isYearKnown = stated[0] === '*' && years.includes(wanted[0]!);
       return wanted.every((part, at) => part === '*' || part === stated[at] || (at === 0 && isYearKnown));
@@ -154,7 +155,8 @@ export function isValueOf(
 ): boolean {
   return readings.some((reading) =>
     scales.some((scale) => {
-      const [value, error] = [Number(reading), Math.abs(exact / scale - Number(reading))];
+      const value = Number(reading);
+      const error = Math.abs(exact / scale - Number(reading));
       if (error <= 1e-12 * value) return true;
       const decimals = reading.split('.')[1]?.length ?? 0;
       const digits = reading.replace(/^[0.]+|\./g, '').length;

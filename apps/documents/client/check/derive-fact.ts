@@ -23,7 +23,8 @@ import {
 } from './list-steps.ts';
 
 /** These bound the search, which tries all pairs, and all sums of a few numbers. */
-const [operandsMax, summandsMax] = [32, 10];
+const operandsMax = 32;
+const summandsMax = 10;
 /**
  * Among many results, one equals a wrong number by chance. This many may have its order of magnitude, by the number of
  * its significant digits.
@@ -199,7 +200,8 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
     [{ kind: '%', factor: 1 }],
   );
   const plain = numbers.filter((fact) => kindOf(fact) !== '%');
-  const [all, alike] = [listValues(plain), listAlike(fact, plain)];
+  const all = listValues(plain);
+  const alike = listAlike(fact, plain);
   const areAlike = ({ operands: [a, b] }: Result) => !a!.units || !b!.units || isSameUnit(a!.units, b!.units);
   if (kindOf(fact) === '%') {
     return combine(all, all, {
@@ -261,10 +263,8 @@ function listTotals(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
       .filter(({ length }) => length > 1)
       .flatMap((chosen) => {
         const operands = chosen.map((operand) => operand.fact);
-        const [value, formula] = [
-          Math.abs(chosen.reduce((sum, operand) => sum + operand.value, 0)),
-          operands.map(nameOf).join(' + '),
-        ];
+        const value = Math.abs(chosen.reduce((sum, operand) => sum + operand.value, 0));
+        const formula = operands.map(nameOf).join(' + ');
         const mean = { value: value / chosen.length, formula: `(${formula}) ÷ ${chosen.length}`, operands };
         return [
           { value, formula, operands },
@@ -347,6 +347,7 @@ function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]
 /** A day that the target month lacks becomes that month's last day. */
 export function addMonths(ms: number, count: number): number {
   const day = new Date(ms);
-  const [year, month] = [day.getUTCFullYear(), day.getUTCMonth() + count];
+  const year = day.getUTCFullYear();
+  const month = day.getUTCMonth() + count;
   return Math.min(Date.UTC(year, month, day.getUTCDate()), Date.UTC(year, month + 1, 0));
 }

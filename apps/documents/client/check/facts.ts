@@ -57,10 +57,8 @@ function loadMonths() {
     }
   }
   const name = `(?<!\\p{L})(${[...numbers.keys()].join('|')})(?!\\p{L})\\.?`;
-  const [day, year] = [
-    '(3[01]|[0-2]?\\d)(?!\\d|[.,]\\d)(?:\\p{L}{1,2}(?!\\p{L})|\\.)?',
-    '(?:,? (?:\\p{L}{2} )?(\\d{4})(?!\\d))',
-  ];
+  const day = '(3[01]|[0-2]?\\d)(?!\\d|[.,]\\d)(?:\\p{L}{1,2}(?!\\p{L})|\\.)?';
+  const year = '(?:,? (?:\\p{L}{2} )?(\\d{4})(?!\\d))';
   const forms = [
     '(\\d{4})[-/年](\\d{1,2})[-/月](\\d{1,2})(?!\\d)',
     '(\\d{1,2})[./-](\\d{1,2})[./-](\\d{4})(?!\\d)',
@@ -256,7 +254,7 @@ function readAround(before: string, number: string, after: string) {
   let rest = after;
   /** Consumes the next word or two, if `find` knows them. */
   function take<T>(find: (word: string) => T | undefined, skippedMax = 0): T | undefined {
-    for (let [from, skipped] = [rest, 0]; skipped <= skippedMax; skipped += 1) {
+    for (let from = rest, skipped = 0; skipped <= skippedMax; skipped += 1) {
       const [first = '', one = ''] = nextWord.exec(from) ?? [];
       const [second = '', two = ''] = nextWord.exec(from.slice(first.length)) ?? [];
       const length = two !== '' && find(one + two) !== undefined ? (first + second).length : first.length;
@@ -294,7 +292,10 @@ function readAround(before: string, number: string, after: string) {
           ),
         ],
     units: isAmbiguous && after.startsWith('m') ? undefined : units,
-    ...{ per, sign, noun, period: per ?? findUnit(period)?.units },
+    per,
+    sign,
+    noun,
+    period: per ?? findUnit(period)?.units,
     code:
       [currency, /^ ?(?:\p{Ll}+ )?([A-Z]{3})\b/u.exec(after)?.[1] ?? ''].find(isCurrencyCode) ??
       /^ ?(?:sq\.? ?(m|ft)|(m)sq)\b/.exec(after)?.slice(1).join(''),
@@ -318,7 +319,8 @@ function findSpelledNumbers(text: string) {
   }));
   const found: { at: number; text: string; value: number }[] = [];
   for (let first = 0; first < words.length; first += 1) {
-    let [joined, best] = ['', { last: -1, value: 0 }];
+    let joined = '';
+    let best = { last: -1, value: 0 };
     for (let last = first; last < Math.min(words.length, first + spelledWordsMax); last += 1) {
       if (last > first && !/^[ -]$/.test(text.slice(words[last - 1]!.end, words[last]!.index))) break;
       joined += words[last]!.folded;

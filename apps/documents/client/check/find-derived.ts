@@ -91,7 +91,8 @@ export function findDerived(
             .find(Boolean);
         const result = found ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
         if (result === undefined) continue;
-        const [name, formula] = [fact.phrase ?? fact.text, oneLine(result.formula, 200)];
+        const name = fact.phrase ?? fact.text;
+        const formula = oneLine(result.formula, 200);
         const wrong = formulas.find((writtenFormula) => isContradicted(scaled, result, writtenFormula, near));
         // A miscopied operand also follows backwards from the result that the source's own number gave.
         const origins = result.operands.flatMap((operand) => operandsOf.get(operand) ?? []);

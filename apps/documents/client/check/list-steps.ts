@@ -73,7 +73,8 @@ function listTerms(numbers: readonly Fact[]): readonly Term[] {
   return listValues(numbers).flatMap((number) => {
     const term = toTerm(number);
     if (kindOf(number.fact) !== '%') return term;
-    const [share, name] = [(number.value * number.fact.units![0]!.factor) / 100, term.formula];
+    const share = (number.value * number.fact.units![0]!.factor) / 100;
+    const name = term.formula;
     return Object.entries({
       [name]: share,
       [`(100% + ${name})`]: 1 + share,

@@ -58,7 +58,8 @@ export function splitWords(text: string): readonly string[] {
 
 /** The share of the answer's own letters, without the question's words, that are in words of the sources. */
 export function measureShare(answer: string, question: string, sources: readonly string[]): number {
-  const [asked, known] = [new Set(splitWords(question)), new Set(sources.flatMap(splitWords))];
+  const asked = new Set(splitWords(question));
+  const known = new Set(sources.flatMap(splitWords));
   const own = splitWords(answer).filter((word) => !asked.has(word));
   return own.length === 0 ? 1 : own.filter((word) => known.has(word)).join('').length / own.join('').length;
 }

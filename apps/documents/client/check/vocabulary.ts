@@ -126,7 +126,8 @@ const loadUnits = once(() => {
 
 /** What a word or sign can mean as a unit, and in which languages. German adds an "n" in the dative. */
 export function findUnit(written: string) {
-  const [words, word] = [loadUnits(), fold(written)];
+  const words = loadUnits();
+  const word = fold(written);
   const stem = words.get(word.replace(/(?<=e)[ns]$/, ''));
   return words.get(word) ?? (stem?.locales.has('de') && !stem.locales.has('en') ? stem : undefined);
 }
@@ -158,7 +159,8 @@ const loadScales = once(() => {
 
 /** The factor that a word such as "million", "Mrd." or "bn" stands for. */
 export function findScale(written: string): number | undefined {
-  const [scales, word] = [loadScales(), fold(written)];
+  const scales = loadScales();
+  const word = fold(written);
   return scales.get(word) ?? (word.length > 5 ? scales.get(word.replace(/s$/, '')) : undefined);
 }
 

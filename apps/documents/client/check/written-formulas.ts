@@ -18,11 +18,13 @@ const formulaPattern = new RegExp(`${operand}(?:(?: ?[+−×÷] ?| [-–x*/] )${
 export function listWrittenFormulas(sentence: string, facts: readonly Fact[]): readonly WrittenFormula[] {
   const numbers = facts.filter(({ kind, form }) => kind === 'number' && form === undefined);
   if (sentence.length > charsMax) return [];
-  let [marked, rest] = ['', sentence.normalize('NFKC').replaceAll('**', '')];
+  let marked = '';
+  let rest = sentence.normalize('NFKC').replaceAll('**', '');
   for (const [index, { phrase = '' }] of numbers.entries()) {
     const at = rest.indexOf(phrase);
     if (at < 0) return [];
-    [marked, rest] = [`${marked}${rest.slice(0, at)}#${index}#`, rest.slice(at + phrase.length)];
+    marked = `${marked}${rest.slice(0, at)}#${index}#`;
+    rest = rest.slice(at + phrase.length);
   }
   return [...(marked + rest).matchAll(formulaPattern)].flatMap(({ 0: written, index, input }) => {
     const tokens: string[] = written.replaceAll(/\p{L}{2,}|#/gu, '').match(/\d+|\S/g) ?? [];
@@ -38,7 +40,8 @@ export function listWrittenFormulas(sentence: string, facts: readonly Fact[]): r
 
 /** Consumes `tokens` up to the closing bracket. A token of digits is an index into `numbers`. */
 function evaluate(tokens: string[], numbers: readonly Fact[], reading: number): number {
-  let [sum, product] = [0, 0];
+  let sum = 0;
+  let product = 0;
   for (let operator: string | undefined = '+'; operator && operator !== ')'; operator = tokens.shift()) {
     const token = tokens.shift();
     const { readings, scales, sign, units } = numbers[Number(token)] ?? {};
@@ -46,7 +49,10 @@ function evaluate(tokens: string[], numbers: readonly Fact[], reading: number): 
     const value = token === '(' ? evaluate(tokens, numbers, reading) : Number(readings?.at(reading)) * factor;
     if ('×x*'.includes(operator)) product *= value;
     else if ('÷/'.includes(operator)) product /= value;
-    else [sum, product] = [sum + product, operator === '+' ? value : -value];
+    else {
+      sum = sum + product;
+      product = operator === '+' ? value : -value;
+    }
   }
   return sum + product;
 }

@@ -34,10 +34,8 @@ export function readAnswerBasis(view: JobView): AnswerBasis {
  */
 export async function correctAnswer(agent: Agent, basis: AnswerBasis, text: string): Promise<NotesResult> {
   const { question, sources } = basis;
-  const [id, note] = [
-    makeId(),
-    { type: 'correction', question, text: checkNoteText('correction', text) } as const,
-  ];
+  const id = makeId();
+  const note = { type: 'correction', question, text: checkNoteText('correction', text) } as const;
   const result = await sendNoteRequests(
     agent,
     (await chooseOwners(agent, basis)).map((owner) => {

@@ -133,7 +133,8 @@ export function weighEvidence(
   columns: readonly ColumnSurvey[],
   { usual, told, delimiter }: { usual: DecimalMark; told: Corrections; delimiter?: string | undefined },
 ): FileEvidence {
-  let [point, comma] = [0, 0];
+  let point = 0;
+  let comma = 0;
   const missingWords = new Set<string>();
   let dayOrder: DayOrder | undefined;
   for (const { numbers, dates, probe, missingWords: words } of columns) {

@@ -2,7 +2,8 @@
 import type { Column } from './column.ts';
 import { isNear } from './totals.ts';
 
-const [footerRowsMax, addendsMin] = [8, 3];
+const footerRowsMax = 8;
+const addendsMin = 3;
 
 export interface Footer {
   /** Indexes of rows, ascending. */
@@ -30,7 +31,8 @@ export function findFooter(columns: readonly Column[], totals: ReadonlySet<numbe
 }
 
 function isSumAbove(values: Float64Array, row: number, totals: ReadonlySet<number>): boolean {
-  let [sum, count] = [0, 0];
+  let sum = 0;
+  let count = 0;
   for (let above = 0; above < row; above += 1) {
     if (!values[above] || totals.has(above)) continue;
     sum += values[above]!;

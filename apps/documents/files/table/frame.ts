@@ -90,7 +90,8 @@ function kindOf(cell: string | undefined): Kind {
   // `2023 votes` is a name.
   if (/^\s*\d+\s+\p{L}{3,}/u.test(cell) && !isDate(cell)) return 'text';
   // `1E+131` is too large to compute with, and no name.
-  return isDate(cell) ? 'date' : isNumber(cell) || !Number.isNaN(Number(cell)) ? 'number' : 'text';
+  if (isDate(cell)) return 'date';
+  return isNumber(cell) || !Number.isNaN(Number(cell)) ? 'number' : 'text';
 }
 
 /** Whether a record has words in every column that otherwise holds numbers or dates. */
@@ -303,5 +304,6 @@ function seriesOf(cells: readonly string[], isOdd: boolean): Series | null {
     steps.length > 1
       ? steps.every((candidate) => candidate === step)
       : isOdd && Number(cells[0]) % step === 0;
-  return isEven ? 'even' : isOdd ? 'rising' : null;
+  if (isEven) return 'even';
+  return isOdd ? 'rising' : null;
 }

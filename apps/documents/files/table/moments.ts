@@ -1,9 +1,11 @@
 /** Recognizes numbers that encode dates: spreadsheet serial days, Unix seconds or milliseconds, and years. */
 const dayMs = 86_400_000;
 /** The range of years in which a number is plausible as a timestamp. A heuristic. */
-const [firstMs, lastMs] = [Date.UTC(2000), Date.UTC(2050)];
+const firstMs = Date.UTC(2000);
+const lastMs = Date.UTC(2050);
 /** The earliest plausible timestamps for a date column and for a column of birth dates. */
-const [earliestMs, earliestBirthMs] = [Date.UTC(1990), Date.UTC(1920)];
+const earliestMs = Date.UTC(1990);
+const earliestBirthMs = Date.UTC(1920);
 
 /** A numeric time format: its unit and its epoch. */
 export interface MomentUnit {

@@ -35,7 +35,8 @@ export function nameColumns(
   }
   const seen = new Map<string, number>();
   const doubled = new Set<string>();
-  let [group, last] = ['', ''];
+  let group = '';
+  let last = '';
   const written = (header ?? []).map((cell) => cell.replace(/\s+/g, ' ').trim());
   const names = Array.from({ length: width }, (_, index) => {
     const own = written[index] ?? '';

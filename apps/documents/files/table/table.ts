@@ -151,7 +151,8 @@ export interface Layout {
 /** Finds the table among the records, and what its columns hold. Returns `undefined` if all cells are empty. */
 export function layOutTable(read: Records): Layout | undefined {
   const { records, hidden, delimiter, offset = 0 } = read;
-  const [notes, warnings] = [[...read.notes], [...(read.warnings ?? [])]];
+  const notes = [...read.notes];
+  const warnings = [...(read.warnings ?? [])];
   const found: TableFrame =
     read.isNamed === true || read.told?.isNamed === true
       ? { start: 0, first: 1, header: records[0]!, groups: null, units: null, kinds: [], notes: [] }
@@ -197,7 +198,8 @@ export function layOutTable(read: Records): Layout | undefined {
   const left = new Set([...findTotals(typed.columns), ...summing]);
   const footer = findFooter(read.isSample ? [] : typed.columns, left);
   for (const row of footer.isSure ? footer.rows : []) left.add(row);
-  const [data, totals] = [choose((row) => !left.has(row)), choose((row) => left.has(row))];
+  const data = choose((row) => !left.has(row));
+  const totals = choose((row) => left.has(row));
   const { rows, warning } = fillBlockLabels(data, read.isSample ? [] : totals.numbers, typed.columns);
   const isStruck = (row: number) => read.struck?.has(all.numbers[row]! - offset - 1) === true;
   const remarks = [

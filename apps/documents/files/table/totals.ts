@@ -26,8 +26,13 @@ function stepOf(values: Float64Array): number {
   let step = 0;
   for (const value of values) {
     if (Number.isNaN(value)) continue;
-    let [a, b] = [step, Math.abs(value)];
-    while (b > 0) [a, b] = [b, a % b];
+    let a = step;
+    let b = Math.abs(value);
+    while (b > 0) {
+      const rest = a % b;
+      a = b;
+      b = rest;
+    }
     step = a;
     if (step <= 1) return 1;
   }
@@ -112,7 +117,8 @@ export function contradictsTotal(columns: readonly Column[], totals: readonly nu
 function reconcile(numbers: readonly Counted[], last: number): readonly number[] | undefined {
   // A row that equals the one above may be the subtotal of a single row, but is more often a repeated amount.
   for (const rows of last > outlineRowsMax ? [] : [2, 1]) {
-    const [open, totals]: [number[], number[]] = [[], []];
+    const open: number[] = [];
+    const totals: number[] = [];
     for (let row = 0; row <= last; row += 1) {
       const part = { sums: new Float64Array(numbers.length), count: 0 };
       const first = open.findLastIndex((above) => {
@@ -151,8 +157,12 @@ export function watchTotals(
     }
     const isTotal =
       isNearSum && [part, all].some((sums) => holds(numbers, 0, sums, proofs.named)) && mayBeTotal();
-    if (isTotal) [part.count] = [0, part.sums.fill(0)];
-    else for (const each of [part, all]) addRow(each, numbers, 0);
+    if (isTotal) {
+      part.count = 0;
+      part.sums.fill(0);
+    } else {
+      for (const each of [part, all]) addRow(each, numbers, 0);
+    }
     return isTotal;
   };
 }
@@ -280,7 +290,8 @@ function isSummary(
 /** Whether a row is a summary row: at least one of its numbers, and nearly all of them, equal these sums. */
 function holds(numbers: readonly Counted[], row: number, { sums, count }: Sums, proof: Proof): boolean {
   if (count < proof.rows) return false;
-  let [same, other] = [0, 0];
+  let same = 0;
+  let other = 0;
   let digits = 0;
   numbers.forEach((column, at) => {
     const value = column.values[row]!;

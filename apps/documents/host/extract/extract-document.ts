@@ -98,7 +98,8 @@ async function extractOnThread(
   const toolsStopped = AbortSignal.any([stopped, AbortSignal.timeout(toolTimeMsMax)]);
   const startBytes = process.memoryUsage.rss();
   /** The clock stands still while another program runs. */
-  let [deadlineMs, isWaiting] = [performance.now() + timeMsMax, false];
+  let deadlineMs = performance.now() + timeMsMax;
+  let isWaiting = false;
   const watchdog = setInterval(() => {
     if (isWaiting) return;
     if (performance.now() > deadlineMs) limit.abort(`it takes more than ${timeMsMax / 1_000} s`);
@@ -118,7 +119,8 @@ async function extractOnThread(
       const leftMs = deadlineMs - performance.now();
       isWaiting = true;
       message = await runTool(reply, request.converters ?? {}, toolsStopped);
-      [deadlineMs, isWaiting] = [performance.now() + leftMs, false];
+      deadlineMs = performance.now() + leftMs;
+      isWaiting = false;
     }
   } finally {
     clearInterval(watchdog);

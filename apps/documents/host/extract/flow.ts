@@ -40,7 +40,8 @@ export class Flow {
 
   endParagraph(): void {
     this.flush();
-    [this.level, this.marker] = [undefined, ''];
+    this.level = undefined;
+    this.marker = '';
   }
 
   add(blocks: readonly Block[]): void {
@@ -51,7 +52,11 @@ export class Flow {
   /** Returns what `read` writes, such as a table cell or a text box. The current paragraph stays open. */
   capture(read: () => void): Block[] {
     const outer = [this.blocks, this.level, this.marker, this.#text, this.#run, this.#format] as const;
-    [this.blocks, this.level, this.marker, this.#text, this.#run] = [[], undefined, '', '', ''];
+    this.blocks = [];
+    this.level = undefined;
+    this.marker = '';
+    this.#text = '';
+    this.#run = '';
     read();
     this.flush();
     const { blocks } = this;

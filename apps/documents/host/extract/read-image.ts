@@ -78,10 +78,12 @@ function turnUpright(lines: readonly Word[][]): Word[][] {
     })
     .sort((a, b) => a - b);
   const angle = angles[angles.length >> 1] ?? 0;
-  const [cos, sin] = [Math.cos(angle), Math.sin(angle)];
+  const cos = Math.cos(angle);
+  const sin = Math.sin(angle);
   return lines.map((line) =>
     line.map((word) => {
-      const [x, y] = [word.x + word.width / 2, word.y + word.height / 2];
+      const x = word.x + word.width / 2;
+      const y = word.y + word.height / 2;
       const [width, height] =
         Math.abs(sin) > Math.abs(cos) ? [word.height, word.width] : [word.width, word.height];
       return { ...word, width, height, x: x * cos + y * sin - width / 2, y: y * cos - x * sin - height / 2 };

@@ -29,7 +29,8 @@ export function listOcrLanguages(): readonly string[] {
     .split(/\r?\n/)
     .filter((line) => /^[\w/]+$/.test(line) && !/^(osd|equ|snum)$/.test(line));
   if (languages.length === 0) return [];
-  return chosen ? chosen.split('+') : languages.length > languagesMax ? ['eng'] : languages;
+  if (chosen) return chosen.split('+');
+  return languages.length > languagesMax ? ['eng'] : languages;
 }
 
 /** Normalises the extensions. @throws AmpError AMP-1502 */
@@ -84,7 +85,8 @@ async function convert(
   const folder = await mkdtemp(join(tmpdir(), 'ampmesh-convert-'));
   try {
     // The copy has a fixed name, so a file's own name never reaches the command.
-    const [input, output] = [join(folder, `input.${extension}`), join(folder, 'output')];
+    const input = join(folder, `input.${extension}`);
+    const output = join(folder, 'output');
     await Promise.all([writeFile(input, bytes), mkdir(output)]);
     const words =
       command === 'libreoffice'
@@ -142,7 +144,8 @@ function run(
     windowsHide: true,
   });
   const chunks: Buffer[] = [];
-  let [outputBytes, complaint] = [0, ''];
+  let outputBytes = 0;
+  let complaint = '';
   const stop = () => {
     try {
       if (child.pid !== undefined) process.kill(isGroup ? -child.pid : child.pid, 'SIGKILL');

@@ -139,7 +139,8 @@ function arrangeSection(rows: readonly GridRow[]): Block[] {
   // A sparse row of names is followed by values. A title is followed by names.
   const start =
     found > 0 && counts[found - 1]! > 1 && rows[found]!.cells.some(isAmount) ? found - 1 : Math.max(0, found);
-  const [first, second] = [rows[start], rows[start + 1]];
+  const first = rows[start];
+  const second = rows[start + 1];
   const amounts = second?.cells.flatMap((cell, at) => (isAmount(cell) ? [at] : [])) ?? [];
   const isData = amounts.length > 0 && amounts.every((at) => isAmount(first?.cells[at] ?? ''));
   let end = isData || second === undefined ? start : start + 1;

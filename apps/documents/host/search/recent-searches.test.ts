@@ -6,7 +6,8 @@ import { type Scored, searchPassages } from './search-passages.ts';
 test('a repeated search is made once, but never returns text that was changed or filtered out', async () => {
   const index = new PassageIndex(':memory:');
   const write = (text: string) => index.put('a.md', text, { excerpts: [{ file: 'a.md', text }], unread: [] });
-  const [recent, embed] = [new RecentSearches<readonly Scored[]>(), vi.fn(async () => undefined)];
+  const recent = new RecentSearches<readonly Scored[]>();
+  const embed = vi.fn(async () => undefined);
   const search = async (init = {}) =>
     (await searchPassages(index, 'hotel limit', init, embed, recent)).map(({ text }) => text);
   write('The hotel limit is 110.');

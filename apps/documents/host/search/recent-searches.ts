@@ -1,7 +1,8 @@
 /** A folder searches for a request to decide on its offer, and a moment later again for the requester. */
 import type { Database } from './database.ts';
 
-const [keptMax, keptMs] = [64, 5_000];
+const keptMax = 64;
+const keptMs = 5_000;
 
 export class RecentSearches<Result> {
   readonly #kept = new Map<string, { readonly result: Promise<Result>; readonly atMs: number }>();

@@ -42,7 +42,8 @@ export async function searchPassages(
   embed: EmbedQuery = async () => undefined,
   recent?: RecentSearches<readonly Scored[]>,
 ): Promise<readonly ScoredExcerpt[]> {
-  const [scope, limit] = [scopeOf(index, init), init.limit ?? 10];
+  const scope = scopeOf(index, init);
+  const limit = init.limit ?? 10;
   function withOpening(passage: ScoredExcerpt): ScoredExcerpt {
     const opening = index.db.remember(`opening ${passage.file}`, () => index.readOpening(passage.file));
     return passage.text.replaceAll(/^#+ /gm, '').replaceAll(/\n+/g, '\n').includes(opening.slice(-80))
@@ -98,7 +99,8 @@ async function searchDirectly(search: Search): Promise<readonly Scored[]> {
     ...(isChosen ? nominate(innerTerms, innerVector, choice.documents) : []),
     ...nominate(terms, vector, scope),
   ]);
-  const [isNamed, isHeadingNamed] = [findTitlesIn(query), findTitlesIn(innerQuery)];
+  const isNamed = findTitlesIn(query);
+  const isHeadingNamed = findTitlesIn(innerQuery);
   const scoreInside = (candidate: Candidate) =>
     chosen.factor *
     (scoreMatch(index, candidate, innerTerms, innerVector) +

@@ -26,7 +26,10 @@ const likelyMentionMin = 0.7;
 const shortNumber =
   /(?!(?:19|20)\d\d|\d\d00)(?:(?<=\p{L}[.:] |#)\d{4}\b(?![.,/-]\d)|(?<=\p{Ll} )\d{4}(?=\.?$))/gmu;
 const nearChars = 40;
-const [candidatesMax, filesMax, passagesPerFileMax, keysMax] = [20, 8, 2, 24];
+const candidatesMax = 20;
+const filesMax = 8;
+const passagesPerFileMax = 2;
+const keysMax = 24;
 
 /** A phrase that identifies the document. */
 interface Key {
@@ -53,7 +56,8 @@ export async function searchReferences(
   );
   const serial = readSerial(firstLine);
   const keys = listKeys(index, about, serial);
-  const [terms, vector] = [weighTerms(index, about.subject), await embed(about.subject)];
+  const terms = weighTerms(index, about.subject);
+  const vector = await embed(about.subject);
   const [ofSubject, ofTitle] = [terms, titles.flat()].map((some) => matchRarest(index, some, scope));
   const ofKeys = keys.map(({ match }) => match).join(' OR ');
   const nominate = (match: string) => findByWords(index, match, scope, candidatesMax);

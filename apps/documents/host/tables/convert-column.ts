@@ -30,7 +30,8 @@ export interface ColumnConverter {
 /** With more decimals, a product of three columns would leave too few digits. Such values are measured, not counted. */
 const scaleMax = 9;
 /** Beyond these, a column holds no labels that a query would group by. */
-const [labelsMax, labelCharsMax] = [5_000, 60];
+const labelsMax = 5_000;
+const labelCharsMax = 60;
 const plainDecimal = /^-?(?:0|[1-9]\d*)(?:\.\d+)?$/;
 const plainMoment =
   /^\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])(?:[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,6})?)?$/;
@@ -83,9 +84,13 @@ export function createConverter(column: Column): ColumnConverter {
       seen.scale = Math.max(seen.scale, point < 0 ? 0 : value.length - point - 1);
       return value;
     }
-    if (isError(cell)) [seen.blankCount, seen.blank] = [seen.blankCount + 1, seen.blank || cell];
+    if (isError(cell)) {
+      seen.blankCount = seen.blankCount + 1;
+      seen.blank = seen.blank || cell;
+    }
     if (isMissing(cell) || isMissingWord(cell)) return '';
-    [seen.oddCount, seen.odd] = [seen.oddCount + 1, seen.odd || cell.slice(0, 40)];
+    seen.oddCount = seen.oddCount + 1;
+    seen.odd = seen.odd || cell.slice(0, 40);
     return cell;
   }
 
@@ -99,7 +104,8 @@ export function createConverter(column: Column): ColumnConverter {
     if (kind === 'text' || seen.oddCount > 0) return 'VARCHAR';
     if (kind === 'date') return seen.hasTime ? 'TIMESTAMP' : 'DATE';
     if (seen.isInexact || scale > scaleMax || digits + scale > 38) return 'DOUBLE';
-    return digits + scale > 18 ? `DECIMAL(38, ${scale})` : scale === 0 ? 'BIGINT' : `DECIMAL(18, ${scale})`;
+    if (digits + scale > 18) return `DECIMAL(38, ${scale})`;
+    return scale === 0 ? 'BIGINT' : `DECIMAL(18, ${scale})`;
   }
 
   function finish() {
@@ -130,11 +136,9 @@ export function createConverter(column: Column): ColumnConverter {
 
 /** Finds labels that differ only in case, width, spaces or a full stop. `add` returns its text in Unicode's composed form. */
 function watchSpellings() {
-  const [known, byKey, found] = [
-    new Map<string, string>(),
-    new Map<string, string>(),
-    [] as (readonly [string, string])[],
-  ];
+  const known = new Map<string, string>();
+  const byKey = new Map<string, string>();
+  const found = [] as (readonly [string, string])[];
   function add(cell: string): string {
     const same = known.size < labelsMax ? known.get(cell) : undefined;
     if (same !== undefined) return same;

@@ -80,7 +80,8 @@ function* listSeries(columns: readonly Column[], rowCount: number): Iterable<Ser
   for (const { groups: places } of keys.filter(({ isName }) => isName)) {
     const placeOf = locatePlaces(places, rowCount);
     function sumUp({ values, unit }: Amounts, rows: readonly number[]): Slice {
-      const [sums, counts] = [new Float64Array(places.length), new Int32Array(places.length)];
+      const sums = new Float64Array(places.length);
+      const counts = new Int32Array(places.length);
       for (const row of rows) {
         sums[placeOf[row]!]! += values[row]!;
         counts[placeOf[row]!]! += Number(values[row] !== 0);
@@ -99,7 +100,10 @@ function* listSeries(columns: readonly Column[], rowCount: number): Iterable<Ser
 /** Nothing if the slice has negative values, or if its largest place just has the most rows. */
 function rank(slice: Slice): Ranked | undefined {
   const { values, counts } = slice;
-  let [top, sum, second, partCount] = [0, 0, 0, -1];
+  let top = 0;
+  let sum = 0;
+  let second = 0;
+  let partCount = -1;
   for (let at = 0; at < values.length; at += 1) {
     const value = values[at]!;
     if (value < 0) return undefined;
@@ -118,7 +122,8 @@ function rank(slice: Slice): Ranked | undefined {
 function rate(led: readonly Ranked[]) {
   const relative = (measure: (slice: Ranked) => number) =>
     median(led.map((slice) => measure(slice) / slice.values[slice.top]!));
-  const [rest, second] = [relative(({ rest }) => rest), relative(({ second }) => second)];
+  const rest = relative(({ rest }) => rest);
+  const second = relative(({ second }) => second);
   const partCount = median(led.map((slice) => slice.partCount));
   const drifts = led.slice(1).flatMap((slice, at) => measureDrift(led[at]!, slice) ?? []);
   // Two parts can vary in only one way.
@@ -136,7 +141,8 @@ function measureDrift(a: Ranked, b: Ranked): number | undefined {
   for (let at = 0; at < a.values.length; at += 1) {
     if (at !== a.top) squares += (a.values[at]! / a.rest - b.values[at]! / b.rest) ** 2;
   }
-  const [from, to] = [a.values[a.top]!, b.values[b.top]!];
+  const from = a.values[a.top]!;
+  const to = b.values[b.top]!;
   const rounding = a.unit / from + b.unit / to;
   const change = Math.abs(Math.log(from / a.rest / (to / b.rest)));
   return Math.sqrt(squares) > rounding ? (change + rounding / 2) / Math.sqrt(squares) : undefined;

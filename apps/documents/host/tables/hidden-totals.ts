@@ -134,7 +134,11 @@ function findMatches(amounts: readonly Counted[], order: readonly number[]): rea
 /** The number of the last `open` rows that add up to `row` in one column, within rounding. */
 function fitParts({ values, unit, counts }: Counted, row: number, open: readonly number[]) {
   const total = values[row]!;
-  let [sum, size, largest, filled, step] = [0, 0, 0, 0, Math.round(Math.abs(total) / unit)];
+  let sum = 0;
+  let size = 0;
+  let largest = 0;
+  let filled = 0;
+  let step = Math.round(Math.abs(total) / unit);
   let best: { count: number; chance: number } | undefined;
   for (
     let count = 1;

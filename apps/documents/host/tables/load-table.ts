@@ -110,9 +110,10 @@ export async function loadTable(
       ...(masked.length > 0 ? [maskedNotice] : []),
       ...table.warnings,
       ...(await describeRepeats(db, names, rowCount)),
-      ...columns.flatMap(({ doubts, warnings }, at) =>
-        isNamed(names[at]!) || isNamed(`#${at + 1}`) ? [...doubts, ...warnings] : usesAll ? doubts : [],
-      ),
+      ...columns.flatMap(({ doubts, warnings }, at) => {
+        if (isNamed(names[at]!) || isNamed(`#${at + 1}`)) return [...doubts, ...warnings];
+        return usesAll ? doubts : [];
+      }),
     ]),
   ];
   const notices =

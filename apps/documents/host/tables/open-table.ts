@@ -40,7 +40,8 @@ const wholeBytesMax = 8 * 2 ** 20;
 const aboveCharsMax = 1_000;
 const pieceBytes = 2 ** 19;
 const sample = { headRecords: 1_000, pieceCount: 100, pieceBytes: 4_096 } as const;
-const [columnsMax, unpackedBytesMax] = [16_384, 2 ** 26];
+const columnsMax = 16_384;
+const unpackedBytesMax = 2 ** 26;
 
 /** `wanted` names a sheet, or a further table in it, as in `Costs #2`. @throws Error with the reason */
 export function openTable(name: string, bytes: Buffer, wanted: string | undefined): OpenTable {
@@ -180,12 +181,10 @@ function openLargeTable(given: Buffer): OpenTable {
   });
   if (layout === undefined) throw new Error('it has no text');
   const { frame, width, columns } = layout;
-  const [notes, warnings] = [
-    [...frame.notes, ...quoteAbove(records, layout)],
-    [
-      ...describeHiddenTotals(layout, layout.rows.numbers.filter((number) => number <= first.length).length),
-      ...(frame.header === null ? ['No header was found.'] : []),
-    ],
+  const notes = [...frame.notes, ...quoteAbove(records, layout)];
+  const warnings = [
+    ...describeHiddenTotals(layout, layout.rows.numbers.filter((number) => number <= first.length).length),
+    ...(frame.header === null ? ['No header was found.'] : []),
   ];
   const omissions: string[] = [];
   const totals = { records: [] as Row[], numbers: [] as number[] };
@@ -197,7 +196,7 @@ function openLargeTable(given: Buffer): OpenTable {
     (mark === 'point' && Number(cell)) || readNumber(cell, mark);
 
   function* readPieces(): Iterable<readonly Row[]> {
-    for (let [from, offset] = [0, 0]; from < bytes.length;) {
+    for (let from = 0, offset = 0; from < bytes.length;) {
       const to = findCut(bytes, from);
       const parsed = parse(from === 0 ? head : bytes.toString('utf8', from, to));
       const isPart = to < bytes.length;
@@ -223,14 +222,13 @@ function openLargeTable(given: Buffer): OpenTable {
           isTotal(values, () => isLast || record.some((cell) => isTotalLabel(cell))) ||
           (isLast && record.some((cell) => isTotalLabel(cell, true)));
         if (isLeft) {
-          [totals.records[totals.numbers.length], totals.numbers[totals.numbers.length]] = [
-            record,
-            rows.numbers[at]!,
-          ];
+          totals.records[totals.numbers.length] = record;
+          totals.numbers[totals.numbers.length] = rows.numbers[at]!;
         }
         return !isLeft;
       });
-      [from, offset] = [rows.nextAt === undefined ? to : bytes.length, offset + parsed.records.length];
+      from = rows.nextAt === undefined ? to : bytes.length;
+      offset = offset + parsed.records.length;
     }
     warnings.push(...describeTotals(totals));
   }
@@ -250,7 +248,8 @@ function openLargeTable(given: Buffer): OpenTable {
 function findCut(bytes: Buffer, from: number): number {
   if (from + 2 * pieceBytes > bytes.length) return bytes.length;
   const text = bytes.toString('latin1', from, from + 2 * pieceBytes);
-  let [isQuoted, nearest] = [text.slice(0, pieceBytes).split('"').length % 2 === 0, 0];
+  let isQuoted = text.slice(0, pieceBytes).split('"').length % 2 === 0;
+  let nearest = 0;
   for (const { 0: sign, index } of text.slice(pieceBytes).matchAll(/"|\r\n?|\n/g)) {
     const end = from + pieceBytes + index + sign.length;
     if (sign === '"') isQuoted = !isQuoted;

@@ -78,7 +78,8 @@ const sortRows = (values: Float64Array) => [...values.keys()].sort((a, b) => val
 /** The largest row of the first column as the sum of all others, or of all but one, such as a union of countries. */
 function listSumsOfRest(columns: readonly Amounts[]): readonly Candidate[] {
   const { values } = columns[0]!;
-  const [all, largest] = [values.reduce((a, b) => a + b, 0), values.reduce((a, b) => Math.max(a, b), 0)];
+  const all = values.reduce((a, b) => a + b, 0);
+  const largest = values.reduce((a, b) => Math.max(a, b), 0);
   if (values.length < 3 || !(all > 0 && all < (limits.levels + 2) * largest)) return [];
   const [total, ...rest] = sortRows(values) as [number, ...number[]];
   return [undefined, ...rest.slice(0, limits.omitted)].flatMap((omitted) => {
@@ -111,7 +112,8 @@ function listSumsOfFew(columns: readonly Amounts[], searchCount: number): readon
 
 /** Sums of `partCount` of the first `size` rows of `order`. Those for the first row may also have one smaller part. */
 function searchPool(values: Float64Array, order: readonly number[], partCount: number, size: number) {
-  const [plain, completed] = [[] as Sum[], [] as Sum[]];
+  const plain = [] as Sum[];
+  const completed = [] as Sum[];
   const poolSize = Math.min(size, order.length);
   const parts: number[] = [];
   function extend(total: number, from: number, missing: number): void {
@@ -146,7 +148,8 @@ const countChoices = (size: number, count: number): number =>
 
 /** The row whose value is nearest to `wanted`, among those from the position `from` in the descending `order`. */
 function findNearest(values: Float64Array, order: readonly number[], from: number, wanted: number): number {
-  let [low, high] = [from, order.length - 1];
+  let low = from;
+  let high = order.length - 1;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (values[order[middle]!]! + values[order[middle + 1]!]! > 2 * wanted) low = middle + 1;

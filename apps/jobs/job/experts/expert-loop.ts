@@ -242,7 +242,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
       contribution.fault !== undefined
     ) {
       return false;
-}
+    }
     if (membership.reviewed.has(contribution.id) || judged.has(contribution.id)) return false;
     const view = space.view();
     // After requesting a change, the expert reviews again only once the author has responded.

@@ -80,7 +80,10 @@ function joinJob(
     expert.join !== undefined && (expert.review ?? expert.resolve) === undefined
       ? undefined
       : createExpertLoop({
-          ...{ expert, membership, call, pass },
+          expert,
+          membership,
+          call,
+          pass,
           promised: () => (expert.join === undefined ? listOwed(at) : []),
           post: (actions) => post(actions, expert),
         }),

@@ -118,7 +118,8 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
 
   function receive(message: Delivered): void {
     if (message.space !== space.id) return;
-    const [from, atMs] = [message.from as Did, Date.now()];
+    const from = message.from as Did;
+    const atMs = Date.now();
     const { consent, intention, released } = readJobMessage(message);
     if (message.to === self && consent !== undefined) {
       step({

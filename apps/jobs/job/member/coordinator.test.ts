@@ -6,7 +6,14 @@ import { type CoordinatorComponents, createCoordinator } from './coordinator.ts'
 
 const [asker, ann, ben] = ['asker', 'ann', 'ben'] as [Did, Did, Did];
 const goal = {
-  ...{ amp: '1', id: 'goal', mesh: 'm', type: 'broadcast', from: asker, at: 0, ttlMs: 1, sig: '' },
+  amp: '1',
+  id: 'goal',
+  mesh: 'm',
+  type: 'broadcast',
+  from: asker,
+  at: 0,
+  ttlMs: 1,
+  sig: '',
   query: 'a journey',
   requirements: [{ id: 'hotel', text: 'a hotel' }],
   context: { team: { providers: { hotel: [ben] }, witnesses: [ann, ben] } },

@@ -21,7 +21,10 @@ export function createReports(emit: (report: JobReport) => void, readEntries: ()
   function take(): JobReport {
     clearTimeout(timer);
     const all = Object.keys(usage).length > 0 ? [usage, ...messages] : messages;
-    [usage, messages, timer, waitMs] = [{}, [], undefined, Infinity];
+    usage = {};
+    messages = [];
+    timer = undefined;
+    waitMs = Infinity;
     return {
       entries: readEntries().map(({ space: _, from: __, name: ___, ...entry }) => entry),
       messages: all,

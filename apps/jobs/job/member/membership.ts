@@ -66,7 +66,10 @@ export function openMembership(components: MembershipComponents): { membership: 
     onProblem,
   });
   const coordinator = createCoordinator({
-    ...{ agent, space, onNote, onProblem },
+    agent,
+    space,
+    onNote,
+    onProblem,
     isDirect: direct !== undefined,
     integrate: async (parts) => integrate?.(parts),
     onLease() {
@@ -127,7 +130,16 @@ export function openMembership(components: MembershipComponents): { membership: 
   }
 
   const membership: Membership = {
-    ...{ agent, space, signal, direct, claims, heartbeat, reviewed, postNote, onNote, onProblem },
+    agent,
+    space,
+    signal,
+    direct,
+    claims,
+    heartbeat,
+    reviewed,
+    postNote,
+    onNote,
+    onProblem,
     isCoordinator: () => coordinator.isHolder,
     onChange: (listener) => void listeners.push(listener),
     onLease(work) {

@@ -5,7 +5,8 @@ import type { Followed } from '../../../sources/follow/follow-sources.ts';
 import { listFurtherNames, type Terms } from '../../../sources/follow/match-clue.ts';
 import { type ClueComponents, type Holder, type Seed, scoreMin } from './follow-clues.ts';
 
-const [foundMax, recalledMax] = [2, 3];
+const foundMax = 2;
+const recalledMax = 3;
 
 /**
  * Returns the facts of the brief, and then the passages that share a name with a holder's note. Other words are ignored,

@@ -162,7 +162,9 @@ export async function poolAmong(
   if (holders.length === 0) return {};
   const onProblem = () => undefined;
   const run = {
-    ...{ agent, id: makeId(), budget: createJobBudget(agent, undefined, onProblem) },
+    agent,
+    id: makeId(),
+    budget: createJobBudget(agent, undefined, onProblem),
     init: { query: asked.question, options: [...asked.options] },
     // Pooling ends halfway to the deadline.
     deadlineAtMs: Date.now() + 2 * asked.timeoutMs,

@@ -49,13 +49,16 @@ export async function gatherBids(
     }
     return {
       ...(bidder.identity && { identity: bidder.identity }),
-      ...{ agent: did, name, offer: bidder.bid!.offer, confidence: 0, similarity: 0, isDirect: true },
-      ...{
-        provides: [],
-        requires: [],
-        reads: [],
-        bid: { ...standing[at], load: countOpenCalls(did, init.query) },
-      },
+      agent: did,
+      name,
+      offer: bidder.bid!.offer,
+      confidence: 0,
+      similarity: 0,
+      isDirect: true,
+      provides: [],
+      requires: [],
+      reads: [],
+      bid: { ...standing[at], load: countOpenCalls(did, init.query) },
     };
   });
   const [fits, ...replies] = await Promise.all([

@@ -305,7 +305,10 @@ export async function answerWithPassages(
   const part = { id: `${passagesPart}found`, text: 'Passages' };
   const label = { privateOwners: owners };
   const { space } = await connectSpace(agent, [agent.did], {
-    ...{ goal: init.query, requirements: [part], thread: id, awaited: [] },
+    goal: init.query,
+    requirements: [part],
+    thread: id,
+    awaited: [],
     ...(owners.length > 0 && { policy: label, context: label }),
   });
   try {

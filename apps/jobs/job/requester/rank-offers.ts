@@ -68,8 +68,13 @@ export function toBid(
 ): TeamBid {
   return {
     ...bid!,
-    ...{ agent, name, can: oneLine(offer, 1_000), fit: Math.min(1, Math.max(0, fit)) },
-    ...{ reputation: unknownQuality.mean, trace: 0, score: 0 },
+    agent,
+    name,
+    can: oneLine(offer, 1_000),
+    fit: Math.min(1, Math.max(0, fit)),
+    reputation: unknownQuality.mean,
+    trace: 0,
+    score: 0,
     ...(sharedModel && { sharedModel }),
   };
 }
@@ -115,8 +120,12 @@ export async function keepProven<Offer extends Rival>(
   const rivals = offers.filter((offer) => byPart.get(partOf(offer))!.length > 1).slice(0, candidatesMax);
   if (rivals.length === 0) return offers;
   const facts = rivals.map(({ agent: did, name, confidence }) => ({
-    ...{ agent: did, name, match: confidence },
-    ...{ price: 0, load: 0, reads: 0 },
+    agent: did,
+    name,
+    match: confidence,
+    price: 0,
+    load: 0,
+    reads: 0,
   }));
   const { order, qualities } = await askNode(agent, init, facts, undefined);
   const best = order.map((at) => rivals[at]!).find(({ suffices }) => suffices === true);

@@ -73,7 +73,8 @@ const answerTokensMin = 50;
 /** The smallest window in use is 2,048 tokens, so a shorter prompt needs no request for the server's window. */
 const alwaysFittingTokens = 1_024;
 /** Three reductions cover a tokenizer that counts four times the estimate, as with digits. */
-const [fitAttemptsMax, shrinkFactor] = [4, 0.6];
+const fitAttemptsMax = 4;
+const shrinkFactor = 0.6;
 /** Some hosted models refuse a higher limit for the answer. */
 const limitTokensMax = 16_384;
 /** The half-life of a model's track record, so that a model that did badly gets another chance. */

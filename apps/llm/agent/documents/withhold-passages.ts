@@ -62,7 +62,8 @@ function removeCopies(text: string, passages: Iterable<string>): string {
       }
     }
   }
-  let [kept, from] = ['', 0];
+  let kept = '';
+  let from = 0;
   for (const [at, match] of matches.entries()) {
     if (!isCopied[at]) continue;
     if (!isCopied[at - 1]) kept += `${text.slice(from, match.index)}[passage withheld]`;

@@ -100,7 +100,9 @@ async function decideAmong(
     stated.map(({ did, weight }) => [did, Math.max(hasAnswered ? 1 : 2, weight)]),
   );
   const wanted = {
-    ...{ ...head, isConflict: false, options },
+    ...head,
+    isConflict: false,
+    options,
     voters: [...new Set([self, ...stated.map(({ did }) => did)])],
     decided: { [self]: '', ...(tally.needsReading ? {} : own) } as Record<string, string>,
     ...(hasWeights && { weights }),

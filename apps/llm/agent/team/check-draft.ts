@@ -204,7 +204,8 @@ async function repeatsRules(member: Member, text: string, known: readonly string
   const [all, own, unknown] = [[], known, [...known, ...rules]].map(
     (texts) => listOwnWords(text, texts).length,
   );
-  const [ofRules, ofSources] = [own! - unknown!, all! - own!];
+  const ofRules = own! - unknown!;
+  const ofSources = all! - own!;
   return ofRules >= Math.max(echo.wordsMin, echo.shareMin * all!, 2 * ofSources);
 }
 

@@ -3,7 +3,9 @@
 import type { Evidence, Poll } from '../../../../protocol/job/messages.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 
-export const [conflictWord, missingWord, generalWord] = ['CONFLICT', 'MISSING', 'GENERAL'];
+export const conflictWord = 'CONFLICT';
+export const missingWord = 'MISSING';
+export const generalWord = 'GENERAL';
 export const controlWords = [conflictWord, missingWord, generalWord];
 
 export const conflictRule = `If sources contradict each other on a fact that the answer depends on, follow the best one, and end with one line that lists each side with its sources, your choice first; "you" is your own knowledge. Example: ${conflictWord}: 12 km [2][you] | 15 km [1]`;

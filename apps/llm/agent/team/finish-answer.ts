@@ -149,7 +149,8 @@ function describeUnusedVersions(
     .filter(({ later, isReference }) => !isReference || (isRival(later) && !isInPassing(later)))
     .filter(({ earlier, later }) => isUsed(earlier) && !isUsed(later))
     .map(({ earlier, later, isReference }) => {
-      const [unused, cited] = [seen[later]!.file, seen[earlier]!.file];
+      const unused = seen[later]!.file;
+      const cited = seen[earlier]!.file;
       return `${unused} ${isReference ? `refers to ${cited} and may change` : `is later than ${cited} and may replace`} it, but this answer does not use it.`;
     });
 }

@@ -147,7 +147,12 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
     const asked = factsCallSchema.parse(value);
     let spent: Spending = {};
     const context: CallContext = {
-      ...{ id: asked.job, asker: from, request: asked.question, signal, trace, payer },
+      id: asked.job,
+      asker: from,
+      request: asked.question,
+      signal,
+      trace,
+      payer,
       left: () => findRemainder(asked.budget, spent),
       spend(used) {
         spent = addSpending(spent, used);

@@ -229,7 +229,8 @@ export function replanForm(
     example: '{"replan": [{"replaces": 1, "agent": "name", "task": "…"}]}',
     read: ({ replan }) =>
       (replacementsSchema.safeParse(replan).data ?? []).flatMap(({ replaces, agent: name, task }) => {
-        const [bid, earlier] = [bids.find((bid) => bid.name === name), failed[replaces - 1]];
+        const bid = bids.find((bid) => bid.name === name);
+        const earlier = failed[replaces - 1];
         if (bid === undefined || earlier === undefined) return [];
         const subtask = toSubtask(bid.agent, task);
         return {

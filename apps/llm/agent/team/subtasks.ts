@@ -168,7 +168,12 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
       throw new Error(told.join('; ') || `${nameOf(member, task.agent)} does not answer`);
     }
     const outcome = await callForProposals(job.agent, {
-      ...{ to, skills: [], bidMs, leaseMs, endMs, signal: job.signal },
+      to,
+      skills: [],
+      bidMs,
+      leaseMs,
+      endMs,
+      signal: job.signal,
       content: { subtask: { ...order, space: job.space.id } },
       onEvent(event) {
         if (event.kind === 'awarded') award(event.to).catch(job.onProblem);

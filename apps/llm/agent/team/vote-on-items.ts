@@ -18,7 +18,8 @@ const beginMs = 15_000;
 /** A member whose LLM fails this often in a row leaves the rest to others. A refusal of one item does not count. */
 const failuresMax = 3;
 /** An interruption loses the replies of this time at most. */
-const [batchMs, batchSizeMax] = [500, 200];
+const batchMs = 500;
+const batchSizeMax = 200;
 const cutNotice = 'Only its beginning was read, because it exceeds the context window.';
 
 /** Answers the items that need this member's answer, until every item is decided. */
@@ -82,7 +83,8 @@ function batchNotes(member: Member) {
     timer = undefined;
     if (items.length === 0) return;
     const batch = items;
-    [items, postedAtMs] = [[], Date.now()];
+    items = [];
+    postedAtMs = Date.now();
     await postNote(member, { items: batch });
   }
   return {
@@ -142,7 +144,12 @@ export function followItems(member: Member, items: readonly Item[]): () => reado
         const note = byItem.get(index)?.find(({ by }) => by === did);
         return note?.isFailed ? null : note?.text;
       });
-      const state = replies.map((reply, at) => (reply !== undefined ? '+' : isGone[at] ? '-' : ' ')).join('');
+      const state = replies
+        .map((reply, at) => {
+          if (reply !== undefined) return '+';
+          return isGone[at] ? '-' : ' ';
+        })
+        .join('');
       if (known[index]?.state === state) return known[index].tally;
       for (;;) {
         const tally = tallyReplies(voting!, { text: `${view.goal}\n${text}`, options }, replies);

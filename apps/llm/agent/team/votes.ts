@@ -109,7 +109,8 @@ async function holdDirectVote(
   const isPresent = (did: Did) => space.members().includes(did);
   const poll = { ...wanted, voters: wanted.voters.filter(isPresent) };
   const { question } = poll;
-  const [id, closesAt] = [makeId(), Date.now() + durationOf(poll)];
+  const id = makeId();
+  const closesAt = Date.now() + durationOf(poll);
   const voters = poll.voters.map((did) => ({ did, weight: poll.weights?.[did] ?? 1 }));
   const opened = { space: space.id, id, question, options: listOptions(poll), closesAt, voters };
   const decision = await askToSign(member, { step: 'open', ...opened });
@@ -239,7 +240,8 @@ async function attest({ job, self }: Member, poll: Poll, chosen: string): Promis
     poll.options
       .filter(({ label }) => (label === chosen) === isChosen)
       .flatMap(({ evidence }) => evidence.flatMap(({ claim }) => claim ?? []));
-  const [kept, rejected] = [claimsOf(true), claimsOf(false)];
+  const kept = claimsOf(true);
+  const rejected = claimsOf(false);
   const isOthers = (claim: string) => !claim.startsWith(self);
   const conflicts = (await graph.conflicts()) as unknown as readonly { id: string; sides: string[] }[];
   await Promise.all([

@@ -61,10 +61,12 @@ export function serveTools(
       : [];
     if (call === undefined) return usable.filter(({ name }) => names?.includes(name) ?? true).map(describe);
 
-    let [second, count] = [0, 0];
+    let second = 0;
+    let count = 0;
     function onProgress(progress: ToolProgress): void {
       const now = Math.floor(Date.now() / 1_000);
-      [second, count] = [now, now === second ? count + 1 : 1];
+      count = now === second ? count + 1 : 1;
+      second = now;
       // A caller that has gone needs no progress.
       if (count <= progressPerSecondMax) emit?.(progress).catch(() => undefined);
     }

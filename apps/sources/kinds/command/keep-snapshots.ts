@@ -67,7 +67,7 @@ export function keepSnapshots(
       const snapshot = { at: Date.now(), text };
       if (snapshots.slice(-pastCount).filter((snapshot) => snapshot.text === text).length === pastCount) {
         return;
-}
+      }
 
       snapshots.push(snapshot);
       store.save(bucket, `${prefix}${snapshot.at}`, text);

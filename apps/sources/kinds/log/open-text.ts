@@ -47,7 +47,10 @@ export function openText(path: string): OpenText {
       const file = createReadStream('', { fd, start: 0 });
       // The iterator throws the pipeline's errors.
       const gunzip = () => pipeline(file, createGunzip({ chunkSize: 256 * 1024 }), () => undefined);
-      const open = () => (unpacker ? unpackAll(unpacker, path) : isPacked ? gunzip() : file);
+      const open = () => {
+        if (unpacker) return unpackAll(unpacker, path);
+        return isPacked ? gunzip() : file;
+      };
       const readLongHead = () =>
         decodeLines(
           unpacker

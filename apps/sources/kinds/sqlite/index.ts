@@ -172,7 +172,8 @@ function chooseType(declared: string, sample: readonly SqliteCell[]): string {
   // Among numbers, a text is an exception, which the query reports.
   const isText = sample.length > 0 && sample.every((cell) => typeof cell === 'string');
   if (isText || (sample.length === 0 && /DATE|TIME/i.test(declared))) {
-    return /DATETIME|TIMESTAMP/i.test(declared) ? 'TIMESTAMP' : /DATE/i.test(declared) ? 'DATE' : 'VARCHAR';
+    if (/DATETIME|TIMESTAMP/i.test(declared)) return 'TIMESTAMP';
+    return /DATE/i.test(declared) ? 'DATE' : 'VARCHAR';
   }
   const hasFractions = /REAL|FLOA|DOUB/i.test(declared) || sample.some((cell) => typeof cell === 'number');
   return hasFractions ? 'DOUBLE' : 'BIGINT';

@@ -153,7 +153,7 @@ export async function addCell(
 ): Promise<Cell | undefined> {
   if (reference.readsAll || listAll(node).some((syntax) => isSenderColumn(reference, syntax))) {
     return undefined;
-}
+  }
   const cells = reference[kind];
   const key = keyOf(node);
   if (!cells.has(key)) {

@@ -13,7 +13,8 @@ export interface ParticleInit {
 }
 
 /** Clerc and Kennedy's constriction coefficients. */
-const [inertia, attraction] = [0.7298, 1.496];
+const inertia = 0.7298;
+const attraction = 1.496;
 /** Small swarms collapse early, so each move adds a random kick. The traces choose its size, as a share of the bounds. */
 const kicks = new Map([1, 0.3, 0.1, 0.01, 0.001, 0].map((size) => [`kick ${size}`, size]));
 

@@ -50,7 +50,8 @@ export function linksOf(tour: Tour): number[][] {
  * partition crossover.
  */
 export function crossTours(tour: Tour, other: readonly number[][], distance: Distance): Tour {
-  let [result, links] = [tour, linksOf(tour)];
+  let result = tour;
+  let links = linksOf(tour);
   const seen = new Set<number>();
   for (const first of tour) {
     if (seen.has(first) || links[first]!.every((next) => other[first]!.includes(next))) continue;
@@ -74,7 +75,10 @@ export function crossTours(tour: Tour, other: readonly number[][], distance: Dis
     ) {
       path.push(city);
     }
-    if (path.length === tour.length) [result, links] = [path, mixed];
+    if (path.length === tour.length) {
+      result = path;
+      links = mixed;
+    }
   }
   return result;
 }
@@ -102,6 +106,7 @@ export function untangle(
       const d = beside(c, step);
       const ends = (step === 1 ? [a, c] : [b, d]).map((city) => places[city]!);
       for (let low = Math.min(...ends) + 1, high = Math.max(...ends); low < high; low++, high--) {
+        // biome-ignore lint/plugin/one-assignment: a swap
         [tour[low], tour[high]] = [tour[high]!, tour[low]!];
         places[tour[low]!] = low;
         places[tour[high]!] = high;

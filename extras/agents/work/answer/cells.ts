@@ -47,7 +47,8 @@ export function readCells(columns: readonly NamedColumn[]) {
 
   /** Looks up a word: exactly, by stem, and then as a typo. */
   function seek(word: Word): readonly [ReadonlySet<Entry>, fit: number] {
-    const [exact, stemmed] = [index.get(word.plain), index.get(`~${word.stem}`)];
+    const exact = index.get(word.plain);
+    const stemmed = index.get(`~${word.stem}`);
     if (exact !== undefined || stemmed !== undefined) {
       return [exact ?? stemmed!, exact === undefined ? 0.97 : 1];
     }

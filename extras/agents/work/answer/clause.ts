@@ -87,7 +87,8 @@ function readClause(raw: Pieces, table: TableWords) {
   // "The length of a trip" is that of each row.
   const spoken = raw.flatMap((piece, at) => {
     const isEach = piece.tag === 'u' && /^(?:of|per) an?$/i.test(`${raw[at - 2]?.text} ${raw[at - 1]?.text}`);
-    return ' ,;'.includes(piece.tag) ? [] : isEach ? [{ ...piece, tag: 'R' as const }] : [piece];
+    if (' ,;'.includes(piece.tag)) return [];
+    return isEach ? [{ ...piece, tag: 'R' as const }] : [piece];
   });
   const placed = placeAll(spoken, table);
   const pieces = placed.filter((piece) => piece.isLeftOut !== true);
@@ -220,7 +221,8 @@ function mergeTests(first: Test, other: Test): Test | undefined {
   ) {
     return undefined;
   }
-  const [last, next] = [first.days.at(-1)!, other.days[0]!];
+  const last = first.days.at(-1)!;
+  const next = other.days[0]!;
   // "In March in 2024" is one month.
   const isOne = Object.keys(last).every((key) => !(key in next));
   return {

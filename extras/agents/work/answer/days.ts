@@ -7,7 +7,8 @@ import type { Day } from './query.ts';
 import type { Word } from './words.ts';
 
 const { months } = calendarOf('en');
-const [suffix, year] = ['(?: (?:st|nd|rd|th))?', '(?:1[5-9]|20|21)\\d\\d'];
+const suffix = '(?: (?:st|nd|rd|th))?';
+const year = '(?:1[5-9]|20|21)\\d\\d';
 const pattern = new RegExp(
   `^(?:(?:the )?(?<decade>(?:1[5-9]|20)\\d0) s|the (?<short>\\d0) s|q (?<q>[1-4])|(?<nth>${ordinals.slice(0, 4).join('|')}) quarter|(?<weekday>${weekdays.join('|')})s?|` +
     `(?:(?<first>\\d\\d?)${suffix}(?: of)? )?(?<month>${[...months.keys()].join('|')})(?: (?<last>\\d\\d?)${suffix})?)` +
@@ -80,7 +81,8 @@ function numberIn(text: string): number {
 function readFigures(text: string): readonly [Day, number] | undefined {
   const [year = 0, month = 0, last] = text.split('-').map(Number);
   if (text[4] === '-' && last === undefined) return [{ year, month }, 1];
-  const [one, other] = [readDate(text, 'day-first'), readDate(text, 'month-first')];
+  const one = readDate(text, 'day-first');
+  const other = readDate(text, 'month-first');
   // 03/04/2025 is ambiguous, so do not guess.
   if (one !== other && !Number.isNaN(one) && !Number.isNaN(other)) return undefined;
   const date = new Date(Number.isNaN(one) ? other : one);

@@ -9,7 +9,8 @@ import { filterRows } from './run-query.ts';
  * A value is suspicious if it is this many times the next largest, in a column with at least this many values. A lost
  * decimal point gives a factor of 10 or 100.
  */
-const [farFactor, valuesMin] = [8, 20];
+const farFactor = 8;
+const valuesMin = 20;
 
 export function describeFarValue(
   { measure, aggregate, conditions }: Query,

@@ -44,7 +44,8 @@ function applyRule(pieces: Pieces, { pattern, place }: Rule): Pieces {
 
 function rulesFor({ columns, span }: TableWords): readonly Rule[] {
   const rule = (text: string, place: Place): Rule => ({ pattern: new RegExp(text, 'dg'), place });
-  const [before, after] = ['(?:(?<before>[QDN])[pig]*)?(?<not>x)?p*', '(?<unit>U)?(?:[pi]*(?<after>[QDN]))?'];
+  const before = '(?:(?<before>[QDN])[pig]*)?(?<not>x)?p*';
+  const after = '(?<unit>U)?(?:[pi]*(?<after>[QDN]))?';
   return [
     // "The length of the bill" names one column.
     rule('[QN]V?p+[QN]', ([one, ...rest]) => {
@@ -82,7 +83,8 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     rule('(?<by>[ey])[pu]*(?<column>[QNDVRdg])(?:[j,](?<second>[NDVd]))?', placeGroup),
     // "Last month" is the last one in the table, "the last quarter of 2017" that of the year.
     rule('od(?:p*(?<of>@))?', ([end, period], _all, { of }) => {
-      const [isLast, part] = [end!.sign!.order === 'most', period!.sign!.period!];
+      const isLast = end!.sign!.order === 'most';
+      const part = period!.sign!.period!;
       if (span === undefined || !/^(?:last|first)$/i.test(end!.text) || !/year|quarter|month/.test(part)) {
         return undefined;
       }
@@ -158,14 +160,16 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       const named = pickColumn(piece?.columns ?? [], isNumber);
       if (named === undefined) return undefined;
       const test: Test = { type: 'number', compare: 'equal', value: find(matched, '#').value! };
-      return matched.flatMap((other) =>
-        other === piece ? conditionOf(named, [test]) : 'QN'.includes(other.tag) ? other : [],
-      );
+      return matched.flatMap((other) => {
+        if (other === piece) return conditionOf(named, [test]);
+        return 'QN'.includes(other.tag) ? other : [];
+      });
     }),
     // A noun for the rows: "how many requests", "the most films", "the tallest building", but not "the most humidity".
     rule('(?<=[hw=G]|sp*|o)u(?![uQNVR#])|(?<=h)u(?=u)|^u(?=G)', ([piece], all) => {
       const at = all.indexOf(piece!);
-      const [last, next] = [all[at - 1], all[at + 1]];
+      const last = all[at - 1];
+      const next = all[at + 1];
       // "Blue chairs", but "passengers survived".
       if (next?.tag === '=' && !/s$|^(?:people|children)$/.test(piece!.text)) return undefined;
       // In "paid late" or "did Tom cancel", the word is a predicate and not a noun for the rows.
@@ -255,7 +259,8 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     // "Average revenue per order" needs no grouping if each row is an order. "The best by revenue" names the measure.
     if (column!.tag === 'R') return [];
     if (by!.tag === 'y' && column!.tag === 'Q' && all.some((piece) => piece.tag === 'o')) return [column!];
-    const [group, and] = [groupOf(column!, columns), second && groupOf(second, columns)];
+    const group = groupOf(column!, columns);
+    const and = second && groupOf(second, columns);
     if (group === undefined) return undefined;
     const named = columns.find((column) => column.column === group.column);
     if (named?.isKey === true && !named.isQuantity && group.period === undefined) return [];

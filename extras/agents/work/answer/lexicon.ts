@@ -100,15 +100,17 @@ export interface Sign {
 }
 
 const aggregate = (...aggregates: readonly Aggregate[]): Sign => ({ tag: 'a', aggregates });
-const [most, least] = [{ tag: 'o', order: 'most' } as const, { tag: 'o', order: 'least' } as const];
-const [any, often] = [{ hints: ['*'] }, { isCount: true, hints: ['visits', 'frequency'] }];
-const [mostOften, leastOften] = [
-  { ...most, ...often },
-  { ...least, ...often },
-];
+const most = { tag: 'o', order: 'most' } as const;
+const least = { tag: 'o', order: 'least' } as const;
+const any = { hints: ['*'] };
+const often = { isCount: true, hints: ['visits', 'frequency'] };
+const mostOften = { ...most, ...often };
+const leastOften = { ...least, ...often };
 const inTime = { hints: ['@date', 'year'] };
-const [above, below] = [{ compare: 'above' }, { compare: 'below' }] as const;
-const [from, upto] = [{ compare: 'from' }, { compare: 'upto' }] as const;
+const above = { compare: 'above' } as const;
+const below = { compare: 'below' } as const;
+const from = { compare: 'from' } as const;
+const upto = { compare: 'upto' } as const;
 const deaths = ['deaths', 'killed', 'casualties', 'fatalities', '-survived', '-alive'];
 
 const plainSigns: readonly (readonly [words: string, sign: Sign])[] = [

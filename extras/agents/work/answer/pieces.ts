@@ -148,7 +148,8 @@ export function tagOfColumn(finds: readonly ColumnFind[]): Tag {
 function readNamedCell(span: readonly Word[], { cells, columns }: TableWords): Reading | undefined {
   for (const at of [1, span.length - 1]) {
     for (const isTurned of [false, true]) {
-      const [left, right] = [span.slice(0, at), span.slice(at)];
+      const left = span.slice(0, at);
+      const right = span.slice(at);
       const [name, cell] = isTurned ? [right, left] : [left, right];
       const named = findColumns(name, columns).filter((column) => column.fit >= 0.75);
       const { finds: found, fit } = cells.find(cell);

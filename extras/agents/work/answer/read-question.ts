@@ -41,7 +41,8 @@ export function readTableQuestion(question: string, table: TableWords): Understa
  */
 function isAboutTable(chars: string, { columns }: TableWords): boolean {
   const countOf = (tags: RegExp): number => chars.match(tags)?.length ?? 0;
-  const [known, strange] = [countOf(columns.length > 0 ? /[QNDVRd@#=]/g : /[ahmos]/g), countOf(/u/g)];
+  const known = countOf(columns.length > 0 ? /[QNDVRd@#=]/g : /[ahmos]/g);
+  const strange = countOf(/u/g);
   const isKnown = known > 0 && known + countOf(/[aho]/g) >= strange;
   return isKnown || (strange < 2 && /[ahmos]/.test(chars));
 }
@@ -299,7 +300,8 @@ function readAggregates(clause: Clause, wanted: readonly Aggregate[]): Parts {
 /** Interprets a question that asks for cells, such as "What is Anna's job?" or "Which customers are in Spain?" */
 function readCells(clause: Clause): Parts {
   const { measures, subjects, conditions, chars, columns, rowNoun } = clause;
-  const [measure, group] = [measureOf(clause), groupOf(clause)];
+  const measure = measureOf(clause);
+  const group = groupOf(clause);
   const isAsked = conditions.length > 0 || group !== undefined;
   if (measure !== undefined && !isAsked && measures.length > 0) {
     return `Ask for the total, the average, the largest or the smallest ${measure.column.name}.`;

@@ -119,7 +119,8 @@ function settle({ aggregate, measure, order, group }: Query, rows: readonly numb
 function compute({ aggregate, measure, other, change }: Figure, rows: readonly number[]): number {
   if (aggregate === 'count' || measure === undefined) return rows.length;
   if (aggregate === 'distinct') return filledOf(measure, rows).length;
-  const [own, others] = [measure.values, (other ?? measure).values];
+  const own = measure.values;
+  const others = (other ?? measure).values;
   const filled = own && others ? rows.filter((row) => !Number.isNaN(own[row]! + others[row]!)) : [];
   const values = filled.map((row) => own![row]!);
   if (values.length === 0) return Number.NaN;
@@ -165,7 +166,8 @@ function compare(value: number, how: Compare, other: number): boolean {
 /** Compares a timestamp with a named day. A day without a year matches in every year. */
 function fits(atMs: number, how: Compare, day: Day): boolean {
   const date = new Date(atMs);
-  const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + 1];
+  const year = date.getUTCFullYear();
+  const month = date.getUTCMonth() + 1;
   const asked = [day.decade, day.year, day.quarter, day.month, day.day, day.weekday];
   const own = [year - (year % 10), year, Math.ceil(month / 3), month, date.getUTCDate(), date.getUTCDay()];
   const at = asked.findIndex((part, index) => part !== undefined && part !== own[index]);
@@ -187,7 +189,8 @@ function namePeriod(atMs: number, cell: string, period: AskedPeriod): string {
   if (Number.isNaN(atMs)) return '';
   // "March" without a year, and a year alone.
   if (/^(?:\p{L}+|\d{4})$/u.test(cell) && /day|month|year/.test(period)) return cell;
-  const [date, text] = [new Date(atMs), new Date(atMs).toISOString()];
+  const date = new Date(atMs);
+  const text = new Date(atMs).toISOString();
   const monday = new Date(atMs - ((date.getUTCDay() + 6) % 7) * 86_400_000);
   const [decade, year, month, day] = [3, 4, 7, 10].map((length) => text.slice(0, length));
   const names: Record<AskedPeriod, string> = {

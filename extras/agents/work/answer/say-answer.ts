@@ -36,7 +36,9 @@ const figureOf = (outcome?: QueryOutcome): number =>
   outcome?.value ?? outcome?.entries?.[0]?.value ?? Number.NaN;
 
 /** The limits for groups in a table, for runners-up when only the first was requested, and for groups in a sentence. */
-const [shownMax, rivalsMax, toldMax] = [12, 5, 6];
+const shownMax = 12;
+const rivalsMax = 5;
+const toldMax = 6;
 
 export function wordAnswer(
   query: Query,
@@ -50,7 +52,8 @@ export function wordAnswer(
   const { order, group, measure, aggregate } = query;
   const { kind, entries = [], value = Number.NaN, aggregate: made } = outcome;
   const figures = createFigures(query, outcome);
-  const [what, where] = [describeMeasure(query, outcome), describeWhere(query.conditions)];
+  const what = describeMeasure(query, outcome);
+  const where = describeWhere(query.conditions);
   const isMany = kind === 'groups' && entries.length > (order === undefined ? toldMax : 1);
   const sentence = wordSentence();
   return {

@@ -41,7 +41,8 @@ function readGroups(text: string): Groups {
   return groups;
 }
 
-const [sameGroups, nearGroups] = [readGroups(synonyms), readGroups(related)];
+const sameGroups = readGroups(synonyms);
+const nearGroups = readGroups(related);
 
 function share(groups: Groups, left: string, right: string): boolean {
   return groups.get(left)?.some((group) => groups.get(right)?.includes(group)) === true;

@@ -39,7 +39,8 @@ export function histogram(told: {
     draw: (scale) =>
       counts
         .map((count, bin) => {
-          const [left, right] = [scale.x(axis.min + bin * width), scale.x(axis.min + (bin + 1) * width)];
+          const left = scale.x(axis.min + bin * width);
+          const right = scale.x(axis.min + (bin + 1) * width);
           return count === 0 ? '' : bar(left, right - 1, scale.y(count), scale.bottom, palette.main);
         })
         .filter((element) => element !== '')
@@ -190,7 +191,8 @@ export function scatter(told: {
       for (let row = 0; row < xs.length; row += stride) {
         dots.push(`<circle cx="${n(scale.x(xs[row]!))}" cy="${n(scale.y(ys[row]!))}" r="2.5"/>`);
       }
-      const [from, to] = [x.min, x.max];
+      const from = x.min;
+      const to = x.max;
       const at = (place: number): string =>
         `${n(scale.x(place))} ${n(scale.y(clamp(line.intercept + line.slope * place, y)))}`;
       return `<g fill="${palette.main}" fill-opacity="0.45">\n${dots.join('\n')}\n</g>\n<path d="M${at(from)}L${at(to)}" stroke="${palette.accent}" stroke-dasharray="6 4" fill="none"/>`;

@@ -81,7 +81,8 @@ export type Language = 'English' | 'German' | 'unknown';
 export function guessLanguage(words: readonly string[]): Language {
   const share = (stops: ReadonlySet<string>): number =>
     words.filter((word) => stops.has(word.toLowerCase())).length / Math.max(1, words.length);
-  const [en, de] = [share(englishWords), share(germanWords)];
+  const en = share(englishWords);
+  const de = share(germanWords);
   if (Math.max(en, de) < 0.15) return 'unknown';
   return en >= de ? 'English' : 'German';
 }

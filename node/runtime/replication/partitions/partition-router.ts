@@ -36,7 +36,8 @@ export class PartitionRouter {
   setRoutes(routes: readonly QueueRoute[]): void {
     this.#routes = new Map(routes.map((route) => [route.queue, route]));
     for (const [name, queue] of this.#queues) {
-      const [old, route] = [queue.links.route, this.#routes.get(name)];
+      const old = queue.links.route;
+      const route = this.#routes.get(name);
       if (route?.set.id === old.set.id) {
         queue.links.route = route;
         for (const index of queue.links.logs.keys()) {

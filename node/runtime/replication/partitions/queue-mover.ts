@@ -147,7 +147,8 @@ export class QueueMover {
 
   async #borrow(queue: string, set: PartitionSet, role: 'follow' | 'lead'): Promise<HeldPartition[]> {
     const { clock } = this.#parts.core;
-    let [logs, workedAtMs]: [HeldPartition[], number] = [[], clock.nowMs()];
+    let logs: HeldPartition[] = [];
+    let workedAtMs: number = clock.nowMs();
     await this.#until(() => {
       // A copy that turns out to be outdated is replaced by a new one.
       logs = listLogNames(set).map((log, index) =>

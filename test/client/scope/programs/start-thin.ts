@@ -97,7 +97,7 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
   }
   for (const replyName of replyNames) {
     handlers[replyName] = (value, context) => definition[replyName]!(value, selfIn(context));
-}
+  }
 
   for (const { skill, handler } of served as readonly Frame[]) {
     handlers[skill.name] = async (input, context) => {

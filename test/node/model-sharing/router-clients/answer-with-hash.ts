@@ -54,7 +54,11 @@ function toResponse({ model, text, tool }: Reply) {
     ? { type: 'function_call', call_id: 'c1', ...tool }
     : { type: 'message', role: 'assistant', content: [{ type: 'output_text', text, annotations: [] }] };
   const whole = {
-    ...{ id: `resp_${randomUUID()}`, object: 'response', created_at: 1, model, status: 'completed' },
+    id: `resp_${randomUUID()}`,
+    object: 'response',
+    created_at: 1,
+    model,
+    status: 'completed',
     output: [{ id: 'item1', status: 'completed', ...item }],
   };
   const events = [

@@ -218,7 +218,8 @@ export class Lone {
   /** What it voted: the value, null for nil, undefined for nothing yet. */
   saidValue(type: Vote['type'], round: number): string | null | undefined {
     const vote = this.said(type, round);
-    return vote === undefined ? undefined : vote.value === null ? null : vote.value.slice('id:'.length);
+    if (vote === undefined) return undefined;
+    return vote.value === null ? null : vote.value.slice('id:'.length);
   }
 
   certificatesSent(kind: Certificate['kind']): Certificate[] {

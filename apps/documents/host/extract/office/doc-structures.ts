@@ -67,7 +67,8 @@ export function readPieces(table: Buffer) {
   return Array.from({ length: count }, (_, piece) => {
     const place = list.readUInt32LE(4 * (count + 1) + 8 * piece + 2);
     const isNarrow = (place & 0x40000000) !== 0;
-    const [start, end] = [list.readUInt32LE(4 * piece), list.readUInt32LE(4 * piece + 4)];
+    const start = list.readUInt32LE(4 * piece);
+    const end = list.readUInt32LE(4 * piece + 4);
     return { start, end, width: isNarrow ? 1 : 2, offset: isNarrow ? (place & 0x3fffffff) / 2 : place };
   });
 }
@@ -101,7 +102,8 @@ export function readRuns(index: Buffer, main: Buffer, kind: 'character' | 'parag
     }
   }
   return (offset: number): FormatRun | undefined => {
-    let [low, high] = [0, runs.length];
+    let low = 0;
+    let high = runs.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (runs[middle]!.end <= offset) low = middle + 1;
@@ -169,7 +171,8 @@ export function readLists(definitions: Buffer, uses: Buffer): DocList[] {
     const list = { id, levels: [...(byId.get(id) ?? [])], restarts: new Map<number, number>() };
     at += 4;
     for (let left = uses[4 + 16 * use + 12]!; left > 0 && at + 8 <= uses.length; left--) {
-      const [start, flags] = [uses.readInt32LE(at), uses[at + 4]!];
+      const start = uses.readInt32LE(at);
+      const flags = uses[at + 4]!;
       at += 8;
       if (flags & 0x20) list.levels[flags & 15] = readLevel(uses);
       if (flags & 0x10) list.restarts.set(flags & 15, flags & 0x20 ? list.levels[flags & 15]!.start : start);

@@ -31,12 +31,14 @@ export function formatNumber(number: number, format = 'decimal'): string {
   if (format === 'none' || format === 'bullet') return '';
   if (format === 'decimalZero') return String(number).padStart(2, '0');
   if (!/^(low|upp)er(Letter|Roman)$/.test(format) || !(number >= 1 && number < 4_000)) return String(number);
-  let [text, rest] = ['', number];
+  let text = '';
+  let rest = number;
   if (format.endsWith('Letter')) {
     text = String.fromCharCode(97 + ((number - 1) % 26)).repeat(Math.ceil(number / 26));
   } else {
     for (const [numeral, value] of numerals) {
-      [text, rest] = [text + numeral.repeat(rest / value), rest % value];
+      text = text + numeral.repeat(rest / value);
+      rest = rest % value;
     }
   }
   return format.startsWith('upper') ? text.toUpperCase() : text;

@@ -66,7 +66,7 @@ export function readDoc(streams: Streams, reading: Reading): Content {
 
   function inherited(code: number, style: number | undefined): Buffer | undefined {
     for (
-      let [at, step] = [styles[style ?? -1], 0];
+      let at = styles[style ?? -1], step = 0;
       at !== undefined && step < inheritanceMax;
       at = styles[at.base], step++
     ) {
@@ -120,7 +120,8 @@ export function readDoc(streams: Streams, reading: Reading): Content {
       const text = width === 1 ? iconv.decode(stored, 'cp1252') : stored.toString('utf16le');
       for (let at = 0; at < text.length; at++) {
         const code = text.charCodeAt(at);
-        const [character, paragraph] = [characterAt(first + at * width), paragraphAt(first + at * width)];
+        const character = characterAt(first + at * width);
+        const paragraph = paragraphAt(first + at * width);
         const property = (name: number) =>
           character?.properties.get(name) ??
           inherited(name, character?.properties.get(codes.characterStyle)?.readUInt16LE(0)) ??
@@ -140,7 +141,7 @@ export function readDoc(streams: Streams, reading: Reading): Content {
         } else if (fields.some((field) => field !== undefined)) {
           fields[fields.length - 1] = fields.at(-1)?.concat(text[at]!);
         } else if (isOn(codes.deleted) || (isOn(codes.hidden) && code > 32 && skipHidden(reading, 'text'))) {
-          continue;
+          // Deleted and hidden text is left out.
         } else if (code === 1 || code === 8) {
           reading.pictures.add('pictures');
         } else if (code === 2) {

@@ -132,7 +132,8 @@ function readChart(chart: Element, source: DrawingSource): Block[] {
       textOf(findAll(holder, 'c:formatCode')[0]).replaceAll(/"[^"]*"|\[[^\]]*\]/g, ''),
     );
     for (const point of findAll(holder, 'c:pt')) {
-      const [at, text] = [Number(point.attributes.idx), textOf(point).trim()];
+      const at = Number(point.attributes.idx);
+      const text = textOf(point).trim();
       const date = new Date(isDate ? (Number(text) - 25_569) * 86_400_000 : Number.NaN);
       const value =
         date.toJSON()?.slice(0, 10) ??

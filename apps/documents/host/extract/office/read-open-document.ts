@@ -36,7 +36,7 @@ function indexStyles(...roots: readonly Element[]) {
   return ({ attributes }: Element, property: string): string | undefined => {
     const name =
       attributes['text:style-name'] ?? attributes['draw:style-name'] ?? attributes['table:style-name'];
-    for (let [style, step] = [styles.get(name), 0]; style !== undefined && step < inheritanceMax; step++) {
+    for (let style = styles.get(name), step = 0; style !== undefined && step < inheritanceMax; step++) {
       const holder = elementsOf(style).find((element) => property in element.attributes);
       if (holder !== undefined) return holder.attributes[property];
       style = styles.get(style.attributes['style:parent-style-name']);
@@ -46,7 +46,8 @@ function indexStyles(...roots: readonly Element[]) {
 }
 
 export function readOpenDocument(parts: Package, reading: Reading): Content {
-  const [content, common] = [parts.xml('content.xml'), parts.xml('styles.xml')];
+  const content = parts.xml('content.xml');
+  const common = parts.xml('styles.xml');
   const styleOf = indexStyles(common, content);
   const listStyles = new Map(
     [common, content]

@@ -72,17 +72,19 @@ export function readPpt(streams: Streams, reading: Reading): Content {
   }
   // Each save appends the changed slides, and the newest position of a slide counts.
   const offsets = new Map<number, number>();
-  for (let [edit, before] = [lastEdit as Atom | undefined, stream.length]; edit !== undefined;) {
+  for (let edit = lastEdit as Atom | undefined, before = stream.length; edit !== undefined;) {
     const directory = atomAt(edit.data.readUInt32LE(12))?.data ?? Buffer.alloc(0);
     for (let at = 0; at < directory.length; at += 4) {
-      const [first, count] = [directory.readUInt32LE(at) & 0xfffff, directory.readUInt32LE(at) >>> 20];
+      const first = directory.readUInt32LE(at) & 0xfffff;
+      const count = directory.readUInt32LE(at) >>> 20;
       for (let id = first; id < first + count; id++) {
         at += 4;
         if (!offsets.has(id)) offsets.set(id, directory.readUInt32LE(at));
       }
     }
     const previous = edit.data.readUInt32LE(8);
-    [edit, before] = [previous > 0 && previous < before ? atomAt(previous) : undefined, previous];
+    edit = previous > 0 && previous < before ? atomAt(previous) : undefined;
+    before = previous;
   }
   const document = childrenOf(atomAt(offsets.get(lastEdit.data.readUInt32LE(16))));
   const [slides = [], masters = [], notes = []] = [0, 1, 2].map((instance) =>
@@ -158,7 +160,8 @@ export function readPpt(streams: Streams, reading: Reading): Content {
 function split(data: Buffer, countMax = Number.POSITIVE_INFINITY): Atom[] {
   const atoms: Atom[] = [];
   for (let at = 0; at + 8 <= data.length && atoms.length < countMax; at += 8 + data.readUInt32LE(at + 4)) {
-    const [head, type] = [data.readUInt16LE(at), data.readUInt16LE(at + 2)];
+    const head = data.readUInt16LE(at);
+    const type = data.readUInt16LE(at + 2);
     const isContainer = (head & 15) === 15 || type === types.textBox;
     atoms.push({
       type,
@@ -192,7 +195,8 @@ function readText(atoms: readonly Atom[]): Block[] {
   let at = 0;
   for (let covered = 0; covered <= text.length && at + 10 <= style.length;) {
     const mask = style.readUInt32LE(at + 6);
-    [covered, at] = [covered + style.readUInt32LE(at), at + 10];
+    covered = covered + style.readUInt32LE(at);
+    at = at + 10;
     // The list of tab stops begins with its length.
     for (const [bits, bytes] of paragraphFields) if (mask & bits) at += bytes || 2 + 4 * (style[at] ?? 0);
   }

@@ -92,7 +92,12 @@ export function readRtf(bytes: Buffer, reading: Reading): Content {
   const styleNames = new Map<number, string>();
   const stack: State[] = [];
   let state: State = { target: body, font: 0, style: 0, fallbackCount: 1 };
-  let [codePage, fallbackLeft, noteCount, pending, html, isOptional] = [1252, 0, 0, '', '', false];
+  let codePage = 1252;
+  let fallbackLeft = 0;
+  let noteCount = 0;
+  let pending = '';
+  let html = '';
+  let isOptional = false;
   let row = { edges: [0], merges: [] as boolean[] };
 
   function write(text: string): void {

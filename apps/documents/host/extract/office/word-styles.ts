@@ -29,11 +29,7 @@ export class WordStyles {
 
   /** A property of a style or of the styles that it is based on. */
   find(id: string | undefined, ...path: readonly string[]): Element | undefined {
-    for (
-      let [style, step] = [this.#styles.get(id), 0];
-      style !== undefined && step < inheritanceMax;
-      step++
-    ) {
+    for (let style = this.#styles.get(id), step = 0; style !== undefined && step < inheritanceMax; step++) {
       const found = childOf(style, ...path);
       if (found !== undefined) return found;
       style = this.#styles.get(valueAt(style, 'w:basedOn'));

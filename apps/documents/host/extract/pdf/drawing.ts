@@ -62,9 +62,12 @@ export async function readDrawing(page: PdfPage): Promise<Drawing> {
   const saved: (typeof state)[] = [];
   const glyphs: Glyph[] = [];
   const borders: Border[] = [];
-  let [line, offset, area] = [identity, 0, 0];
+  let line = identity;
+  let offset = 0;
+  let area = 0;
   const startLine = (next: Matrix) => {
-    [line, offset] = [next, 0];
+    line = next;
+    offset = 0;
   };
   const moveLine = (x: number, y: number) => startLine(multiply(line, [1, 0, 0, 1, x, y]));
 

@@ -151,7 +151,8 @@ function continues(box: Fragment, last: Fragment, piece: Fragment): boolean {
   // A form may have a box for each character.
   if (piece.isAfterBorder && last.text.trim().length + piece.text.trim().length > 2) return false;
   const gap = gapBetween(box, piece) / Math.max(box.size, piece.size);
-  const [before, after] = [last.text.trim(), piece.text.trim()];
+  const before = last.text.trim();
+  const after = piece.text.trim();
   if (currency.test(after) && /^[^\p{L}]*[\d%)—]$/u.test(before)) return gap < wordGap;
   if (isNumeric(before) && isNumeric(after)) return gap < numberGap;
   return gap < cellGap;
@@ -169,7 +170,8 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
     pieces.flatMap((piece, at) => (piece.isBeforeSpace ? [[piece, pieces[at + 1]]] : [])),
   );
   const isSpaced = (a: Fragment, b: Fragment) => afterSpace.get(a) === b || afterSpace.get(b) === a;
-  let [text, run] = ['', ''];
+  let text = '';
+  let run = '';
   let runScript: 'super' | 'sub' | undefined;
   for (const [at, piece] of ordered.entries()) {
     const rise = (box.y - piece.y) / box.size;
@@ -180,7 +182,11 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
     const space =
       gap > wordGap || gap < -1 || (gap > narrowSpace && isSpaced(ordered[at - 1]!, piece)) ? ' ' : '';
     if (script === runScript) run += space + piece.text;
-    else [text, run, runScript] = [text + writeScript(run, runScript) + space, piece.text, script];
+    else {
+      text = text + writeScript(run, runScript) + space;
+      run = piece.text;
+      runScript = script;
+    }
   }
   const line = (text + writeScript(run, runScript)).replaceAll(/\s+/g, ' ').trim();
   if (!rightToLeft.test(line)) return line;

@@ -62,7 +62,8 @@ function listCandidates({ page, height, layers: [main = [], ...turned] }: PageTe
     return inwards.slice(0, inwards.slice(0, edgeLines).findLastIndex(isApart) + 1);
   });
   const inMargins = [...new Set(edges)].map((line) => {
-    const [text, { y }] = [write(line), line[0]!];
+    const text = write(line);
+    const { y } = line[0]!;
     const isInMargin = y < margin * height || y > (1 - margin) * height;
     const isOutermost = line === lines[0] || line === lines.at(-1);
     const numbered = [...text.slice(0, 300).matchAll(/(?<![\d.,])\d{1,4}(?![.,]?\d)/g)]

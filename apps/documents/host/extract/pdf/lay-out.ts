@@ -66,7 +66,8 @@ function splitAtBreaks(paragraph: readonly Row[], flow: readonly Row[]): Row[][]
   );
   const groups: Row[][] = [];
   for (const [at, row] of paragraph.entries()) {
-    const [above, { text }] = [paragraph[at - 1], row.cells[0]!];
+    const above = paragraph[at - 1];
+    const { text } = row.cells[0]!;
     const wordWidth = row.size * (2 + 0.6 * `${text} `.indexOf(' '));
     const end = above?.cells.at(-1)?.text ?? '';
     const isShort = above !== undefined && rightOf(above) + wordWidth < margin && !/[-‐]$/.test(end);
@@ -95,7 +96,8 @@ function groupParagraphs(parts: readonly (Row | Grid)[]): (Row[] | Grid)[] {
 
 function continues(paragraph: readonly Row[], row: Row, stepMax: number): boolean {
   const above = paragraph.at(-1)!;
-  const [a, b] = [above.cells.at(-1)!, row.cells[0]!];
+  const a = above.cells.at(-1)!;
+  const b = row.cells[0]!;
   if (row.top - above.bottom > stepMax * row.size || Math.abs(a.size - b.size) > 0.12 * b.size) return false;
   if (
     /^[•◦▪■●]/.test(b.text) ||
@@ -141,7 +143,8 @@ function createUnwrapper(fragments: readonly Fragment[]): (text: string) => stri
 
 /** A heading is a short paragraph in larger type than the body, or in another font. Call it in document order. */
 function createHeadingFinder(fragments: readonly Fragment[]) {
-  const [fonts, sizes] = [new Map<string, number>(), new Map<number, number>()];
+  const fonts = new Map<string, number>();
+  const sizes = new Map<number, number>();
   let total = 0;
   for (const { text, font, size } of fragments) {
     fonts.set(font, (fonts.get(font) ?? 0) + text.length);

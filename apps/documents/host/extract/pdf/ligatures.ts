@@ -10,7 +10,8 @@ export const hasArabic = (text: string) => /[\u0600-\u06ff]/.test(text);
 export function createLigatureRepair(glyphs: readonly string[]): (text: string) => string {
   const arabic = glyphs.filter(hasArabic);
   const reverse = (text: string) => [...text].reverse().join('');
-  const [drawn, repaired] = [arabic.join(''), arabic.map(reverse).join('')];
+  const drawn = arabic.join('');
+  const repaired = arabic.map(reverse).join('');
   let position = 0;
   return (text) => {
     if (drawn === repaired) return text;

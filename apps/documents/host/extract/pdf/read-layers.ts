@@ -58,7 +58,8 @@ export async function readLayers(
     const isVertical = item.dir === 'ttb';
     const angle = Math.atan2(vb * a + vd * b, va * a + vc * b) + (isVertical ? Math.PI / 2 : 0);
     const steps = (Math.round(angle / angleStep) + 24) % 24;
-    const [cos, sin] = [Math.cos(steps * angleStep), Math.sin(steps * angleStep)];
+    const cos = Math.cos(steps * angleStep);
+    const sin = Math.sin(steps * angleStep);
     const [x, y] = toPage(e, f);
     const left = x * cos + y * sin;
     const right = left + (isVertical ? item.height : item.width);
@@ -73,10 +74,8 @@ export async function readLayers(
   for (const [at, annotation] of annotations.entries()) {
     const text = writeAnnotation(annotation);
     if (text === '') continue;
-    const [[x1, y1], [x2, y2]] = [
-      toPage(annotation.rect[0], annotation.rect[1]),
-      toPage(annotation.rect[2], annotation.rect[3]),
-    ];
+    const [x1, y1] = toPage(annotation.rect[0], annotation.rect[1]);
+    const [x2, y2] = toPage(annotation.rect[2], annotation.rect[3]);
     const box = {
       left: Math.min(x1, x2),
       right: Math.max(x1, x2),

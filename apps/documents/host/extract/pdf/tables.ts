@@ -62,7 +62,9 @@ function findEnd(rows: readonly Row[], start: number): number {
   if (rows[start]!.cells.length < 2) return end;
   let hasAmounts = rows[start]!.cells.slice(1).some(({ text }) => isAmount(text));
   for (let at = end; at < rows.length && at - end <= labelRowsMax; at++) {
-    const [row, above, lastFull] = [rows[at]!, rows[at - 1]!, rows[end - 1]!];
+    const row = rows[at]!;
+    const above = rows[at - 1]!;
+    const lastFull = rows[end - 1]!;
     const gap = (row.top - above.bottom) / row.size;
     if (gap > rowGapMax) break;
     const [first] = row.cells as [Fragment];
@@ -230,7 +232,8 @@ function spreadNames(row: Row, columns: readonly Column[], below: readonly strin
       : names[distances.indexOf(Math.min(...distances))];
   });
   for (const name of names) {
-    let [from, to] = [nearest.indexOf(name), nearest.lastIndexOf(name)];
+    let from = nearest.indexOf(name);
+    let to = nearest.lastIndexOf(name);
     const offset = () => (columns[from]!.left + columns[to]!.right) / 2 - middle(name);
     while (from >= 0 && from < to && Math.abs(offset()) > 2 * name.size) offset() > 0 ? to-- : from++;
     const own = texts.indexOf(name.text, Math.max(0, from));

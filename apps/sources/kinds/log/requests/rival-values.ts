@@ -42,6 +42,6 @@ export function doubtRivalled(request: Request, unexplained: string): void {
     if ((request.known & bit) === 0 || evidentForm?.test(own)) continue;
     if (tokens.some((token) => form.test(token) && token !== own && token !== `"${own}"`)) {
       request.known &= ~bit;
-}
+    }
   }
 }
