@@ -1,4 +1,5 @@
 /** Makes the call for one input of a batch. */
+
 import type { Agent } from '../../client/connection/index.ts';
 import {
   type Account,
@@ -8,8 +9,8 @@ import {
   type UntypedCaller,
 } from '../../client/internal.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { toLimitedId } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { toLimitedId, writeAccount } from '../../protocol/models/thinking.ts';
 import type { BatchOrder, StoredInput } from './stored-batch.ts';
 
 /** What the calls of one batch share. */
@@ -49,7 +50,6 @@ export function callInput(
   const accountId = call === undefined ? account.id : toLimitedId(call);
   if (call !== undefined) account.openAs(accountId);
   const traceparent = startSpan(undefined).trace;
-  const tracestate = writeAccount({ ...account.address, id: accountId });
 
   async function run(): Promise<string> {
     if (call !== undefined && isRetry) await retryStoredCall(batch, call);
@@ -58,13 +58,13 @@ export function callInput(
     const init = {
       signal,
       traceparent,
-      tracestate,
       onRestart: () => items.splice(0),
       ...keyed,
       ...(order.timeoutMs !== undefined && { timeoutMs: order.timeoutMs }),
     };
     const output = await caller.call(skill, input, init, {
       timeoutMsDefault,
+      account: { ...account.address, id: accountId },
       // The run's agent has the token of the node that runs it, which must not stand in for the owner.
       isAnonymous: true,
       inBatch: { id, owner },

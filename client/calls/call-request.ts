@@ -1,15 +1,12 @@
 /** What a caller asks for, whichever worker gets it. */
-import type { FrameOf, Payer } from '../../protocol/calls/index.ts';
+import type { FrameOf, RequestTerms } from '../../protocol/calls/index.ts';
 import type { TextConsent } from './text-consent.ts';
 
 export interface CallRequest
-  extends Pick<
-    FrameOf<'call'>,
-    'skill' | 'checked' | 'chooser' | 'credential' | 'tracestate' | 'step' | 'part'
-  > {
+  extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential' | 'step' | 'part'> {
   readonly value: unknown;
-  /** @default that of the running handler */
-  readonly payer?: Payer | undefined;
+  /** Without a payer, they get that of the running handler. Their consent is taken from `consent`. */
+  readonly terms?: RequestTerms | undefined;
   readonly timeoutMs: number;
   /** The deadline in Unix ms, if `timeoutMs` has begun earlier. */
   readonly endsAt?: number | undefined;

@@ -1,7 +1,9 @@
 /** A defined agent's vote has one id for all its rounds, which also names its account. */
+
 import type { Did } from '../../protocol/brand.ts';
+import { toAccountAddress } from '../../protocol/calls/index.ts';
 import { type BallotTopic, generalTopic } from '../../protocol/decisions/index.ts';
-import { thinkingLimits, toAccountAddress } from '../../protocol/models/thinking.ts';
+import { thinkingLimits } from '../../protocol/models/thinking.ts';
 
 /** Marks the id of a vote, which may be held again with another replica. */
 export const voteMark = 'amp/vote';

@@ -1,6 +1,8 @@
 /** `work.handOn`: a nested task, which the other agent may refuse. The result returns along the chain of handoffs. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { amountMax } from '../../protocol/budget/amount.ts';
+import { toScopeTerms } from '../../protocol/calls/index.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { findPathFault } from '../../protocol/handoff/index.ts';
 import { toBudget, toSpending } from '../../protocol/work/index.ts';
@@ -33,7 +35,6 @@ export async function handOn(
     gone.abort(describe(`went away: ${reason}`)),
   );
   const limits = Object.entries(work.left()).filter(([, left = amountMax]) => left < amountMax / 2);
-  const { trace, tracestate } = work.mail?.facts ?? {};
 
   try {
     const result = await requestTask(agent, to, content, {
@@ -41,7 +42,8 @@ export async function handOn(
       answerMs,
       deadlineMs: Math.min(handedMsMax, (work.deadlineAt ?? Infinity) - Date.now()),
       budget: toBudget(toSpending(Object.fromEntries(limits))),
-      callFacts: { path, trace, tracestate },
+      callFacts: { path, trace: work.mail?.facts.trace },
+      terms: work.mail && toScopeTerms(work.mail.terms),
       signal: AbortSignal.any([work.signal, gone.signal]),
     });
     if (!result.isOverBudget) return result.content as TeamContent;

@@ -1,5 +1,7 @@
 /** Work as the handler of `serveWork` or of a skill sees it, however it was assigned. */
+
 import type { Did, MessageId } from '../../protocol/brand.ts';
+import type { RequestTerms } from '../../protocol/calls/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { AgentStore, DeliveredOf, TeamContent } from '../connection/index.ts';
@@ -53,6 +55,7 @@ export interface Work extends WorkHand {
   readonly mail?: {
     readonly award: DeliveredOf<'award'>;
     readonly facts: CallFacts;
+    readonly terms: RequestTerms;
     readonly call: Cfp | undefined;
   };
   /** Let another agent do it and wait for what it makes. @throws AmpError AMP-1407 when it does not take it or fails. */

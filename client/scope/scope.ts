@@ -1,12 +1,11 @@
 /**
- * The scope of running work: its signal, its deadline, its trace and its account. Everything that gives work, and waits
+ * The scope of running work: its signal, its deadline, its trace and its request's terms. Everything that gives work, and waits
  * for it, takes them from here. `python/ampmesh/define/scope.py` does the same.
  *
  * A handler's own end cancels nothing. Its requester cancels, and its account limits. So what outlives a success is the
  * agent's own work, and what outlives a failure stays on the account.
  */
-import type { Payer } from '../../protocol/calls/index.ts';
-import { readAccount } from '../../protocol/models/thinking.ts';
+import type { Payer, RequestTerms } from '../../protocol/calls/index.ts';
 import { toPlainSignal } from './plain-signal.ts';
 
 export interface WorkTerms {
@@ -15,10 +14,8 @@ export interface WorkTerms {
   /** Without it, the handler's calls keep their own deadlines. */
   readonly deadlineAt?: number | undefined;
   readonly traceparent: string | undefined;
-  /** It names the account and the chain, if there are any, and never a user or a listener. */
-  readonly tracestate?: string | undefined;
-  /** Who pays for its LLM calls. */
-  readonly payer?: Payer | undefined;
+  /** They never have a user, a listener or consent. */
+  readonly terms?: RequestTerms | undefined;
   /** The requester. */
   readonly from?: string | undefined;
   /** Set in a call with a key, whose deadline moves with each suspension. */
@@ -63,21 +60,24 @@ export function readWorkScope(bound?: WorkScope): WorkScope | undefined {
 
 /** Returns whether the handler leaves a branch that may go on spending after the bill is made. */
 export function endScope(scope: WorkScope, hasFailed: boolean): boolean {
-  const { life, signal, traceparent, tracestate, payer, from } = scope;
+  const { life, signal, traceparent, terms, from } = scope;
   life.isOver = true;
-  if (!hasFailed || readAccount(tracestate) === undefined) return false;
+  if (!hasFailed || terms?.account === undefined) return false;
 
-  life.rest = openWorkScope({ signal: neverAborted(), traceparent, tracestate, payer, from });
+  life.rest = openWorkScope({ signal: neverAborted(), traceparent, terms, from });
   return life.waitCount > 0 && !signal.aborted;
 }
 
 /** Runs the work on a queue's task, which has a payer of its own, also inside a handler. */
 export async function runForPayer<Value>(payer: Payer | undefined, work: () => Value): Promise<Value> {
   const outer = readWorkScope();
-  if (outer !== undefined) return runInWorkScope(payer === outer.payer ? outer : { ...outer, payer }, work);
+  if (outer !== undefined) {
+    const isSame = payer === outer.terms?.payer;
+    return runInWorkScope(isSame ? outer : { ...outer, terms: { ...outer.terms, payer } }, work);
+  }
   if (payer === undefined) return work();
 
-  const scope = openWorkScope({ signal: neverAborted(), traceparent: undefined, payer });
+  const scope = openWorkScope({ signal: neverAborted(), traceparent: undefined, terms: { payer } });
   try {
     return await runInWorkScope(scope, work);
   } finally {

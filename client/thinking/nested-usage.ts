@@ -1,5 +1,5 @@
 /** Keeps a requester's usage honest when a handler passes work on. */
-import { readAccount } from '../../protocol/models/thinking.ts';
+import type { AccountAddress } from '../../protocol/calls/index.ts';
 import { type Agent, makeId } from '../connection/index.ts';
 import { readWorkScope, type WorkLife } from '../scope/index.ts';
 import { sendReport } from './send-report.ts';
@@ -9,7 +9,7 @@ const reports = new WeakMap<WorkLife, Promise<unknown>>();
 
 /** Lists the running handler's agent as one whose spending is unknown. */
 export function reportUnknown(agent: Agent, scope = readWorkScope()): Promise<unknown> | undefined {
-  const account = readAccount(scope?.tracestate);
+  const account = scope?.terms?.account;
   if (scope === undefined || account === undefined) return undefined;
 
   if (!reports.has(scope.life)) {
@@ -22,20 +22,18 @@ export function reportUnknown(agent: Agent, scope = readWorkScope()): Promise<un
 /** Lists a worker that was lost during a call, because the reports of its nested work may be lost too. */
 export function reportLost(
   agent: Agent,
-  tracestate: string | undefined,
+  account: AccountAddress | undefined,
   name: string,
 ): Promise<unknown> | undefined {
-  const account = readAccount(tracestate);
   return account && sendReport(agent, account, { step: 'end', thought: makeId(), name, isUnknown: true });
 }
 
 /** Lists these workers as unknown, unless they report. */
 export async function reportHired(
   agent: Agent,
-  tracestate: string | undefined,
+  account: AccountAddress | undefined,
   workers: readonly { readonly name: string }[],
 ): Promise<void> {
-  const account = readAccount(tracestate);
   if (account === undefined) return;
 
   await Promise.all(workers.map(({ name }) => sendReport(agent, account, { step: 'hired', name })));

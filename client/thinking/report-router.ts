@@ -2,8 +2,8 @@
  * Receives an agent's reports. Each goes to one of its own accounts, or on to the requester of one of its replies.
  * `python/ampmesh/thinking/accounts.py` does the same.
  */
+import type { AccountAddress } from '../../protocol/calls/index.ts';
 import {
-  type AccountAddress,
   type ThinkingReport,
   thinkingMark,
   thinkingReport,

@@ -1,6 +1,7 @@
 /** Finds out whether the requester of a bid, an offer or a ballot still waits for it. */
+import type { AccountAddress } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type AccountAddress, thinkingLimits } from '../../protocol/models/thinking.ts';
+import { thinkingLimits } from '../../protocol/models/thinking.ts';
 import { type Agent, sleep, within } from '../connection/index.ts';
 import { type Delivery, sendReport } from './send-report.ts';
 

@@ -1,6 +1,7 @@
 /** Sends one request to a tool server: as a call, or as a task where calls are not available. */
+
 import type { Did } from '../../protocol/brand.ts';
-import { readTraceContext } from '../../protocol/calls/index.ts';
+import { type RequestTerms, readTraceContext } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { lostAfterMs } from '../../protocol/machines/liveness.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
@@ -25,6 +26,8 @@ export interface ToolRequestInit {
   /** The W3C Trace Context of the call. */
   readonly traceparent?: string | undefined;
   readonly tracestate?: string | undefined;
+  /** @internal */
+  readonly terms?: RequestTerms | undefined;
 }
 
 /** No event tells the sender of a task that its worker has gone. Two checks in a row must miss it. */
@@ -44,7 +47,8 @@ export async function requestServer(
     credential,
     isProgram: init.forLlm !== true && agent.calls.chooser === undefined,
   };
-  const trace = readTraceContext(init);
+  const { traceparent, tracestate } = readTraceContext(init);
+  const terms = { ...init.terms, tracestate };
   const onItem = (item: unknown) => init.onProgress?.(toolProgressSchema.safeParse(item).data ?? {});
   const lostError = (machine?: unknown) =>
     new AmpError(
@@ -64,7 +68,7 @@ export async function requestServer(
       deadlineMs: timeoutMs,
       signal,
       onPartial: onItem,
-      ...(trace.traceparent && { callFacts: { trace: trace.traceparent, tracestate: trace.tracestate } }),
+      ...(traceparent && { callFacts: { trace: traceparent }, terms }),
     });
     return JSON.parse(String((await task.finally(unwatch)).content));
   }
@@ -77,7 +81,8 @@ export async function requestServer(
         value: request,
         timeoutMs,
         signal: init.signal,
-        ...trace,
+        traceparent,
+        terms,
         isIdempotent,
         onItem,
         awayMsMax: 2 * checkMs,

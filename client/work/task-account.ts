@@ -2,6 +2,7 @@
  * The account of one task, which its worker holds. The award's budget then also limits `self.llm` and all nested work,
  * and outlives a requester that moves. `work.spend` and `work.left` are views of it.
  */
+
 import {
   type Amount,
   addAmounts,
@@ -12,14 +13,15 @@ import {
   nothing,
 } from '../../protocol/budget/amount.ts';
 import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
-import { nothingSpent, readAccount, type Spent } from '../../protocol/models/thinking.ts';
+import type { AccountAddress } from '../../protocol/calls/index.ts';
+import { nothingSpent, type Spent } from '../../protocol/models/thinking.ts';
 import { toSpending, toStatedAmount } from '../../protocol/work/index.ts';
 import { type Agent, makeId } from '../connection/index.ts';
 import { Account, sendReport } from '../thinking/index.ts';
 
 export interface TaskAccountInit {
-  /** The requester's. If it names an account, that one gets all reports too. */
-  readonly tracestate?: string | undefined;
+  /** The requester's account, which gets all reports too. */
+  readonly outer?: AccountAddress | undefined;
   /** Without it, the work reports only to the requester's account. */
   readonly ceiling?: Ceiling | undefined;
   /** The handler reports all its LLM calls. Any other has an unknown bill, unless it calls `spend`. */
@@ -30,7 +32,7 @@ const noUsage = { calls: 0, unknown: [] };
 
 export class TaskAccount {
   /** For the handler's scope. */
-  readonly tracestate: string | undefined;
+  readonly address: AccountAddress | undefined;
   readonly #agent: Agent;
   readonly #ceiling: Ceiling;
   readonly #account: Account | undefined;
@@ -40,12 +42,12 @@ export class TaskAccount {
   #thought: string | undefined;
 
   constructor(agent: Agent, init: TaskAccountInit) {
-    const { tracestate, ceiling } = init;
+    const { outer, ceiling } = init;
     this.#init = init;
     this.#agent = agent;
     this.#ceiling = ceiling ?? {};
-    this.#account = ceiling && new Account(agent, { tracestate, budget: toSpending(ceiling) });
-    this.tracestate = this.#account?.tracestate ?? tracestate;
+    this.#account = ceiling && new Account(agent, { outer, budget: toSpending(ceiling) });
+    this.address = this.#account?.address ?? outer;
   }
 
   /** Whether this budget, or an outer one, has refused an LLM call. */
@@ -80,11 +82,11 @@ export class TaskAccount {
 
   /** Resolves when the outer accounts have the whole bill. It has `calls` only if it is known to be exact. */
   async close(isCancelled = false): Promise<Amount> {
-    const { tracestate, isMetered } = this.#init;
+    const { outer, isMetered } = this.#init;
     const account = this.#account;
     if (!isMetered) account?.addUnmetered(this.#agent.name);
     // The requester takes a worker that has never reported for unknown.
-    else if (account !== undefined && readAccount(tracestate) !== undefined) this.#thought ??= makeId();
+    else if (account !== undefined && outer !== undefined) this.#thought ??= makeId();
 
     if (this.#thought !== undefined) await this.#report('end');
     if (account === undefined) return this.#stated;
@@ -99,7 +101,7 @@ export class TaskAccount {
   }
 
   #report(step: 'alive' | 'end'): Promise<unknown> | undefined {
-    const address = readAccount(this.tracestate);
+    const { address } = this;
     const spent: Spent = { ...nothingSpent, ...toSpending(this.#stated) };
     const report = { step, thought: this.#thought!, name: this.#agent.name, spent };
     return address && sendReport(this.#agent, address, { ...report, isLimited: address.isLimited });

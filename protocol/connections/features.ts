@@ -1,6 +1,6 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
 
-import { payerFeature } from '../calls/index.ts';
+import { payerFeature, termsFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
 import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
@@ -63,6 +63,7 @@ export const listFeatures = (embedder = 'builtin') => [
   directVotesFeature,
   payerFeature,
   retractsFeature,
+  termsFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];

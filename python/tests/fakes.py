@@ -116,7 +116,7 @@ def raises_code(code: str) -> Iterator[pytest.ExceptionInfo[AmpError]]:
 
 
 @asynccontextmanager
-async def open_idle_account(_: object, tracestate: str | None) -> AsyncIterator[Any]:
+async def open_idle_account(_: object, outer: object) -> AsyncIterator[Any]:
     """The account of a task that makes no LLM call."""
     spent = {"tokens": 0, "cost": 0, "calls": 0}
-    yield Mock(tracestate=tracestate, spent=spent, usage=None, has_refused=False, unmetered=set())
+    yield Mock(address=outer, spent=spent, usage=None, has_refused=False, unmetered=set())

@@ -14,7 +14,9 @@ from ampmesh.calls.outgoing import Request
 from ampmesh.define.auction.links import Auction
 from ampmesh.define.bill_call import CallBill
 from ampmesh.define.calling import CallOptions, SkillCaller
-from ampmesh.protocol.trace_context import AccountAddress, read_account, to_account_address, write_account
+from ampmesh.protocol.account import AccountAddress, to_account_address
+from ampmesh.protocol.request_terms import RequestTerms
+from ampmesh.protocol.trace_context import write_account
 from ampmesh.protocol.wire import Message, new_id
 from ampmesh.thinking.account import Account, Usage
 from ampmesh.thinking.accounts import Accounts
@@ -43,7 +45,7 @@ async def think(accounts: Accounts, account: str) -> str:
 @with_fake_clock
 async def test_an_inner_account_keeps_the_outer_budget_and_both_bill(budget: Message) -> None:
     accounts = make_accounts()
-    async with accounts.open(budget) as outer, accounts.open(tracestate=outer.tracestate) as inner:
+    async with accounts.open(budget) as outer, accounts.open(outer=outer.address) as inner:
         assert [await think(accounts, inner.id) for _ in range(3)] == ["open", "open", "used-up"]
 
     assert inner.has_refused
@@ -54,7 +56,7 @@ async def test_an_inner_account_keeps_the_outer_budget_and_both_bill(budget: Mes
 @with_fake_clock
 async def test_calls_in_flight_count_and_their_cost_is_unknown() -> None:
     accounts = make_accounts()
-    async with accounts.open() as outer, accounts.open({"calls": 1}, tracestate=outer.tracestate) as inner:
+    async with accounts.open() as outer, accounts.open({"calls": 1}, outer=outer.address) as inner:
         assert [await accounts.answer(make_ask(inner.id)) for _ in range(2)] == ["open", "used-up"]
         inner.unreported.add("lost")
     assert inner.usage == outer.usage == Usage(1, 0, 0, ["ada", "lost"])
@@ -112,9 +114,9 @@ async def test_a_run_that_moves_does_not_count_as_cancelled(will_resume: bool, w
 @with_fake_clock
 async def test_wasted_runs_add_up_in_all_accounts_above() -> None:
     accounts = make_accounts()
-    async with accounts.open() as top, accounts.open(tracestate=top.tracestate) as middle:
+    async with accounts.open() as top, accounts.open(outer=top.address) as middle:
         for run_count in (3, 1):
-            async with accounts.open(tracestate=middle.tracestate) as failed:
+            async with accounts.open(outer=middle.address) as failed:
                 await failed.waste(run_count)
     assert (top.wasted_count, middle.wasted_count) == (4, 4)
 
@@ -126,11 +128,10 @@ async def test_wasted_runs_limit_only_the_work_below_a_repeated_part(
 ) -> None:
     connection = make_connection()
     account = Account(connection, {}, None, None)
-    head = {"tracestate": account.tracestate}
-    auction = Auction(connection, Mock(), "Goal", Mock(), "", head, account, account.id, wasted_max=12)
+    auction = Auction(connection, Mock(), "Goal", Mock(), "", {}, RequestTerms(), account, account.id, wasted_max=12)
     await account.waste(wasted)
 
-    nested = Account(connection, {}, None, auction.head_of(attempt)["tracestate"])
+    nested = Account(connection, {}, None, auction.terms_of(attempt).account)
     assert nested.address.is_last_try == is_last_try
 
 
@@ -181,7 +182,7 @@ async def test_on_usage_gets_what_was_spent_however_the_call_ends(end: Any) -> N
 
     async def route(request: Request) -> Message:
         for _ in range(2):
-            await think(accounts, read_account(request.head["tracestate"]).id)
+            await think(accounts, request.terms.account.id)
         if isinstance(end, BaseException):
             raise end
         return end
@@ -197,7 +198,7 @@ async def call_thinker(options: CallOptions) -> list[str]:
     answers: list[str] = []
 
     async def call_replicas(_connection: object, _outgoing: object, request: Request, *_: object) -> tuple[Mock, str]:
-        if account := read_account(request.head["tracestate"]):
+        if account := request.terms.account:
             answers.extend([await think(caller.accounts, account.id) for _ in range(2)])
         return Mock(), "text"
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from ampmesh import Agent, AmpError, Skill, State, Topic
-from ampmesh.protocol.chain import Chain, begin_chain, parse_chain, read_chain, write_chain
+from ampmesh.protocol.chain import begin_chain, parse_chain
 from ampmesh.testing import Mesh
 
 TEXTS = json.loads((Path(__file__).parents[2] / "test/client/chains/texts.json").read_text(encoding="utf-8"))
@@ -101,15 +101,12 @@ async def start_circle(mesh: Mesh, seed: int, prefix: str, budget: Any) -> tuple
     return members, provider, seconds
 
 
-def test_a_chain_begins_grows_and_travels_as_the_table_says() -> None:
-    first = Chain("0123456789abcdef")
+def test_a_chain_begins_and_grows_as_the_table_says() -> None:
     assert all(str(begin_chain(event)) == text for event, text in TEXTS["begun"])
     assert all(parse_chain(text) is None for text in TEXTS["unreadable"])
     for before, agent, after in TEXTS["extended"]:
         chain = parse_chain(before)
         assert chain and str(chain.extend(agent)) == after
-    for before, after in TEXTS["written"]:
-        assert (write_chain(first, before), read_chain(after)) == (after, first)
 
 
 @in_mesh

@@ -1,4 +1,4 @@
-"""The entries of `tracestate` for a request's user and listener, and the code that may act for them."""
+"""The code that may act for a request's user and listener."""
 
 import asyncio
 import inspect
@@ -10,38 +10,9 @@ from fakes import with_fake_clock
 from ampmesh import Agent
 from ampmesh.define.enter_scope import enter_scope
 from ampmesh.define.scope import Scope
-from ampmesh.protocol.origin import ListenerAddress, Origin, UserPass, read_origin, remove_origin, write_origin
-from ampmesh.protocol.trace_context import AccountAddress, read_account, write_account
-from ampmesh.protocol.wire import new_id
+from ampmesh.protocol.origin import Origin
 from ampmesh.request.ownership import HandlerRequest, agreeing_with, binding_request, find_own_scope, owning
 from ampmesh.request.read_request import read_request
-from ampmesh.request.users import did_of_user
-
-SENDER, OTHER = did_of_user("sender"), did_of_user("other")
-LONGEST = Origin(
-    UserPass("u" * 64, OTHER, 1_900_000_000_000, "s" * 86),
-    ListenerAddress("i" * 12, OTHER, True, True, True, True, "r" * 8, "c" * 8),
-)
-
-
-def test_the_longest_user_listener_and_account_fit_and_other_vendors_yield() -> None:
-    account = AccountAddress(SENDER, new_id(), True, True, OTHER)
-    written = write_origin(LONGEST, SENDER, write_account(account, "vendor=1"))
-
-    assert (read_origin(written, SENDER, "desk"), read_account(written)) == (LONGEST, account)
-    assert remove_origin(written) == write_account(account)
-
-
-def test_entries_that_an_older_agent_passes_on_are_dropped_and_name_it() -> None:
-    lost = read_origin(write_origin(LONGEST, OTHER, None), SENDER, "old desk")
-    assert lost == Origin(lost_at="old desk")
-    assert read_origin(write_origin(lost, OTHER, None), OTHER, "next") == Origin(lost_at="old_desk")
-
-
-@pytest.mark.parametrize("entry", ["ampmesh-for=", "ampmesh-for=bob/x/!/", "ampmesh-up=", "ampmesh-up=1/2"])
-def test_a_malformed_entry_names_nobody(entry: str) -> None:
-    origin = read_origin(f"{entry}/{SENDER[-5:]}", SENDER, "desk")
-    assert origin is not None and (origin.user_pass, origin.listener) == (None, None)
 
 
 def scope_of(user: str) -> Scope:

@@ -11,7 +11,8 @@ from fakes import make_connection, with_fake_clock
 
 from ampmesh.define.run_handler import Unwanted, while_wanted
 from ampmesh.define.scope import Scope
-from ampmesh.protocol.trace_context import AccountAddress, write_account
+from ampmesh.protocol.account import AccountAddress
+from ampmesh.protocol.request_terms import RequestTerms
 from ampmesh.thinking.reports import Reporter
 
 ACCOUNT = AccountAddress("did:key:boss", "one")
@@ -29,7 +30,7 @@ async def test_the_end_of_a_slow_reply(state: str, ends_at: float) -> None:
     connection = make_connection()
     connection.reporter.replies = {}
     connection.reporter.send.return_value = state
-    scope = Scope(math.inf, tracestate=write_account(ACCOUNT))
+    scope = Scope(math.inf, terms=RequestTerms(ACCOUNT))
 
     with pytest.raises(Unwanted) if state == "unreachable" else nullcontext():
         await while_wanted(Mock(connection=connection), scope, lambda: asyncio.sleep(100))

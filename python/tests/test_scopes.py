@@ -11,7 +11,9 @@ from fakes import make_connection, raises_code, with_fake_clock
 
 from ampmesh import AmpError
 from ampmesh.define.scope import Scope, in_scope, living, read_scope
-from ampmesh.protocol.trace_context import AccountAddress, outlive_account, read_account, write_account
+from ampmesh.protocol.account import AccountAddress, outlive_account
+from ampmesh.protocol.request_terms import RequestTerms
+from ampmesh.protocol.trace_context import read_account, write_account
 from ampmesh.thinking.reports import Reporter
 from ampmesh.thinking.thinking import Thought
 
@@ -38,12 +40,12 @@ def test_a_call_that_outlives_an_account_keeps_all_terms_but_its_limit() -> None
 @pytest.mark.parametrize(("has_failed", "account"), [(True, ACCOUNT), (False, None)])
 @with_fake_clock
 async def test_only_a_failure_keeps_background_work_on_the_account(has_failed: bool, account: object) -> None:
-    with living(scope := Scope(10, tracestate=write_account(ACCOUNT))):
+    with living(scope := Scope(10, terms=RequestTerms(ACCOUNT))):
         scope.life.has_failed = has_failed
 
     with in_scope(scope):
         rest = read_scope()
-    assert read_account(rest and rest.tracestate) == account
+    assert (rest and rest.terms.account) == account
     assert rest is None or rest.ends_at is None
 
 

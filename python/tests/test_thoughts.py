@@ -10,7 +10,8 @@ from fakes import make_connection, with_fake_clock
 
 from ampmesh import AmpError
 from ampmesh.define.scope import Scope
-from ampmesh.protocol.trace_context import AccountAddress, write_account
+from ampmesh.protocol.account import AccountAddress
+from ampmesh.protocol.request_terms import RequestTerms
 from ampmesh.protocol.wire import THINKING_MARK, Message
 from ampmesh.thinking.reports import ENDED_MAX, Relays, Reporter, report_unknown
 from ampmesh.thinking.thinking import thinking
@@ -67,7 +68,7 @@ async def test_only_a_cancelled_call_has_an_unknown_cost(error: type[BaseExcepti
 @with_fake_clock
 async def test_a_handler_is_listed_as_unknown_once() -> None:
     connection = make_connection()
-    scope = Scope(math.inf, tracestate=write_account(ACCOUNT))
+    scope = Scope(math.inf, terms=RequestTerms(ACCOUNT))
     await report_unknown(connection, scope)
     await report_unknown(connection, scope)
     assert list_reports(connection, "step", "name", "isUnknown") == [("end", "own", True)]

@@ -11,9 +11,10 @@ from fakes import make_connection, with_fake_clock
 
 from ampmesh.define.run_handler import Reply, Unwanted, while_wanted
 from ampmesh.define.scope import Scope, waiting_in_scope
-from ampmesh.protocol.trace_context import AccountAddress, write_account
+from ampmesh.protocol.account import AccountAddress
+from ampmesh.protocol.request_terms import RequestTerms
 
-TRACESTATE = write_account(AccountAddress("did:key:boss", "one"))
+TERMS = RequestTerms(AccountAddress("did:key:boss", "one"))
 
 
 @pytest.mark.parametrize(
@@ -37,7 +38,7 @@ async def test_a_reply_that_is_dropped_after_10_s(llm_call_at: int, has_left: bo
 
     connection = make_connection()
     connection.reporter.send.return_value = state
-    reply = Reply(connection, Scope(math.inf, tracestate=TRACESTATE), bid)
+    reply = Reply(connection, Scope(math.inf, terms=TERMS), bid)
 
     await asyncio.sleep(10)
     reply.drop(has_left)
@@ -56,7 +57,7 @@ async def test_an_old_request_starts_unless_its_account_has_closed(is_old: bool,
     bid = AsyncMock()
 
     with nullcontext() if starts else pytest.raises(Unwanted):
-        await while_wanted(Mock(connection=connection), Scope(math.inf, tracestate=TRACESTATE), bid, is_old)
+        await while_wanted(Mock(connection=connection), Scope(math.inf, terms=TERMS), bid, is_old)
     assert bid.called == starts
 
 

@@ -2,7 +2,6 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { Account, deadlineIn, readWorkScope, signalIn, think } from '../../../client/internal.ts';
 import { findExcess } from '../../../protocol/budget/spending.ts';
-import { readAccount } from '../../../protocol/models/thinking.ts';
 import { type AskInit, askDeadlineMs, type JobResult } from '../job/index.ts';
 
 /** An attached job ends with that handler's request, and its members ask that handler's account before each LLM call. */
@@ -18,7 +17,7 @@ export async function chargeJob(
   const leftMs = Math.max(1, Math.floor(deadlineIn(scope) - Date.now()));
   const hasDeadline = leftMs < (request.deadlineMs ?? askDeadlineMs);
   const own = isDetached ? request : { ...request, signal, ...(hasDeadline && { deadlineMs: leftMs }) };
-  const outer = readAccount(scope.tracestate);
+  const outer = scope.terms?.account;
   if (outer === undefined) return run(own);
 
   return think(agent, { account: outer, signal }, async (thought) => {
@@ -26,10 +25,10 @@ export async function chargeJob(
     await thought.admit();
     thought.withdraw();
 
-    const account = new Account(agent, { tracestate: scope.tracestate });
+    const account = new Account(agent, { outer });
     let result: JobResult | undefined;
     try {
-      result = await run(isDetached ? own : { ...own, tracestate: account.tracestate });
+      result = await run(isDetached ? own : { ...own, terms: { ...scope.terms, account: account.address } });
       return result;
     } finally {
       await account.close(signal.aborted ? 'left' : 'closed');

@@ -12,8 +12,8 @@ import {
 } from '../../../client/internal.ts';
 import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
+import type { AccountAddress } from '../../../protocol/calls/index.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import { type AccountAddress, readAccount } from '../../../protocol/models/thinking.ts';
 import { errorTextOf, withRetries } from '../../jobs/job/index.ts';
 import type { DebateAnswer, DebateTurn } from '../../patterns/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
@@ -103,7 +103,7 @@ export function createModelWorker(
     },
     async work(work) {
       const callContext = callContextFor(work, init.onNote);
-      const account = readAccount(readWorkScope()?.tracestate);
+      const account = readWorkScope()?.terms?.account;
       init.onNote?.(`works on a task: ${oneLine(callContext.request, 60)}`);
       try {
         return (

@@ -247,7 +247,7 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
           ...options,
           signal: ownSignal(),
           traceparent: findParent(running?.traceparent),
-          tracestate: running?.tracestate,
+          outer: running?.terms?.account,
           consent: readConsent(running),
         });
       const offers = await inSpan(

@@ -3,8 +3,9 @@
 import * as z from 'zod';
 import { auctionMark, bidRefusals, bidRequest, type Terms } from '../../../protocol/auction/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { carriedTermsShape, readTerms } from '../../../protocol/calls/index.ts';
 import { jsonObject } from '../../../protocol/message-fields.ts';
-import { readAccount, thinkingLimits } from '../../../protocol/models/thinking.ts';
+import { thinkingLimits } from '../../../protocol/models/thinking.ts';
 import { CallRefusal } from '../../calls/index.ts';
 import type { TeamContent } from '../../connection/index.ts';
 import type { WorkAnswer } from '../../patterns/index.ts';
@@ -22,39 +23,27 @@ export interface ConsiderInit {
 }
 
 const auctionFacts = z.object({
+  ...carriedTermsShape,
   inputs: bidRequest.shape.inputs,
   /** The same in the calls for parts with equal inputs, which may share a costly bid. */
   alike: z.string().max(128).optional(),
   credential: jsonObject.optional(),
   traceparent: z.string().optional(),
-  tracestate: z.string().optional(),
 });
 
 export function createConsider({ agent, signal }: Self, { match, makeBids }: ConsiderInit) {
   async function bidFor(runner: SkillRunner, from: Did, goal: string, { context, workMs }: WorkCall) {
     const content = context?.[auctionMark] as TeamContent | undefined;
-    const {
-      inputs,
-      alike,
-      credential,
-      traceparent: trace,
-      tracestate,
-    } = auctionFacts.parse(content ? (await fromContent(agent, content, from)).value : {});
+    const facts = auctionFacts.parse(content ? (await fromContent(agent, content, from)).value : {});
+    const { inputs, alike, credential, traceparent: trace } = facts;
     if (content && runner.skill.audience !== undefined) await runner.authorize({ from, credential });
 
     const deadlineAt = Date.now() + Math.max(workMs, thinkingLimits.totalMs);
-    const payer = agent.calls.readPayer();
-    const [terms = null] = await whileWanted(
-      agent,
-      { account: readAccount(tracestate), signal, deadlineAt },
-      (wanted) =>
-        makeBids(
-          runner,
-          { from, signal: wanted, deadlineAt, trace, tracestate, payer },
-          { goal, inputs, alike },
-        ),
+    const terms = readTerms(facts, { from, name: from }, agent.calls.readPayer());
+    const [bid = null] = await whileWanted(agent, { account: terms.account, signal, deadlineAt }, (wanted) =>
+      makeBids(runner, { from, signal: wanted, deadlineAt, trace, terms }, { goal, inputs, alike }),
     );
-    return terms;
+    return bid;
   }
 
   async function consider(call: WorkCall, from: Did): Promise<WorkAnswer> {

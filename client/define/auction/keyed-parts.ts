@@ -1,8 +1,3 @@
-/**
- * Runs the parts with a key. The auction only chooses the winner. The keepers then hold the call, and move it among that
- * winner's replicas. If none is left, a further auction looks for another agent, which starts afresh.
- */
-import { writeOrigin } from '../../../protocol/calls/index.ts';
 import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
 import { makeId, sleep } from '../../connection/index.ts';
 import { readSurely } from '../agent/reconnect.ts';
@@ -103,7 +98,7 @@ export class KeyedParts {
     const { skill, input: value } = part;
     const request = {
       ...head,
-      tracestate: writeOrigin(origin, this.#caller.agent.did, await account.lastingTracestate()),
+      terms: { ...head.terms, origin, account: await account.findLastingAddress() },
       skill: skill.name,
       value,
       checked: true,

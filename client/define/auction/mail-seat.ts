@@ -6,7 +6,7 @@
 import { replyMs } from '../../../protocol/auction/index.ts';
 import type { MessageId } from '../../../protocol/brand.ts';
 import type { Amount } from '../../../protocol/budget/amount.ts';
-import { addPayer, type CallErrorKind, callMark } from '../../../protocol/calls/index.ts';
+import { addPayer, type CallErrorKind, callMark, writeTerms } from '../../../protocol/calls/index.ts';
 import { type Invite, teamSkillsMax, type WorkItem } from '../../../protocol/coalition/index.ts';
 import type { Result } from '../../../protocol/contract-net/index.ts';
 import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
@@ -196,12 +196,16 @@ export class MailSeat {
 
   #send(draft: Draft): string {
     const { agent, id: space } = this.#auction;
-    const { credential, traceparent: trace, tracestate, payer } = headOf(this.#auction, { fencing: 1 });
-    const facts = JSON.parse(JSON.stringify({ checked: true, credential, trace, tracestate }));
+    const { credential, traceparent: trace, terms } = headOf(this.#auction, { fencing: 1 });
+    const facts = JSON.parse(
+      JSON.stringify({ checked: true, credential, trace, ...writeTerms(terms, agent.did) }),
+    );
     const id = makeId();
     const message = { ...draft, id, to: this.#worker.did, space, ext: { ...draft.ext, [callMark]: facts } };
 
-    agent.send(addPayer(message, payer)).catch((error: unknown) => this.#failAll('denied', String(error)));
+    agent
+      .send(addPayer(message, terms.payer))
+      .catch((error: unknown) => this.#failAll('denied', String(error)));
     return id;
   }
 }

@@ -99,7 +99,7 @@ async function runForOrigin(
   const { agent, signal } = caller;
   const { goal, budget, check, timeoutMs = timeoutMsDefault } = init;
   const scope = readScope(caller.scope);
-  const { tracestate, within, held, from, approvers } = scope ?? {};
+  const { terms: inherited, within, held, from, approvers } = scope ?? {};
   const traceparent = findParent(scope?.traceparent);
   const consent = readConsent(scope);
   const endsAt = Date.now() + timeoutMs;
@@ -139,7 +139,7 @@ async function runForOrigin(
   signal.throwIfAborted();
   caller.note(`→ call for bids: ${goal}`, { isDetail: true });
   const limitMs = origin?.listener?.takesQuestions ? askingTimeoutMs : undefined;
-  const own = await openAccount(agent, { tracestate, budget, signal, within, limitMs });
+  const own = await openAccount(agent, { outer: inherited?.account, budget, signal, within, limitMs });
   const { account } = own;
   onAccount?.(account);
   records.follow(own);
@@ -149,8 +149,7 @@ async function runForOrigin(
   const attempts = account.address.isLastTry ? 1 : init.attempts;
   const trace = {
     traceparent: traceparent ?? startSpan(undefined).trace,
-    tracestate: account.tracestate,
-    payer: scope?.payer,
+    terms: { ...inherited, account: account.address },
     consent,
   };
   const checks =

@@ -20,9 +20,9 @@ export function createBillStages(
     options: CallOptions,
     route: Route,
   ): Promise<CallOutput> {
-    const { tracestate, signal, traceparent = startSpan(undefined, request.traceId).trace } = request;
+    const { terms, signal, traceparent = startSpan(undefined, request.traceId).trace } = request;
     const own = await openAccount(agent, {
-      tracestate,
+      outer: terms?.account,
       budget,
       signal,
       within: options.within,
@@ -36,8 +36,11 @@ export function createBillStages(
     }
 
     const run = async () => {
-      const address = isLasting ? await own.lastingTracestate(true) : own.account.tracestate;
-      return route({ ...request, traceparent, tracestate: address }, { ...options, keepsAccount: !!budget });
+      const account = isLasting ? await own.findLastingAddress(true) : own.account.address;
+      return route(
+        { ...request, traceparent, terms: { ...terms, account } },
+        { ...options, keepsAccount: !!budget },
+      );
     };
     const [end] = await Promise.allSettled([run()]);
     usage = (await own.close()) ?? { ...nothingSpent, unknown: [] };

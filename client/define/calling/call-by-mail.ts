@@ -88,7 +88,7 @@ export async function callByMail(
 ): Promise<unknown> {
   const { skill, timeoutMs: deadlineMs, signal, checked, chooser, credential, traceId } = request;
   const trace = request.traceparent ?? (traceId && startSpan(undefined, traceId).trace);
-  const tracestate = stateConsent(request, agent.did);
+  const terms = stateConsent(request);
   // Mail does not say whether its answer is private.
   request.consent?.withdraw();
   const { award, coalition } = request.part ?? {};
@@ -103,9 +103,9 @@ export async function callByMail(
     ...(signal && { signal }),
     ...(request.step && { task: request.step.id as MessageId, isRepeatable: true }),
     ...(award && { task: award.task, fencing: award.fencing }),
-    callFacts: { checked, chooser, credential, trace, tracestate, coalition, bid: request.bid },
+    callFacts: { checked, chooser, credential, trace, coalition, bid: request.bid },
     leaseMs: request.leaseMs,
-    payer: request.payer,
+    terms,
   }).catch((error: unknown) => {
     throw asCallError(error, worker);
   });

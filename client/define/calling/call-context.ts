@@ -1,14 +1,7 @@
-/** What a call takes over from the running handler: its trace, its account, its chain and its consent to texts. */
-import {
-  type Chain,
-  readRequestId,
-  readTraceContext,
-  removeOrigin,
-  writeChain,
-  writeRequestId,
-} from '../../../protocol/calls/index.ts';
-import { readAccount, writeAccount } from '../../../protocol/models/thinking.ts';
-import { acceptConsent, type TextConsent } from '../../calls/index.ts';
+/** What a call takes over from the running handler: its trace, its request's terms and its consent to texts. */
+
+import { type RequestTerms, readTraceContext, requestIdOf } from '../../../protocol/calls/index.ts';
+import { acceptConsent, type TextConsent, traceIdOf } from '../../calls/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import type { Scope } from '../handlers/handler-scope.ts';
 import { readConsent } from '../tracing/index.ts';
@@ -48,33 +41,34 @@ export function chooseConsent(
 }
 
 /** A call under a span of the caller's own is still charged to the handler's account, and stays in its chain. */
-export function chooseTrace(init: CallInit | undefined, context: CallContext, chain: Chain | undefined) {
+export function chooseTrace(init: CallInit | undefined, context: CallContext, own: RequestTerms) {
   const { scope, traceparent } = context;
   const inherited = {
     traceparent: traceparent ?? scope?.traceparent,
-    tracestate: init?.tracestate ?? scope?.tracestate,
+    tracestate: init?.tracestate ?? scope?.terms?.tracestate,
   };
   const trace = readTraceContext(init?.traceparent === undefined ? inherited : init);
-  // A header that a browser has sent names neither a user nor a listener.
-  const chained = writeChain(chain, removeOrigin(trace.tracestate));
-  const requestId = chooseRequestId(init, context);
-  const tracestate = requestId === undefined ? chained : writeRequestId(requestId, chained);
-  const account = readAccount(scope?.tracestate);
-  return {
-    traceparent: traceparent ?? trace.traceparent,
-    tracestate: account ? writeAccount(account, tracestate) : tracestate,
+
+  const terms: RequestTerms = {
+    account: own.account ?? scope?.terms?.account,
+    payer: own.payer ?? scope?.terms?.payer,
+    chain: own.chain,
+    requestId: chooseRequestId(init, context),
+    tracestate: trace.tracestate,
   };
+  return { traceparent: traceparent ?? trace.traceparent, terms };
 }
 
 /** Returns an id only if the call's trace does not name its request. */
 function chooseRequestId(init: CallInit | undefined, { scope, traceparent, sharesTrace }: CallContext) {
   if (sharesTrace) return traceparent?.split('-')[2];
-  if (scope === undefined || init?.traceparent === undefined) return undefined;
+  if (scope === undefined || init?.traceparent === undefined) return scope?.terms?.requestId;
 
   // Without an account, another trace that the program has chosen is a job of its own.
-  const isSameTrace = scope.traceparent?.slice(3, 35) === init.traceparent.slice(3, 35);
-  if (!isSameTrace && readAccount(scope.tracestate) === undefined) return undefined;
+  const traceId = traceIdOf(init.traceparent);
+  const isSameTrace = scope.traceparent !== undefined && traceIdOf(scope.traceparent) === traceId;
+  if (!isSameTrace && scope.terms?.account === undefined) return undefined;
 
-  const id = readRequestId(scope);
-  return id === readRequestId(init) ? undefined : id;
+  const id = requestIdOf(scope.traceparent, scope.terms);
+  return id === traceId ? undefined : id;
 }

@@ -1,7 +1,7 @@
 /** The caller's side of skills: finds the replicas, passes the scope on, and checks what comes back. */
 
 import * as z from 'zod';
-import { type MoveScope, readTraceContext } from '../../../protocol/calls/index.ts';
+import { type MoveScope, type RequestTerms, readTraceContext } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { thinkingMark } from '../../../protocol/models/thinking.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
@@ -62,7 +62,8 @@ export const callShape = {
 };
 
 export interface Extras
-  extends Pick<CallRequest, 'chooser' | 'onItem' | 'traceId' | 'payer'>,
+  extends Pick<CallRequest, 'chooser' | 'onItem' | 'traceId'>,
+    Pick<RequestTerms, 'account' | 'payer'>,
     Pick<
       CallOptions,
       | 'isSubmitted'
@@ -137,13 +138,12 @@ function sendCall(
     silenceMs: init?.silenceMs,
     traceId: extras.traceId,
     consent,
-    payer: extras.payer ?? scope?.payer,
     chooser: extras.chooser ?? caller.agent.calls.chooser,
-    ...chooseTrace(
-      init,
-      context,
-      chainOfCall(scope, caller.agent.name, { isSubmitted, delayMs: init?.delayMs }),
-    ),
+    ...chooseTrace(init, context, {
+      account: extras.account,
+      payer: extras.payer,
+      chain: chainOfCall(scope, caller.agent.name, { isSubmitted, delayMs: init?.delayMs }),
+    }),
     timeoutMs: Math.min(timeoutMs, deadlineIn(awaiting) - Date.now()),
     signal: signal && scope ? signalIn(scope, signal) : (signal ?? scope?.signal),
   };
@@ -309,7 +309,7 @@ async function callByMeaning(caller: Caller, request: CallRequest, init: CallIni
     return callReplicas(caller, skill, { ...request, skill: skill.name }, init, () => undefined);
   }
   const worker = found ?? (await beforeStart(caller, request, directory.resolve(init.to!)));
-  await reportHired(agent, request.tracestate, [worker]);
+  await reportHired(agent, request.terms?.account, [worker]);
   const send = found === undefined ? callByMail : callAnyInstance;
   return send(agent, { ...worker, readsText: false }, request.skill, {
     ...request,
@@ -354,7 +354,7 @@ async function callReplicas(
   note(`→ call ${skill.name}`);
   /** The reports that must reach the account before the handler's result does. */
   const reports: unknown[] = [];
-  const noteLost = (name: string) => reports.push(reportLost(agent, request.tracestate, name));
+  const noteLost = (name: string) => reports.push(reportLost(agent, request.terms?.account, name));
 
   const calling = agent.calls.call(request, {
     waits: true,
@@ -377,7 +377,7 @@ async function callReplicas(
       for (const [at, why] of reasons.entries()) if (why !== undefined) skip(all[at]!.name, why);
       const usable = all.filter((_, at) => reasons[at] === undefined);
       const older = usable.filter(({ guarantees }) => !guarantees?.includes(thinkingMark));
-      if (older.length > 0) await reportHired(agent, request.tracestate, older);
+      if (older.length > 0) await reportHired(agent, request.terms?.account, older);
       return init.durable ? usable.map((replica) => ({ ...replica, needsMail: true })) : usable;
     },
     byMail(replica, timeoutMs, moveScope) {
@@ -393,7 +393,7 @@ async function callReplicas(
       );
     },
   });
-  return request.tracestate === undefined ? calling : calling.finally(() => Promise.all(reports));
+  return request.terms?.account === undefined ? calling : calling.finally(() => Promise.all(reports));
 }
 
 /** The name of a deployed agent stands for all its instances. A call to one agent stays there. */

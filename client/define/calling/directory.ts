@@ -44,7 +44,6 @@ export interface SkillReplica extends Replica, MailWorker, Pick<AttachedAgent, '
   /** It has no such skill, but fits the description of a part. */
   readonly takesOnlyTasks?: boolean;
   readonly mustBeNamed?: boolean;
-  readonly guarantees?: readonly string[] | undefined;
   readonly reputation?: number | undefined;
   /** The search that found it left others out. */
   readonly isAmongMore?: boolean | undefined;

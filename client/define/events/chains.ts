@@ -5,8 +5,6 @@ import {
   extendChain,
   formatChain,
   parseChain,
-  readChain,
-  writeChain,
 } from '../../../protocol/calls/index.ts';
 import type { TaskChains } from '../../queue/index.ts';
 import { endScope, neverAborted } from '../../scope/index.ts';
@@ -21,7 +19,7 @@ let submittedCount = 0;
 
 /** The text for an event that a handler causes. Outside a chain there is none, and the event begins one. */
 export function describeNextEvent(scope: Scope | undefined, agent: string): string | undefined {
-  const chain = readChain(scope?.tracestate);
+  const chain = scope?.terms?.chain;
   return chain && formatChain(extendChain(chain, agent));
 }
 
@@ -42,7 +40,7 @@ export function chainOfCall(
   agent: string,
   { isSubmitted, delayMs = 0 }: { isSubmitted?: boolean | undefined; delayMs?: number | undefined },
 ): Chain | undefined {
-  const chain = readChain(scope?.tracestate);
+  const chain = scope?.terms?.chain;
   if (!isSubmitted) return chain;
   if (scope === undefined) return undefined;
   if (chain !== undefined && delayMs < scheduledMs) return extendChain(chain, agent);
@@ -60,8 +58,8 @@ export function openTaskChains(agent: string): TaskChains {
       // A handler that serves a queue keeps its own deadline and account.
       if (readScope() !== undefined) return work();
 
-      const tracestate = writeChain(chainOfEvent(chain, `${queue} ${id}`), undefined);
-      const scope = openScope({ signal: neverAborted(), traceparent: undefined, tracestate });
+      const terms = { chain: chainOfEvent(chain, `${queue} ${id}`) };
+      const scope = openScope({ signal: neverAborted(), traceparent: undefined, terms });
       try {
         return await runInScope(scope, work);
       } finally {

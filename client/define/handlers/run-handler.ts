@@ -1,12 +1,13 @@
 /** Runs the handlers that are no skills in their scopes: reactions, and replies such as bids, offers and ballots. */
+
 import type { Did } from '../../../protocol/brand.ts';
-import { readTraceContext } from '../../../protocol/calls/index.ts';
 import {
   type AccountAddress,
-  readAccount,
-  thinkingLimits,
-  writeAccount,
-} from '../../../protocol/models/thinking.ts';
+  type RequestTerms,
+  readTraceContext,
+  toScopeTerms,
+} from '../../../protocol/calls/index.ts';
+import { thinkingLimits } from '../../../protocol/models/thinking.ts';
 import { startSpan } from '../../calls/index.ts';
 import { sleep } from '../../connection/index.ts';
 import { endScope } from '../../scope/index.ts';
@@ -33,14 +34,13 @@ export interface HandlerTerms extends ScopeTerms {
   };
 }
 
-interface ReplyTerms
-  extends Pick<HandlerTerms, 'from' | 'traceparent' | 'tracestate' | 'payer' | 'consent' | 'traced'> {
+interface ReplyTerms extends Pick<HandlerTerms, 'from' | 'traceparent' | 'terms' | 'consent' | 'traced'> {
   /** Aborted when the requester no longer waits for the reply. */
   readonly signal: AbortSignal;
   readonly deadlineAt: number;
 }
 
-interface HandlerRequest extends Pick<HandlerTerms, 'traced' | 'payer' | 'consent'> {
+interface HandlerRequest extends Pick<HandlerTerms, 'traced' | 'consent'>, Pick<RequestTerms, 'payer'> {
   readonly from: Did;
   readonly account: AccountAddress | undefined;
   readonly deadlineAt: number;
@@ -88,10 +88,10 @@ export async function runHandler<Value>(
 export async function runReply<Value>(
   { agent, signal: stopped }: Self,
   selfIn: SelfIn,
-  { signal: unwanted, deadlineAt: wantedUntil, tracestate: given, ...asked }: ReplyTerms,
+  { signal: unwanted, deadlineAt: wantedUntil, terms: given, ...asked }: ReplyTerms,
   handler: Handler<Value>,
 ): Promise<Value> {
-  const account = readAccount(given);
+  const account = given?.account;
   const cancelled = new AbortController();
   const ended = new AbortController();
   const costs = new Set<unknown>();
@@ -125,15 +125,19 @@ export async function runReply<Value>(
   }
 
   const stopRelay = account && relayReports(agent, account, onCost);
-  const tracestate = account && writeAccount({ ...account, requester: agent.did, heir: undefined }, given);
-  const terms = { ...asked, signal: cancelled.signal, wantedUntil, tracestate: tracestate ?? given };
+  const relay = account && { ...account, requester: agent.did, heir: undefined };
+  const terms = toScopeTerms({ ...given, account: relay });
 
   // Node.js warns about many listeners on one signal.
   const watched = AbortSignal.any([unwanted]);
   if (unwanted.aborted) onUnwanted();
   watched.addEventListener('abort', onUnwanted);
   try {
-    return await runHandler(enter, { ...terms, onCost }, handler);
+    return await runHandler(
+      enter,
+      { ...asked, signal: cancelled.signal, wantedUntil, terms, onCost },
+      handler,
+    );
   } finally {
     watched.removeEventListener('abort', onUnwanted);
     ended.abort(handlerEnded);
@@ -145,16 +149,17 @@ export async function runReply<Value>(
 export async function runForRequester<Value>(
   self: Self,
   selfIn: SelfIn,
-  { account, isOld, ...terms }: HandlerRequest,
+  { account, payer, isOld, ...request }: HandlerRequest,
   handler: Handler<Value>,
 ): Promise<Value | undefined> {
   if (isOld && account && !(await isStillWanted(self.agent, account))) return undefined;
-  const tracestate = account && writeAccount(account);
 
-  return whileWanted(self.agent, { account, signal: self.signal, deadlineAt: terms.deadlineAt }, (signal) =>
-    runReply(self, selfIn, { ...terms, signal, tracestate }, handler).catch((error: unknown) => {
-      if (signal.aborted) return undefined;
-      throw error;
-    }),
+  return whileWanted(self.agent, { account, signal: self.signal, deadlineAt: request.deadlineAt }, (signal) =>
+    runReply(self, selfIn, { ...request, signal, terms: { account, payer } }, handler).catch(
+      (error: unknown) => {
+        if (signal.aborted) return undefined;
+        throw error;
+      },
+    ),
   );
 }

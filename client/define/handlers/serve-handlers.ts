@@ -7,11 +7,11 @@ import {
   chainMark,
   payerOfMessage,
   showMark,
-  writeChain,
+  toAccountAddress,
 } from '../../../protocol/calls/index.ts';
 import { environmentOf, qualifyTopic } from '../../../protocol/identity/environment.ts';
 import { timeOfId } from '../../../protocol/message-id.ts';
-import { thinkingMark, toAccountAddress } from '../../../protocol/models/thinking.ts';
+import { thinkingMark } from '../../../protocol/models/thinking.ts';
 import { acceptConsent } from '../../calls/index.ts';
 import {
   type Delivered,
@@ -78,10 +78,10 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     chain?: Chain,
     traceparent?: string,
   ): Promise<unknown> {
-    const terms = {
+    const reaction = {
       signal: neverAborted(),
       traceparent,
-      tracestate: writeChain(chain, undefined),
+      terms: { chain },
       isReaction: true,
       traced: {
         agent: self.name,
@@ -89,7 +89,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
         attributes: { 'ampmesh.chain.id': chain?.id, 'ampmesh.chain.depth': chain?.depth },
       },
     };
-    return runHandler(init.selfIn, terms, handler);
+    return runHandler(init.selfIn, reaction, handler);
   }
 
   /** Like `guard`, for an event that every replica sees. `of` tells the handlers of one kind apart. */

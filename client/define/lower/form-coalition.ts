@@ -2,6 +2,7 @@
  * A coalition whose parts are descriptions of skills. All its winners share a space.
  * @see Shehory and Kraus, Methods for task allocation via agent coalition formation, 1998
  */
+
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import {
   type Ceiling,
@@ -10,6 +11,7 @@ import {
   nothing,
   sumAmounts,
 } from '../../../protocol/budget/amount.ts';
+import { toScopeTerms } from '../../../protocol/calls/index.ts';
 import { concludeTeam, teamSkillsMax, type WorkItem } from '../../../protocol/coalition/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type Agent, type AgentStore, makeId, Replies } from '../../connection/index.ts';
@@ -71,7 +73,7 @@ export function formInside(agent: Agent, work: Work, init: InnerCoalitionInit): 
   }
 
   const { signal, deadlineAt, mail } = work;
-  const own = { signal, deadlineAt, traceparent: mail?.facts.trace, tracestate: mail?.facts.tracestate };
+  const own = { signal, deadlineAt, traceparent: mail?.facts.trace, terms: mail && toScopeTerms(mail.terms) };
   return startCoalition(agent, init, readWorkScope() ?? openWorkScope(own)).ended;
 }
 

@@ -1,5 +1,5 @@
 /** Sends a call with its user and its listener. A default timeout waits while a question below it is open. */
-import { type Origin, toRunId, writeOrigin } from '../../../protocol/calls/index.ts';
+import { type Origin, toRunId } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
@@ -30,8 +30,8 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
     const call = toRunId(options.within?.step.id ?? makeId());
     const own = origin && { ...origin, listener: origin.listener && { ...origin.listener, call } };
     const { traceparent = startSpan(undefined, request.traceId).trace } = request;
-    const tracestate = writeOrigin(own, agent.did, request.tracestate);
-    return route({ ...request, traceparent, tracestate }, { ...options, origin });
+    const terms = { ...request.terms, origin: own };
+    return route({ ...request, traceparent, terms }, { ...options, origin });
   }
 
   async function sendListening(origin: Origin | undefined, request: CallRequest, options: CallOptions) {

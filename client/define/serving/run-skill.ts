@@ -2,18 +2,10 @@
 
 import type { Did } from '../../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../../protocol/budget/amount.ts';
-import {
-  hasShowEntry,
-  markOrigin,
-  originOf,
-  readOrigin,
-  removeOrigin,
-  removeShowEntry,
-  writeChain,
-} from '../../../protocol/calls/index.ts';
+import { markOrigin, originOf, outliveAccount, toScopeTerms } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import { outliveAccount } from '../../../protocol/models/thinking.ts';
+
 import { credentialSchema, decide, type Identity } from '../../../protocol/privacy/index.ts';
 import {
   acceptConsent,
@@ -132,7 +124,7 @@ export function createSkillRunner(
   }
 
   async function awaitApproval(
-    { name, from, value, signal, onWaiting, keyed, step, tracestate }: SkillRequest,
+    { name, from, value, signal, onWaiting, keyed, step, terms }: SkillRequest,
     person = `…${from.slice(-8)}`,
   ) {
     const shown = showOutput(value);
@@ -151,7 +143,7 @@ export function createSkillRunner(
       throw new ReportedError(needsApproval, 'a person must approve it', asked);
     }
 
-    const { listener } = readOrigin(tracestate, { from, name }) ?? {};
+    const { listener } = terms.origin ?? {};
     const asksRequester =
       listener?.takesApprovals === true && !keyed && !skill.approvers && (await mayCallerAsk(listener.did));
     const askHere = (own: AbortSignal) => askAtNode(agent, asked, own);
@@ -243,9 +235,8 @@ export function createSkillRunner(
   }
 
   /** The texts of a skill with an audience are private. */
-  function takeConsent({ consent: ofCall, tracestate, from }: SkillRequest) {
-    const consent =
-      ofCall ?? (hasShowEntry(tracestate, from) ? acceptConsent(agent.nodeFeatures) : undefined);
+  function takeConsent({ consent: ofCall, terms }: SkillRequest) {
+    const consent = ofCall ?? (terms.consent ? acceptConsent(agent.nodeFeatures) : undefined);
     if (skill.audience !== undefined) consent?.withdraw();
     return consent?.watch();
   }
@@ -265,11 +256,10 @@ export function createSkillRunner(
     onError: (error: unknown) => void,
   ): Promise<unknown> {
     const { from: did, name, signal, deadlineAt, trace: traceparent, keyed } = request;
-    const origin = readOrigin(request.tracestate, request);
-    const given = removeShowEntry(removeOrigin(request.tracestate));
+    const { origin, account: given, tracestate } = request.terms;
     const consent = takeConsent(request);
     const arrivedAt = hasSdk() ? Date.now() : undefined;
-    const tracestate = keyed && !keyed.keepsAccount ? outliveAccount(given, keyed.isAwaited) : given;
+    const account = keyed && !keyed.keepsAccount ? outliveAccount(given, keyed.isAwaited) : given;
     if (skill.state !== undefined && keyed === undefined) {
       throw new CallRefusal('invalid', `it has the state ${skill.state.name}, so the call needs a \`key\``);
     }
@@ -310,8 +300,7 @@ export function createSkillRunner(
       signal,
       deadlineAt,
       traceparent: ownTrace,
-      tracestate,
-      payer: request.payer,
+      terms: toScopeTerms({ ...request.terms, account }),
       from: did,
       family: keyed?.journal,
       place: { freeDuring, lendDuring, isChosen },
@@ -325,7 +314,7 @@ export function createSkillRunner(
       scope: <Value>(job: () => Value) => enterRequest(scope, job),
       caller: { did: did as Did, name, person, groups, isLlm },
       traceparent: span?.traceparent ?? traceparent,
-      tracestate: writeChain(undefined, tracestate),
+      tracestate,
     });
     if (served?.reporter) showPartials(work, served.reporter);
     // The reader of a stream may wait for another skill that shares these places.

@@ -2,14 +2,7 @@
 
 import type { MessageId } from '../../../protocol/brand.ts';
 import { nothing } from '../../../protocol/budget/amount.ts';
-import {
-  callLimits,
-  callMark,
-  originOf,
-  payerOfMessage,
-  readOrigin,
-  writeOrigin,
-} from '../../../protocol/calls/index.ts';
+import { callLimits, callMark, originOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
@@ -134,7 +127,7 @@ export function serveSkills(
 
   function takeCall(call: IncomingCall): Promise<unknown> {
     const { skill, from, name, value, signal, deadlineAt } = call;
-    const account = new TaskAccount(agent, call);
+    const account = new TaskAccount(agent, { outer: call.terms.account });
     const work: Work = {
       ...workDefaults,
       spend: (amount) => void account.spend({ ...nothing, ...amount }),
@@ -152,7 +145,6 @@ export function serveSkills(
             value: content,
             timeoutMs: deadlineAt - Date.now(),
             traceparent: call.trace,
-            tracestate: writeOrigin(readOrigin(call.tracestate, call), agent.did, call.tracestate),
           },
           { replicas: () => [{ did: to }] },
         ) as never,
@@ -173,7 +165,7 @@ export function serveSkills(
     const running = call.part?.award
       ? takePart(call, runner, work)
       : runner.run({ ...call, work, isCall: true });
-    return call.tracestate === undefined ? running : running.finally(() => account.close());
+    return call.terms.account === undefined ? running : running.finally(() => account.close());
   }
 
   function takePart(call: IncomingCall, runner: SkillRunner, base: Work): Promise<unknown> {
@@ -191,9 +183,9 @@ export function serveSkills(
   async function takeTask(work: Work): Promise<TeamContent> {
     const { from, content, signal, deadlineAt = Infinity, admission } = work;
     const [label] = work.skills;
-    const { award, facts } = work.mail!;
+    const { award, facts, terms } = work.mail!;
     const { name = from, ext } = award;
-    const { checked, chooser, credential, trace, tracestate, coalition } = facts;
+    const { checked, chooser, credential, trace, coalition } = facts;
     const head = {
       from,
       name,
@@ -204,8 +196,7 @@ export function serveSkills(
       chooser: worker && checked !== true ? undefined : chooser,
       credential,
       trace,
-      tracestate,
-      payer: payerOfMessage(award),
+      terms,
       emit: undefined,
     };
     const toolRequest = typeof content === 'string' ? undefined : content[toolRequestMark];

@@ -19,7 +19,7 @@ import { findMismatch, toJsonSchema } from '../skills/schema.ts';
 import type { Self, SkillInit } from '../types.ts';
 
 export interface WaitingRequest
-  extends Pick<IncomingCall, 'deadlineAt' | 'signal' | 'setQueued' | 'trace' | 'tracestate'> {
+  extends Pick<IncomingCall, 'deadlineAt' | 'signal' | 'setQueued' | 'trace' | 'terms'> {
   readonly from: Did;
   /** Set for a call with a key, which moves through its queue and not through its sender. */
   readonly keyed?: unknown;
@@ -65,7 +65,7 @@ export function openSkillOverflow(self: Self, skill: SkillInit, limiter: Limiter
           share: 1,
           skill: name,
           onQueued,
-          borrowers: listBorrowers(request.from, request.trace ?? request.messageTrace, request.tracestate),
+          borrowers: listBorrowers(request.from, request.trace ?? request.messageTrace, request.terms),
         },
       );
       const successor = work && findSuccessorIfAtRisk(work);

@@ -1,7 +1,7 @@
 /** The capability records that announce an agent's skills. */
 
 import { bidGuarantees } from '../../../protocol/auction/index.ts';
-import { callsTag, idempotentTag, vacancyGuarantee } from '../../../protocol/calls/index.ts';
+import { callsTag, idempotentTag, termsGuarantee, vacancyGuarantee } from '../../../protocol/calls/index.ts';
 import { qualify } from '../../../protocol/identity/environment.ts';
 import { checkJson } from '../../../protocol/json.ts';
 import { thinkingMark } from '../../../protocol/models/thinking.ts';
@@ -49,6 +49,7 @@ export function describeSkill(
   ];
   const bidding = [
     thinkingMark,
+    termsGuarantee,
     vacancyGuarantee,
     ...(takesQuestions(skill) ? [] : [effectsMark]),
     ...listUsersMarks(skill.usersFrom),

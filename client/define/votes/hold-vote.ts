@@ -103,9 +103,9 @@ export async function holdVote(
     fail(`${agent.name} is among the voters, but ${noBallotHandler}.`);
   }
 
-  const { tracestate, within } = readScope(caller.scope) ?? {};
+  const { terms, within } = readScope(caller.scope) ?? {};
   const { account, close } = await openAccount(agent, {
-    tracestate,
+    outer: terms?.account,
     within,
     budget: init.budget,
     signal: caller.signal,

@@ -18,7 +18,7 @@ from ..define.serving import TOOL_REQUEST
 from ..define.skills import Broadcast
 from ..define.tracing.handler_span import TracedHandler, find_caller_span, open_handler_span
 from ..define.typed import misuse, read_label
-from ..protocol.show_mark import SHOW_MARK
+from ..protocol.consent import SHOW_MARK
 from ..protocol.wire import Message, now_ms, remember
 from ..request.ownership import owning
 from ..request.serve_request import serving_request

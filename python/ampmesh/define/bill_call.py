@@ -32,16 +32,16 @@ class CallBill:
         account = None
 
         try:
-            async with self._accounts.open(self._budget, records, request.head.get("tracestate")) as account:
+            async with self._accounts.open(self._budget, records, request.terms.account) as account:
                 # The keepers hold a call with a key. Any other call has ended with its attempt, at an unknown cost.
                 if journal and not has_key and journal.attempt.claimed["fencing"] > 1:
                     account.unreported.add(self._name)
-                tracestate = account.tracestate
+                address = account.address
                 if has_key:
-                    tracestate = await self._accounts.lasting_tracestate(account, records)
-                head = {**request.head, "tracestate": tracestate}
+                    address = await self._accounts.find_lasting_address(account, records)
+                terms = replace(request.terms, account=address)
                 output = await route(
-                    replace(request, head=head, traceparent=request.traceparent or start_span(None)[0])
+                    replace(request, terms=terms, traceparent=request.traceparent or start_span(None)[0])
                 )
         except AmpError as error:
             error.facts["usage"] = asdict(account and account.usage or Usage(0, 0, 0, []))

@@ -4,8 +4,9 @@ import itertools
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ..protocol.chain import Chain, begin_chain, parse_chain, read_chain, write_chain
+from ..protocol.chain import Chain, begin_chain, parse_chain
 from ..protocol.payer import Payer
+from ..protocol.request_terms import RequestTerms
 from .scope import Scope, in_scope, read_scope
 
 # A call or a task with such a delay is scheduled work, such as a job that submits itself each minute.
@@ -17,7 +18,7 @@ _submitted = itertools.count()
 def describe_next_event(agent: str, field: str = "chain") -> dict[str, str]:
     """The field for an event that the running handler causes. Outside a chain there is none."""
     scope = read_scope()
-    chain = read_chain(scope.tracestate) if scope else None
+    chain = scope.terms.chain if scope else None
     return {field: str(chain.extend(agent))} if chain else {}
 
 
@@ -28,7 +29,7 @@ def chain_of_event(carried: object, id: str) -> Chain:
 
 def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: float | None) -> Chain | None:
     """An awaited call stays in its caller's chain. A submitted one is an event."""
-    chain = read_chain(scope.tracestate) if scope else None
+    chain = scope.terms.chain if scope else None
     if not is_submitted:
         return chain
     if scope is None:
@@ -43,7 +44,7 @@ def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: fl
 @contextmanager
 def in_chain_of_task(carried: object, queue: str, id: str, payer: Payer | None) -> Iterator[None]:
     """A task of a queue is an event. Its worker gets a scope that holds only the chain and the payer."""
-    scope = Scope(tracestate=write_chain(chain_of_event(carried, f"{queue} {id}"), None), payer=payer)
+    scope = Scope(terms=RequestTerms(payer=payer, chain=chain_of_event(carried, f"{queue} {id}")))
     try:
         with in_scope(scope):
             yield

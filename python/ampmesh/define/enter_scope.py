@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
-from ..protocol.trace_context import read_account
 from ..protocol.wire import AmpError
 from ..request.ownership import choose_scope, find_current_task, owning
 from .scope import Scope, has_lost_context
@@ -12,7 +11,7 @@ from .scope import Scope, has_lost_context
 
 def require_owner(running: Iterable[Scope]) -> None:
     """Refuses a paid or recorded call from a thread that may work for any of the running requests."""
-    if has_lost_context() and any(one.journal or read_account(one.tracestate) for one in [*running]):
+    if has_lost_context() and any(one.journal or one.terms.account for one in [*running]):
         raise AmpError(
             "AMP-1502",
             "This call comes from a thread that belongs to no request, while a request with a bill or with recorded "

@@ -12,8 +12,9 @@ from ..decisions.votes import Ballot
 from ..graph.beliefs import BeliefChange, BeliefWatch
 from ..graph.claims import Claim, chain_of_claim
 from ..graph.graph import Graph, Trace, check_location, check_predicate, watch_claims, watch_traces
-from ..protocol.chain import CHAIN_MARK, Chain, write_chain
+from ..protocol.chain import CHAIN_MARK, Chain
 from ..protocol.environment import qualify_topic
+from ..protocol.request_terms import RequestTerms
 from ..protocol.wire import Message
 from ..work.offers import Offer
 from .chains import chain_of_event
@@ -314,5 +315,5 @@ async def run_reaction(
     """Nobody waits for a reaction, so it has no deadline."""
     cause: Message = {"ampmesh.chain.id": chain.id, "ampmesh.chain.depth": chain.depth} if chain else {}
     traced = TracedHandler(agent, name, attributes=cause)
-    with handling(Scope(traceparent=trace, tracestate=write_chain(chain, None), is_reaction=True, traced=traced)):
+    with handling(Scope(traceparent=trace, terms=RequestTerms(chain=chain), is_reaction=True, traced=traced)):
         await call(function, event)

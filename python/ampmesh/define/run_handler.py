@@ -9,7 +9,8 @@ from dataclasses import replace
 
 from ..calls.outgoing import OutgoingCalls, start_span
 from ..connection.connection import Connection
-from ..protocol.trace_context import AccountAddress, read_account, read_trace_context, write_account
+from ..protocol.account import AccountAddress
+from ..protocol.trace_context import read_trace_context
 from ..request.ownership import owning
 from ..thinking.reports import REPORT_SECONDS, TOTAL_MS, report_unknown
 from .scope import Scope, living, raising_refusal
@@ -49,7 +50,7 @@ class Reply[Value]:
     def __init__(self, connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> None:
         self._connection = connection
         self._life = scope.life
-        self._account = read_account(scope.tracestate)
+        self._account = scope.terms.account
         self._costs: set[object] = set()
 
         self.task = asyncio.ensure_future(self._run(replace(scope, ends_at=None, on_cost=self._note_cost), run))
@@ -73,7 +74,7 @@ class Reply[Value]:
         if self._account is not None:
             stop_relay = connection.reporter.relays.add(self._account, self._note_cost)
             relay = replace(self._account, requester=connection.did, heir=None)
-            scope = replace(scope, tracestate=write_account(relay, scope.tracestate))
+            scope = replace(scope, terms=replace(scope.terms, account=relay))
 
         try:
             with handling(scope) as span:
@@ -128,7 +129,7 @@ async def while_wanted[Value](
     A request that `is_old` has waited for this agent's start, so its requester may have gone on.
     """
     connection = outgoing.connection
-    account = read_account(scope.tracestate)
+    account = scope.terms.account
     if is_old and account is not None and not await _is_still_wanted(connection, account):
         raise Unwanted
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ..calls.error_origin import mark_origin, origin_of
 from ..calls.text_consent import TextConsent
 from ..protocol.payer import Payer
-from ..protocol.trace_context import read_account
+from ..protocol.request_terms import RequestTerms
 from ..protocol.wire import now_ms
 
 if TYPE_CHECKING:
@@ -64,11 +64,9 @@ class Scope:
     ends_at: float | None = None
     """By `time.monotonic`. Without it, the handler's calls keep their own deadlines."""
     traceparent: str | None = None
-    tracestate: str | None = None
-    """It names the account and the chain, if there are any."""
+    terms: RequestTerms = field(default_factory=RequestTerms)
+    """They never have a user, a listener or consent."""
     sender: str | None = None
-    payer: Payer | None = None
-    """Who pays for its LLM calls."""
     is_reaction: bool = False
     """The handler reacts to an event, so nobody waits for it."""
     is_leftover: bool = False
@@ -135,7 +133,13 @@ def read_payer() -> Payer | None:
     """Who pays for the work that the running code gives."""
     scope = peek_scope()
     scope = scope.life.rest if scope is not None and scope.life.is_over else scope
-    return scope.payer if scope else None
+    return scope.terms.payer if scope else None
+
+
+def read_scope_terms() -> RequestTerms:
+    """The terms of the running handler. The agent's own work has empty ones."""
+    scope = read_scope()
+    return scope.terms if scope else RequestTerms()
 
 
 @contextmanager
@@ -164,8 +168,8 @@ def living(scope: Scope) -> Iterator[None]:
     finally:
         _running.reset(token)
         life.is_over = True
-        if life.has_failed and read_account(scope.tracestate):
-            life.rest = Scope(None, scope.traceparent, scope.tracestate, scope.sender, scope.payer, is_leftover=True)
+        if life.has_failed and scope.terms.account:
+            life.rest = Scope(None, scope.traceparent, scope.terms, scope.sender, is_leftover=True)
 
 
 @contextmanager

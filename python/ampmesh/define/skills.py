@@ -15,6 +15,7 @@ from ..calls.outgoing import OutgoingCalls
 from ..connection.connection import Connection
 from ..protocol.auction.forms import AUCTION_MARK, BUSY, DECLINED, Terms
 from ..protocol.payer import payer_of_message
+from ..protocol.terms import read_terms
 from ..protocol.well_formed import cut_text
 from ..protocol.wire import EFFECTS_MARK, AmpError, Content, Message, as_text, log, new_id, remember
 from ..request.ownership import binding_request
@@ -268,7 +269,8 @@ class Bidder:
         if is_shared:
             return terms
 
-        scope = Scope(math.inf, facts.get("traceparent"), facts.get("tracestate"), cfp["from"], payer_of_message(cfp))
+        inherited = read_terms(facts, cfp["from"], cfp["from"], payer_of_message(cfp)).for_scope()
+        scope = Scope(math.inf, facts.get("traceparent"), inherited, cfp["from"])
         scope = replace(scope, traced=self.describe_span({}, {}))
         started_at = time.monotonic()
         try:

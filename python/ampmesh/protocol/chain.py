@@ -1,4 +1,4 @@
-"""One event and all that follows from it. protocol/calls/chain.ts describes the text that events and work carry."""
+"""One event and all that follows from it. protocol/calls/terms/chain.ts describes its text."""
 
 import hashlib
 import re
@@ -6,11 +6,9 @@ from dataclasses import dataclass
 
 FEATURE = "chains"
 CHAIN_MARK = "amp/chain"
-ENTRY_START = "ampmesh-chain="
 FORM = re.compile(r"[0-9a-f]{16}/\d{1,9}(/[\w.~-]{1,24}){0,6}", re.ASCII)
 CIRCLE_MAX = 6
 DEPTH_MAX = 999_999_999
-TRACESTATE_LENGTH_MAX = 512
 
 
 @dataclass(frozen=True)
@@ -40,20 +38,3 @@ def parse_chain(text: object) -> Chain | None:
         return None
     id, depth, *circle = text.split("/")
     return Chain(id, int(depth), tuple(circle))
-
-
-def read_chain(tracestate: str | None) -> Chain | None:
-    entries = (one.strip() for one in (tracestate or "").split(","))
-    return parse_chain(next((one.removeprefix(ENTRY_START) for one in entries if one.startswith(ENTRY_START)), None))
-
-
-def write_chain(chain: Chain | None, tracestate: str | None) -> str | None:
-    """Replaces or removes the entry. If it does not fit beside the others, the chain ends here."""
-    rest = tracestate
-    if isinstance(tracestate, str) and ENTRY_START in tracestate:
-        rest = ",".join(one for one in tracestate.split(",") if not one.strip().startswith(ENTRY_START)) or None
-    if chain is None:
-        return rest
-
-    whole = f"{f'{rest},' if rest else ''}{ENTRY_START}{chain}"
-    return whole if len(whole) <= TRACESTATE_LENGTH_MAX else rest

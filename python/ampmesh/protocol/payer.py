@@ -1,4 +1,4 @@
-"""The pass of a request's payer, which an agent passes on unread. protocol/calls/payer.ts describes it."""
+"""The pass of a request's payer, which an agent passes on unread. protocol/calls/terms/payer.ts describes it."""
 
 import re
 from collections.abc import Collection, Mapping

@@ -11,7 +11,7 @@ from ..calls.outgoing import Request, start_span
 from ..connection.connection import Connection
 from ..define.journal.journal import read_journal, read_step
 from ..define.keyed.texts import derive_id
-from ..protocol.origin import RUN_ID_LENGTH, Origin, write_origin
+from ..protocol.origin import RUN_ID_LENGTH, Origin
 from ..protocol.wire import AmpError, Message, new_id
 from .open_listener import open_listener
 from .users import add_user
@@ -31,12 +31,12 @@ async def route_for_request(connection: Connection, request: Request, options: "
     journal = read_journal()
     step = read_step() if journal else None
 
-    async def send(own: Origin, terms: "CallOptions") -> Message:
+    async def send(own: Origin, given: "CallOptions") -> Message:
         if own.listener is not None:
             own = replace(own, listener=replace(own.listener, call=(step.id if step else new_id())[-RUN_ID_LENGTH:]))
-        head = {**request.head, "tracestate": write_origin(own, connection.did, request.head.get("tracestate"))}
+        terms = replace(request.terms, origin=own)
         traceparent = request.traceparent or start_span(None)[0]
-        return await route(replace(request, head=head, traceparent=traceparent), replace(terms, origin=own))
+        return await route(replace(request, terms=terms, traceparent=traceparent), replace(given, origin=own))
 
     # Questions pass through each caller that a crash would end, so that they end with it.
     survives_crash = options.key is not None and journal is not None and journal.writer.is_durable

@@ -17,7 +17,7 @@ from .users import find_pass_fault, key_of_user
 
 async def require_user(connection: Connection, task: Task, users_from: Sequence[str]) -> str:
     """Returns the verified user, or raises `Refusal`."""
-    origin = task._origin or Origin()
+    origin = task._terms.origin or Origin()
 
     async def check() -> list[str]:
         return [await find_pass_fault(connection, origin, users_from) or ""]
@@ -36,7 +36,7 @@ async def require_user(connection: Connection, task: Task, users_from: Sequence[
 @asynccontextmanager
 async def serving_request(connection: Connection, task: Task, what: str) -> AsyncIterator[HandlerRequest | None]:
     """Wraps a handler. Its listener learns only that `what` has failed, because an error may hold secrets."""
-    origin = task._origin
+    origin = task._terms.origin
     if origin is None or origin.listener is None or not origin.listener.takes_events:
         yield HandlerRequest(origin, task.id) if origin else None
         return

@@ -15,7 +15,7 @@ from ..define.keyed.texts import derive_id
 from ..define.scope import read_scope
 from ..define.tracing.own_consent import read_consent
 from ..define.tracing.span import find_parent
-from ..protocol.trace_context import write_account
+from ..protocol.account import AccountAddress
 from ..protocol.wire import THINKING_MARK, Message
 from .account import Account, AccountEnd
 from .reports import ENDED_MAX, Reporter, heir_of
@@ -40,13 +40,13 @@ class Accounts:
         self,
         budget: Mapping[str, Any] | None = None,
         records: InnerRecords | None = None,
-        tracestate: str | None = None,
+        outer: AccountAddress | None = None,
     ) -> AsyncIterator[Account]:
         """With the `records` of a durable step, it continues the account of earlier attempts."""
         require_owner(self._connection.workload.scopes)
         scope = read_scope()
         traceparent = find_parent(scope.traceparent if scope else None)
-        outer = tracestate or (scope.tracestate if scope else None)
+        outer = outer or (scope.terms.account if scope else None)
         account = Account(self._connection, budget or {}, traceparent, outer)
         account.consent = read_consent()
         if records is not None:
@@ -77,19 +77,19 @@ class Accounts:
         while len(self._closed) > ENDED_MAX:
             del self._closed[next(iter(self._closed))]
 
-    async def lasting_tracestate(self, account: Account, records: InnerRecords | None = None) -> str:
+    async def find_lasting_address(self, account: Account, records: InnerRecords | None = None) -> AccountAddress:
         """For a call with a key, which continues when its requester moves.
 
         With `records`, the bill says if the run has moved to another agent. A resumed coalition always says so.
         """
         if account.lasting_id is None:
-            return account.tracestate
+            return account.address
 
         listed = await list_agents(self._connection, [self._connection.did])
         heir = heir_of(listed[0] if listed else {"name": self._connection.name})
         if records is not None and await _has_changed_agent(records, heir):
             account.unreported.add(self._connection.name)
-        return write_account(replace(account.address, id=account.lasting_id, heir=heir), account.tracestate)
+        return replace(account.address, id=account.lasting_id, heir=heir)
 
     async def answer(self, report: Message) -> str:
         """A report goes to one of this agent's accounts, or on to the requester of one of its replies."""

@@ -10,8 +10,8 @@ from ..calls.outgoing import OutgoingCalls, Request
 from ..connection.connection import Connection
 from ..define.directory import Replica, list_agents
 from ..define.scope import Scope, read_scope
+from ..protocol.account import AccountAddress
 from ..protocol.grants import Amounts
-from ..protocol.trace_context import AccountAddress, read_account
 from ..protocol.wire import THINKING_MARK, AmpError, Message, new_id, remember
 
 THINKING_SKILL = "amp:thinking"
@@ -146,7 +146,7 @@ class Reporter:
 
 
 def heir_of(listed: Message) -> str:
-    """What an agent's replicas have in common, in the characters that a `tracestate` allows."""
+    """What an agent's replicas have in common, in characters that the text form of terms allows."""
     return str(listed.get("identity") or hashlib.sha256(listed["name"].encode()).hexdigest()[:24])
 
 
@@ -155,12 +155,12 @@ async def report_unknown(connection: Connection, scope: Scope | None = None) -> 
     scope = scope or read_scope()
     if scope is not None and not scope.life.is_usage_unknown:
         scope.life.is_usage_unknown = True
-        await report_lost(connection, scope.tracestate, connection.name)
+        await report_lost(connection, scope.terms.account, connection.name)
 
 
-async def report_lost(connection: Connection, tracestate: str | None, name: str) -> None:
+async def report_lost(connection: Connection, account: AccountAddress | None, name: str) -> None:
     """Lists an agent whose reports, or those of its nested work, may be missing."""
-    if account := read_account(tracestate):
+    if account:
         report = {"step": "end", "thought": new_id(), "name": name, "isUnknown": True}
         sending = asyncio.run_coroutine_threadsafe(connection.reporter.send(account, report), connection.loop)
         await asyncio.shield(asyncio.wrap_future(sending))
@@ -168,5 +168,5 @@ async def report_lost(connection: Connection, tracestate: str | None, name: str)
 
 async def report_hired(connection: Connection, request: Request, names: list[str]) -> None:
     """Lists these workers as unknown, unless they report."""
-    if account := read_account(request.head.get("tracestate")):
+    if account := request.terms.account:
         await asyncio.gather(*(connection.reporter.send(account, {"step": "hired", "name": name}) for name in names))

@@ -10,8 +10,8 @@ from ..calls.outgoing import OutgoingCalls
 from ..define.keyed.texts import warn_once
 from ..define.lending import freeing_place
 from ..define.scope import read_scope, waiting_in_scope
+from ..protocol.account import AccountAddress
 from ..protocol.grants import Amounts
-from ..protocol.trace_context import AccountAddress
 from ..protocol.wire import AmpError, Message, new_id, remember
 from .reports import REPORT_SECONDS, TOTAL_MS, Granted
 

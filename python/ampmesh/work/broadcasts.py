@@ -8,9 +8,10 @@ from collections.abc import Callable
 from ..connection.connection import Connection
 from ..connection.liveness import Liveness, watch_after
 from ..define.scope import Scope
+from ..protocol.account import to_account_address
 from ..protocol.environment import is_own_environment
 from ..protocol.payer import payer_of_message
-from ..protocol.trace_context import to_account_address, write_account
+from ..protocol.request_terms import RequestTerms
 from ..protocol.wire import THINKING_MARK, Message
 
 DECLINE_MARK = "amp/decline"
@@ -77,8 +78,8 @@ async def decline(connection: Connection, asked: Message) -> None:
 def open_scope(asked: Message) -> Scope:
     """A requester on the raw protocol names no account and no deadline."""
     if not isinstance(wait_ms := asked.get("ext", {}).get(THINKING_MARK), int | float):
-        return Scope(None, asked.get("trace"), sender=asked["from"], payer=payer_of_message(asked))
+        return Scope(None, asked.get("trace"), RequestTerms(payer=payer_of_message(asked)), asked["from"])
 
-    tracestate = write_account(to_account_address(asked["from"], asked["id"]))
+    terms = RequestTerms(to_account_address(asked["from"], asked["id"]), payer_of_message(asked))
     ends_at = time.monotonic() + wait_ms / 1000
-    return Scope(ends_at, asked.get("trace"), tracestate, asked["from"], payer_of_message(asked))
+    return Scope(ends_at, asked.get("trace"), terms, asked["from"])

@@ -8,7 +8,7 @@ from ..calls.text_consent import withdraw
 from ..connection.connection import Connection
 from ..connection.replies import SMALL_GROUP_MAX, identify_sender, read_replies
 from ..define.directory import discover_all
-from ..protocol.show_mark import SHOW_MARK
+from ..protocol.consent import SHOW_MARK
 from ..protocol.well_formed import cut_text
 from ..protocol.wire import THINKING_MARK, AmpError, as_text, log
 from ..thinking.account import Account, Usage

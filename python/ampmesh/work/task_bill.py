@@ -5,15 +5,17 @@ The award's budget then limits the handler's LLM calls and all nested work, and 
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ..protocol.trace_context import read_account
+from ..protocol.account import AccountAddress
+from ..protocol.request_terms import RequestTerms
 from ..protocol.wire import CALL_MARK, Message, new_id
 
 if TYPE_CHECKING:
     from ..thinking.account import Account
 
-type OpenAccount = Callable[[Mapping[str, Any], str | None], AbstractAsyncContextManager["Account"]]
+type OpenAccount = Callable[[Mapping[str, Any], AccountAddress | None], AbstractAsyncContextManager["Account"]]
 
 OVER_BUDGET = "over-budget"
 MICROS_PER_UNIT = 1_000_000
@@ -33,20 +35,20 @@ class TaskBill:
         return self._account is not None and self._account.has_refused
 
     @asynccontextmanager
-    async def charging(self, open_account: OpenAccount, tracestate: str | None) -> AsyncIterator[str | None]:
-        """Yields the `tracestate` for the handler."""
+    async def charging(self, open_account: OpenAccount, terms: RequestTerms) -> AsyncIterator[RequestTerms]:
+        """Yields the terms for the handler."""
         if self._budget is None:
-            yield tracestate
+            yield terms
             return
 
-        async with open_account(self._budget, tracestate) as account:
+        async with open_account(self._budget, terms.account) as account:
             self._account = account
             try:
-                yield account.tracestate
+                yield replace(terms, account=account.address)
             finally:
                 if not self._is_metered:
                     account.unmetered.add(self._name)
-                elif read_account(tracestate) is not None:
+                elif terms.account is not None:
                     # The requester takes a worker that has never reported for unknown.
                     await account.answer(
                         {"account": account.id, "step": "end", "thought": new_id(), "name": self._name}

@@ -1,7 +1,8 @@
 /** No work waits while a replica is idle, and places neither deadlock nor overflow. */
+
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { readWorkScope } from '../../../client/scope/index.ts';
 import { callForProposals, defineAgent, defineSkill, getDone, type Self } from '../../../client.ts';
-import { readAccount, writeAccount } from '../../../protocol/models/thinking.ts';
 import { chat, hour, label, play, range, report, scan, settle, sleep } from './scene.ts';
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
@@ -46,19 +47,27 @@ describe('calls', () => {
   test.each([false, true])('a moved call keeps its deadline and its account (durable: %s)', (durable) =>
     play({}, async (scene, mesh) => {
       const traceparent = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
-      const tracestate = writeAccount({ requester: mesh.user.did, id: 'a'.repeat(26) });
-      const handler = report.handle((_, __, work) => JSON.stringify([work.deadlineAt, work.tracestate]));
+      const tracestate = 'vendor=1';
+      const handler = report.handle((_, __, work) =>
+        JSON.stringify([work.deadlineAt, work.tracestate, readWorkScope()?.terms?.account?.requester]),
+      );
       await mesh.start(scene.worker('first'));
       const long = mesh.user.call(report, '20000');
       await sleep(500);
 
       const deadlineAt = Date.now() + 30_000;
-      const moving = mesh.user.call(report, '', { timeoutMs: 30_000, traceparent, tracestate, durable });
+      const moving = mesh.user.call(report, '', {
+        timeoutMs: 30_000,
+        traceparent,
+        tracestate,
+        durable,
+        budget: { calls: 1 },
+      });
       await sleep(5_000);
       await mesh.start(defineAgent({ name: 'second', skills: [handler] }));
-      const [seenDeadlineAt, seenState] = JSON.parse(await moving);
+      const [seenDeadlineAt, ...seenTerms] = JSON.parse(await moving);
       expect(Math.abs(seenDeadlineAt - deadlineAt)).toBeLessThan(100);
-      expect([seenState, readAccount(seenState)?.requester]).toEqual([tracestate, mesh.user.did]);
+      expect(seenTerms).toEqual([tracestate, mesh.user.did]);
       await long;
     }),
   );

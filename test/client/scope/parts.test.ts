@@ -2,8 +2,6 @@
 import { defineAgent, defineSkill, openMemory, type Self, type SkillWork } from 'ampmesh/client';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { Did } from '../../../protocol/brand.ts';
-import { readAccount, writeAccount } from '../../../protocol/models/thinking.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 
 const pack = defineSkill({ name: 'pack', description: 'Packs a parcel' });
@@ -159,13 +157,4 @@ test('the only agent with a skill learns that it does not bid for its own parts'
     const [packer] = await mesh.start(defineAgent({ name: 'packer', skills: [pack.handle(() => '')] }));
     await expect(hire(packer, ['box'])).rejects.toThrow(/AMP-1406.*nor bids for its own parts/);
   });
-});
-
-test('the terms of an account do not apply to the account that an earlier release puts in its place', () => {
-  const requester = 'did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK' as Did;
-  const outer = { requester, id: 'the-outer-account', isLimited: true, isLastTry: true, heir: 'abc' };
-  const tracestate = writeAccount(outer, 'vendor=1');
-
-  expect(readAccount(tracestate)).toEqual(outer);
-  expect(readAccount(tracestate.replace(`=${outer.id}@`, '=inner@'))).toEqual({ requester, id: 'inner' });
 });

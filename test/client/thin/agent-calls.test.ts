@@ -1,9 +1,11 @@
 /** The node's calls to a thin agent, without a node. */
+
 import { setImmediate as settle } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { openScope, runInScope, type ScopeTerms } from '../../../client/define/handlers/handler-scope.ts';
 import { AgentCalls, type HandlerCall, writeFrame } from '../../../client/thin/agent-calls.ts';
 import { ByteBudget } from '../../../client/thin/byte-budget.ts';
+import { didOfUser } from '../../../protocol/calls/index.ts';
 import type { Frame } from './thin-client.ts';
 
 const mebibyte = 2 ** 20;
@@ -70,11 +72,11 @@ test.each([
 
 test.each([
   [undefined, false],
-  [`ampmesh=a1@did:key:z6Mk${'a'.repeat(44)}`, true],
-])('a handler with the tracestate %s has a bill: %s', async (tracestate, hasBill) => {
+  [{ id: 'a1', requester: didOfUser('boss') }, true],
+])('a handler with the account %j has a bill: %s', async (account, hasBill) => {
   const { calls, begin } = openCalls();
   await begin({ method: 'onStart' });
-  await begin({ method: 'skill' }, { tracestate });
+  await begin({ method: 'skill' }, { terms: { account } });
 
   expect(calls.hasBilledWork).toBe(hasBill);
 });

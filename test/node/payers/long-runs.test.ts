@@ -10,7 +10,7 @@ test('a stored run has a short, valid pass after a wait, and after more than an 
   testMesh({ nodes: 1, seed: 1, timeLimitMs: 72 * hourMs }, async (mesh) => {
     const seen: { run: string | undefined; leftMs: number }[] = [];
     function look(): void {
-      const [, run, expiry] = readWorkScope()!.payer!.pass.split('/');
+      const [, run, expiry] = readWorkScope()!.terms!.payer!.pass.split('/');
       seen.push({ run, leftMs: Number(expiry) - Date.now() });
     }
 

@@ -1,9 +1,11 @@
 /** The options and result of `ask`. */
+
 import type { MissingAgent } from '../../../../client/connection/index.ts';
 import type { RunEvent, UserQuestion } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { Spending } from '../../../../protocol/budget/spending.ts';
+import type { RequestTerms } from '../../../../protocol/calls/index.ts';
 import type { AskOptions } from '../../../../protocol/job/ask-options.ts';
 import type { JobEnd, Unmet } from '../../../../protocol/job/job-over.ts';
 import type { Contribution, JobView } from '../../../../protocol/job/job-view.ts';
@@ -22,7 +24,7 @@ export const askDeadlineMs = 3_600_000;
 export interface AskInit extends AskOptions {
   readonly query: string;
   /** @internal Names the account that LLM agents and hired skills ask before each LLM call. */
-  readonly tracestate?: string | undefined;
+  readonly terms?: RequestTerms | undefined;
   /** The job's id, a UUID of version 7. An ask that has one joins no equal ask. @default a new one */
   readonly id?: string | undefined;
   readonly files?: readonly FileReference[];

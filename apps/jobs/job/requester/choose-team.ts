@@ -2,8 +2,10 @@
  * Chooses the team from the offers. Rule-based and plain agents promise parts. LLM agents bid without an LLM call, and
  * the selection policy ranks them: the best bidder will lead.
  */
+
 import type { Agent } from '../../../../client/connection/index.ts';
 import { fitMin } from '../../../../client/internal.ts';
+import { writeTerms } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import type { Note } from '../../../../protocol/job/brief.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
@@ -155,7 +157,13 @@ export async function chooseTeam(
   return {
     offers,
     passedOver: made.filter((offer) => !offers.includes(offer)),
-    brief: bids.length === 0 || running ? undefined : writeBrief(init, { bids, voting }, await retrieve()),
+    brief:
+      bids.length === 0 || running
+        ? undefined
+        : {
+            ...writeBrief(init, { bids, voting }, await retrieve()),
+            ...writeTerms({ account: init.terms?.account }, agent.did),
+          },
     admit(offer) {
       // A vote's plan has a weight for each voter.
       if (offer.bid === undefined || bids.length === 0 || bids.length >= count || voting) return undefined;
@@ -238,7 +246,6 @@ function writeBrief(
     ...(init.savedReplies?.length && { savedReplies: [...init.savedReplies] }),
     ...(isFrugal(init) && { isFrugal: true }),
     ...(listener && { listener }),
-    ...(init.tracestate && { tracestate: init.tracestate }),
     ...(init.onText && { isStreamed: true }),
   };
 }

@@ -18,7 +18,7 @@ import type { Did } from '../../../../protocol/brand.ts';
 import type { Amount } from '../../../../protocol/budget/amount.ts';
 import type { Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
-import { type ListenerAddress, writeOrigin } from '../../../../protocol/calls/index.ts';
+import type { ListenerAddress } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
@@ -29,7 +29,7 @@ import { createHeartbeat } from '../member/heartbeat.ts';
 import { errorTextOf } from '../retry.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 
-export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation' | 'tracestate'> {
+export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation' | 'terms'> {
   readonly query: string;
   readonly files: readonly FileReference[];
   /** `context.known` of the job. */
@@ -178,14 +178,15 @@ async function workOff(
   const content = isCoder === true && conversation !== undefined ? { task: query, conversation } : query;
   // A skill with an audience needs to know who asks.
   const credential = (await readRequesterIdentity(agent))?.credential;
-  const tracestate = writeOrigin({ listener: init.listener }, agent.did, init.tracestate);
+  const terms = { ...init.terms, origin: { listener: init.listener } };
   const callsMax = budget?.calls;
   const task = makeId();
   for (let fencing = 1; ; fencing += 1) {
     const watch = watchAttachment(agent, did, init.signal);
     try {
       return await sendAward(agent, did, content, {
-        callFacts: { credential, tracestate, callsMax },
+        callFacts: { credential, callsMax },
+        terms,
         ...(skill && { skill }),
         baseCommit,
         onNotice,

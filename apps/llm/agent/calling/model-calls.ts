@@ -238,7 +238,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
 
   return {
     call(wanted, callContext) {
-      const payer = callContext.payer ?? readWorkScope()?.payer;
+      const payer = callContext.payer ?? readWorkScope()?.terms?.payer;
       return atOnce.run(callContext.signal, (signal) => callBest(wanted, { ...callContext, payer, signal }));
     },
     judge(record, score) {

@@ -143,7 +143,8 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
     return facts;
   }
 
-  async function giveFacts({ value, from, signal, trace, payer }: IncomingCall): Promise<FactsReply> {
+  async function giveFacts({ value, from, signal, trace, terms }: IncomingCall): Promise<FactsReply> {
+    const { payer } = terms;
     const asked = factsCallSchema.parse(value);
     let spent: Spending = {};
     const context: CallContext = {

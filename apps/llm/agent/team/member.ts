@@ -3,12 +3,12 @@
 import { think as reportThought, waitFor } from '../../../../client/internal.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import { readTerms } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import type { Contribution } from '../../../../protocol/job/job-view.ts';
 import type { Subtask, TeamNote } from '../../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { TeamView } from '../../../../protocol/job/team.ts';
-import { readAccount } from '../../../../protocol/models/thinking.ts';
 import { BudgetUsedUp, type GrantedCall, type Membership, withRetries } from '../../../jobs/job/index.ts';
 import type { AgentLoop, Thought } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
@@ -119,7 +119,8 @@ export function writeText(
 }
 
 export function contextOf(member: Member, granted: GrantedCall): JobCallContext {
-  const account = readAccount(granted.view.team?.tracestate);
+  const { team = {}, asker = '' } = granted.view;
+  const { account } = readTerms(team, { from: asker, name: asker });
   return {
     ...callContextForJob(granted, member.loop.journal, member.init.onNote),
     think: account && ((run) => reportThought(member.job.agent, { account, signal: granted.signal }, run)),

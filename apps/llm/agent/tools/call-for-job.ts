@@ -11,7 +11,6 @@ import {
   type ToolServer,
   toText,
 } from '../../../../client/internal.ts';
-import { writeOrigin } from '../../../../protocol/calls/index.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import type { Credential } from '../../../../protocol/privacy/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
@@ -59,7 +58,7 @@ async function callOnAccount(agent: Agent, server: ToolServer, wanted: WantedCal
       credential: wanted.credential,
       signal,
       traceparent: context.trace ?? startSpan(undefined).trace,
-      tracestate: writeOrigin({ listener }, agent.did, account.tracestate),
+      terms: { account: account.address, origin: { listener } },
       onProgress: ({ message }) => void (message && onDoing?.(message)),
     });
     if (result.isError === true) throw new Error(toText(result));

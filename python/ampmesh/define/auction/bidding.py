@@ -15,8 +15,7 @@ from ...calls.values import encode
 from ...connection.connection import Connection
 from ...protocol.auction.forms import HOLD_MS_MAX, PARTS_MAX, Terms, read_number, read_terms
 from ...protocol.payer import to_payer
-from ...protocol.request_id import read_request_id
-from ...protocol.show_mark import remove_show_entry
+from ...protocol.terms import read_terms as read_request_terms
 from ...protocol.trace_context import read_trace_id
 from ...protocol.wire import Message, activity
 from ..run_handler import run_reply
@@ -170,8 +169,8 @@ class Bidding:
         """One bid for each input, or one for all parts."""
         inputs = request.get("inputs", [None])[:PARTS_MAX]
         ends_at = time.monotonic() + frame["timeoutMs"] / 1000
-        tracestate = remove_show_entry(frame.get("tracestate"))
-        scope = Scope(ends_at, frame.get("trace"), tracestate, frame["from"], to_payer(frame.get("payer")))
+        terms = read_request_terms(frame, frame["from"], frame["from"], to_payer(frame.get("payer")))
+        scope = Scope(ends_at, frame.get("trace"), terms.for_scope(), frame["from"])
         asked = {"skill": skill.id, "goal": request["goal"], "inputs": request.get("inputs")}
         scope = replace(scope, consent=self._read_consent(frame), traced=self._bidder.describe_span(asked, frame))
 
@@ -211,7 +210,7 @@ class Bidding:
 
 def _list_origins(frame: Message) -> tuple[str | None, ...]:
     trace = frame.get("trace")
-    return frame["from"], read_trace_id(trace), read_request_id(trace, frame.get("tracestate"))
+    return frame["from"], read_trace_id(trace), read_request_terms(frame, frame["from"], frame["from"]).id_in(trace)
 
 
 def _key_of(frame: Message, skill: str, ticket: str) -> tuple[object, ...]:

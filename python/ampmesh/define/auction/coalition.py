@@ -40,7 +40,7 @@ from ..keyed.texts import warn_once
 from ..lending import freeing_place
 from ..llm.meter import check_budget
 from ..rate_work import open_receipt
-from ..scope import read_scope
+from ..scope import read_scope, read_scope_terms
 from ..tracing.own_consent import withdraw_consent
 from ..typed import Part, dump, misuse, parse
 from .described_parts import DescribedPart, find_described_skill, read_described
@@ -323,11 +323,12 @@ async def _open_auction(
     travel_ms = max((one.listed.get("travelMs", 0) for one in workers), default=0)
     needs_credential = is_resuming or any(one.has_tag(AUDIENCE_TAG) for one in workers)
     credential = await caller.read_credential() if needs_credential else None
-    head = {"credential": credential, "tracestate": account.tracestate}
+    head = {"credential": credential}
+    terms = replace(read_scope_terms(), account=account.address)
     traceparent = account.traceparent or start_span(None)[0]
 
     schedule = replace(schedule, started_at=read_clock(), travel_ms=travel_ms)
-    return Auction(caller.connection, caller.outgoing, goal, schedule, traceparent, head, account, account.id)
+    return Auction(caller.connection, caller.outgoing, goal, schedule, traceparent, head, terms, account, account.id)
 
 
 async def _find_market(connection: Connection, parts: Sequence[OpenPart], found: list[Replica] | None) -> SkillMarket:

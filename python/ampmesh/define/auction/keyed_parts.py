@@ -8,13 +8,12 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...calls.outgoing import Request
 from ...connection.liveness import LOST_SECONDS
 from ...protocol.auction.machine import OpenPart
-from ...protocol.origin import write_origin
 from ...protocol.wire import AmpError
 from ...thinking.accounts import Accounts
 from ..directory import Replica, list_agents, list_known_replicas
@@ -107,10 +106,10 @@ class KeyedParts:
     async def _open_call(self, part: OpenPart, award: KeyedAward) -> KeyedCall:
         """The call belongs to the requester's journal, but is none of its steps."""
         auction = self._auction
-        lasting = await self._accounts.lasting_tracestate(auction.account)
-        tracestate = write_origin(auction.origin, auction.connection.did, lasting)
-        head = {**auction.head, "tracestate": tracestate, "checked": True}
+        account = await self._accounts.find_lasting_address(auction.account)
+        head = {**auction.head, "checked": True}
         request = Request(part.skill.name, part.input, auction.limit_seconds(may_think=True), head, auction.traceparent)
+        request.terms = replace(auction.terms, account=account, origin=auction.origin)
         options = KeyOptions(
             part.state_key,
             idempotency_key=derive_id(part.task, self._records.retry, award.number),

@@ -30,8 +30,9 @@ from ...protocol.auction.forms import (
     read_terms,
 )
 from ...protocol.auction.machine import OpenPart, StartPart
-from ...protocol.origin import Origin, write_origin
-from ...protocol.trace_context import write_account
+from ...protocol.origin import Origin
+from ...protocol.request_terms import RequestTerms
+from ...protocol.terms import write_terms
 from ...protocol.wire import CALL_MARK, CALLS_TAG, THINKING_MARK, AmpError, Message, new_id, now_ms
 from ...thinking.account import Account
 from ..directory import Peer, Replica, list_agents
@@ -75,7 +76,8 @@ class Auction:
     schedule: Schedule
     traceparent: str | None
     head: Message
-    """The `credential` and the `tracestate` of every request."""
+    """The `credential` of every request."""
+    terms: RequestTerms
     account: Account
     id: str
     attempts: float = math.inf
@@ -93,14 +95,14 @@ class Auction:
     mailed: Counter[str] = field(default_factory=Counter)
     """By bidder: the running parts that went by mail."""
     origin: Origin = Origin()
-    """Sent only with parts, because every bidder gets the `head`."""
+    """Sent only with parts, because every bidder gets the `terms`."""
 
-    def head_of(self, fencing: int) -> Message:
-        """The head of one attempt at a part."""
-        tracestate = self.head["tracestate"]
+    def terms_of(self, fencing: int) -> RequestTerms:
+        """The terms of one attempt at a part."""
+        account = self.account.address
         if fencing > 1 and self.account.wasted_count >= self.wasted_max:
-            tracestate = write_account(replace(self.account.address, is_last_try=True), tracestate)
-        return {**self.head, "tracestate": write_origin(self.origin, self.connection.did, tracestate)}
+            account = replace(account, is_last_try=True)
+        return replace(self.terms, account=account, origin=self.origin)
 
     def limit_seconds(self, promised_ms: float | None = None, *, may_think: bool = False) -> float:
         """The time that a part may take from now. The auction cancels a request sooner if nobody thinks."""
@@ -152,16 +154,16 @@ class CallLink:
         seconds = auction.limit_seconds(promised_ms, may_think=True)
         overtime_ms = max(0, round(1000 * (seconds - auction.limit_seconds(promised_ms))))
         terms = {**self._part, "award": without_none({**award, "refusal": refusal}), "overtimeMs": overtime_ms}
-        head = {**auction.head_of(fencing), "checked": not part.is_described, "part": terms}
+        head = {**auction.head, "checked": not part.is_described, "part": terms}
 
-        request = Request(part.skill.name, part.input, seconds, head)
+        request = Request(part.skill.name, part.input, seconds, head, terms=auction.terms_of(fencing))
         return await self._call(replace(request, offline_seconds=auction.away_seconds(order)))
 
     async def _ask(self, skill: str, value: Message, on_item: OnItem | None = None) -> Message:
         head = {**self._auction.head, "part": self._part}
         # A bidder refuses a ticket whose turn would come too late.
         seconds = self._auction.limit_seconds(may_think=skill == BID_SKILL or self._auction.account.extra_ms > 0)
-        request = Request(skill, value, seconds, head, is_idempotent=True, on_item=on_item)
+        request = Request(skill, value, seconds, head, is_idempotent=True, on_item=on_item, terms=self._auction.terms)
         reply = await self._call(request)
         return reply if isinstance(reply, dict) else {}
 
@@ -265,7 +267,8 @@ class MailLink:
             "endsAt": now_ms() + left_ms,
         }
 
-        facts = encode("An input", without_none({**shown, "traceparent": auction.traceparent, **auction.head}))
+        carried = {"traceparent": auction.traceparent, **auction.head, **write_terms(auction.terms, connection.did)}
+        facts = encode("An input", without_none({**shown, **carried}))
         context = {AUCTION_MARK: {CALL_MARK: to_json(await pack(connection.node, facts, INLINE_BYTES_MAX))}}
         head = {"to": self.worker.did, "context": context, "ext": {"anySkills": True}, "ttlMs": left_ms}
 
@@ -328,7 +331,8 @@ class MailLink:
         )
         facts = without_none(
             {
-                **auction.head_of(fencing),
+                **auction.head,
+                **write_terms(auction.terms_of(fencing), auction.connection.did),
                 "checked": not part.is_described,
                 "trace": auction.traceparent,
                 "coalition": auction.id,

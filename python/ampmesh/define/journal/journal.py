@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...protocol.origin import UserPass
+from ...protocol.request_terms import RequestTerms
 from ...protocol.wire import Message, now_ms
 from ...queue.queues import Attempt
 from ..keyed.texts import derive_id, from_text, to_text, warn_once
@@ -130,7 +131,7 @@ class Journal:
 
     def start(self, work: Awaitable[Any]) -> asyncio.Future[Any]:
         """Runs `work` as a task whose steps belong to this journal."""
-        with in_scope(Scope(payer=self.attempt.payer, journal=self)):
+        with in_scope(Scope(terms=RequestTerms(payer=self.attempt.payer), journal=self)):
             return asyncio.ensure_future(work)
 
     def is_outside(self, context: contextvars.Context, parents: set[Step | None]) -> bool:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ...protocol.origin import Origin
+from ...protocol.request_terms import RequestTerms
 from ...queue.queues import GivenBack, Suspended
 from ...request.ownership import HandlerRequest, owning
 from ..keyed.texts import derive_id, to_text
@@ -56,7 +57,9 @@ def _waits(journal: Journal, step: Step) -> bool:
 async def _undo_in_scope(journal: Journal, forward: Journal, root: str) -> None:
     user_pass = forward.init.user_pass
     request = HandlerRequest(Origin(user_pass), root) if user_pass else None
-    with owning(Scope(payer=journal.attempt.payer, journal=journal, request=request, family=forward)):
+    with owning(
+        Scope(terms=RequestTerms(payer=journal.attempt.payer), journal=journal, request=request, family=forward)
+    ):
         await _undo_all(journal, forward.undoables)
 
 

@@ -10,6 +10,8 @@ from ...calls.failover import failure_of
 from ...calls.outgoing import Request, start_span
 from ...calls.text_consent import state_consent, withdraw
 from ...connection.connection import Connection
+from ...protocol.request_terms import RequestTerms
+from ...protocol.terms import write_terms
 from ...protocol.wire import AmpError, Message, new_id
 from ...queue.queues import TRANSIENT, WAIT_MS, Queue
 from ..journal.idle import DELAY_MS_MAX
@@ -147,7 +149,7 @@ class KeyedCall:
         trace, parent = start_span(request.traceparent)
         head = {**request.head, "step": None, "skill": request.skill, "name": self._connection.name}
         head.update(held=self._options.held, traceparent=trace, parentSpan=parent)
-        head["tracestate"] = state_consent(head.get("tracestate"), request.consent, self._connection.did)
+        head.update(write_terms(state_consent(request.terms, request.consent), self._connection.did))
         # A stored result does not say whether it is private.
         if not self._options.is_submitted:
             withdraw(request.consent)
@@ -173,7 +175,7 @@ class KeyedCall:
         }
 
         # The request is repeated for a minute, and keepers know its id for longer.
-        with in_scope(Scope(payer=self._request.payer)):
+        with in_scope(Scope(terms=RequestTerms(payer=self._request.terms.payer))):
             [added] = await self._queue._call("add", {"tasks": [{"id": self._id, **plain, **without_none(terms)}]})
 
         if added.get("isConflict"):

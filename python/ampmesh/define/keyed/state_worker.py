@@ -6,6 +6,7 @@ import math
 import time
 from collections.abc import Awaitable
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -16,7 +17,7 @@ from ...calls.text_consent import withdraw
 from ...connection.connection import Connection
 from ...connection.heartbeats import sending_heartbeats
 from ...connection.keys import read_state_key
-from ...protocol.origin import read_origin
+from ...protocol.terms import read_terms
 from ...protocol.wire import CALL_MARK, AmpError, Message, activity, now_ms, remember
 from ...queue.queues import TRANSIENT, Attempt, GivenBack, Queue, Suspended
 from ...work.tasks import Task
@@ -207,7 +208,7 @@ class StateWorker:
             )
 
         task = _open_task(connection, attempt.claimed, call)
-        task._payer = attempt.payer
+        task._terms = replace(task._terms, payer=attempt.payer)
         # Its state holds the texts of other requests, and its recorded steps may be private.
         if stored or attempt.claimed.get("progress") is not None:
             withdraw(task._consent)
@@ -262,7 +263,7 @@ class StateWorker:
 def _open_journal(
     handler: SkillHandler, attempt: Attempt, call: Message, recorded: RecordedSteps, is_replay_only: bool
 ) -> Journal:
-    origin = read_origin(call.get("tracestate"), attempt.claimed["owner"], str(call["name"]))
+    origin = read_terms(call, attempt.claimed["owner"], str(call["name"])).origin
     init = JournalInit(
         attempt,
         recorded,
@@ -294,13 +295,7 @@ def _open_task(connection: Connection, claimed: Message, call: Message) -> Task:
     caller = {"from": claimed["owner"], "name": str(call["name"]), "content": call["value"]}
     facts = {
         "deadlineAt": left_ms and now_ms() + left_ms,
-        "ext": {
-            CALL_MARK: {
-                "trace": call.get("traceparent"),
-                "tracestate": call.get("tracestate"),
-                "parentSpan": call.get("parentSpan"),
-            }
-        },
+        "ext": {CALL_MARK: {**call, "trace": call.get("traceparent")}},
     }
 
     task = Task(connection, {**terms, **caller, **facts})

@@ -46,7 +46,7 @@ export function createAuction(methods: object = {}) {
     wastedMax: 12,
     records: new PartRecords(undefined, undefined),
     signal: new AbortController().signal,
-    head: { tracestate: 'a=b' },
+    head: { terms: { tracestate: 'a=b' } },
     space: { addWinner: vi.fn(), isOpen: false, close: vi.fn() },
     refusals: new Map(),
     declines: new Map(),

@@ -167,7 +167,7 @@ test.each([
     expect(request).toMatchObject({
       timeoutMs,
       offlineMsMax: 800,
-      tracestate: 'a=b',
+      terms: { tracestate: 'a=b' },
       checked: true,
       part: { overtimeMs, award: { ticket: '3', fencing: 2 } },
     });

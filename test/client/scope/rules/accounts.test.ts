@@ -1,8 +1,9 @@
 /** Budgets and bills, as `docs/reference/calls.md` describes them. */
+
 import { expect, test } from 'vitest';
 import { Account } from '../../../../client/thinking/index.ts';
 import { sendReport } from '../../../../client/thinking/send-report.ts';
-import { readAccount, toAccountAddress, writeAccount } from '../../../../protocol/models/thinking.ts';
+import { toAccountAddress } from '../../../../protocol/calls/index.ts';
 import { useFakeTime } from '../../../harness/fake-time.ts';
 import { linkAgents } from './linked-agents.ts';
 
@@ -12,7 +13,7 @@ useFakeTime();
 function nest(budget = {}) {
   const agents = linkAgents();
   const outer = new Account(agents.boss, { budget });
-  const inner = new Account(agents.lead, { tracestate: outer.tracestate });
+  const inner = new Account(agents.lead, { outer: outer.address });
   return { ...agents, outer, inner };
 }
 
@@ -87,8 +88,8 @@ test('wasted runs add up in all accounts above', async () => {
 
 test('a last try holds for all accounts below', () => {
   const { lead, outer } = nest();
-  const tracestate = writeAccount({ ...outer.address, isLastTry: true });
-  expect(readAccount(new Account(lead, { tracestate }).tracestate)?.isLastTry).toBe(true);
+  const address = { ...outer.address, isLastTry: true };
+  expect(new Account(lead, { outer: address }).address.isLastTry).toBe(true);
 });
 
 test.each([

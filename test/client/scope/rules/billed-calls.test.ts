@@ -5,7 +5,7 @@ import { createBillStages } from '../../../../client/define/calling/bill-call.ts
 import { chainStages } from '../../../../client/define/calling/call-route.ts';
 import type { CallOptions, CallOutput } from '../../../../client/define/keyed/call-by-key.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
-import { nothingSpent, readAccount, type Usage } from '../../../../protocol/models/thinking.ts';
+import { nothingSpent, type Usage } from '../../../../protocol/models/thinking.ts';
 import { useFakeTime } from '../../../harness/fake-time.ts';
 import { partial } from '../../../harness/partial.ts';
 import { linkAgents } from './linked-agents.ts';
@@ -22,8 +22,8 @@ async function callWorker(given: object, error?: AmpError, signal?: AbortSignal)
   const bills: Usage[] = [];
   const options = partial<CallOptions>({ ...given, onUsage: (usage: Usage) => bills.push(usage) });
 
-  async function route({ tracestate }: CallRequest): Promise<CallOutput> {
-    await think({ address: { ...readAccount(tracestate)!, heir: undefined } });
+  async function route({ terms }: CallRequest): Promise<CallOutput> {
+    await think({ address: { ...terms!.account!, heir: undefined } });
     if (error) throw error;
     return partial<CallOutput>({ value: 'text' });
   }

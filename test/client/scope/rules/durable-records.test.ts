@@ -39,7 +39,7 @@ function openRun(budget = {}) {
 
     const finished: string[] = [];
     const records = new PartRecords(within, (key) => finished.push(key));
-    const opened = await openAccount(boss, { budget, within, tracestate: undefined, signal: undefined });
+    const opened = await openAccount(boss, { budget, within, signal: undefined });
     await records.load([plain, keyed], true);
     records.follow(opened);
     await records.begin();

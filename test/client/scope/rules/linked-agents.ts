@@ -1,10 +1,11 @@
 /** Agents that deliver their reports to each other at once, without a node. */
+
 import { type Agent, sha256 } from '../../../../client/connection/index.ts';
 import { sendReport } from '../../../../client/thinking/send-report.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
+import type { AccountAddress } from '../../../../protocol/calls/index.ts';
 import { encodeDid } from '../../../../protocol/identity/did.ts';
-import type { AccountAddress } from '../../../../protocol/models/thinking.ts';
 
 type Handler = (call: object) => unknown;
 

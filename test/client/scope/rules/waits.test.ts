@@ -116,11 +116,11 @@ test('a reply ends about 30 s after its requester is lost', async () => {
 test.each([false, true])(
   'leftover work loses its deadline, and keeps the account if its handler has failed: %s',
   (hasFailed) => {
-    const { tracestate } = new Account(linkAgents().boss);
-    const scope = open({ tracestate, deadlineAt: 5 });
+    const terms = { account: new Account(linkAgents().boss).address };
+    const scope = open({ terms, deadlineAt: 5 });
     endScope(scope, hasFailed);
 
-    expect(readScope(scope)?.tracestate).toBe(hasFailed ? tracestate : undefined);
+    expect(readScope(scope)?.terms).toBe(hasFailed ? terms : undefined);
     expect(deadlineIn(readScope(scope))).toBe(Infinity);
   },
 );
@@ -130,7 +130,7 @@ test.each([
   ['has finished', false, async () => undefined, neverAborted()],
   ['is cancelled', false, forever, AbortSignal.abort()],
 ])('the bill names a failed handler whose other branch %s: %s', async (_state, isNamed, wait, signal) => {
-  const scope = open({ tracestate: new Account(linkAgents().boss).tracestate, signal });
+  const scope = open({ terms: { account: new Account(linkAgents().boss).address }, signal });
   void waitIn(scope, 'work', wait);
   await pass();
   expect(endScope(scope, true)).toBe(isNamed);

@@ -1,11 +1,10 @@
 /**
  * A chain is one event and all that follows from it: the reactions to it, their calls, and the events that those cause.
- * Its text is `id/depth/name/…`. An event carries that text, and work carries it as the last entry of its `tracestate`.
+ * Its text is `id/depth/name/…`. An event carries that text, and work carries it in its terms.
  * `python/ampmesh/protocol/chain.py` does the same.
  */
 import { sha256 } from '@noble/hashes/sha2.js';
-import { toHex, utf8 } from '../bytes.ts';
-import { tracestateLengthMax } from './trace-context.ts';
+import { toHex, utf8 } from '../../bytes.ts';
 
 export interface Chain {
   /** Follows from the first event, so all who react to it agree. */
@@ -20,7 +19,6 @@ export interface Chain {
 export const chainMark = 'amp/chain';
 export const chainForm = /^[0-9a-f]{16}\/\d{1,9}(\/[\w.~-]{1,24}){0,6}$/;
 
-const entryStart = 'ampmesh-chain=';
 const circleMax = 6;
 const depthMax = 999_999_999;
 
@@ -42,25 +40,4 @@ export function parseChain(text: unknown): Chain | undefined {
   if (typeof text !== 'string' || !chainForm.test(text)) return undefined;
   const [id = '', depth, ...circle] = text.split('/');
   return { id, depth: Number(depth), circle };
-}
-
-const isChainEntry = (entry: string) => entry.trim().startsWith(entryStart);
-
-export function readChain(tracestate: string | undefined): Chain | undefined {
-  if (!tracestate?.includes(entryStart)) return undefined;
-  return parseChain(tracestate.split(',').find(isChainEntry)?.trim().slice(entryStart.length));
-}
-
-/** Replaces or removes the entry. If it does not fit beside the others, the chain ends here. */
-export function writeChain(chain: Chain | undefined, tracestate: string | undefined): string | undefined {
-  const rest = tracestate?.includes(entryStart)
-    ? tracestate
-        .split(',')
-        .filter((entry) => !isChainEntry(entry))
-        .join() || undefined
-    : tracestate;
-  if (chain === undefined) return rest;
-
-  const whole = `${rest ? `${rest},` : ''}${entryStart}${formatChain(chain)}`;
-  return whole.length <= tracestateLengthMax ? whole : rest;
 }

@@ -1,0 +1,41 @@
+/** Where work reports its LLM calls. `protocol/models/thinking.ts` has the reports. */
+import type { Did } from '../../brand.ts';
+
+export interface AccountAddress {
+  readonly requester: Did;
+  readonly id: string;
+  /** It has a budget, or an outer account has. */
+  readonly isLimited?: boolean | undefined;
+  /** It has a budget that this work may outlive. An LLM call waits for it only while its durable run may be moving. */
+  readonly isAwaited?: boolean | undefined;
+  /** Too many runs have been wasted, so a nested part that throws is not repeated. */
+  readonly isLastTry?: boolean | undefined;
+  /** The identity, or else the name, of the agents that answer for the account once its durable run has moved. */
+  readonly heir?: string | undefined;
+}
+
+/** Ends the id of an account with a budget. A ballot and a broadcast carry nothing of their account but its id. */
+const limitedIdEnd = '0b0d6e70';
+
+/** Marks a new UUID as the id of an account with a budget. */
+export const toLimitedId = <Id extends string>(id: Id) =>
+  (id.slice(0, -limitedIdEnd.length) + limitedIdEnd) as Id;
+
+/** The account that a ballot or a broadcast names. */
+export const toAccountAddress = (requester: Did, id: string): AccountAddress => ({
+  requester,
+  id,
+  isLimited: id.endsWith(limitedIdEnd),
+});
+
+/**
+ * A call with a key may outlive its caller by days. It is billed while it can be, and goes on without the account.
+ * @param isAwaited a durable run waits for the call
+ */
+export function outliveAccount(
+  account: AccountAddress | undefined,
+  isAwaited: boolean,
+): AccountAddress | undefined {
+  if (!account?.isLimited && !account?.isAwaited) return account;
+  return { ...account, isLimited: false, isAwaited: isAwaited && account.heir !== undefined };
+}
