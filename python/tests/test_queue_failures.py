@@ -1,4 +1,7 @@
-"""Failures that are no fault of a queue's task or worker. `test/node/queues/queue-failures.test.ts` has the same cases."""
+"""Failures that are no fault of a queue's task or worker.
+
+`test/node/queues/queue-failures.test.ts` has the same cases.
+"""
 
 import asyncio
 from typing import Any

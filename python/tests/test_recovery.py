@@ -1,4 +1,7 @@
-"""Where errors arose, and coalitions and votes whose members fail. `test/client/recovery/` and `test/client/auction/checked-parts.test.ts` have the same cases."""
+"""Where errors arose, and coalitions and votes whose members fail.
+
+`test/client/recovery/` and `test/client/auction/checked-parts.test.ts` have the same cases.
+"""
 
 import asyncio
 import gc
