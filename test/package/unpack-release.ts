@@ -23,6 +23,7 @@ const commits = {
   '0.10.0': '0de02f5b',
   '0.11.0': '7c88ff17',
   '0.12.0': '4a157e5a7',
+  '0.13.0': '5a31fa438',
 } as const;
 
 export type Release = keyof typeof commits;
@@ -86,7 +87,9 @@ export async function importPeer(release: Release): Promise<typeof createMeshPee
 function prepareRelease(release: Release): string {
   return prepareOnce(commits[release], (partial) => {
     unpackCommit(commits[release], partial);
-    const libraries = installDependencies(release === '0.12.0' ? release : '0.11.0');
+    const libraries = installDependencies(
+      releases.indexOf(release) < releases.indexOf('0.11.0') ? '0.11.0' : release,
+    );
     symlinkSync(libraries, join(partial, 'node_modules'));
 
     if (release !== '0.1.0') return;
@@ -97,7 +100,7 @@ function prepareRelease(release: Release): string {
 }
 
 /** Returns the `node_modules` of a release. All releases before 0.11.0 run with its libraries too. */
-export function installDependencies(release: '0.11.0' | '0.12.0'): string {
+export function installDependencies(release: Release): string {
   const project = prepareOnce(`dependencies-${release}`, (partial) => {
     const files = ['package.json', 'package-lock.json', '.npmrc', 'scripts/own-node'];
     unpackCommit(commits[release], partial, files);
