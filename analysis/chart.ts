@@ -161,10 +161,11 @@ export function numberAxis(label: string, range: Omit<Axis, 'label' | 'ticks'>, 
     ? scaleOf({ min: min / 1.2, max: max * 1.2, isLog }, 0, 1)
     : scaleOf({ min, max }, 0, 1).nice(wanted);
   const [low, high] = scale.domain() as [number, number];
-  const format = scale.tickFormat(
-    wanted,
-    Math.max(high, -low) >= 1e4 && !isLog ? '~s' : isLog ? ',~g' : '~f',
-  );
+  let specifier = '~f';
+  if (Math.max(high, -low) >= 1e4 && !isLog) specifier = '~s';
+  else if (isLog) specifier = ',~g';
+
+  const format = scale.tickFormat(wanted, specifier);
   const ticks = scale.ticks(wanted).map((at) => ({ at, text: at === 0 ? '0' : format(at) }));
   return { label, min: low, max: high, isLog, ticks };
 }

@@ -83,7 +83,8 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
   );
   const { isLogLog = false } = init;
   const [lowest = 0] = extent(points, ({ y, low = y }) => (isLogLog && low > 0 ? low : y));
-  const yMin = isLogLog ? lowest : lowest < 0 ? Number.NEGATIVE_INFINITY : 0;
+  const linearMin = lowest < 0 ? Number.NEGATIVE_INFINITY : 0;
+  const yMin = isLogLog ? lowest : linearMin;
   const clip = (y: number) => Math.min(init.yMax ?? Number.POSITIVE_INFINITY, Math.max(yMin, y));
   const [min = 0, max = 1] = extent([
     isLogLog ? lowest : 0,

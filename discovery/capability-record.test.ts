@@ -194,7 +194,10 @@ describe(`${mutantCount} mutants`, () => {
         for (const at of order) {
           const { body, id } = line[at]!;
           const verdict = memory.judge(capabilityKey(body), body.seq, id);
-          const expected = body.seq > shown ? 'new' : body.seq === shown ? 'same' : 'old';
+          let expected = 'old';
+          if (body.seq > shown) expected = 'new';
+          else if (body.seq === shown) expected = 'same';
+
           if (verdict !== expected) throw new Error(`${order}: ${verdict} instead of ${expected}`);
           if (verdict !== 'new') continue;
           memory.remember(capabilityKey(body), { seq: body.seq, id, expiresAtMs: body.expiresAt });

@@ -98,12 +98,10 @@ describe.each(Object.entries(decoders))('%s records', (_, [bytes, decode]) => {
   test('are accepted as sealed, and refused with any byte changed, cut or added', async () => {
     expect(decode(bytes).ok).toBe(true);
     const property = fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(2), (at, byte, kind) => {
-      const changed =
-        kind === 0
-          ? bytes.with(at, byte)
-          : kind === 1
-            ? bytes.slice(0, at)
-            : Uint8Array.from([...bytes, byte]);
+      let changed = Uint8Array.from([...bytes, byte]);
+      if (kind === 0) changed = bytes.with(at, byte);
+      else if (kind === 1) changed = bytes.slice(0, at);
+
       if (Buffer.compare(changed, bytes) !== 0) expect(decode(changed).ok).toBe(false);
     });
     await fc.assert(property, { numRuns: mutantCount / 4, seed: 11 });

@@ -51,7 +51,10 @@ function readLibrary(folder: string): Library {
   // A file this short only links to its licence.
   const isMit = own.length < 300 && /\bMIT\b/.test(license);
   const isApache = own.length < 300 && license === 'Apache-2.0';
-  const terms = isMit ? writeMitLicence(name) : isApache ? writeApacheLicence(name) : '';
+  let terms = '';
+  if (isMit) terms = writeMitLicence(name);
+  else if (isApache) terms = writeApacheLicence(name);
+
   const text = `${own}\n\n${terms}`.trim();
   return { name, version, license: license ?? licenses?.[0]?.type, text };
 }

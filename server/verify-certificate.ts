@@ -263,12 +263,15 @@ function describeVoter({ did, name, weight, choice, isProven }: CertifiedVoter, 
 function describeBallots(vote: VerifiedCount): string {
   const { outcome } = vote;
   const { decision, ballots, equivocations, tieBreak } = vote.count;
-  const result =
-    outcome.type === 'decided'
-      ? `decided: ${outcome.option}`
-      : outcome.type === 'tied'
-        ? `tied: ${outcome.options.join(', ')}`
-        : `undecided: ${outcome.reason}`;
+  let result: string;
+  if (outcome.type === 'decided') {
+    result = `decided: ${outcome.option}`;
+  } else if (outcome.type === 'tied') {
+    result = `tied: ${outcome.options.join(', ')}`;
+  } else {
+    result = `undecided: ${outcome.reason}`;
+  }
+
   return inLines([
     `question: ${decision.question}`,
     `${result} (by ${decision.rule.method})`,

@@ -67,12 +67,16 @@ export function verifyVote(
 
   const { outcome } = vote;
   const { decision } = vote.count;
+  let reason: string | undefined;
+  if (outcome.type === 'undecided') reason = outcome.reason;
+  else if (outcome.type === 'tied') reason = 'tied';
+
   return {
     decision: decision.id,
     question: decision.question,
     rule: type === 'agreement' ? 'byzantine' : decision.rule.method,
     outcome: outcome.type === 'decided' ? outcome.option : 'undecided',
-    reason: outcome.type === 'undecided' ? outcome.reason : outcome.type === 'tied' ? 'tied' : undefined,
+    reason: reason,
     machineCount: vote.machineCount,
     machinesMin: vote.machinesMin,
     toleratedFaults: vote.toleratedFaults,

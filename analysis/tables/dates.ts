@@ -69,7 +69,8 @@ function orderOf(numbers: readonly string[], order: DayOrder): Day {
 function dayOf([year, month, day]: Day, firstYear: number): number {
   if (year.length !== 4 && year.length !== 2) return Number.NaN;
   const inCentury = firstYear - (firstYear % 100) + Number(year);
-  const written = year.length === 4 ? Number(year) : inCentury < firstYear ? inCentury + 100 : inCentury;
+  const fromTwoDigits = inCentury < firstYear ? inCentury + 100 : inCentury;
+  const written = year.length === 4 ? Number(year) : fromTwoDigits;
   // Thailand counts from the Buddha.
   const y = written >= 2500 && written < 2700 ? written - 543 : written;
   const m = Number(month);

@@ -70,7 +70,8 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
   const flows = openFlows(agent, init);
 
   function queueOf(run: RunShown) {
-    const name = run.kind === 'call' ? run.call.task.queue : run.kind === 'job' ? jobsQueue : flowsQueue;
+    const sharedQueue = run.kind === 'job' ? jobsQueue : flowsQueue;
+    const name = run.kind === 'call' ? run.call.task.queue : sharedQueue;
     return agent.queue(name, { ...init, owner: finder.ownerOf(run) });
   }
 

@@ -80,12 +80,14 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
   const { counts, bill } = progress ?? (task.progress as BatchProgress | undefined) ?? {};
   const pause = readPause(task);
   const isCancelled = readWish(task.notes ?? [], {}).isCancelled && task.isDegraded === true;
-  const state = isCancelled ? 'cancelled' : pause ? 'paused' : readState(task);
+  const uncancelledState = pause ? 'paused' : readState(task);
+  const state = isCancelled ? 'cancelled' : uncancelledState;
 
   const amounts = inputStates.flatMap((inputState) =>
     counts?.[inputState] ? `${counts[inputState].toLocaleString('en')} ${inputState}` : [],
   );
-  const why = pause ? `paused, because ${describePause(pause)}` : state === 'cancelled' ? state : task.reason;
+  const reason = state === 'cancelled' ? state : task.reason;
+  const why = pause ? `paused, because ${describePause(pause)}` : reason;
   return {
     ...summarizeTask(task),
     kind: 'batch',

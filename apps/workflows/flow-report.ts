@@ -71,6 +71,10 @@ export function reportFlow(flow: Flow, journal: FlowJournal): FlowReport {
     const end = journal.find('step', name);
     const undone = journal.find('undone', name);
     const answers = journal.list('answered', under);
+
+    let state: StepReport['state'] = end?.state ?? (by.length > 0 ? 'working' : 'waiting');
+    if (undone) state = undone.problem === undefined ? 'undone' : 'not undone';
+
     return {
       name,
       kind,
@@ -78,11 +82,7 @@ export function reportFlow(flow: Flow, journal: FlowJournal): FlowReport {
       output: end?.output,
       author: end?.author,
       reason: undone?.problem ?? end?.reason,
-      state: undone
-        ? undone.problem === undefined
-          ? 'undone'
-          : 'not undone'
-        : (end?.state ?? (by.length > 0 ? 'working' : 'waiting')),
+      state,
       input: Object.fromEntries(scopeOfStep(flow, journal, name)),
       spent: journal.spent(under),
       files: answers.flatMap(({ files }) => files),

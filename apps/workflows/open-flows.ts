@@ -102,11 +102,10 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     const advice = isActive(stored)
       ? `To replace it, run \`ampmesh flow cancel ${added}\` and start this one again${id === undefined ? '. To run both, give this one an --id' : ' with another --id, or with none'}`
       : 'An id is used only once: start this one with another --id, or with none';
-    const state = isActive(stored)
-      ? 'is running with other steps, values or files'
-      : isSame
-        ? 'has ended'
-        : 'had other steps, values or files, and has ended';
+    let state = 'had other steps, values or files, and has ended';
+    if (isActive(stored)) state = 'is running with other steps, values or files';
+    else if (isSame) state = 'has ended';
+
     throw new AmpError('AMP-2004', `Nothing was started: the run ${added} ${state}. ${advice}.`, {
       id: added,
     });

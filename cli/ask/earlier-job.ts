@@ -88,6 +88,7 @@ export function continueFrom(out: string): { conversation: Turn[]; attached: str
     readEarlierJob(out);
   const isInside = (name: string) =>
     written.includes(name) && !isAbsolute(name) && !normalize(name).startsWith('..');
+  const madeFiles = team ? (deliverable?.files ?? []) : [patchFileName];
   return {
     conversation: [
       ...conversation,
@@ -96,8 +97,6 @@ export function continueFrom(out: string): { conversation: Turn[]; attached: str
     ],
     attached,
     // The files of a private answer would be offered to the whole mesh.
-    made: (privateOwners ? [] : team ? (deliverable?.files ?? []) : [patchFileName])
-      .filter(isInside)
-      .map((name) => join(out, name)),
+    made: (privateOwners ? [] : madeFiles).filter(isInside).map((name) => join(out, name)),
   };
 }

@@ -58,11 +58,10 @@ function renderBlock(token: Token, columns: number): string {
 function renderList(list: Tokens.List, columns: number): string {
   return list.items
     .map((item, at) => {
-      const mark = list.ordered
-        ? `${Number(list.start) + at}. `
-        : item.task
-          ? `[${item.checked ? 'x' : ' '}] `
-          : '- ';
+      let mark = '- ';
+      if (list.ordered) mark = `${Number(list.start) + at}. `;
+      else if (item.task) mark = `[${item.checked ? 'x' : ' '}] `;
+
       const tokens = item.tokens.filter((token) => token.type !== 'checkbox');
       const body = renderBlocks(tokens, columns - mark.length, item.loose ? '\n\n' : '\n');
       return mark + indent(body, ' '.repeat(mark.length)).slice(mark.length);

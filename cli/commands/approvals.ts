@@ -122,7 +122,7 @@ function describeTarget(approval: PendingApproval): string {
   const message = readHeld(approval);
   if (message === undefined) return '';
   const { to, space, context, type } = message;
-  const whom = typeof to === 'string' ? to : to === undefined ? undefined : JSON.stringify(to);
+  const whom = typeof to === 'string' || to === undefined ? to : JSON.stringify(to);
   const where = space === undefined ? 'the whole mesh' : `space ${space}`;
   const action = typeof context?.action === 'string' ? `${context.action}: ` : '';
   return `${action}${type} to ${whom ?? where}`;

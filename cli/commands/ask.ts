@@ -202,9 +202,11 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   if (flags.with !== undefined && (isLabelling || flags.detach === true)) {
     throw new AmpError('AMP-1502', '--with cannot be used with --detach, or with a vote on each item.');
   }
-  const seconds =
-    readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : isLabelling ? '20d' : '1h'))! /
-    1_000;
+  let usualTimeout = '1h';
+  if (flags.detach === true) usualTimeout = '1d';
+  else if (isLabelling) usualTimeout = '20d';
+
+  const seconds = readSpanMs('--timeout', flags.timeout ?? usualTimeout)! / 1_000;
   if (!(seconds > 0)) {
     throw new AmpError('AMP-1502', `--timeout must be a time like 120s or 5m, not "${flags.timeout}".`);
   }

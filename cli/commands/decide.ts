@@ -64,10 +64,11 @@ function printBallots({ ballots, outcome, reason }: Listed): void {
     return note('This node is too old to list the ballots. The certificate has them.');
   }
 
+  const uncounted = outcome === 'open' ? 'not yet' : 'no';
   const rows = ballots.map(({ voter, name, choice, isCounted }) => [
     name ?? voter,
     choice === undefined ? '(no ballot)' : choice.join(', ') || '(abstains)',
-    isCounted ? 'yes' : outcome === 'open' ? 'not yet' : 'no',
+    isCounted ? 'yes' : uncounted,
   ]);
   print('', table(['voter', 'choice', 'counted'], rows.sort()));
   if (reason !== undefined) print('', `Reason: ${reason}`);

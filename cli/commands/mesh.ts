@@ -71,12 +71,10 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {
-  const rows = nodes.map(({ did, name, state, answers, expiresAt, isServeOnly, isPersonal, person }) => [
+  const rows = nodes.map(({ did, name, state, answers, expiresAt, ...node }) => [
     name ?? '',
     `…${did.slice(-8)}`,
-    state === 'member'
-      ? `member (${isServeOnly ? 'serve-only' : isPersonal ? `personal: ${person}` : 'trusted'})`
-      : state,
+    state === 'member' ? `member (${describeTrust(node)})` : state,
     answers ? 'yes' : 'no',
     expiresAt === undefined ? '' : showMinute(expiresAt),
   ]);
@@ -91,4 +89,13 @@ function printMembers({ nodes, invitedOnly }: MeshMembers): void {
       'A node that asks to join has no name until it is invited. To identify it, compare its DID with "ampmesh status" on that machine.',
     );
   }
+}
+
+function describeTrust(node: {
+  readonly isServeOnly?: boolean | undefined;
+  readonly isPersonal?: boolean | undefined;
+  readonly person?: string | undefined;
+}): string {
+  if (node.isServeOnly) return 'serve-only';
+  return node.isPersonal ? `personal: ${node.person}` : 'trusted';
 }

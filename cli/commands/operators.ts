@@ -95,8 +95,8 @@ async function change(
 function operatorTable({ nodes, operators }: MeshMembers) {
   const rows = operators.map((did) => {
     const node = nodes.find((member) => member.did === did);
-    const state =
-      node === undefined ? 'recovery key, or never seen here' : node.answers ? 'answers' : 'does not answer';
+    let state = 'recovery key, or never seen here';
+    if (node !== undefined) state = node.answers ? 'answers' : 'does not answer';
     return [node?.name ?? '', `…${did.slice(-8)}`, state];
   });
   return table(['operator', 'DID', 'state'], rows);

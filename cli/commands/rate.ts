@@ -109,7 +109,10 @@ interface RateFlags extends AgentFlags {
 }
 
 function readScore(text: string): number {
-  const score = text === 'good' ? 1 : text === 'bad' ? 0 : Number(text.trim() || Number.NaN);
+  let score = Number(text.trim() || Number.NaN);
+  if (text === 'good') score = 1;
+  else if (text === 'bad') score = 0;
+
   if (score >= 0 && score <= 1) return score;
   throw new AmpError('AMP-1502', `The score must be good, bad or a number from 0 to 1, not "${text}".`);
 }

@@ -113,11 +113,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
       machine,
       [kind, tools && 'tools', images && 'images'].filter(Boolean).join(', ') || 'not stated',
       String(window ?? ''),
-      model.isDown
-        ? 'server down'
-        : running === undefined
-          ? 'no reply'
-          : `${running} of ${slots}${waiting ? `, ${waiting} waiting` : ''}`,
+      model.isDown ? 'server down' : describeLoad(running, slots, waiting),
       [
         model.isHosted && 'hosted',
         model.price && `price ${model.price.in}/${model.price.out}`,
@@ -190,4 +186,9 @@ function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
     ]);
     print(table(['tool', 'description', 'notes'], rows));
   });
+}
+
+function describeLoad(running: number | undefined, slots: number | undefined, waiting = 0): string {
+  if (running === undefined) return 'no reply';
+  return `${running} of ${slots}${waiting ? `, ${waiting} waiting` : ''}`;
 }

@@ -113,12 +113,15 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
 export async function allowDeployer(given: string | undefined, flags: NodeChoice): Promise<void> {
   // Every user of a machine can read a command line, until the process writes over it.
   setTitle('deploy');
-  const text =
-    given === undefined
-      ? await asDeployer(flags, (deployer) => issuePass(deployer, toName(machineName())))
-      : given === '-' || (!given.startsWith('ampmesh:') && existsSync(given))
-        ? readSavedText(given)
-        : given;
+  let text: string;
+  if (given === undefined) {
+    text = await asDeployer(flags, (deployer) => issuePass(deployer, toName(machineName())));
+  } else if (given === '-' || (!given.startsWith('ampmesh:') && existsSync(given))) {
+    text = readSavedText(given);
+  } else {
+    text = given;
+  }
+
   const link = readPassLink(text);
   const part = await allowLink(link);
   if (part.problem !== undefined) process.exitCode = exitCodes.failure;

@@ -65,8 +65,10 @@ export function readStrategy(
   if (kind === 'team' && size >= 1 && size <= agentsMax) {
     return (modelFor) => startTeam(modelFor, {}, ({ facts }) => describeTeam(facts, size));
   }
-  const chosen =
-    kind === 'owners' && count === undefined ? owners : kind === 'owner' ? owners.slice(size - 1, size) : [];
+  let chosen: typeof owners = [];
+  if (kind === 'owners' && count === undefined) chosen = owners;
+  else if (kind === 'owner') chosen = owners.slice(size - 1, size);
+
   const roles = chosen.map((folder) => ({
     name: basename(folder),
     can: 'Answers questions from its documents',

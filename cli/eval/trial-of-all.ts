@@ -45,7 +45,8 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
       `${flags.cases} has no ${skippedCount > 0 ? 'new ' : ''}cases. Correct the column "label" where it is wrong, and put an x under "checked" where it is right.`,
     );
   }
-  const source = flags.learn !== true ? undefined : isOnlyCorrections ? 'correction' : 'known';
+  const learnedAs = isOnlyCorrections ? 'correction' : 'known';
+  const source = flags.learn !== true ? undefined : learnedAs;
   const tell = (line: string) => void (flags.json === true || note(line));
   const scored: Scored[] = [];
   const tried: TriedCase[] = [];
@@ -94,7 +95,8 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
   const agents = summarise(scored, answeredCount);
   const isWhole =
     answeredCount === cases.length && agents.every(({ unansweredCount }) => unansweredCount === 0);
-  process.exitCode = stop.signal.aborted ? exitCodes.interrupted : isWhole ? exitCodes.ok : exitCodes.failure;
+  const ownExitCode = isWhole ? exitCodes.ok : exitCodes.failure;
+  process.exitCode = stop.signal.aborted ? exitCodes.interrupted : ownExitCode;
   const isLearned = source !== undefined && answeredCount > 0;
   const verdict = isOnlyCorrections ? undefined : judgeTrialVote(tried);
   if (flags.json === true) {
@@ -115,8 +117,15 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
   } else if (agents.length > 1 && !isOnlyCorrections) {
     note(`A verdict on voting needs ${verdictCasesMin} cases that several LLM agents have all answered.`);
   }
+  let recording = '';
+  if (isLearned) {
+    recording = 'The mesh has recorded the scores; `ampmesh agents` shows them.';
+  } else if (answeredCount > 0) {
+    recording = 'Nothing was recorded: add --learn.';
+  }
+
   note(
-    `${answeredCount} of ${countOf(cases.length, 'case')} got an answer. ${isLearned ? 'The mesh has recorded the scores; `ampmesh agents` shows them.' : answeredCount > 0 ? 'Nothing was recorded: add --learn.' : ''}`,
+    `${answeredCount} of ${countOf(cases.length, 'case')} got an answer. ${recording}`,
     ...(isOnlyCorrections
       ? [
           'These are only corrected rows, so the agents look worse than they are, and no confidence follows from them. Also put an x under "checked" in the rows that you found right.',

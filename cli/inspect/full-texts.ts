@@ -38,6 +38,9 @@ async function readMessages(node: NodeAccess, ids: string): Promise<readonly Env
 }
 
 function textOf(message: Envelope): string {
-  const said = 'content' in message ? message.content : 'query' in message ? message.query : '';
+  let said: unknown = '';
+  if ('content' in message) said = message.content;
+  else if ('query' in message) said = message.query;
+
   return said === undefined ? '' : readableText(said as string | Readonly<Record<string, unknown>>);
 }

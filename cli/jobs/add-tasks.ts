@@ -154,7 +154,8 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
         await refuseOtherValue(new QueueLink(agent, queue.name, init), queue, id, some[0]!.value);
       }
       if (flags.wait === true) awaited.push(...ids);
-      const shown = flags.wait !== true ? ids : failure === undefined ? [] : awaited;
+      const unfinished = failure === undefined ? [] : awaited;
+      const shown = flags.wait !== true ? ids : unfinished;
       for (const taskId of shown) print(flags.json === true ? json({ id: taskId }) : taskId);
       if (failure === undefined) continue;
       const storedCount = texts.length - tasks.length - some.length + ids.length;

@@ -60,7 +60,9 @@ export async function labelUnits(units: readonly Unit[], run: LabelRun): Promise
         .sort((a, b) => Number(job.flawed.has(a.unit)) - Number(job.flawed.has(b.unit)));
       open.push(...missed.filter((unit) => ++unit.attempts < attemptsMax));
       // Voters that gave up have retried their LLMs already.
-      failures = missed.length < batch.length ? 0 : job.hasNoVoter ? failuresMax : failures + 1;
+      if (missed.length < batch.length) failures = 0;
+      else if (job.hasNoVoter) failures = failuresMax;
+      else failures += 1;
       if (failures > 0 && failures < failuresMax && !signal.aborted) {
         await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }

@@ -292,7 +292,7 @@ export async function addCommand(first: string, typed: AddFlags): Promise<void> 
   }
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));
-  const base = first === 'land' ? 'land' : subject?.startsWith('-') === false ? basename(subject) : first;
+  const base = first !== 'land' && subject?.startsWith('-') === false ? basename(subject) : first;
   await addWords(words, base, flags);
 }
 

@@ -105,12 +105,10 @@ function renderSummary(
         return `${metric} at least ${short(mean)} (${censored} of ${count} runs censored)`;
       }
       if (method === 'none') return `${metric} ${short(mean)} (one ${unit ?? 'run'})`;
-      const part =
-        unit !== undefined
-          ? ` over ${countOf(count, 'question')}`
-          : count < seeds.length
-            ? ` in ${count} of ${seeds.length} runs`
-            : '';
+      let part = '';
+      if (unit !== undefined) part = ` over ${countOf(count, 'question')}`;
+      else if (count < seeds.length) part = ` in ${count} of ${seeds.length} runs`;
+
       return `${metric} ${short(mean)} [${short(interval.low)}, ${short(interval.high)}]${part}`;
     });
     const degree = meanDegree === undefined ? '' : ` (mean degree ${short(meanDegree)})`;

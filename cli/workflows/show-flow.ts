@@ -149,8 +149,10 @@ export function printFlowStep({ steps, entries }: FlowShown, name: string, isJso
   }
   for (const entry of entries.filter(({ key }) => key.split('/')[0] === name)) {
     for (const line of describeFlowEntry(entry, entries)) print(line);
-    const text =
-      entry.type === 'answered' ? outputText(entry.output) : entry.type === 'given' ? entry.text : '';
+    let text = '';
+    if (entry.type === 'answered') text = outputText(entry.output);
+    else if (entry.type === 'given') text = entry.text;
+
     if (text.length > lineLength) print(block(text, flowMargin));
   }
   if (step.output !== undefined) print('output', block(outputText(step.output), flowMargin));

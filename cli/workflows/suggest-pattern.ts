@@ -117,12 +117,10 @@ export function suggestPattern(goal: string, past: readonly PastRun[]) {
     .sort((a, b) => b.score - a.score);
   const { name = 'team', words = [] } = best ?? {};
   const { title, fits, steps } = patterns[name]!;
-  const sign =
-    words.length > 0
-      ? `You say ${words.map((word) => `"${word}"`).join(', ')}`
-      : best
-        ? 'This pattern is the closest in meaning to your goal'
-        : 'Your request does not suggest a fixed pattern';
+  let sign = 'Your request does not suggest a fixed pattern';
+  if (words.length > 0) sign = `You say ${words.map((word) => `"${word}"`).join(', ')}`;
+  else if (best) sign = 'This pattern is the closest in meaning to your goal';
+
   const runs = past.filter(({ pattern }) => pattern === name);
   const complete = runs.filter(({ isComplete }) => isComplete);
   const median = (read: (run: PastRun) => number) =>

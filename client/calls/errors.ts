@@ -88,7 +88,8 @@ export function failureOf(
   { kind, message, name, machine, origin, traceId }: CallFailure,
   data?: unknown,
 ): AmpError {
-  const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
+  const startedOutcome = kind === 'failed' ? 'failed' : 'unknown';
+  const outcome = hasNotStarted(kind) ? 'not-started' : startedOutcome;
   const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
   const lacksUser = kind === 'denied' && message.includes('`user`');
   const usual = lacksUser

@@ -34,7 +34,10 @@ const bucket = 'resume';
 
 export function openResumeSecrets({ name, resume, store }: ResumeSecretsInit): ResumeSecrets {
   const held = new Map<string, string>();
-  const shelf = store !== undefined ? secretsIn(store) : resume === undefined ? openFiles() : undefined;
+  const usesFiles = store === undefined && resume === undefined;
+  const files = usesFiles ? openFiles() : undefined;
+  const shelf = store === undefined ? files : secretsIn(store);
+
   /** A node of this machine is also known by its data folder, because its port can change. */
   function listPlaces(url: string): readonly string[] {
     const file = findTokenFile(url);

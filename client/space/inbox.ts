@@ -10,6 +10,7 @@ import {
   type TextSimilarity,
   wordSimilarity,
 } from '../../protocol/attention/index.ts';
+import { contentOf } from '../../protocol/message-types/content-of.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
 
@@ -165,7 +166,7 @@ const textMax = 4_096;
 const endsTask = new Set<string>(['result', 'failure', 'decline']);
 
 function textOf(message: Delivered): string {
-  const said = 'content' in message ? message.content : 'query' in message ? message.query : undefined;
+  const said = contentOf(message);
   return cutText(typeof said === 'string' ? said : JSON.stringify(said ?? ''), textMax);
 }
 

@@ -5,6 +5,7 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { contentOf } from '../../protocol/message-types/content-of.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
 import { type Agent, type Delivered, makeId, waitFor } from '../connection/index.ts';
@@ -87,7 +88,7 @@ export async function summariseThread(agent: Agent, init: SummariseInit): Promis
 }
 
 function describeEntry(entry: Envelope): SummaryRequest['entries'][number] | undefined {
-  const said = 'content' in entry ? entry.content : 'query' in entry ? entry.query : undefined;
+  const said = contentOf(entry);
   if (said === undefined) return undefined;
   const text = cutText(typeof said === 'string' ? said : JSON.stringify(said), excerptLength);
   return { id: entry.id, from: entry.from, type: entry.type, text };

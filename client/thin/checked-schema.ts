@@ -280,7 +280,10 @@ function compileKind({ type, enum: options, const: only }: Keywords): Check {
   const wrongConstant = problem(cutText(`expected ${JSON.stringify(only)}`, 200));
 
   return (value) => {
-    const kind = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value;
+    let kind: string = typeof value;
+    if (value === null) kind = 'null';
+    else if (Array.isArray(value)) kind = 'array';
+
     if (types && !types.has(kind) && !(types.has('integer') && Number.isInteger(value))) return wrongType;
     if (allowed?.has(value) === false) return wrongOption;
     return only === undefined || value === only ? undefined : wrongConstant;

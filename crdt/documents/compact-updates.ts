@@ -94,7 +94,8 @@ function writeItems(client: number, items: readonly Item[]): Uint8Array {
 }
 
 function writeItem(writer: ByteWriter, client: number, { struct, key, bytes, length, isDead }: Item): void {
-  const kind = isDead ? 1 : struct.value instanceof Uint8Array ? 3 : 8;
+  const liveKind = struct.value instanceof Uint8Array ? 3 : 8;
+  const kind = isDead ? 1 : liveKind;
   writer.uint8(kind | 0x20 | (struct.origin < 0 ? 0 : 0x80));
   if (struct.origin < 0) {
     writer.varUint(1);

@@ -304,7 +304,10 @@ function addRow(out: Float32Array, rows: Float32Array, from: number, factor: num
 function balance(conceptPart: Float32Array, wordPart: Float32Array, conceptShare: number): void {
   const concept = squaresOf(conceptPart);
   const word = squaresOf(wordPart);
-  const share = word === 0 ? 1 : concept === 0 ? 0 : conceptShare;
+  let share = conceptShare;
+  if (word === 0) share = 1;
+  else if (concept === 0) share = 0;
+
   if (concept > 0) scaleAll(conceptPart, Math.sqrt(share / concept));
   if (word > 0) scaleAll(wordPart, Math.sqrt((1 - share) / word));
 }

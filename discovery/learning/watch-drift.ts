@@ -111,7 +111,10 @@ export function createDriftWatch(): DriftWatch {
 
   function judge(agent: Did, found: Watched): readonly DriftEffect[] {
     const factor = Math.max(0.2, 1 - found.sum / restSum);
-    const stage = found.sum >= restSum ? 'rest' : found.sum >= reanchorSum ? 'reanchor' : 'steady';
+    let stage: 'rest' | 'reanchor' | 'steady' = 'steady';
+    if (found.sum >= restSum) stage = 'rest';
+    else if (found.sum >= reanchorSum) stage = 'reanchor';
+
     if (stage === found.stage) {
       return stage === 'steady' ? ignore('steady') : [{ type: 'set-rank-factor', agent, factor }];
     }

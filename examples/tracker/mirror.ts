@@ -58,7 +58,11 @@ const { positionals, values } = parseArgs({
   options: { once: { type: 'boolean' }, every: { type: 'string', default: '15' } },
 });
 const [kind, url = ''] = positionals;
-const open = kind === 'github' ? openGitHub : kind === 'vikunja' ? openVikunja : undefined;
+const openers = new Map([
+  ['github', openGitHub],
+  ['vikunja', openVikunja],
+]);
+const open = openers.get(kind ?? '');
 const token = process.env.TRACKER_TOKEN;
 if (open === undefined || !token || !URL.canParse(url) || !(Number(values.every) > 0)) {
   console.error(usage);

@@ -94,8 +94,10 @@ export async function runSteppedBench({ size, part, progress }: SteppedBenchInit
   // A run of chosen models is a quick one: 20 seeds, and only the smaller size.
   const seedCount = part === undefined ? 30 : 20;
   for (const [study, model] of Object.entries(models).filter(([name]) => chosen.includes(name))) {
-    for (const peers of isTiny ? [10] : part ? [1_000] : [1_000, 10_000]) {
-      const seeds = isTiny ? 2 : peers === 1_000 ? seedCount : model.largeSeeds;
+    const fullSizes = part ? [1_000] : [1_000, 10_000];
+    for (const peers of isTiny ? [10] : fullSizes) {
+      const fullSeeds = peers === 1_000 ? seedCount : model.largeSeeds;
+      const seeds = isTiny ? 2 : fullSeeds;
       const parameters = model.parameters(peers);
       const name = `${study}, ${peers} agents`;
       const record = (figure: string, value: number) => {

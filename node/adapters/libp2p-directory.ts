@@ -146,11 +146,8 @@ export function createLibp2pDirectory(
       await transport.listening();
       emit(await work(signal));
     } catch (error) {
-      const reason = stopped.signal.aborted
-        ? 'stopped'
-        : error instanceof Error
-          ? error.message
-          : String(error);
+      const message = error instanceof Error ? error.message : String(error);
+      const reason = stopped.signal.aborted ? 'stopped' : message;
       emit({ type: 'directory-failed', request, reason });
     } finally {
       underWay--;

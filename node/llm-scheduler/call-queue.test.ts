@@ -7,9 +7,8 @@ test.each([
   ['round-robin', 'iabuaba'],
   ['priority', 'uababai'],
 ] as const)('the order %s, with one cancelled caller', (order, expected) => {
-  const calls = [...'xiaaabbu'].map(
-    (agent) => ({ agent, priority: agent === 'u' ? 'urgent' : agent === 'i' ? 'idle' : 'normal' }) as const,
-  );
+  const priorities: Record<string, 'urgent' | 'idle'> = { u: 'urgent', i: 'idle' };
+  const calls = [...'xiaaabbu'].map((agent) => ({ agent, priority: priorities[agent] ?? 'normal' }) as const);
   const queue = createCallQueue(order);
   for (const call of calls) queue.add(call);
   queue.remove(calls[0]!);

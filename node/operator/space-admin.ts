@@ -59,14 +59,10 @@ export function createSpaceAdmin(peer: MeshPeer, mesh: Pick<MembershipAdmin, 'na
       goal: goal && (JSON.parse(goal.text) as { query?: string }).query?.slice(0, 200),
       closed: record.closed === true,
       members: [
-        ...record.members.map(
-          ({ agent: did, name, reader }) =>
-            ({
-              did,
-              name,
-              role: record.owners.includes(did) ? 'owner' : reader === true ? 'reader' : 'member',
-            }) as const,
-        ),
+        ...record.members.map(({ agent: did, name, reader }) => {
+          const usualRole = reader === true ? 'reader' : 'member';
+          return { did, name, role: record.owners.includes(did) ? 'owner' : usualRole } as const;
+        }),
         ...[...gone].map((did) => ({ did, name: nameOf(did), role: 'removed' }) as const),
       ],
       quarantine: record.policy?.quarantine === true,

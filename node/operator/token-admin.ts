@@ -60,7 +60,8 @@ export function createTokenAdmin(
       if (!terms.ok) return terms;
 
       const token = createToken();
-      const rights = limits ? [guestRight] : skills ? [] : may;
+      const ownRights = skills ? [] : may;
+      const rights = limits ? [guestRight] : ownRights;
       const hash = hashToken(token);
       const made = service.create({ name, may: [...rights, ...terms.value], expiresAt, hash });
       if (!made.ok) return made;

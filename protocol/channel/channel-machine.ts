@@ -99,12 +99,10 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
 
   function send(input: Extract<ChannelInput, { type: 'send' }>): readonly ChannelEffect[] {
     const cost = contentCost(input.content);
-    const refusal =
-      cost > channelLimits.contentBytesMax
-        ? 'too-large'
-        : waiting.length >= channelLimits.sendsWaitingMax
-          ? 'too-many-waiting'
-          : undefined;
+    let refusal: 'too-large' | 'too-many-waiting' | undefined;
+    if (cost > channelLimits.contentBytesMax) refusal = 'too-large';
+    else if (waiting.length >= channelLimits.sendsWaitingMax) refusal = 'too-many-waiting';
+
     if (refusal !== undefined) return [{ type: 'settle', ticket: input.ticket, reason: refusal }];
     waiting.push({ ticket: input.ticket, content: input.content, cost });
     return flush();

@@ -23,12 +23,15 @@ export function checkEvidence(instance: ConsensusInstance, evidence: Evidence): 
   if (!instance.indexes.has(culpritOf(evidence))) {
     return weak('against a signer that is not a member of the roster');
   }
-  const holds =
-    evidence.kind === 'double-vote'
-      ? isDoubleVote(evidence.first, evidence.second)
-      : evidence.kind === 'double-proposal'
-        ? isDoubleProposal(evidence.first, evidence.second)
-        : isAmnesia(evidence.first, evidence.second);
+  let holds: boolean;
+  if (evidence.kind === 'double-vote') {
+    holds = isDoubleVote(evidence.first, evidence.second);
+  } else if (evidence.kind === 'double-proposal') {
+    holds = isDoubleProposal(evidence.first, evidence.second);
+  } else {
+    holds = isAmnesia(evidence.first, evidence.second);
+  }
+
   return holds ? accept(evidence) : weak('invalid, because an honest member may sign both messages');
 }
 

@@ -120,7 +120,10 @@ function keepMost(
 
 /** Returns a single-line excerpt of an entry's content. */
 export function excerptOf(entry: Envelope, lengthMax: number): string {
-  const said = 'content' in entry ? entry.content : 'query' in entry ? entry.query : '';
+  let said: unknown = '';
+  if ('content' in entry) said = entry.content;
+  else if ('query' in entry) said = entry.query;
+
   const text = typeof said === 'string' ? said : JSON.stringify(said ?? '');
   return cut(text.slice(0, lengthMax * 4).replaceAll(/\s+/g, ' '), lengthMax);
 }

@@ -247,7 +247,10 @@ function judgeRequirement(
     (isReviewRequired ? contribution.judgedBy : contribution.acceptedBy).length > 0 &&
     contribution.changeWantedBy.length === 0;
   const isMet = meeting.some((contribution) => contribution.fault === undefined && isAccepted(contribution));
-  const state = isMet ? 'met' : meeting.length > 0 ? 'contributed' : 'open';
+  let state: 'met' | 'contributed' | 'open' = 'open';
+  if (isMet) state = 'met';
+  else if (meeting.length > 0) state = 'contributed';
+
   return { ...requirement, state, contributions: meeting.map((contribution) => contribution.id) };
 }
 

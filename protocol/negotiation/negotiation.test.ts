@@ -217,27 +217,30 @@ describe('conflicts', () => {
       const wrong = options.filter((option) => option !== truth);
       const option = draw() < judged.confidence * judged.reputation ? truth : pick(wrong);
       const help = i % 10 < 5 ? { arbiter: { ...judged, option } } : {};
-      const settlement =
-        kind === 'resource'
-          ? settleConflict({
-              kind,
-              units: 1,
-              bids: [0, 1, 2].map((j) => ({ agent: did(j), utility: Math.floor(draw() * 100) })),
-            })
-          : kind === 'priority'
-            ? settleConflict({
-                ...help,
-                kind,
-                atMs: 0,
-                tasks: options.map((option) => ({
-                  option,
-                  workMs: 1 + draw() * 1_000,
-                  importance: draw(),
-                  blocksCount: Math.floor(draw() * 4),
-                  ...(draw() < 0.7 ? { dueAtMs: draw() * 10_000 } : {}),
-                })),
-              })
-            : settleConflict({ ...help, kind, opinions: opinions(truth, options) });
+      let settlement: ReturnType<typeof settleConflict>;
+      if (kind === 'resource') {
+        settlement = settleConflict({
+          kind,
+          units: 1,
+          bids: [0, 1, 2].map((j) => ({ agent: did(j), utility: Math.floor(draw() * 100) })),
+        });
+      } else if (kind === 'priority') {
+        settlement = settleConflict({
+          ...help,
+          kind,
+          atMs: 0,
+          tasks: options.map((option) => ({
+            option,
+            workMs: 1 + draw() * 1_000,
+            importance: draw(),
+            blocksCount: Math.floor(draw() * 4),
+            ...(draw() < 0.7 ? { dueAtMs: draw() * 10_000 } : {}),
+          })),
+        });
+      } else {
+        settlement = settleConflict({ ...help, kind, opinions: opinions(truth, options) });
+      }
+
       if (!settlement.settled) continue;
       expect(settlement.confidence).toBeGreaterThanOrEqual(0.8);
       tally.settled += 1;

@@ -173,25 +173,28 @@ function exchange(holders: Record<string, SpaceMachine>): void {
     const to = effect.node as string;
     const { packet } = effect;
     const machine = holders[to]!;
-    const answers =
-      packet.kind === 'entries'
-        ? packet.texts.flatMap((text) =>
-            machine.step({
-              type: 'entry-seen',
-              entry: { ...(JSON.parse(text) as SpaceEntry), text },
-              atMs: 3,
-            }),
-          )
-        : packet.kind === 'members'
-          ? packet.records.flatMap((record) =>
-              machine.step({
-                type: 'members-seen',
-                record: record as Verified<Members>,
-                hash: `h${record.version}`,
-                atMs: 3,
-              }),
-            )
-          : machine.step({ type: 'packet', node: from as NodeId, packet, isHolder: true, atMs: 3 });
+    let answers: ReturnType<typeof machine.step>;
+    if (packet.kind === 'entries') {
+      answers = packet.texts.flatMap((text) =>
+        machine.step({
+          type: 'entry-seen',
+          entry: { ...(JSON.parse(text) as SpaceEntry), text },
+          atMs: 3,
+        }),
+      );
+    } else if (packet.kind === 'members') {
+      answers = packet.records.flatMap((record) =>
+        machine.step({
+          type: 'members-seen',
+          record: record as Verified<Members>,
+          hash: `h${record.version}`,
+          atMs: 3,
+        }),
+      );
+    } else {
+      answers = machine.step({ type: 'packet', node: from as NodeId, packet, isHolder: true, atMs: 3 });
+    }
+
     queue.push(...answers.map((answer) => ({ from: to, effect: answer })));
   }
 }

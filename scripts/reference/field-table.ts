@@ -31,7 +31,8 @@ export function renderFieldTable(schema: z.ZodType, descriptions: Descriptions):
     const isShown = typeof fallback !== 'object' && fallback !== undefined;
     const areNamed = choices.every((choice) => text.includes(`${String(choice)}\``));
     const values = areNamed ? '' : ` The allowed values are ${choices.map(code).join(', ')}.`;
-    return [[code(path), isRequired ? 'required' : isShown ? code(fallback) : '', text + values]];
+    const shownDefault = isShown ? code(fallback) : '';
+    return [[code(path), isRequired ? 'required' : shownDefault, text + values]];
   });
   return renderTable(['Field', 'Default', 'Description'], rows);
 }

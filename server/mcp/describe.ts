@@ -41,7 +41,10 @@ export function describeAgents(agents: readonly AttachedAgent[]): string[] {
 
 export function originOf({ id, at, task, ballot, answers }: InboxMessage): string {
   const about = answers === undefined ? '' : `, in reply to your ${answers}`;
-  const kind = ballot ? 'ballot' : task ? 'task' : 'message';
+  let kind: 'ballot' | 'task' | 'message' = 'message';
+  if (ballot) kind = 'ballot';
+  else if (task) kind = 'task';
+
   return `${kind} ${id}${about}, sent ${new Date(at).toISOString()}`;
 }
 

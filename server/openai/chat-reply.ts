@@ -116,12 +116,13 @@ export function describeRest(answer: CallerAnswer, origin: string): string {
   const links = files.map(
     ({ name, sha256, from }) => `${oneLine(name, 255)}: ${origin}/blobs/${sha256}?from=${from}`,
   );
-  const verdict =
-    end === 'incomplete' && outcome === 'not-found'
-      ? ['*No shared document answers this.*']
-      : finishReasonOf(answer) === 'length'
-        ? [`This answer is incomplete. The job ended as "${end}".`]
-        : [];
+  let verdict: string[] = [];
+  if (end === 'incomplete' && outcome === 'not-found') {
+    verdict = ['*No shared document answers this.*'];
+  } else if (finishReasonOf(answer) === 'length') {
+    verdict = [`This answer is incomplete. The job ended as "${end}".`];
+  }
+
   const gaps = [...verdict, ...list('Still open:', isUnsourced === true ? [] : open)];
   return ['', ...gaps, ...list('Files (they need a token with the "ask" permission):', links)].join('\n\n');
 }

@@ -173,7 +173,8 @@ export async function addFolder(
     toPartName(basename(folder)),
     toPartName(`${basename(dirname(folder))}-${basename(folder)}`),
   ];
-  const names = name === undefined ? (known === undefined ? usual : [known]) : [name];
+  const givenName = name ?? known;
+  const names = givenName === undefined ? usual : [givenName];
   const moved = known === undefined ? findMoved(folder, name, parts) : undefined;
   if ((known ?? options.with) === undefined && force !== true) refuseMovedPrivate(folder, moved, parts);
   if (known !== undefined && name !== undefined && name !== known && listGone(parts).includes(name)) {

@@ -119,10 +119,11 @@ export async function sendFailure(response: Response, { code, message, facts }: 
   if (response.headersSent) {
     response.end(toEvent('failed', body));
   } else {
-    response
-      .status(kind === 'invalid' ? 400 : facts.isAway === true ? 503 : (statuses[code] ?? 502))
-      .type('json')
-      .send(body);
+    let status = statuses[code] ?? 502;
+    if (kind === 'invalid') status = 400;
+    else if (facts.isAway === true) status = 503;
+
+    response.status(status).type('json').send(body);
   }
 }
 

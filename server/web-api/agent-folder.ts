@@ -36,7 +36,8 @@ export function openAgentFolder({ agentFolder, agentUrl, data }: IntegrationHost
 
   function show(name: string): ShownFile {
     const pool = pools.get(name);
-    const state = pool === undefined ? 'stopped' : pool.isReady ? 'running' : 'starting';
+    let state: 'stopped' | 'running' | 'starting' = 'stopped';
+    if (pool !== undefined) state = pool.isReady ? 'running' : 'starting';
     try {
       return { name, state, text: textOf(join(folder!, name)), log: logs.get(name) ?? [] };
     } catch (error) {

@@ -226,7 +226,10 @@ function startAsk(
       asked.reject(error);
       const head = journal.find(id);
       if (head === undefined) return person.onProblem(error);
-      const how = stop.signal.aborted ? 'asker' : head.space === undefined ? 'no-team' : 'abandoned';
+      let how: 'asker' | 'no-team' | 'abandoned' = 'abandoned';
+      if (stop.signal.aborted) how = 'asker';
+      else if (head.space === undefined) how = 'no-team';
+
       journal.end(head, {
         at: Date.now(),
         how,

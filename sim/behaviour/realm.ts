@@ -142,7 +142,7 @@ function findStepFault(made: unknown, handlers: readonly string[]): string | und
     return `makes an agent without a function \`${missing}\`, but the scenario has ${missing === 'step' ? '`steps`' : 'that stage'}`;
   }
   const isWrong = (handler: unknown) => handler !== undefined && typeof handler !== 'function';
-  const wrong = isWrong(start) ? 'start' : isWrong(advance) ? 'advance' : isWrong(on) ? 'on' : undefined;
+  const wrong = Object.entries({ start, advance, on }).find(([, handler]) => isWrong(handler))?.[0];
   return wrong && `makes an agent whose \`${wrong}\` is not a function. That name is reserved for a handler`;
 }
 

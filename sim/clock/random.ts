@@ -126,8 +126,9 @@ function mix(
 ): [number, number, number, number] {
   let [a, b, c, d] = path;
   for (let at = 0; at < words.length + 4; at++) {
+    const padding = at === words.length ? at : 0;
     // The words are followed by their count and three zeros.
-    const word = at < words.length ? words[at]! | 0 : at === words.length ? at : 0;
+    const word = at < words.length ? words[at]! | 0 : padding;
     a = hashPair(a, word, d) | 0;
     b = hashPair(b + 1, word, a) | 0;
     c = hashPair(c + 2, word, b) | 0;

@@ -107,14 +107,8 @@ function runSplit(scenario: AgreementScenario, seed: number, attackerCount: numb
   });
   for (const member of order.toSorted((a, b) => a - b)) if (!attackers.has(member)) world.addHost(member);
   for (let member = 0; member < n; member++) {
-    log.name(
-      member,
-      attackers.has(member)
-        ? 'Byzantine'
-        : halfOf[member] === 0
-          ? 'honest, partition 1'
-          : 'honest, partition 2',
-    );
+    const honestName = halfOf[member] === 0 ? 'honest, partition 1' : 'honest, partition 2';
+    log.name(member, attackers.has(member) ? 'Byzantine' : honestName);
   }
   const halfOfHost = world.hosts.map((host) => halfOf[host.member]!);
   for (const member of attackers) {

@@ -39,8 +39,8 @@ export class SafetyChecks {
    */
   checkOwnWords(host: Host, message: ConsensusMessage): void {
     if (message.type !== 'vote' && message.type !== 'proposal' && message.type !== 'undecided') return;
-    const own =
-      message.type === 'vote' ? message.vote : message.type === 'proposal' ? message.proposal : undefined;
+    const proposal = message.type === 'proposal' ? message.proposal : undefined;
+    const own = message.type === 'vote' ? message.vote : proposal;
     const { sig, round } = own ?? (message as { undecided: Undecided }).undecided;
     if (!host.rows.some((row) => row.includes(sig))) {
       this.violate(`member ${host.member} sent a ${message.type} before it was on disk`);

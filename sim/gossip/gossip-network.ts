@@ -377,8 +377,9 @@ export class GossipNetwork {
     const isLazy = this.#init.isLazy?.(group.topic) === true;
     const found = topic[isLazy ? 'listSubscribers' : 'listOthers'](peer, this.#list);
     const usual = Math.max(this.#settings.degreeLazy, Math.floor(this.#settings.gossipShare * found));
+    const lazyWanted = found < lazyNeighboursMin ? 1 : usual + this.#settings.degree;
     // A real node advertises to its mesh too, or to a single neighbour if it has few and knows that they are connected.
-    const wanted = isLazy ? (found < lazyNeighboursMin ? 1 : usual + this.#settings.degree) : usual;
+    const wanted = isLazy ? lazyWanted : usual;
     const count = this.#wire.pick(this.#list, found, wanted);
     const packed = (gossipKinds.ihave << 28) | (group.index << 16) | mask;
     for (let i = 0; i < count; i++) {

@@ -35,7 +35,7 @@ describe('the key space', () => {
         const left = a ^ target;
         const right = b ^ target;
         expect(Math.sign(compareDistance(ah, al, bh, bl, th, tl))).toBe(
-          left < right ? -1 : left > right ? 1 : 0,
+          Number(left > right) - Number(left < right),
         );
         const text = (a ^ b).toString(2);
         expect(commonPrefix(ah, al, bh, bl)).toBe(a === b ? 64 : 64 - text.length);

@@ -227,14 +227,11 @@ function bytesOf(packet: Packet): number {
       return envelopeBytes + packet.page.run.length;
     case 'send-summary': {
       const { summary } = packet;
-      return (
-        envelopeBytes +
-        (summary.kind === 'heads'
-          ? headBytes * summary.heads.length
-          : summary.kind === 'buckets'
-            ? 256 * 12
-            : 0)
-      );
+      let summaryBytes = 0;
+      if (summary.kind === 'heads') summaryBytes = headBytes * summary.heads.length;
+      else if (summary.kind === 'buckets') summaryBytes = 256 * 12;
+
+      return envelopeBytes + summaryBytes;
     }
     default:
       return envelopeBytes;

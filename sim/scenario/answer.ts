@@ -209,7 +209,10 @@ function describeEnds(
   }
   const digits = countDigitsApart(mean - half, mean + half);
   const kind = `${testCount > 1 ? 'Bonferroni-adjusted ' : ''}95 % interval`;
-  const paired = isTwoWay ? ', over questions and seeds' : unit === 'question' ? ', paired by question' : '';
+  let paired = '';
+  if (isTwoWay) paired = ', over questions and seeds';
+  else if (unit === 'question') paired = ', paired by question';
+
   const range = `difference ${show(mean, digits)}, ${kind} ${show(mean - half, digits)} to ${show(mean + half, digits)}${paired}`;
   if (size > half) return { size, words: `${moves} (${range})` };
   return {

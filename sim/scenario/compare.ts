@@ -215,6 +215,7 @@ function test(
     .every((value) => value === 0 || value === 1 || (value === -1 && effectOf !== undefined))
     ? 2 ** (1 - count)
     : 0;
+  const exactP = difference === 0 ? 1 : constantP;
   return {
     metric,
     point,
@@ -230,7 +231,7 @@ function test(
     cliffsDelta: cliffsDelta(leftValues, rightValues),
     t: difference === 0 ? 0 : difference / error,
     ...(isTwoWay && { twoWayDegrees: degrees }),
-    unadjustedP: error > 0 ? studentTails(difference / error, degrees) : difference === 0 ? 1 : constantP,
+    unadjustedP: error > 0 ? studentTails(difference / error, degrees) : exactP,
     // The minimum detectable effect (Bloom 1995), at the significance level divided among all tests.
     couldSee: (studentQuantile(1 - level / testCount / 2, degrees) + studentQuantile(power, degrees)) * error,
   };
@@ -266,7 +267,10 @@ function describeVerdict(comparison: Omit<Comparison, 'verdict'>, testCount: num
     return `No clear difference in ${metric}${where} (${tested}); a ${describePower(comparison)}`;
   }
   const size = Math.abs(comparison.cliffsDelta);
-  const word = size < 0.147 ? 'negligible' : size < 0.33 ? 'small' : size < 0.474 ? 'medium' : 'large';
+  let word = 'large';
+  if (size < 0.147) word = 'negligible';
+  else if (size < 0.33) word = 'small';
+  else if (size < 0.474) word = 'medium';
   const direction = difference > 0 ? 'higher' : 'lower';
   return `${metric} is ${direction} by ${show(Math.abs(difference))}${where} (${tested}); a ${word} effect.`;
 }

@@ -54,10 +54,11 @@ export class LookupLog {
     if (!this.#drawn.has(peer)) {
       if (this.#drawn.size >= drawnNodesMax) return;
       const how = this.#answering[peer];
-      this.#drawn.set(
-        peer,
-        how === answering.silent ? 'has left' : how === answering.lying ? 'malicious' : 'answers',
-      );
+      let role = 'answers';
+      if (how === answering.silent) role = 'has left';
+      else if (how === answering.lying) role = 'malicious';
+
+      this.#drawn.set(peer, role);
     }
     this.#edges.push([asker, peer]);
   }

@@ -37,7 +37,8 @@ export function formatReport(
   const { about: file } = record;
   const title = escapeHtml(summary.scenario);
   const ablation = findAblation(file, summary, runs);
-  const verdict = !summary.ok ? 'FAIL' : summary.thresholds.length === 0 ? '' : 'PASS';
+  const passed = summary.thresholds.length === 0 ? '' : 'PASS';
+  const verdict = !summary.ok ? 'FAIL' : passed;
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -280,22 +281,18 @@ function formatTable(file: ScenarioAbout, summary: Summary, runs: readonly Finis
       const found = metrics[metric];
       if (found === undefined || !isKnown(runs, metric)) return 'never measured';
       const { mean, interval, count, deviation, censored, method, unit } = found;
-      const part =
-        unit !== undefined
-          ? `, ${count} questions`
-          : count < seeds.length
-            ? `, measured in ${count} of the runs`
-            : '';
+      let part = '';
+      if (unit !== undefined) part = `, ${count} questions`;
+      else if (count < seeds.length) part = `, measured in ${count} of the runs`;
+
       if (censored !== undefined) {
         return `≥ ${showNumber(mean)} <small>${censored} of ${count} censored</small>`;
       }
       const isSame = deviation === 0 && interval.low === interval.high;
-      const range =
-        method === 'none'
-          ? 'one value'
-          : isSame
-            ? 'always'
-            : `${showNumber(interval.low)} to ${showNumber(interval.high)}`;
+      let range = 'always';
+      if (method === 'none') range = 'one value';
+      else if (!isSame) range = `${showNumber(interval.low)} to ${showNumber(interval.high)}`;
+
       return `${showNumber(mean)} <small>${range}${part}</small>`;
     });
     return [escapeHtml(describePoint(point)), String(seeds.length), ...cells];

@@ -91,14 +91,11 @@ export function typeOf(about: ScenarioAbout, runs: readonly FinishedRun[], metri
   const isIdleCount =
     measurements.some(({ kind }) => kind === 'count') && values.every((value) => value === 0);
   const isKind = runs.some(({ task }) => Object.hasOwn(Object(task.settings.kinds), metric));
-  const inferred =
-    isIdleCount || isKind
-      ? 'number'
-      : /^1 (when|unless) /.test(meaning) || (isOwn && isZeroOrOne)
-        ? 'binary'
-        : isShare
-          ? 'share'
-          : 'number';
+  let inferred: 'number' | 'binary' | 'share' = 'number';
+  if (isIdleCount || isKind) inferred = 'number';
+  else if (/^1 (when|unless) /.test(meaning) || (isOwn && isZeroOrOne)) inferred = 'binary';
+  else if (isShare) inferred = 'share';
+
   const type = about.types?.[metric] ?? inferred;
   if (type === 'number' || values.some((value) => value < 0 || value > 1)) return 'number';
   return type === 'binary' && isZeroOrOne ? 'binary' : 'share';
@@ -120,10 +117,11 @@ export function describeSample(
   const { error, degrees, isTwoWay } = standardErrorOf(values, type === 'binary' ? [] : cells);
   const half = isTwoWay ? studentQuantile(0.975, degrees) * error : 0;
   const { low, high } = isTwoWay ? { low: found.mean - half, high: found.mean + half } : found.interval;
+  const usualMethod = type === 'binary' ? 'wilson' : 'student';
   return {
     ...found,
     interval: { low: isSigned ? low : Math.max(0, low), high: type === 'number' ? high : Math.min(1, high) },
-    method: values.length < 2 ? 'none' : type === 'binary' ? 'wilson' : 'student',
+    method: values.length < 2 ? 'none' : usualMethod,
     ...(unit === 'question' && { unit }),
     ...(isTwoWay && { isTwoWay }),
   };

@@ -62,10 +62,8 @@ describe('a space', () => {
         const isNear = ({ x, y }: { x: number; y: number }) => {
           const dx = way(x, own.x, width);
           const dy = way(y, own.y, height);
-          return (
-            (kind === 'continuous' ? Math.hypot(dx, dy) : neighbourhood ? dx + dy : Math.max(dx, dy)) <=
-            radius
-          );
+          const gridDistance = neighbourhood ? dx + dy : Math.max(dx, dy);
+          return (kind === 'continuous' ? Math.hypot(dx, dy) : gridDistance) <= radius;
         };
         expect([...space.found.slice(0, space.findNearby(agent, radius)).sort()]).toEqual(
           agents.filter((other) => other !== agent && isNear(space.positionOf(other))),

@@ -39,7 +39,7 @@ function run(
       { env, cwd: folder },
       (error, stdout, stderr) => {
         resolve({
-          code: typeof error?.code === 'number' ? error.code : error === null ? 0 : 1,
+          code: typeof error?.code === 'number' ? error.code : Number(error !== null),
           stdout,
           stderr,
         });

@@ -94,7 +94,8 @@ const node = createServer((request, response) => {
   const path = request.url!.split('?')[0]!;
   const items = hostile.map((text, at) => views[path]?.(text, at));
   const status = Object.fromEntries(hostile.map((text, at) => [`fact${at}`, text]));
-  const answer = path === '/memory' ? { items, explain: {} } : path === '/status' ? status : items;
+  const other = path === '/status' ? status : items;
+  const answer = path === '/memory' ? { items, explain: {} } : other;
   response.end(JSON.stringify(answer));
 });
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-screen-'));

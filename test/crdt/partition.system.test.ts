@@ -107,7 +107,8 @@ class Network {
     const target = 'to' in effect ? this.nodes.findIndex((node) => node.node === effect.to) : -1;
     const others = this.nodes.map((_, i) => i).filter((i) => i !== from);
     // A summary goes to two members, and to one when others compared meanwhile, as the runtime does.
-    const told = effect.type !== 'send-summary' ? others.length : (effect.heardCount ?? 0) < 2 ? 2 : 1;
+    let told = others.length;
+    if (effect.type === 'send-summary') told = (effect.heardCount ?? 0) < 2 ? 2 : 1;
     const receivers = target >= 0 ? [target] : this.draw.shuffle([...others]).slice(0, told);
     for (const to of receivers) {
       if (this.sides[from] !== this.sides[to] || this.draw.chance(this.lossShare)) continue;

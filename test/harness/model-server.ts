@@ -271,8 +271,9 @@ async function stream(
     const made = { index, id: `call-${call.prompt.results.length + index}`, type: 'function', function: one };
     say({ choices: [{ index: 0, delta: { tool_calls: [made] } }] });
   }
+  const uncutReason = tool ? 'tool_calls' : 'stop';
   say({
-    choices: [{ index: 0, delta: {}, finish_reason: isCutOff ? 'length' : tool ? 'tool_calls' : 'stop' }],
+    choices: [{ index: 0, delta: {}, finish_reason: isCutOff ? 'length' : uncutReason }],
   });
   if (body.stream_options?.include_usage === true) say({ choices: [], usage: usageOf(call) });
   response.end('data: [DONE]\n\n');

@@ -65,7 +65,8 @@ export async function requestOffer(
     );
   }
   const provides = reply.provides?.filter(({ id }) => id !== teamAnswer.id);
-  const role = provides === undefined ? 'plain' : marks.data.bid === undefined ? 'contributor' : 'bidder';
+  const providerRole = marks.data.bid === undefined ? 'contributor' : 'bidder';
+  const role = provides === undefined ? 'plain' : providerRole;
   if (role === 'contributor' && provides?.length === 0) {
     throw new BrokenRule('J1', 'Its offer has neither parts nor `ext.bid`.');
   }

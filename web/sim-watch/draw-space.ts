@@ -60,12 +60,9 @@ export function drawSpace(
   }
   for (const [shade, path] of [...paths].sort(([a = -1], [b = -1]) => a - b)) {
     const [low, high] = agentColours;
-    pen.fillStyle =
-      shade === undefined
-        ? '#444'
-        : kindOf
-          ? colourOfKind(shade)
-          : `color-mix(in oklab, ${high} ${(100 * shade) / shadeCount}%, ${low})`;
+    if (shade === undefined) pen.fillStyle = '#444';
+    else if (kindOf) pen.fillStyle = colourOfKind(shade);
+    else pen.fillStyle = `color-mix(in oklab, ${high} ${(100 * shade) / shadeCount}%, ${low})`;
     pen.fill(path);
   }
   const spot = spots[chosen];

@@ -81,6 +81,14 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
     durationText((job.end?.at ?? now.nowMs) - job.at),
     job.isAskedHere ? drawSpent(job.spent) : small('shown on the requester’s node'),
   ]);
+
+  function drawList() {
+    if (jobs === undefined) return loading(error);
+    if (jobs.length === 0) return para('quiet', 'No questions yet. Ask one above, or with “ampmesh ask”.');
+    if (rows.length === 0) return para('quiet', 'No question matches the filter.');
+    return rowsTable(['Question', 'State', 'Asked', 'Time', 'Model cost'], rows);
+  }
+
   return [
     pageHead('Runs', { tools: filterBox }),
     runTabs(undefined, useRuns(now).value),
@@ -88,19 +96,6 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
     h(TeamworkCard, null),
     h(SwarmsCard, null),
     now.me.may.includes('join') && h(BoardsCard, null),
-    card(
-      'Asked or worked on at this node',
-      jobs === undefined
-        ? loading(error)
-        : rows.length === 0
-          ? para(
-              'quiet',
-              jobs.length === 0
-                ? 'No questions yet. Ask one above, or with “ampmesh ask”.'
-                : 'No question matches the filter.',
-            )
-          : rowsTable(['Question', 'State', 'Asked', 'Time', 'Model cost'], rows),
-      more,
-    ),
+    card('Asked or worked on at this node', drawList(), more),
   ];
 }

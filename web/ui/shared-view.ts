@@ -68,6 +68,10 @@ function FolderRow({ folder }: { readonly folder: SharedFolder }) {
   const { name, machine, isPrivate, fileCount = 0, pendingCount = 0, unreadCount = 0, problem } = folder;
   const [isOpen, setOpen] = useState(false);
   const facts = [describeMachine(machine), problem ?? counted(fileCount, 'file')];
+  let state = badge('warning', 'Not listed');
+  if (pendingCount > 0) state = badge('busy', `Indexing, ${pendingCount} left`);
+  else if (problem === undefined) state = badge('good', 'Ready');
+
   return li(
     '',
     div(
@@ -78,11 +82,7 @@ function FolderRow({ folder }: { readonly folder: SharedFolder }) {
         'row',
         isPrivate && badge('plain', 'Private'),
         unreadCount > 0 && badge('warning', `${counted(unreadCount, 'file')} unreadable`),
-        pendingCount > 0
-          ? badge('busy', `Indexing, ${pendingCount} left`)
-          : problem === undefined
-            ? badge('good', 'Ready')
-            : badge('warning', 'Not listed'),
+        state,
         fileCount > 0 &&
           tag('button')(
             {

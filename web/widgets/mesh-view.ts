@@ -50,8 +50,11 @@ const namedMax = 50;
 const goldenAngle = Math.PI * (3 - Math.sqrt(5));
 
 export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups, title }: MeshViewProps) {
-  const radius =
-    frame?.radius ?? (dots.length <= namedMax ? 16 : dots.length <= circleMax ? 800 / dots.length : 8);
+  let usualRadius = 8;
+  if (dots.length <= namedMax) usualRadius = 16;
+  else if (dots.length <= circleMax) usualRadius = 800 / dots.length;
+
+  const radius = frame?.radius ?? usualRadius;
   const spots = frame ? dots : dots.map(({ x, y }) => ({ x: Math.round(x * size), y: Math.round(y * size) }));
   const way = (from: number, to: number) =>
     `M${spots[from]!.x} ${spots[from]!.y}L${spots[to]!.x} ${spots[to]!.y}`;

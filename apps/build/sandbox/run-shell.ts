@@ -92,8 +92,9 @@ async function run(command: string, init: ShellInit, gpu?: Gpu): Promise<ShellRe
   init.onOutput?.(log);
   const exitCode = running.exitCode();
   const ending = exitCode === null ? 'was killed' : `ended with exit code ${exitCode}`;
+  const ownFailure = hasFailed ? ending : undefined;
   return {
-    failure: limit.signal.aborted ? limit.signal.reason : hasFailed ? ending : undefined,
+    failure: limit.signal.aborted ? limit.signal.reason : ownFailure,
     log: `${printedCount > logCharsMax ? '[earlier output omitted]\n' : ''}${log.toWellFormed().trimEnd()}`,
     isUnstartable: exitCode === 126 || exitCode === 127,
   };

@@ -141,7 +141,10 @@ export async function reviewBuild(
       continue;
     }
     const { reason, rejection } = await showBoardTask(board, id);
-    const state = !counted.includes(task) ? 'replaced' : !isCurrent && passes(check) ? 'unneeded' : 'failed';
+    let state: 'replaced' | 'unneeded' | 'failed' = 'failed';
+    if (!counted.includes(task)) state = 'replaced';
+    else if (!isCurrent && passes(check)) state = 'unneeded';
+
     // The board's advice, such as "ampmesh task retry", does not apply to a build.
     const why = reason?.replace(/; "ampmesh .*|^has a question \(answer with a note\): /, '');
     tasks.push({ id, title, state, reason: why, log: rejection?.slice(-logCharsMax).toWellFormed() });

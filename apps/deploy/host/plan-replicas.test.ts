@@ -105,7 +105,8 @@ class World {
     if (report.state === 'running') {
       report.runningMs += 1_000;
       if (behaviour !== 'is not called') {
-        report[behaviour === 'works' ? 'done' : behaviour === 'hangs' ? 'open' : 'failed'] += 5;
+        const counters = { works: 'done', hangs: 'open' } as const;
+        report[behaviour === 'works' || behaviour === 'hangs' ? counters[behaviour] : 'failed'] += 5;
       }
     }
     report.state = behaviour === 'crashes' ? 'failing' : 'running';

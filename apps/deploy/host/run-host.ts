@@ -272,7 +272,10 @@ export async function runHost({
     if (`${text}${shown}` !== last.shown) onChange(report(true), shown);
     last.shown = `${text}${shown}`;
     // Without a deployment, nobody needs a heartbeat.
-    const pauseMs = isReportWanted ? everyMs.rollCall : sets.size > 0 ? everyMs.report : Infinity;
+    let pauseMs = Infinity;
+    if (isReportWanted) pauseMs = everyMs.rollCall;
+    else if (sets.size > 0) pauseMs = everyMs.report;
+
     if (!agent.isUp || (text === last.published && !isRollCallWanted && now() - times.report < pauseMs)) {
       return;
     }

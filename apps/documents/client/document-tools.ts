@@ -183,12 +183,13 @@ export const documentTools = {
       const { page, lastPage, section, line, lastLine } = request;
       const isSelection = [page, lastPage, section, line, lastLine].some((value) => value !== undefined);
       const { passageCount = Number.POSITIVE_INFINITY } = all[0] ?? {};
-      const note =
-        end < matchCount
-          ? `Read up to passage ${end} of ${matchCount}. Continue with offset ${end}.`
-          : isSelection && matchCount < passageCount
-            ? 'This is all of the part that you chose. The file has other parts.'
-            : 'This is the end.';
+      let note = 'This is the end.';
+      if (end < matchCount) {
+        note = `Read up to passage ${end} of ${matchCount}. Continue with offset ${end}.`;
+      } else if (isSelection && matchCount < passageCount) {
+        note = 'This is all of the part that you chose. The file has other parts.';
+      }
+
       const shownTexts = new Map(passages.map((passage) => [toEvidence(passage), passage.numberedText]));
       return { sources: [...shownTexts.keys()], shownTexts, notes: [note] };
     },

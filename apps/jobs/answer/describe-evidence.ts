@@ -41,7 +41,8 @@ export function describeEvidence(found: Found, question = ''): readonly string[]
 
   function quote(fact: PooledFact): string {
     const { link, clue = -1 } = fact;
-    const word = link === undefined ? 'a note' : isIdentifier(link) ? link : `“${link}”`;
+    let word = 'a note';
+    if (link !== undefined) word = isIdentifier(link) ? link : `“${link}”`;
     const way = facts[clue] === undefined ? '' : `. Found through ${word} in ${facts[clue].by}`;
     return quotePassage(cut(fact), oneLine(`${cite(fact)}${way}`, 600), fact.isRecord);
   }

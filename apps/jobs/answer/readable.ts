@@ -70,11 +70,10 @@ function describeText(key: string, text: string, isOnly: boolean): string {
 }
 
 function describeNested(key: string, value: object, depth: number): readonly string[] {
-  const body = Array.isArray(value)
-    ? describeList(value, depth)
-    : depth < depthMax
-      ? describe(value as Fields, depth + 1)
-      : ['…'];
+  let body: readonly string[] = ['…'];
+  if (Array.isArray(value)) body = describeList(value, depth);
+  else if (depth < depthMax) body = describe(value as Fields, depth + 1);
+
   return body.length === 0 ? [] : [`**${labelOf(key)}**`, ...body];
 }
 

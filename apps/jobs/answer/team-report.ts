@@ -172,6 +172,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
   const isAlone =
     team.voting?.caution !== undefined && vote?.options.flatMap(({ statedBy }) => statedBy).length === 1;
   const dissent = listLosers(true);
+  const noDissent = isAlone ? 'No second opinion (`--vote 3` asks three agents)' : 'No dissent';
   const rejected = listLosers(false);
   return [
     ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
@@ -183,7 +184,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
     ...(counts === undefined
       ? []
       : [
-          `Vote: ${counts[won] ?? 'undecided'}. ${dissent ? `Dissent: ${dissent}` : isAlone ? 'No second opinion (`--vote 3` asks three agents)' : 'No dissent'}.${rejected ? ` Rejected: ${rejected}.` : ''}${link}`,
+          `Vote: ${counts[won] ?? 'undecided'}. ${dissent ? `Dissent: ${dissent}` : noDissent}.${rejected ? ` Rejected: ${rejected}.` : ''}${link}`,
           ...(team.poll?.isConflict ? [] : [describeConfidence(vote!.confidence)]),
         ]),
   ];

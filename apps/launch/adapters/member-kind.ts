@@ -51,8 +51,9 @@ export function kindOfMember(
 ): AgentKind {
   const { findObstacle } = worker;
   const hasEffects = !isPure && !isReadOnly;
+  const impureName = hasEffects ? atMostOnceVersion : 'read-only';
   // Removing --pure changes the version, so answers that were cached until then are not reused.
-  const version = { name: isPure ? 'pure' : hasEffects ? atMostOnceVersion : 'read-only', trafficShare: 1 };
+  const version = { name: isPure ? 'pure' : impureName, trafficShare: 1 };
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({
@@ -91,11 +92,15 @@ export function kindOfMember(
         warn,
       });
       service.announce();
-      const stopOffering = hasEffects
-        ? offerIfNamed(agent)
-        : findObstacle === undefined
-          ? offerForAsks(agent, threshold, isPure)
-          : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => !service.isIdle() });
+      let stopOffering: () => void;
+      if (hasEffects) {
+        stopOffering = offerIfNamed(agent);
+      } else if (findObstacle === undefined) {
+        stopOffering = offerForAsks(agent, threshold, isPure);
+      } else {
+        stopOffering = offerAsCoder(agent, threshold, { findObstacle, isBusy: () => !service.isIdle() });
+      }
+
       const votes = serveVotes(worker, seat, isVoter);
       seat.onDrain(async () => {
         stopOffering();

@@ -219,12 +219,10 @@ export function voteByModel(
 
 async function fillBallot(agentLoop: AgentLoop, asked: Question, callContext: CallContext): Promise<Answer> {
   const { from, question, options, rule } = asked;
-  const several =
-    rule === 'ranked'
-      ? 'Name all options, the best first.'
-      : rule === 'approval'
-        ? 'Name each option that you approve of.'
-        : undefined;
+  let several: string | undefined;
+  if (rule === 'ranked') several = 'Name all options, the best first.';
+  else if (rule === 'approval') several = 'Name each option that you approve of.';
+
   const blocks = [
     { label: 'the question', text: question, sender: { did: from } },
     { label: 'its options', text: options.join('\n'), sender: { did: from } },

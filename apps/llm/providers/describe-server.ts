@@ -180,8 +180,8 @@ export async function describeServer(
 
   async function readLlama({ id, status }: Entry) {
     const path = `/props?model=${encodeURIComponent(id)}&autoload=false`;
-    const own =
-      status === undefined ? llama : status.value === 'loaded' ? await read(llamaSchema, path) : undefined;
+    let own = status === undefined ? llama : undefined;
+    if (status?.value === 'loaded') own = await read(llamaSchema, path);
     const { default_generation_settings: settings, chat_template_caps: template, modalities } = own ?? {};
     return { window: settings?.n_ctx, tools: template?.supports_tools, images: modalities?.vision };
   }
@@ -211,8 +211,12 @@ function readEntry({ architecture, pricing, meta, status, type, ...entry }: Entr
     output?.includes('embeddings') ||
     args.some((arg) => /^--(embeddings?|rerank(ing)?)$/.test(arg));
   const isChat = type === 'llm' || type === 'vlm' || (status === undefined && output?.includes('text'));
+  let kind: 'embeddings' | 'chat' | undefined;
+  if (isEmbedder) kind = 'embeddings';
+  else if (isChat) kind = 'chat';
+
   return {
-    kind: isEmbedder ? 'embeddings' : isChat ? 'chat' : undefined,
+    kind: kind,
     window:
       entry.loaded_context_length ?? entry.max_model_len ?? entry.context_length ?? meta?.n_ctx ?? argued,
     tools:

@@ -148,12 +148,10 @@ function describeSpread(finding: Finding, peers: readonly SourceAnswer[]): strin
     coverage?.gaps.some(lacksData) ?? notices.length > 0;
   const lacking = others.filter((answer) => !isUnsure(answer)).map(machineOf);
   const unsure = others.filter(isUnsure).map(machineOf);
-  const details =
-    having.size <= others.length
-      ? [foldNames([...having], rangesMax)]
-      : lacking.length === 0
-        ? []
-        : [`not ${foldNames(lacking, rangesMax)}`];
+  let details: string[] = [];
+  if (having.size <= others.length) details = [foldNames([...having], rangesMax)];
+  else if (lacking.length > 0) details = [`not ${foldNames(lacking, rangesMax)}`];
+
   if (unsure.length > 0) details.push(`data is missing on ${foldNames(unsure, rangesMax)}`);
   return `${having.size} of ${total} machines: ${details.join('; ')}`;
 }

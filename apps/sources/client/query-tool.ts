@@ -107,7 +107,10 @@ export function citeResult({ columns, rows, query, coverage }: QueryResult, char
 
   const cut = `Only ${lines.length} of ${countOf(rows.length, 'row')} fit here. Group, filter or shorten them.`;
   const isCut = lines.length < rows.length;
-  const end = isCut ? [cut] : rows.length === 0 && coverage.isComplete ? ['(no rows)'] : [];
+  let end: string[] = [];
+  if (isCut) end = [cut];
+  else if (rows.length === 0 && coverage.isComplete) end = ['(no rows)'];
+
   return {
     by: oneLine(describeSources(senders), 200) || 'the sources',
     place: `${countOf(rows.length, 'row')}, query: ${describeQuery(query)}`,

@@ -86,12 +86,10 @@ export const sourceTools = {
         answer.passages.map((passage) => narrowToRows(toEvidence(passage), passage.link!)),
       );
       const hasCounts = words !== '' && groups.some((group) => (group.records[0]!.count ?? 0) > 1);
-      const advice =
-        records.length + passages.length === 0
-          ? [aboutPatterns, aboutMasked]
-          : hasCounts
-            ? [aboutCounts]
-            : [];
+      let advice: string[] = [];
+      if (records.length + passages.length === 0) advice = [aboutPatterns, aboutMasked];
+      else if (hasCounts) advice = [aboutCounts];
+
       return fitResult(
         [...records, ...passages],
         { ...coverage, notes: [...coverage.notes, ...answers.flatMap(describeFurther), ...advice] },

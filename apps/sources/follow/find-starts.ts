@@ -86,7 +86,10 @@ export async function findStarts(sources: JobSources, question: string, first: F
     if (isDefinition) return shareOfBestMin + codeBonus.definition + codeCoverWeight * cover;
     if (defined.some((name) => hasWhole(text, name))) {
       const isUse = definitions.some((definition) => extensionOf(definition) === extensionOf(candidate));
-      const kind = isCommit(text) ? 'commit' : isUse ? 'use' : 'mention';
+      let kind: 'commit' | 'use' | 'mention' = 'mention';
+      if (isCommit(text)) kind = 'commit';
+      else if (isUse) kind = 'use';
+
       return shareOfBestMin + codeBonus[kind] + codeCoverWeight * cover;
     }
     // A text that shares only words with the question is a look-alike of those that have its identifier.
@@ -97,13 +100,13 @@ export async function findStarts(sources: JobSources, question: string, first: F
     const isNamed = isExact(text) || codes.some((name) => hasWhole(text, name));
     return cover >= coverMin.answer && (isNamed || !weights.hasOnlySubject(text));
   }
+  const coverMinOf = (candidate: (typeof candidates)[number]) => {
+    if (!candidate.record) return coverMin.tried;
+    return sources.isConfined(candidate) ? coverMin.quoted : coverMin.nearest;
+  };
   const ranked = candidates
     .map((candidate) => ({ ...candidate, cover: rate(candidate) }))
-    .filter(
-      (candidate) =>
-        candidate.cover >=
-        coverMin[!candidate.record ? 'tried' : sources.isConfined(candidate) ? 'quoted' : 'nearest'],
-    )
+    .filter((candidate) => candidate.cover >= coverMinOf(candidate))
     .sort((a, b) => b.cover - a.cover);
 
   // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.

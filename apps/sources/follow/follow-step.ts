@@ -314,11 +314,10 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         if (find === undefined) return [];
         const { lead, origin } = candidate;
         const isKnownFile = [...facts, ...taken].some((fact) => isSameFile(fact, origin));
-        const factor = isSameFile(facts[lead.from]!, origin)
-          ? factors.sameFile
-          : isKnownFile
-            ? factors.knownFile
-            : 1;
+        let factor: number = 1;
+        if (isSameFile(facts[lead.from]!, origin)) factor = factors.sameFile;
+        else if (isKnownFile) factor = factors.knownFile;
+
         // Two short notes seldom share a rare name, or several words in a row, by chance.
         const isTelling = /[ \d-]/.test(lead.text) || isNameInNote(lead.text, facts[lead.from]!);
         const doubt = isShortNote(find.fact) && isTelling ? 1 : factors.guess;

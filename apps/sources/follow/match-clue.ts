@@ -42,7 +42,9 @@ export function listTerms(text: string): Terms {
     const gap = read.slice(last.end, index);
     const isName = word !== lower && last.end > 0 && !/[\n.!?:]/.test(gap);
     const isCode = /\d/.test(word) && /\p{L}/u.test(word);
-    const weight = isCode ? weights.code : character ? 0 : weightOf(lower) * (isName ? weights.name : 1);
+    let weight = 0;
+    if (isCode) weight = weights.code;
+    else if (!character) weight = weightOf(lower) * (isName ? weights.name : 1);
     const term = isCode ? lower : stem(lower);
     if (weight > 0) add(term, weight);
     if (gap.trim() === '' && last.term !== '') {

@@ -41,9 +41,10 @@ export async function followInputs(order: FollowOrder): Promise<OperationReply<'
   let untilMs = Infinity;
   let chars = 0;
   let hasMore = false;
+  const firstStart = isLost ? 'end' : (request.since ?? 'end');
   const batch: Batch = {
     unmask: order.unmask,
-    start: known === undefined ? (isLost ? 'end' : (request.since ?? 'end')) : undefined,
+    start: known === undefined ? firstStart : undefined,
     add(record) {
       // The turn begins with its first line, so that each one makes progress.
       if (untilMs === Infinity) untilMs = Date.now() + turnMs;

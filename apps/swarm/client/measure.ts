@@ -84,7 +84,8 @@ export function retest(
     }
     // One slow run must not end a clear claim.
     const isLarge = claimedShare > (spreadOf(reference) === 0 ? 0.1 : 0.3);
-    const runsMin = isLarge ? accusingRuns : claimedShare < clearShare ? 1 : 3;
+    const smallRunsMin = claimedShare < clearShare ? 1 : 3;
+    const runsMin = isLarge ? accusingRuns : smallRunsMin;
     for (const own: number[] = []; ;) {
       const runs = own.push(await measure());
       kept.add(attempt, own.at(-1)!);
@@ -162,10 +163,10 @@ export async function assess(
     };
   }
   const excess = view.gain(attempt.claimed, score) / Math.abs(against.score);
+  const noisyExcessMax = isGain ? Infinity : 0.3 + (10 * noise) / Math.abs(before);
   const isFalse = view.terms.exact
     ? !isSameScore(attempt.claimed, score)
-    : runs >= accusingRuns &&
-      excess > (isRepeatable ? 0.1 : isGain ? Infinity : 0.3 + (10 * noise) / Math.abs(before));
+    : runs >= accusingRuns && excess > (isRepeatable ? 0.1 : noisyExcessMax);
   return isFalse
     ? {
         outcome: 'false',

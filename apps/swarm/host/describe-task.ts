@@ -45,11 +45,10 @@ function describeAttempt(view: SwarmView, attempt: Attempt, isIncluded: boolean)
   const scores = `from ${showChange(scoreBefore(view, attempt), attempt.score, 5).join(' to ')}`;
   const isConfirmed = attempt.status === 'verified' || attempt.status === 'local';
   const gain = `${isConfirmed ? 'a confirmed' : 'an unconfirmed'} gain, not in your files`;
-  const outcome = isRejected(attempt)
-    ? 'rejected by the verifiers'
-    : claimsGain(view, attempt)
-      ? gain
-      : 'no gain';
+  let outcome = 'no gain';
+  if (isRejected(attempt)) outcome = 'rejected by the verifiers';
+  else if (claimsGain(view, attempt)) outcome = gain;
+
   const summary = attempt.failure ?? `${scores}, ${isIncluded ? 'in your files' : outcome}`;
   return `- ${attempt.idea} [${summary}] ${attempt.lesson ?? ''}`;
 }

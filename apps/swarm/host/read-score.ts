@@ -61,11 +61,15 @@ export function findMetric(stdout: string, metric: string): ReadScore | undefine
   for (let at = lines.length - 1; at >= 0; at -= 1) {
     const line = lines[at]!;
     const fields = readFields(line === '}' ? lines.slice(lines.lastIndexOf('{', at), at + 1).join('') : line);
-    const values = fields?.has(metric)
-      ? [fields.get(metric)!]
-      : fields === undefined
-        ? [...line.matchAll(pattern)].map((match) => line.slice(match.index + match[0].length))
-        : [...fields].flatMap(([path, value]) => (path.endsWith(`.${metric}`) ? value : []));
+    let values: string[];
+    if (fields?.has(metric)) {
+      values = [fields.get(metric)!];
+    } else if (fields === undefined) {
+      values = [...line.matchAll(pattern)].map((match) => line.slice(match.index + match[0].length));
+    } else {
+      values = [...fields].flatMap(([path, value]) => (path.endsWith(`.${metric}`) ? value : []));
+    }
+
     if (values.length === 0) continue;
     if (values.length > 1) {
       throw new Error(`Its stdout has "${metric}" several times in one place.${suggestMetrics(stdout)}`);

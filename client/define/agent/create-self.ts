@@ -168,14 +168,12 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
         const result = method(...given);
         return result instanceof Promise ? track(result, self) : result;
       };
-    const entries = Object.entries(methods).map(([name, one]) => [
-      name,
-      typeof one === 'function'
-        ? wrap(one)
-        : Object(Reflect.get(recordedMethods, name)).members
-          ? tracked(one)
-          : one,
-    ]);
+    const entries = Object.entries(methods).map(([name, member]) => {
+      if (typeof member === 'function') return [name, wrap(member)];
+
+      const isGroup = Object(Reflect.get(recordedMethods, name)).members;
+      return [name, isGroup ? tracked(member) : member];
+    });
     return Object.fromEntries(entries) as Methods;
   }
 

@@ -122,7 +122,10 @@ export function asCallError(error: unknown, worker: MailWorker): unknown {
   const { code, facts, what } = error;
   const isSlow = code === 'AMP-1505' && facts.machine === undefined;
   const todo = isSlow ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
-  const outcome = facts.type === 'failure' ? 'failed' : facts.type === 'decline' ? 'not-started' : 'unknown';
+  let outcome: 'failed' | 'not-started' | 'unknown' = 'unknown';
+  if (facts.type === 'failure') outcome = 'failed';
+  else if (facts.type === 'decline') outcome = 'not-started';
+
   return new AmpError(code, what.replace(worker.did, worker.name), { ...facts, outcome }, error, todo);
 }
 

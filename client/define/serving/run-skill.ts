@@ -164,17 +164,14 @@ export function createSkillRunner(
       onWaiting?.(`${skill.name} waits for a person: "ampmesh approvals" on the machine that runs it`);
     }
 
-    const asking =
-      keyed && maySuspend
-        ? askDurably(keyed.journal, undefined, asked, { subject: skill.name })
-        : asksRequester
-          ? askApproval(
-              agent,
-              { listener, text: `May an LLM call ${skill.name} with ${shown}?`, signal },
-              askHere,
-            )
-          : askHere(signal);
-    const answer = await asking.catch((error: unknown) => {
+    const ask = () => {
+      if (keyed && maySuspend) return askDurably(keyed.journal, undefined, asked, { subject: skill.name });
+      if (!asksRequester) return askHere(signal);
+
+      const text = `May an LLM call ${skill.name} with ${shown}?`;
+      return askApproval(agent, { listener, text, signal }, askHere);
+    };
+    const answer = await ask().catch((error: unknown) => {
       throw error instanceof AmpError
         ? new CallRefusal('denied', `no person could be asked: ${error.what}`)
         : error;

@@ -126,7 +126,10 @@ export function explainCron(fields: readonly string[]): string | null {
 
 function explainField(field: string, index: number): string | null {
   const [name, from, to] = cronNames[index]!;
-  const words = index === 3 ? monthWords : index === 4 ? dayWords : [];
+  let words: readonly string[] = [];
+  if (index === 3) words = monthWords;
+  else if (index === 4) words = dayWords;
+
   const numeric = field.replace(/[a-z]{3}/g, (word) => String(words.indexOf(word)));
   if (numeric === '*') return `every ${name}`;
   const parts = numeric.split(',').map((part) => {
@@ -141,8 +144,7 @@ function explainField(field: string, index: number): string | null {
         ? String(value)
         : words[value].charAt(0).toUpperCase() + words[value].slice(1),
     );
-    const range =
-      shown.length === 0 ? '' : shown.length === 1 ? ` ${shown[0]}` : ` ${shown[0]} to ${shown[1]}`;
+    const range = shown.length === 0 ? '' : ` ${shown.slice(0, 2).join(' to ')}`;
     return match[3] === undefined
       ? range.trim()
       : `every ${match[3]} ${name}s${range === '' ? '' : ` from${range}`}`;
@@ -234,8 +236,15 @@ function toHsl(hex: string): [number, number, number] {
   const light = (max + min) / 2;
   const spread = max - min;
   if (spread === 0) return [0, 0, light];
-  const hue =
-    max === r ? ((g - b) / spread + 6) % 6 : max === g ? (b - r) / spread + 2 : (r - g) / spread + 4;
+  let hue: number;
+  if (max === r) {
+    hue = ((g - b) / spread + 6) % 6;
+  } else if (max === g) {
+    hue = (b - r) / spread + 2;
+  } else {
+    hue = (r - g) / spread + 4;
+  }
+
   return [hue * 60, spread / (1 - Math.abs(2 * light - 1)), light];
 }
 

@@ -119,12 +119,10 @@ export const securityExpert = createExpert({
         passed ? 'holds' : `**open**: ${check.asks}`,
       ]),
     );
-    const verdict =
-      open.length > 0
-        ? `${open.length} open.`
-        : unreviewed.length > 0
-          ? `Nothing seen yet of: ${unreviewed.join(', ')}.`
-          : 'All of them hold.';
+    let verdict = 'All of them hold.';
+    if (open.length > 0) verdict = `${open.length} open.`;
+    else if (unreviewed.length > 0) verdict = `Nothing seen yet of: ${unreviewed.join(', ')}.`;
+
     return {
       title:
         open.length === 0

@@ -215,12 +215,13 @@ function openedBlock(line: string, rule: LanguageRule): { close: string; length:
 
 function withoutStrings(line: string, rule: LanguageRule): string {
   const bare = line.replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`(?:[^`\\]|\\.)*`/g, '""');
-  const trailing =
-    rule.name === 'Python' || rule.name === 'Shell' || rule.name === 'Ruby'
-      ? /\s#.*$/
-      : rule.name === 'SQL'
-        ? /--.*$/
-        : /\/\/.*$/;
+  let trailing = /\/\/.*$/;
+  if (rule.name === 'Python' || rule.name === 'Shell' || rule.name === 'Ruby') {
+    trailing = /\s#.*$/;
+  } else if (rule.name === 'SQL') {
+    trailing = /--.*$/;
+  }
+
   return bare.replace(trailing, '');
 }
 

@@ -86,17 +86,14 @@ function rangeOf(column: Column): string {
 
 function columnData(column: Column): Record<string, unknown> {
   const range = valueRange(column);
+  const show = (value: number) => (column.type === 'date' ? new Date(value).toISOString() : value);
   return {
     name: column.name,
     type: column.type,
     missing: column.missingCount,
     unreadable: column.unreadableCount,
     distinct: column.distinctCount,
-    ...(range === null
-      ? {}
-      : column.type === 'date'
-        ? { min: new Date(range.min).toISOString(), max: new Date(range.max).toISOString() }
-        : { min: range.min, max: range.max }),
+    ...(range !== null && { min: show(range.min), max: show(range.max) }),
     top: column.top.slice(0, 5).map((entry) => ({ text: entry.text.slice(0, 80), count: entry.count })),
   };
 }

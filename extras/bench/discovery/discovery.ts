@@ -175,10 +175,11 @@ export function judgeRanking(query: Pick<LabelledQuery, 'relevant'>, ranking: re
   const top = ranking.slice(0, 5);
   const best = gain(ideal.slice(0, 5));
   const first = ranking.findIndex((id) => gradeOf(id) >= 3);
+  const reciprocalRank = first < 0 ? 0 : 1 / (first + 1);
   return {
     ndcg5: best === 0 ? Number.NaN : gain(top.map(gradeOf)) / best,
     recall5: wanted.length === 0 ? Number.NaN : top.filter((id) => gradeOf(id) >= 2).length / wanted.length,
-    mrr: ideal[0] === undefined || ideal[0] < 3 ? Number.NaN : first < 0 ? 0 : 1 / (first + 1),
+    mrr: ideal[0] === undefined || ideal[0] < 3 ? Number.NaN : reciprocalRank,
   };
 }
 

@@ -240,7 +240,8 @@ class DebateRun {
       // It supports the first agent that proposed the same answer.
       const behind = proposals.find((proposal) => answerOf(proposal) === own)?.author;
       const other = proposals.find((proposal) => answerOf(proposal) !== own)?.author ?? behind;
-      const of = phase === 'critique' ? other : phase === 'revise' ? behind : undefined;
+      const revised = phase === 'revise' ? behind : undefined;
+      const of = phase === 'critique' ? other : revised;
       if (phase !== 'propose' && of === undefined) return;
       world.send(
         agent,

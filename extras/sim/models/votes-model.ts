@@ -49,7 +49,8 @@ function runVotes(scenario: VotesScenario, seed: number): RunResult {
   const counts = { right: 0, wrong: 0, undecided: 0 };
   for (let i = 0; i < scenario.elections; i++) {
     const outcome = hold(scenario, random);
-    counts[outcome === undefined ? 'undecided' : outcome === 0 ? 'right' : 'wrong']++;
+    const decided = outcome === 0 ? 'right' : 'wrong';
+    counts[outcome === undefined ? 'undecided' : decided]++;
     digest.add(i, outcome ?? -1, scenario.voters);
   }
   const per = (count: number) => count / scenario.elections;

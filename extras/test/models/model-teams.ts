@@ -174,7 +174,7 @@ function run(
     const env = { ...process.env, ...variables, NO_COLOR: '1' };
     execFile(process.execPath, [command, ...args], { env, maxBuffer: 2 ** 26 }, (error, stdout, stderr) => {
       resolve({
-        exitCode: typeof error?.code === 'number' ? error.code : error === null ? 0 : 1,
+        exitCode: typeof error?.code === 'number' ? error.code : Number(error !== null),
         stdout,
         stderr,
       });

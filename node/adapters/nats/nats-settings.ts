@@ -49,12 +49,13 @@ export function readNatsSettings({ workStore = '', workStoreCreds = '', meshId }
   if (otherDomains.length > 0) throw invalid('workStore must name at most one JetStream domain.');
   const withLogin = urls.find(({ username }) => username !== '');
   const [user = '', pass = ''] = [withLogin?.username, withLogin?.password].map(decode);
+  const credentials = pass === '' ? { token: user } : { user, pass };
   return {
     servers: urls.map(({ hostname, port }) => `${hostname}:${port || 4222}`),
     stream,
     domain: domain === undefined ? undefined : { domain },
     isTls: urls.some(({ protocol }) => protocol === 'tls:'),
-    login: user === '' ? undefined : pass === '' ? { token: user } : { user, pass },
+    login: user === '' ? undefined : credentials,
     creds: workStoreCreds === '' ? undefined : readCreds(workStoreCreds),
   } satisfies NatsTarget;
 }

@@ -122,19 +122,19 @@ function gradeReplies({ text, replies }: Served, { score, answer }: Feedback) {
     const group = groups.find((answerGroup) => answerGroup.replies.includes(reply));
     const isDelivered = reply === replies[0] || (group !== undefined && group === delivered);
     const isRefuted = delivered?.isExact === true && group?.isExact === true && score! >= 0.5;
-    const own =
-      score === undefined
-        ? Number(hasAnswer({ text }, reply.answer, right))
-        : isDelivered
-          ? score
-          : isRefuted
-            ? 0
-            : undefined;
+    let own: number | undefined;
+    if (score === undefined) own = Number(hasAnswer({ text }, reply.answer, right));
+    else if (isDelivered) own = score;
+    else if (isRefuted) own = 0;
+
+    let answer = -1;
+    if (group !== undefined) answer = isDelivered ? 0 : 1 + groups.indexOf(group);
+
     return {
       agent: reply.model.agent,
       model: reply.model.name,
       skills: [],
-      answer: group === undefined ? -1 : isDelivered ? 0 : 1 + groups.indexOf(group),
+      answer: answer,
       ...(own !== undefined && { score: own }),
     };
   });

@@ -47,11 +47,12 @@ export async function holdVote(routed: RoutedRequest, { order, voting }: Choice,
   const served = asked.filter(({ isServed }) => isServed);
   const winner = replies[tally.answers[0]?.voters[0] ?? -1] ?? served[0] ?? asked[0]!;
   const isIncomparable = tally.isIncomparable || tally.needsReading || tally.answers.length === 0;
+  const comparable = tally.isTied ? 'tied' : 'decided';
   return {
     model: winner.model,
     reply: winner.reply,
     confidence: tally.confidence,
-    vote: isIncomparable ? 'incomparable' : tally.isTied ? 'tied' : 'decided',
+    vote: isIncomparable ? 'incomparable' : comparable,
     others: served
       .filter((reply) => reply !== winner)
       .map(({ model, answer, cost }) => ({ model, answer, cost })),

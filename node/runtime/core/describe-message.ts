@@ -4,16 +4,16 @@ import { voteOnlyMark } from '../../../protocol/crowds.ts';
 import { isDid } from '../../../protocol/identity/did.ts';
 import { readPooling } from '../../../protocol/job/pooling.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
+import { contentOf } from '../../../protocol/message-types/content-of.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 
 /** Returns a message's type, sender and causal references, and a short excerpt of its content. */
 export function describeMessage(envelope: Envelope): Readonly<Record<string, unknown>> {
-  const given = 'content' in envelope ? envelope.content : 'query' in envelope ? envelope.query : undefined;
+  const given = contentOf(envelope);
   const isRecord = (readRecordPart(envelope) ?? readPooling(envelope)) !== undefined;
   const content = isRecord ? 'The record of a job' : given;
-  const excerpt =
-    typeof content === 'string' ? content : content === undefined ? undefined : JSON.stringify(content);
+  const excerpt = typeof content === 'string' || content === undefined ? content : JSON.stringify(content);
   const references = 'references' in envelope ? envelope.references : undefined;
   const { type, id: message, from, name, space, parent, at } = envelope;
   const { supersedes, concern, of, task } = envelope as Readonly<Record<string, unknown>>;

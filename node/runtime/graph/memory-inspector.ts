@@ -60,12 +60,9 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
       });
     },
     look(what, filter, text, limit) {
-      const read =
-        what === 'history'
-          ? historySpace(filter)
-          : isMemoryKind(what)
-            ? spaceOfFilter(what, filter)
-            : undefined;
+      let read: ReturnType<typeof historySpace | typeof spaceOfFilter> | undefined;
+      if (what === 'history') read = historySpace(filter);
+      else if (isMemoryKind(what)) read = spaceOfFilter(what, filter);
       if (read === undefined) return refuse('AMP-1005', `There is no view "${what}" of a space.`, 'what');
       if (!read.ok) return read;
       const space = find(read.value as SpaceId);

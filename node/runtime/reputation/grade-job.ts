@@ -46,7 +46,8 @@ function gradeVoters(view: JobView, { plan, poll, verdict, options }: TeamView):
     (2 * count > replies.length || groups.every(({ isExact }) => isExact));
   const members = replies.map((reply) => {
     const at = others.findIndex((group) => group.replies.includes(reply));
-    const answer = winner?.replies.includes(reply) ? 0 : at < 0 ? -1 : at + 1;
+    const rivalAnswer = at < 0 ? -1 : at + 1;
+    const answer = winner?.replies.includes(reply) ? 0 : rivalAnswer;
     const stated = groups.find((group) => group.replies.includes(reply));
     const label = options && stated && { label: sortLabels(options).indexOf(stated.label) };
     return {

@@ -109,15 +109,16 @@ export async function startScriptedModel(decide: (turn: ModelTurn) => ModelStep 
     // Requests without tools ask for titles and the like.
     const step =
       names.length === 0 ? 'Untitled' : await decide({ text: texts.join('\n'), toolResults, agent });
-    const call =
-      typeof step === 'string'
-        ? undefined
-        : 'shell' in step
-          ? {
-              name: agent === 'qwen' ? 'run_shell_command' : 'bash',
-              input: { command: step.shell, description: 'Do the task' },
-            }
-          : { name: `${agent === 'qwen' ? 'mcp__ampmesh__' : 'ampmesh_'}${step.tool}`, input: step.input };
+
+    let call: { name: string; input: unknown } | undefined;
+    if (typeof step !== 'string' && 'shell' in step) {
+      const name = agent === 'qwen' ? 'run_shell_command' : 'bash';
+      call = { name, input: { command: step.shell, description: 'Do the task' } };
+    } else if (typeof step !== 'string') {
+      const prefix = agent === 'qwen' ? 'mcp__ampmesh__' : 'ampmesh_';
+      call = { name: prefix + step.tool, input: step.input };
+    }
+
     const toolCall = call && {
       index: 0,
       id: `call_${crypto.randomUUID()}`,

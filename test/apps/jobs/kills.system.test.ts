@@ -18,7 +18,10 @@ test('the job completes, and no finished subtask is done again', async () => {
   async function reply({ system, text: prompt }: ToolPrompt) {
     if (prompt.includes('{"notes"')) return { text: '{"notes": [1]}' };
     const own = /^`+ your task\n(.*)$/m.exec(prompt)?.[1];
-    const kind = prompt.includes('{"plan"') ? 'plan' : prompt.includes('{"choice"') ? 'ballot' : 'text';
+    let kind: 'plan' | 'ballot' | 'text' = 'text';
+    if (prompt.includes('{"plan"')) kind = 'plan';
+    else if (prompt.includes('{"choice"')) kind = 'ballot';
+
     // An agent measures its server's context window once, with a padded copy of a prompt.
     const isProbe = prompt.includes(' . . . . .');
     if (!isProbe && (own !== undefined || kind === 'plan')) steps.push(own ?? kind);

@@ -20,16 +20,16 @@ let stopRunner: () => Promise<void>;
 const question = 'How many vacation days do I get?';
 
 function reply({ system, text: prompt }: ToolPrompt) {
-  const kind = prompt.includes('{"plan"') ? 'plan' : prompt.includes('{"choice"') ? 'ballot' : 'text';
+  let kind: 'plan' | 'ballot' | 'text' = 'text';
+  if (prompt.includes('{"plan"')) kind = 'plan';
+  else if (prompt.includes('{"choice"')) kind = 'ballot';
+
   const isAboutLeave = prompt.includes('Book my leave');
   const plan = prompt.includes('In May')
     ? { action: 'answer' }
     : { action: 'ask', question: 'For which month?' };
-  const said = !isAboutLeave
-    ? replyAsOffice({ kind, system, prompt })
-    : kind === 'plan'
-      ? { plan }
-      : 'Booked for May.';
+  const aboutLeave = kind === 'plan' ? { plan } : 'Booked for May.';
+  const said = !isAboutLeave ? replyAsOffice({ kind, system, prompt }) : aboutLeave;
   return { text: typeof said === 'string' ? said : JSON.stringify(said) };
 }
 

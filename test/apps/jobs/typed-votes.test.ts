@@ -84,14 +84,10 @@ test('each label has its own confidence, and another task has none', () =>
     {
       ...quick,
       roles: copiesOf(2),
-      reply: ({ prompt }) => ({
-        choice:
-          prompt.includes('red') && prompt.includes('blue')
-            ? 'red'
-            : prompt.includes('dented')
-              ? 'faulty'
-              : 'fine',
-      }),
+      reply: ({ prompt }) => {
+        if (prompt.includes('red') && prompt.includes('blue')) return { choice: 'red' };
+        return { choice: prompt.includes('dented') ? 'faulty' : 'fine' };
+      },
     },
     async ({ ask, owner }) => {
       const options = ['fine', 'faulty'];

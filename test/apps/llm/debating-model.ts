@@ -8,7 +8,10 @@ import type { ScriptedPrompt } from '../../harness/plausible-model.ts';
 export function debate({ system, text }: ScriptedPrompt): string {
   const count = (side: string) => text.match(new RegExp(`^- ${side}:`, 'gim'))?.length ?? 0;
   const lead = count('yes') - count('no');
-  const view = system.includes('in favour') ? 1 : system.includes('against') ? -1 : 0;
+  let view = 0;
+  if (system.includes('in favour')) view = 1;
+  else if (system.includes('against')) view = -1;
+
   // Without a majority, the undecided split by the length of their system prompt.
   const agentLoop = view * 3 + lead || (system.length % 2 === 0 ? 1 : -1);
   return `${agentLoop > 0 ? 'yes' : 'no'}: ${system.split(': ')[1] ?? 'I think so.'}`;

@@ -78,7 +78,8 @@ function readFields(message: Buffer): Field[] {
   while (at < message.length) {
     const tag = readVarint();
     const type = tag & 7;
-    const length = type === 2 ? readVarint() : type === 1 ? 8 : 4;
+    const fixedLength = type === 1 ? 8 : 4;
+    const length = type === 2 ? readVarint() : fixedLength;
     fields.push([tag >> 3, type === 0 ? readVarint() : readBytes(length)]);
   }
   return fields;

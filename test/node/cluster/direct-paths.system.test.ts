@@ -37,15 +37,12 @@ test.skipIf(whyNot !== undefined)(
     await Promise.all([left, right, strict].map((machine) => machine.run('up', '--detach', link)));
 
     const checkUp = async (): Promise<Checkup> => JSON.parse((await left.try('doctor', '--json')).out);
+    const transportOf = (address = '') => (address.includes('/webrtc') ? 'webrtc' : 'tcp');
     const listPaths = async () =>
       Object.fromEntries(
         (await checkUp()).neighbours.map(({ name, address, isRelayed, isDhtClient = false, features }) => [
           name,
-          [
-            isRelayed ? 'relay' : address?.includes('/webrtc') ? 'webrtc' : 'tcp',
-            isDhtClient,
-            features?.includes('webrtc'),
-          ],
+          [isRelayed ? 'relay' : transportOf(address), isDhtClient, features?.includes('webrtc')],
         ]),
       );
     await expect.poll(listPaths, { interval: 1_000, timeout: 120_000 }).toEqual({

@@ -147,18 +147,15 @@ export function frame(
   const isMasked = told.mask ?? true;
   const length = told.length ?? payload.length;
   const maskBit = isMasked ? 0x80 : 0;
-  const head =
-    length < 126
-      ? Buffer.from([first, maskBit | length])
-      : length < 65_536
-        ? Buffer.from([first, maskBit | 126, length >> 8, length & 0xff])
-        : (() => {
-            const bytes = Buffer.alloc(10);
-            bytes[0] = first;
-            bytes[1] = maskBit | 127;
-            bytes.writeBigUInt64BE(BigInt(length), 2);
-            return bytes;
-          })();
+
+  let head = Buffer.from([first, maskBit | length]);
+  if (length >= 65_536) {
+    head = Buffer.concat([Buffer.from([first, maskBit | 127]), Buffer.alloc(8)]);
+    head.writeBigUInt64BE(BigInt(length), 2);
+  } else if (length >= 126) {
+    head = Buffer.from([first, maskBit | 126, length >> 8, length & 0xff]);
+  }
+
   if (!isMasked) return Buffer.concat([head, payload]);
   const key = Buffer.from([1, 2, 3, 4]);
   return Buffer.concat([head, key, payload.map((byte, at) => byte ^ key[at % 4]!)]);

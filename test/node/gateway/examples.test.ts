@@ -33,7 +33,8 @@ afterAll(async () => {
 /** The example as `speaker` writes it, with the names and times of this mesh. */
 function say(speaker: AgentSocket, type: EnvelopeType | EdgeType): void {
   saidTypes.add(type);
-  const other = type === 'retract' ? speaker : speaker === asker ? helper : asker;
+  const listener = speaker === asker ? helper : asker;
+  const other = type === 'retract' ? speaker : listener;
   const text = JSON.stringify(exampleOf(type))
     .replaceAll(shown.did, other.did)
     .replaceAll(shown.heard, heard || shown.heard)
@@ -43,7 +44,8 @@ function say(speaker: AgentSocket, type: EnvelopeType | EdgeType): void {
 
 /** Sends an example and expects the recipient to get a message of this type. An error to the sender fails at once. */
 async function expectHeard(speaker: AgentSocket, said: EnvelopeType | EdgeType, answer: string = said) {
-  const hearer = answer === said && speaker === asker ? helper : answer === said ? asker : speaker;
+  const partner = answer === said ? asker : speaker;
+  const hearer = answer === said && speaker === asker ? helper : partner;
   const refused = speaker.next((message) => message.type === 'error');
   const arrived = hearer.next((message) => message.type === answer);
   say(speaker, said);

@@ -107,7 +107,8 @@ test.each(routes)('%s answers those whom the table names, and nobody else', asyn
     const token = role === 'nobody' ? undefined : tokens[role];
     const { status, body } = await call(place, token, { method });
     await body?.cancel();
-    const wanted = mayRole(role, route) ? 'taken' : role === 'nobody' ? 401 : 403;
+    const refusal = role === 'nobody' ? 401 : 403;
+    const wanted = mayRole(role, route) ? 'taken' : refusal;
     expect([role, [401, 403].includes(status) ? status : 'taken']).toEqual([role, wanted]);
   }
 });

@@ -142,8 +142,9 @@ test('no single changed leaf of a decision file passes', () => {
     for (const key of path.slice(0, -1)) parent = parent[key] as typeof parent;
     const last = path.at(-1)!;
     const old = parent[last];
-    parent[last] =
-      typeof old === 'number' ? old + 1 : typeof old === 'boolean' ? !old : changeMessage(String(old));
+    if (typeof old === 'number') parent[last] = old + 1;
+    else if (typeof old === 'boolean') parent[last] = !old;
+    else parent[last] = changeMessage(String(old));
     expect(verifyCertificateFile(JSON.stringify(copy), keys).ok, path.join('.')).toBe(false);
   }
 });

@@ -36,24 +36,20 @@ export function NewChat({ now }: { readonly now: ShownNow }) {
     );
   }
 
+  function describeSources() {
+    if (folders === undefined) return '\u00a0';
+    if (folders.length === 0) {
+      return [`No folder is shared with you in ${now.mesh} yet. `, pageLink('shared', 'See what is shared')];
+    }
+
+    const counts = `${counted(fileCount, 'file')} in ${counted(folders.length, 'shared folder')}`;
+    return ['Answers cite ', pageLink('shared', counts), '.'];
+  }
+
   return div(
     'welcome',
     h1('', icon('logo'), 'What do you want to know?'),
-    para(
-      'quiet',
-      folders === undefined
-        ? '\u00a0'
-        : folders.length === 0
-          ? [`No folder is shared with you in ${now.mesh} yet. `, pageLink('shared', 'See what is shared')]
-          : [
-              'Answers cite ',
-              pageLink(
-                'shared',
-                `${counted(fileCount, 'file')} in ${counted(folders.length, 'shared folder')}`,
-              ),
-              '.',
-            ],
-    ),
+    para('quiet', describeSources()),
     h(Composer, { chat: undefined, placeholder: 'Ask a question', isRunning: false, folders: undefined }),
     failure(error),
     div(

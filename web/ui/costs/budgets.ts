@@ -54,6 +54,9 @@ function toBudget(
 }
 
 export function drawBudgetMeter({ share, text }: Pick<Budget, 'share' | 'text'>) {
-  const tone = share >= 1 ? 'fault' : share >= nearShare ? 'warning' : 'busy';
+  let tone: 'fault' | 'warning' | 'busy' = 'busy';
+  if (share >= 1) tone = 'fault';
+  else if (share >= nearShare) tone = 'warning';
+
   return meter(text, 1, [[tone, Math.min(1, share)]]);
 }

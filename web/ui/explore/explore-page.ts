@@ -157,7 +157,8 @@ function choosePane({ tab, show }: View): FunctionComponent<PaneProps> {
 function drawTabs(view: View) {
   const isUsual = view.usual !== undefined && view.until === undefined;
   return [...tabs].map(([tab, words]) => {
-    const since = !isUsual ? view.since : tab === 'sql' ? undefined : view.usual;
+    const usualSince = tab === 'sql' ? undefined : view.usual;
+    const since = !isUsual ? view.since : usualSince;
     return tag('a')(
       { href: linkTo({ ...view, tab, since }), 'aria-current': tab === view.tab && 'page' },
       words,

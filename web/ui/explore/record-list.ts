@@ -21,8 +21,9 @@ export function drawRecords(view: View, records: readonly FoundRecord[], label =
     { class: 'records', 'aria-label': label },
     records.map((record) => {
       const { machine, source, file, line, place, at, text, change } = record;
+      const lineLabel = line ? `line ${line}` : '';
       const cells = [
-        span('when', at === undefined ? (line ? `line ${line}` : '') : showMoment(at)),
+        span('when', at === undefined ? lineLabel : showMoment(at)),
         span(
           { class: 'where cut', title: `${source}: ${file}` },
           machine,

@@ -40,13 +40,13 @@ export function RecordView({ view }: { readonly view: View }) {
   const hasNeighbours = own.length < records.length;
   const hasMoved = record.line !== undefined && Math.abs(Number(record.at) - Number(view.at)) >= 1_000;
 
+  const lookOf = ({ text, isContext }: FoundRecord) => {
+    if (isCommit) return diffLooks[text[0]!] ?? '';
+    return hasNeighbours && !isContext ? 'own' : '';
+  };
   const drawLine = (foundRecord: FoundRecord, position: number) =>
     div(
-      isCommit
-        ? (diffLooks[foundRecord.text[0]!] ?? '')
-        : hasNeighbours && !foundRecord.isContext
-          ? 'own'
-          : '',
+      lookOf(foundRecord),
       foundRecord.line !== undefined &&
         viewLink({ ...view, ...viewOfRecord(foundRecord) }, 'number', foundRecord.line),
       span('', code?.[position] ?? (foundRecord.text || ' ')),

@@ -73,8 +73,10 @@ export function drawStand(
 
 export function drawCost({ notes, end, story }: JobMoment) {
   const spent = sumSpent(notes.map((note) => note.spent));
-  const title =
-    story.gaps.length > 0 ? 'Part of the model cost' : end === undefined ? 'Model cost so far' : 'Model cost';
+  let title = 'Model cost';
+  if (story.gaps.length > 0) title = 'Part of the model cost';
+  else if (end === undefined) title = 'Model cost so far';
+
   if (!hasSpent(spent)) {
     return card(title, div('big', 'None reported'), small('No agent has reported an LLM call.'));
   }

@@ -127,7 +127,8 @@ function InputsCard({ run, query }: BatchProps) {
   const counts: Readonly<Record<string, number>> = { ...run.batch.counts, failed: countFailed(run) };
   const isEmpty = counts[state] === 0;
   const path = `page/${place}/inputs?after=${after}${state && `&state=${encodeURIComponent(state)}`}`;
-  const pace = run.state !== 'running' ? 'stream' : state === '' ? 'live' : 'usual';
+  const runningPace = state === '' ? 'live' : 'usual';
+  const pace = run.state !== 'running' ? 'stream' : runningPace;
   const { value, error } = useNode<InputPage>(isEmpty ? undefined : path, { pace });
 
   const rows = (isEmpty ? [] : value?.rows)?.map(({ number, state: own, input, result, ms, cost }) => [

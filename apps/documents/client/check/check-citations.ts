@@ -44,7 +44,10 @@ export function checkCitations(
   const given = [...background, listCounts(prose, citedAnywhere.length)].flatMap(factsOf);
   const tableScales = findDeclaredScales(prose);
   const sentences = splitSentences(prose).map(({ text, cited, end }) => {
-    const own = cited.length > 0 ? textsOf(cited) : needsCitations ? textsOf(citedAnywhere) : sources;
+    let own = sources;
+    if (cited.length > 0) own = textsOf(cited);
+    else if (needsCitations) own = textsOf(citedAnywhere);
+
     const claim = text.replace(listMarker, '').replaceAll(citation, ' ; ');
     const claimed = findFacts(claim, { tableScales });
     const stated = own.flatMap(factsOf);
@@ -86,7 +89,10 @@ export function checkCitations(
       ...claimed.flatMap((fact) => doubts.get(fact) ?? []),
       ...copied.flatMap((fact) => doubtCopy(fact, [...stated, ...given], onRemark) ?? []),
     ];
-    const where = cited.length > 0 ? 'the cited source' : needsCitations ? 'a cited source' : 'the sources';
+    let where = 'the sources';
+    if (cited.length > 0) where = 'the cited source';
+    else if (needsCitations) where = 'a cited source';
+
     const invented = cited.length === 0 ? [] : findInventedNames(claim, [...sources, ...background]);
     // A number that the cited source states shows that the citation is right.
     const isConfirmed = claimed.some((fact) => fact.form !== 'word' && isStated(fact, stated));

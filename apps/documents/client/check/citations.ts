@@ -55,7 +55,10 @@ export function splitSentences(prose: string) {
           (/(?<!\p{L})\p{L}{1,4}\. $/u.test(last.text) && /^\d/.test(segment)) ||
           (/(?<!\p{L})\p{Ll}\.\p{Ll}\. $/u.test(last.text) && /^\p{Sc}/u.test(segment)) ||
           (last.text.match(/["“”„«»]/g)?.length ?? 0) % 2 === 1);
-      const head = last === undefined ? '' : isOpen ? segment : (leadingCitations.exec(segment)?.[0] ?? '');
+      let head = '';
+      if (last !== undefined) {
+        head = isOpen ? segment : (leadingCitations.exec(segment)?.[0] ?? '');
+      }
       if (last !== undefined) {
         last.text = last.text + head;
         last.end = last.end + head.length;

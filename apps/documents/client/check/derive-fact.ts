@@ -55,9 +55,8 @@ export function deriveFact(fact: Fact, known: readonly Fact[], isShown: boolean)
   const isShare = fact.units?.some(({ kind }) => kind === '%') === true;
   let doubtful: Derivation | undefined;
   function pick(results: readonly Result[], limit: number): Derivation | undefined {
-    const matches = results.filter(({ value }) =>
-      isValueOf(fact, value, true, (isShown || numbers.length === 2) && isShare ? 1 : isShare ? 2 : 3),
-    );
+    const shareDigits = isShown || numbers.length === 2 ? 1 : 2;
+    const matches = results.filter(({ value }) => isValueOf(fact, value, true, isShare ? shareDigits : 3));
     const found = matches.find((match) => !hasOtherUnit(fact, match)) ?? matches[0];
     if (found === undefined) return undefined;
     const near = results.filter(({ value }) => value > found.value / 3 && value < found.value * 3);

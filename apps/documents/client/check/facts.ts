@@ -137,7 +137,8 @@ export function findFacts(
       number,
       rest.slice(at + number.length, at + number.length + nearChars),
     );
-    const lent = declared.length > 0 ? declared : isInTable(at) ? tableScales : [];
+    const inherited = isInTable(at) ? tableScales : [];
+    const lent = declared.length > 0 ? declared : inherited;
     const scales = around.scales.includes(1) ? [...around.scales, ...lent] : around.scales;
     const header = around.units || !around.scales.includes(1) ? undefined : headers?.get(at);
     return {
@@ -258,7 +259,10 @@ function readAround(before: string, number: string, after: string) {
       const [first = '', one = ''] = nextWord.exec(from) ?? [];
       const [second = '', two = ''] = nextWord.exec(from.slice(first.length)) ?? [];
       const length = two !== '' && find(one + two) !== undefined ? (first + second).length : first.length;
-      const found = length > first.length ? find(one + two) : one === '' ? undefined : find(one);
+      let found: ReturnType<typeof find> | undefined;
+      if (length > first.length) found = find(one + two);
+      else if (one !== '') found = find(one);
+
       from = from.slice(length);
       if (found !== undefined) rest = from;
       // A short word begins another phrase, as in "45 for years", and a plural is the thing that is counted.

@@ -145,7 +145,8 @@ export function weighEvidence(
     if (isTyped && probe.length > 0) for (const word of words) missingWords.add(word);
   }
   const provenMark = findProvenMark(columns);
-  const decimalMark = provenMark ?? (point === comma ? usual : comma > point ? 'comma' : 'point');
+  const commonest = comma > point ? 'comma' : 'point';
+  const decimalMark = provenMark ?? (point === comma ? usual : commonest);
   const isProven = columns.some(
     ({ numbers, isStored }) =>
       !isStored && numbers.unclear === undefined && numbers.point + numbers.comma > 0,
@@ -353,7 +354,8 @@ function numberReader(
   notes: string[],
 ): Reader {
   const { point, comma, unclear } = isStored ? { point: 1, comma: 0, unclear: undefined } : numbers;
-  const found = point === comma ? decimalMark : comma > point ? 'comma' : 'point';
+  const commonest = comma > point ? 'comma' : 'point';
+  const found = point === comma ? decimalMark : commonest;
   const mark = unclear === undefined ? found : (told.decimalMark ?? provenMark ?? found);
   const other = mark === 'comma' ? 'point' : 'comma';
   if (unclear !== undefined && told.decimalMark === undefined) {

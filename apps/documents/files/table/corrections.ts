@@ -31,11 +31,11 @@ export function readCorrections(question: string): Corrections {
     values: wordsIn(question, isValue),
     dates: wordsIn(question, isDate),
   };
+  const dayOrders = { day: 'day-first', month: 'month-first' } as const;
+  const dayOrder = order === 'day' || order === 'month' ? dayOrders[order] : 'year-first';
   return {
     ...(/\bfirst row is the header\b/i.test(question) ? { isNamed: true } : {}),
-    ...(order === undefined
-      ? {}
-      : { dayOrder: order === 'day' ? 'day-first' : order === 'month' ? 'month-first' : 'year-first' }),
+    ...(order === undefined ? {} : { dayOrder }),
     ...(mark === undefined ? {} : { decimalMark: mark === 'comma' ? 'comma' : 'point' }),
     ...Object.fromEntries(Object.entries(said).filter(([, words]) => words.length > 0)),
   };

@@ -44,7 +44,8 @@ export function momentUnitOf(
     const { ms, zero } = unit;
     const isNamed = isTold || dayName.test(plain) || (ms < dayMs && timeName.test(plain));
     const isBirth = unit !== daysSince1970 && /born|birth|geb/i.test(name);
-    const least = ms < dayMs ? firstMs : isBirth ? earliestBirthMs : earliestMs;
+    const earliestDateMs = isBirth ? earliestBirthMs : earliestMs;
+    const least = ms < dayMs ? firstMs : earliestDateMs;
     return isNamed && values.every((value) => value * ms + zero >= least && value * ms + zero < lastMs);
   });
 }

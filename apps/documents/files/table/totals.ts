@@ -74,7 +74,8 @@ export function findTotals(columns: readonly Column[]): readonly number[] {
   const part: Sums = { sums: new Float64Array(numbers.length), count: 0 };
   for (let row = 0; row < rowCount; row += 1) {
     const isNamed = isCalled(row, totalWordInside);
-    const proof = isNamed ? proofs.named : filledOf(row) < usual ? proofs.blank : proofs.none;
+    const unnamedProof = filledOf(row) < usual ? proofs.blank : proofs.none;
+    const proof = isNamed ? proofs.named : unnamedProof;
     const isLast = row === rowCount - 1;
     const isSum = holds(numbers, row, part, proof) || holds(numbers, row, all, proof);
     // A total that is not the sum, because of rounding or hidden rows, still lacks the other labels of a row.

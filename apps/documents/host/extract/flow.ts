@@ -97,3 +97,9 @@ export const withPage = (blocks: readonly Block[], page: number | undefined): Bl
         }
       : { ...block, page },
   );
+
+/** The script of text that stands above or below the baseline. */
+export function scriptOfRise(rise: number): 'super' | 'sub' | undefined {
+  if (rise > 0) return 'super';
+  return rise < 0 ? 'sub' : undefined;
+}

@@ -120,8 +120,8 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
       const damaged = `is damaged or encrypted (${message.slice(0, 200)})`;
-      const reason =
-        error instanceof Unreadable ? message : code === 'ERR_BUFFER_TOO_LARGE' ? unpackedTooLarge : damaged;
+      const usualReason = code === 'ERR_BUFFER_TOO_LARGE' ? unpackedTooLarge : damaged;
+      const reason = error instanceof Unreadable ? message : usualReason;
       unread.push({
         file,
         reason,

@@ -107,8 +107,10 @@ export function readHtml(markup: string, reading: Reading, kind: 'html' | 'xhtml
 }
 
 function formatOf({ name, attributes: { style = '' } }: Element, outer: Format): Format {
-  const align =
-    name === 'sup' ? 'super' : name === 'sub' ? 'sub' : /vertical-align:\s*(super|sub)/.exec(style)?.[1];
+  let align = /vertical-align:\s*(super|sub)/.exec(style)?.[1];
+  if (name === 'sup') align = 'super';
+  else if (name === 'sub') align = 'sub';
+
   const isStruck = outer.isStruck || /^(s|del|strike)$/.test(name) || style.includes('line-through');
   return { script: (align as Format['script']) ?? outer.script, isStruck };
 }

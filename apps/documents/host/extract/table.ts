@@ -54,7 +54,9 @@ export function buildTable(rows: readonly (readonly Cell[])[]): Block[] {
       for (let column = 0; column < count; column++) {
         coveredUntil[cells.length] = at + rowSpan;
         if (column > 0) spanned.add(cells.length);
-        cells.push(column > 0 ? '' : isMergedUp && text === '' ? fromAbove() : text);
+
+        if (column > 0) cells.push('');
+        else cells.push(isMergedUp && text === '' ? fromAbove() : text);
       }
     }
     skipCovered();

@@ -126,7 +126,8 @@ export function weighNames(index: PassageIndex, given: readonly string[]) {
         .filter((name) => hasTerm(passage, name))
         .map(({ name, stem, count, isTitle }) => {
           const isInHeading = passage.headings.includes(stem) || passage.name.includes(stem);
-          const place = places[isInHeading ? (isTitle(excerpt) ? 'title' : 'heading') : 'text'];
+          let place = places.text;
+          if (isInHeading) place = isTitle(excerpt) ? places.title : places.heading;
           const strength = /[ \d]/.test(name) ? place.strength : place.ofOneWord;
           return { name, strength: strength / (1 + place.decay * Math.log(count)) };
         });

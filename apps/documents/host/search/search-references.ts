@@ -141,15 +141,10 @@ export async function searchReferences(
         .slice(0, mention >= likelyMentionMin ? passagesPerFileMax : 1);
       const { rank, topic, isRival } = best[0]!;
       const isNamed = mention >= certainties.titleWords;
-      const topicMin = isRival
-        ? isNamed
-          ? 0.1
-          : 0.25
-        : byKey > certainties.title
-          ? 0.25
-          : isNamed
-            ? 0.4
-            : 1;
+      let topicMin = 1;
+      if (isRival) topicMin = isNamed ? 0.1 : 0.25;
+      else if (byKey > certainties.title) topicMin = 0.25;
+      else if (isNamed) topicMin = 0.4;
       // Keywords cannot recognise a topic in other words, so without an embedding the document's number must do.
       const isByNumber = vector === undefined && byKey > certainties.title;
       const isLikelyChange = isByNumber || (mention >= likelyMentionMin && topic >= topicMin);

@@ -49,13 +49,11 @@ export function createConverter(column: Column): ColumnConverter {
   // A spreadsheet that lost a column's format shows its dates as numbers of days.
   const serial = form?.kind === 'moment' && form.unit.zero < 0 ? form.unit : undefined;
   const spellings = watchSpellings();
-  const kind = serial
-    ? 'date'
-    : form?.kind === 'number' || (filled.length > 0 && isDigits)
-      ? 'number'
-      : form?.kind === 'date' && hasDays
-        ? 'date'
-        : 'text';
+  let kind: 'date' | 'number' | 'text' = 'text';
+  if (serial) kind = 'date';
+  else if (form?.kind === 'number' || (filled.length > 0 && isDigits)) kind = 'number';
+  else if (form?.kind === 'date' && hasDays) kind = 'date';
+
   const seen = {
     oddCount: 0,
     odd: '',

@@ -4,6 +4,7 @@ import type { Agent } from '../../../../client/connection/index.ts';
 import { openInbox } from '../../../../client/space/index.ts';
 import type { JobConcern } from '../../../../protocol/job/job-view.ts';
 import { integrate, listCurrent } from '../../../../protocol/job/roles.ts';
+import { contentOf } from '../../../../protocol/message-types/content-of.ts';
 import type { Action, GrantedCall, Membership } from '../member/member-types.ts';
 import { quickWorkMs } from '../member/membership.ts';
 import { type StopServing, serveJobs } from '../member/serve-jobs.ts';
@@ -223,7 +224,7 @@ function watchRelevance(
     const isRelevant = space.entries().some((entry) => {
       if (weighed.has(entry.id)) return false;
       weighed.add(entry.id);
-      const content = 'content' in entry ? entry.content : 'query' in entry ? entry.query : undefined;
+      const content = contentOf(entry);
       const text = typeof content === 'string' ? content : JSON.stringify(content ?? '');
       return relevance!(text, space.view().goal) >= relevanceMin;
     });

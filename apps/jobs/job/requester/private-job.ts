@@ -189,11 +189,8 @@ async function admitBidders(
     for (const [at, reader] of readers.entries()) {
       const server = used.find((model) => toReaderKey(model) === toReaderKey(reader));
       // Another machine chose this name, so only a plain one may appear in the suggested command.
-      const machine = server
-        ? /^\w[\w.-]*$/.test(server.machine)
-          ? server.machine
-          : server.node
-        : 'MACHINE';
+      let machine = 'MACHINE';
+      if (server) machine = /^\w[\w.-]*$/.test(server.machine) ? server.machine : server.node;
       if (findFault(reader) === unadmittedHosted) {
         return `To allow it, an operator runs: ampmesh access hosted ${machine}`;
       }

@@ -287,10 +287,8 @@ function measureUse(
 ) {
   const written =
     counted.writtenCount || countTokens(calls.length === 0 ? text : text + JSON.stringify(calls));
-  const tokens = Math.min(
-    1e9,
-    Math.ceil(counted.tokenCount > 0 ? counted.tokenCount : written === 0 ? 0 : readCount + written),
-  );
+  const estimate = written === 0 ? 0 : readCount + written;
+  const tokens = Math.min(1e9, Math.ceil(counted.tokenCount > 0 ? counted.tokenCount : estimate));
   return {
     tokens,
     written: Math.max(0, Math.min(tokens, Math.ceil(written))),

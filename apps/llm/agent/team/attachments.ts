@@ -103,12 +103,8 @@ export async function listItems(member: Member, kind: ItemKind): Promise<readonl
       const pages = [...text.matchAll(/^\[page (\d+)\]$/gm)].map((match) => match[1]);
       const first = (text.startsWith('[page') ? undefined : page) ?? pages[0];
       page = pages.at(-1) ?? page;
-      const place =
-        page === undefined
-          ? `section ${index + 1}`
-          : first === page
-            ? `page ${page}`
-            : `pages ${first} to ${page}`;
+      let place = `section ${index + 1}`;
+      if (page !== undefined) place = first === page ? `page ${page}` : `pages ${first} to ${page}`;
       return { label: sections.length === 1 ? name : `${name}, ${place}`, text, file: at };
     });
   });

@@ -129,13 +129,14 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   const isRephrased =
     !hasNewNumber(text, goal, faults) &&
     measureShare(text, goal, [...used, ...background]) < groundedShareMin;
+  const isUncitedGuess = needsCitations ? background.length === 0 : isRephrased;
   // The calls show whether a step has run, and a result such as a booking's id has few words.
   const isUngrounded =
     isFromDocuments &&
     plan?.steps === undefined &&
     (isEcho ||
       // A small LLM puts citations under any text.
-      (cited.length > 0 ? isSmall && isRephrased : needsCitations ? background.length === 0 : isRephrased));
+      (cited.length > 0 ? isSmall && isRephrased : isUncitedGuess));
   const uncitedCount =
     isFromDocuments && needsCitations ? countUncited(text, { sources: texts, background: asked }) : 0;
   const unsourcedOperands =

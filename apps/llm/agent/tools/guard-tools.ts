@@ -42,15 +42,20 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
     if (typeof kept === 'object') return kept;
     const tool = tools.find((agentTool) => agentTool.name === name);
     if (tool?.isWrite || tool?.needsApproval || tool?.price !== undefined) callContext.requireSpace?.();
-    const { result, ...facts } =
-      kept === 'started'
-        ? failure('unknown', interrupted)
-        : tool === undefined
-          ? failure(
-              'refused',
-              `There is no tool ${name} for you. There are: ${tools.map((agentTool) => agentTool.name).join(', ')}.`,
-            )
-          : await permit(tool, input, use).catch((error: unknown) => failure('refused', errorTextOf(error)));
+
+    let ending: Ending;
+    if (kept === 'started') {
+      ending = failure('unknown', interrupted);
+    } else if (tool === undefined) {
+      const known = tools.map((agentTool) => agentTool.name).join(', ');
+      ending = failure('refused', `There is no tool ${name} for you. There are: ${known}.`);
+    } else {
+      ending = await permit(tool, input, use).catch((error: unknown) =>
+        failure('refused', errorTextOf(error)),
+      );
+    }
+
+    const { result, ...facts } = ending;
     const sizes = { digest: digestJson(input), resultBytes: utf8(result.text).length };
     await audit({ kind: 'tool', name, tookMs: 0, cost: 0, ...sizes, ...facts }, callContext);
     if (facts.outcome !== 'done') callContext.signal.throwIfAborted();

@@ -76,7 +76,8 @@ function readXmlCall(text: string, { name, input: schema }: ToolDescription): Wr
 function parseStart(text: string): Record<string, unknown> | undefined {
   let depth = 0;
   for (const { 0: token, index } of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}]/g)) {
-    depth += token === '{' ? 1 : token === '}' ? -1 : 0;
+    if (token === '{') depth += 1;
+    else if (token === '}') depth -= 1;
     if (depth === 0) return parse(text.slice(0, index + 1)) as Record<string, unknown> | undefined;
   }
   return undefined;

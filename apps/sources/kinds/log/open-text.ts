@@ -39,7 +39,10 @@ export function openText(path: string): OpenText {
     const raw = first.subarray(0, readSync(fd, first, 0, headBytes, 0));
     const isPacked = raw[0] === 0x1f && raw[1] === 0x8b;
     const unpacker = findUnpacker(raw);
-    const start = unpacker ? unpackStart(unpacker, path, headBytes) : isPacked ? unpackHead(raw) : raw;
+    let start: Buffer = raw;
+    if (unpacker) start = unpackStart(unpacker, path, headBytes);
+    else if (isPacked) start = unpackHead(raw);
+
     const head = decodeLines(createConverter(start)?.(start) ?? start);
     const facts = { head, bytes: fstatSync(fd).size, isPacked: isPacked || unpacker !== undefined };
     const convert = createConverter(start);

@@ -23,7 +23,7 @@ export const readParquetColumns = (path: string): Promise<Column[]> => withFile(
 export function openParquet(path: string, stored: readonly Column[]): OpenTable {
   const columns = stored.map(({ name, type }) => ({
     name,
-    type: exactType.test(type) ? type : type === zonedType ? 'TIMESTAMP' : 'VARCHAR',
+    type: loadedTypeOf(type),
   }));
   const position = columns.findIndex(({ type }) => type.startsWith('TIMESTAMP'));
   const rowsAtOnce = Math.ceil(cellsAtOnce / columns.length);
@@ -94,4 +94,9 @@ async function withFile<Result>(
   } finally {
     closeSync(fd);
   }
+}
+
+function loadedTypeOf(storedType: string): string {
+  if (exactType.test(storedType)) return storedType;
+  return storedType === zonedType ? 'TIMESTAMP' : 'VARCHAR';
 }

@@ -198,8 +198,9 @@ function listValueChanges(
     const score = scores.value / Math.min(other.length, 1 + restlessCount);
     for (const edit of other) {
       const { now, old } = edit;
+      const presentChange = old ? 'Changed' : 'New';
       // Owners that report one kind of change share its score. A routine new address must not halve that of a lost one.
-      const change = `${old ? (now ? 'Changed' : 'Vanished') : 'New'} value`;
+      const change = `${old && !now ? 'Vanished' : presentChange} value`;
       records.push({
         text: show(edit),
         line: now?.line,

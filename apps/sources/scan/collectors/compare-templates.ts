@@ -89,8 +89,13 @@ export class TemplateComparison {
     if (isFailure && hasRisen && before > 0 && statistic < statisticMin) return undefined;
 
     const surprise = Math.log1p(statistic);
-    const extra = hasRisen && isFailure ? bonus.error : inside === 0 && !isFailure ? bonus.vanished : 0;
-    const kind = hasRisen ? (before === 0 ? 'New' : 'More frequent') : inside === 0 ? 'Vanished' : 'Rarer';
+    let extra = 0;
+    if (hasRisen && isFailure) extra = bonus.error;
+    else if (inside === 0 && !isFailure) extra = bonus.vanished;
+
+    const rise = before === 0 ? 'New' : 'More frequent';
+    const fall = inside === 0 ? 'Vanished' : 'Rarer';
+    const kind = hasRisen ? rise : fall;
     const amount = `${countOf(inside, 'record')} like this among ${total.inside}`;
     const change =
       total.before === 0

@@ -117,7 +117,8 @@ async function readQuantile({ db }: SelectScope, reference: Reference, node: Syn
 
   const isList = given?.function_name === 'list_value';
   const fractions = given === undefined ? ['0.5'] : [];
-  for (const syntax of isList ? argumentsOf(given) : given ? [given] : []) {
+  const single = given ? [given] : [];
+  for (const syntax of isList ? argumentsOf(given) : single) {
     fractions.push(await printExpression(db, syntax));
   }
   if (!fractions.every((fraction) => /^0?\.\d{1,9}$/.test(fraction))) return undefined;

@@ -139,7 +139,10 @@ function readYear({ name, values }: Column, words: readonly Word[]): ((cell: str
   const isCounted = words.some((word) => levelStems.has(word.stem) || countedStems.has(word.stem));
   const isWithin = (least: number, most: number): boolean =>
     values!.every((value) => !(value < least || value > most || value % 1 !== 0) || Number.isNaN(value));
-  const first = isWithin(1500, 2100) ? 0 : /year|yr/i.test(name) && isWithin(0, 99) ? 1900 : undefined;
+  let first: number | undefined;
+  if (isWithin(1500, 2100)) first = 0;
+  else if (/year|yr/i.test(name) && isWithin(0, 99)) first = 1900;
+
   return isCounted || first === undefined ? undefined : (cell) => Date.UTC(first + Number(cell), 0);
 }
 

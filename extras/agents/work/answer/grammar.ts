@@ -90,7 +90,8 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       }
       const date = new Date(span[isLast ? 1 : 0]);
       const year = of?.day?.year ?? date.getUTCFullYear();
-      const month = of === undefined ? date.getUTCMonth() + 1 : isLast ? 12 : 1;
+      const edgeMonth = isLast ? 12 : 1;
+      const month = of === undefined ? date.getUTCMonth() + 1 : edgeMonth;
       const parts = { year: {}, quarter: { quarter: Math.ceil(month / 3) }, month: { month } };
       const day = { year, ...Object.entries(parts).find(([name]) => name === part)?.[1] };
       return [{ tag: '@', text: `${end!.text} ${period!.text}`, day }];

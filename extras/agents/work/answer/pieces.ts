@@ -169,7 +169,8 @@ function readUnit(span: readonly Word[], before: string, { columns }: TableWords
   const text = span.map((word) => word.plain).join(' ');
   const money = currencyOf(text);
   const isPriced = money !== undefined && columns.some((column) => column.unit === money);
-  const unit = span.length > 2 ? undefined : isPriced ? money : (unitOf(text) ?? money);
+  const named = isPriced ? money : (unitOf(text) ?? money);
+  const unit = span.length > 2 ? undefined : named;
   const isMeasured = /^\d/.test(before) || (/^(?:in|to|into|as|many)$/.test(before) && text.length > 1);
   if (unit === undefined || !isMeasured) return undefined;
   return { piece: { tag: 'U', unit }, fit: /^(?:in$|\d)/.test(before) ? 0.95 : 0.9 };
@@ -190,8 +191,9 @@ function readWord(words: readonly Word[], at: number, table: TableWords): Readin
     return { piece: { tag: 'n', value: rank }, fit: 0.97 };
   }
   if (/^[$€£]$/.test(plain)) return { piece: { tag: ' ' }, fit: 0.5 };
+  const pluralFitMin = plain.length > 7 ? 0.75 : 0.85;
   // "In 2024" of a file that is called so.
-  const fitMin = plain.endsWith('s') ? (plain.length > 7 ? 0.75 : 0.85) : 0.98;
+  const fitMin = plain.endsWith('s') ? pluralFitMin : 0.98;
   if (likeFile >= 0.85 || table.rowNouns.some((noun) => closeness(words[at]!, noun) >= fitMin)) {
     return /^\d+$/.test(plain) ? { piece: { tag: ' ' }, fit: 0.98 } : { piece: { tag: 'R' }, fit: 0.82 };
   }

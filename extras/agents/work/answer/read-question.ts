@@ -224,7 +224,8 @@ function readShare(clause: Clause): Parts {
   if (clause.conditions.length === 0 && each === undefined) return 'The share of what?';
   const named = each === undefined ? nameOf(clause, subjects[0]) : undefined;
   const measure = measures[0] ?? (named?.isKey === false ? named : undefined);
-  const aggregate = measure === undefined ? 'count' : measure.isQuantity ? 'sum' : 'distinct';
+  let aggregate: 'count' | 'sum' | 'distinct' = 'count';
+  if (measure !== undefined) aggregate = measure.isQuantity ? 'sum' : 'distinct';
   const isOfEach = clause.conditions.some((condition) => condition.column !== each?.column);
   const shareOf = conditions.filter(
     (condition) => base.includes(condition) || (isOfEach && condition.column === each?.column),
@@ -258,7 +259,8 @@ function readCount(clause: Clause): Parts {
   // "How many chairs were sold?" asks for pieces, "how many drinks does each branch sell" for different ones.
   const counted = pieces[pieces.findIndex((piece) => piece.tag === 'h') + 1];
   const isSold = /^how many \S+ (?:did|have|has|were)\b.*\bs(?:ell|old)\b/i.test(clauseText(pieces));
-  const stock = isSold ? usualPieces(columns) : subject === undefined ? piecesOf(clause, counted) : undefined;
+  const named = !isSold && subject === undefined ? piecesOf(clause, counted) : undefined;
+  const stock = isSold ? usualPieces(columns) : named;
   // "How many people died?" asks for a sum if the table has a column of deaths.
   const verb = pieces.find((piece) => piece.tag === 'g' && piece.sign?.isCount === true);
   const done = findHinted(verb?.sign?.hints ?? [], columns)?.named;
@@ -307,7 +309,8 @@ function readCells(clause: Clause): Parts {
     return `Ask for the total, the average, the largest or the smallest ${measure.column.name}.`;
   }
   if (measure !== undefined) {
-    const aggregate = group === undefined ? 'value' : measure.isLevel ? 'mean' : 'sum';
+    const grouped = measure.isLevel ? 'mean' : 'sum';
+    const aggregate = group === undefined ? 'value' : grouped;
     return [{ aggregate, measure: measure.column, group }];
   }
   const isList = /^[^w]*$|R/.test(chars);
@@ -353,7 +356,8 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const isAmongAll = ({ column, test, isNot }: Condition): boolean =>
     column === entity?.column && !isNot && test.type === 'cells' && test.cells.length === 1;
   const conditions = [...clause.base, ...clause.conditions].filter((condition) => !isAmongAll(condition));
-  const way = hinted?.isTurned === true ? (order === 'most' ? 'least' : 'most') : order;
+  const opposite = order === 'most' ? 'least' : 'most';
+  const way = hinted?.isTurned === true ? opposite : order;
   const rank = pieces.find((piece) => piece.tag === 'n')?.value;
   const limit = piece.value ?? pieces.find((piece) => piece.tag === ' ')?.value;
   const common = { order: way, limit, rank, conditions } as const;

@@ -111,7 +111,10 @@ export function lineOverTime(told: {
       const isMarked = (at: number): boolean => told.marked?.has(told.points[at]?.label ?? '') ?? false;
       const marks = told.points.map((point, at) => {
         // Labels of neighbours go to their outer sides.
-        const side = isMarked(at + 1) ? 'end' : isMarked(at - 1) ? 'start' : 'middle';
+        let side: 'end' | 'start' | 'middle' = 'middle';
+        if (isMarked(at + 1)) side = 'end';
+        else if (isMarked(at - 1)) side = 'start';
+
         return isMarked(at) ? ring({ x: scale.x(at), y: scale.y(point.value) }, point.label, side) : '';
       });
       return [trend, `<path d="${path}" fill="none" stroke="${palette.main}" stroke-width="2"/>`, ...marks]

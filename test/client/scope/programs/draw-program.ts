@@ -244,7 +244,10 @@ export function drawProgram(seed: number, profile: Profile): Program {
   const draw = new Draw(seed, profile);
   const checks = new Draw(-seed, profile);
   const agents = times(agentCount, (at) => draw.agent(at));
-  const jobCount = profile === 'tight' ? 6 : profile === 'slow' ? 2 : 4;
+  let jobCount = 4;
+  if (profile === 'tight') jobCount = 6;
+  else if (profile === 'slow') jobCount = 2;
+
   const jobs = times(jobCount, () => ({
     atMs: 2500 + draw.below(4) * 700,
     body: checks.addChecks(draw.step(depthMax, false)),

@@ -12,7 +12,8 @@ import { withRequests, withThinAgents } from './draw-requests.ts';
 import { playProgram } from './play-program.ts';
 import { readHistory, type WrittenHistory } from './read-history.ts';
 
-const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 300 : isGate ? 2 : 12));
+const usualCount = isGate ? 2 : 12;
+const length = Number(process.env.AMPMESH_TEST_SEEDS ?? (isLong ? 300 : usualCount));
 /** A replica retires during a vote, a task or an offer, a budget's holder moves, a participant leaves or stalls, or a part fails. */
 const pastFailures = isGate
   ? []

@@ -206,7 +206,10 @@ const writeMessage: WriteReply = ({ model }, { text, refusal, tool, isReasoning 
     output_tokens_details: { thinking_tokens: tokens.reasoning },
   };
   const head = { id: `msg_${randomUUID()}`, type: 'message', role: 'assistant', model };
-  const stop_reason = refusal ? 'refusal' : tool ? 'tool_use' : 'end_turn';
+  let stop_reason = 'end_turn';
+  if (refusal) stop_reason = 'refusal';
+  else if (tool) stop_reason = 'tool_use';
+
   const emptyCount = content[0]?.type === 'text' ? 1 : 0;
   return {
     whole: { ...head, content, stop_reason, usage: { ...read, ...written } },

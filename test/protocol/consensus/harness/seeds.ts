@@ -41,7 +41,8 @@ export function runSeed(options: SeedOptions): SeedResult {
   const { engine, n, seed } = options;
   const draw = createDraw(seed);
   const hasCertificates = options.certificates ?? true;
-  const stableAtMs = hasCertificates ? (draw.chance(0.2) ? 0 : draw.between(1, 60 * delayMs)) : 150 * delayMs;
+  let stableAtMs = 150 * delayMs;
+  if (hasCertificates) stableAtMs = draw.chance(0.2) ? 0 : draw.between(1, 60 * delayMs);
   const { crypto, onWire = false } = options;
   const limits = { deadlineAtMs: options.deadlineAtMs ?? Number.POSITIVE_INFINITY };
   const world = new World({ engine, n, limits, onWire, ...(crypto && { crypto }) });

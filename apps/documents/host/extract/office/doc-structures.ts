@@ -124,8 +124,9 @@ export function readStyles(sheet: Buffer): (DocStyle | undefined)[] {
     const kind = style[2]! & 15;
     const properties = new Map<number, Buffer>();
     let part = sheet.readUInt16LE(4) + 4 + 2 * style.readUInt16LE(sheet.readUInt16LE(4));
+    const skipsByKind: Record<number, number[]> = { 1: [2, 0], 2: [0] };
     // A paragraph style has paragraph properties behind its own number, and then character properties.
-    for (const skip of kind === 1 ? [2, 0] : kind === 2 ? [0] : []) {
+    for (const skip of skipsByKind[kind] ?? []) {
       const bytes = part + 2 > style.length ? 0 : style.readUInt16LE(part);
       for (const [code, operand] of readProperties(style.subarray(part + 2 + skip, part + 2 + bytes))) {
         properties.set(code, operand);

@@ -101,11 +101,8 @@ export function readDoc(streams: Streams, reading: Reading): Content {
     const id = styles[run?.style ?? 0]?.id ?? 0;
     const outline = id >= 1 && id <= 9 ? id : (property(codes.outline)?.[0] ?? 9) + 1;
     if (property(codes.innerCellEnd)?.[0]) flow.write(' |');
-    rows.endParagraph(
-      id === titleStyle ? 1 : outline <= 9 ? outline + 1 : undefined,
-      property(codes.inTable)?.[0] === 1,
-      isCellEnd,
-    );
+    const outlineLevel = outline <= 9 ? outline + 1 : undefined;
+    rows.endParagraph(id === titleStyle ? 1 : outlineLevel, property(codes.inTable)?.[0] === 1, isCellEnd);
   }
 
   function readStory(from: number, to: number): Block[] {
@@ -148,8 +145,8 @@ export function readDoc(streams: Streams, reading: Reading): Content {
           flow.write(`[${++noteCount}]`);
         } else {
           const symbol = character?.properties.get(codes.symbol)?.readUInt16LE(2);
-          const shown =
-            code < 32 ? (signs[code] ?? '') : symbol === undefined ? text[at]! : String.fromCharCode(symbol);
+          const printable = symbol === undefined ? text[at]! : String.fromCharCode(symbol);
+          const shown = code < 32 ? (signs[code] ?? '') : printable;
           const script = ([undefined, 'super', 'sub'] as const)[property(codes.script)?.[0] ?? 0];
           flow.write(/[\uf021-\uf0ff]/.test(shown) ? writeSymbols(shown, fontOf(character)) : shown, {
             script,

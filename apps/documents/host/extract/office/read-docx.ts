@@ -128,8 +128,12 @@ export function readDocx(parts: Package, main: string, reading: Reading): Conten
     const align = valueAt(property('w:vertAlign'));
     // In half points. Authors also raise a small digit by hand.
     const isRaised = Number(valueAt(property('w:position'))) >= 6 && textOf(run).length <= 3;
+    let script: 'super' | 'sub' | undefined;
+    if (align === 'superscript' || isRaised) script = 'super';
+    else if (align === 'subscript') script = 'sub';
+
     const format = {
-      script: align === 'superscript' || isRaised ? 'super' : align === 'subscript' ? 'sub' : undefined,
+      script: script,
       isStruck: isOn(property('w:strike')) || isOn(property('w:dstrike')),
       font: property('w:rFonts')?.attributes['w:ascii'],
     } as const;

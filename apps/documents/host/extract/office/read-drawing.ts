@@ -1,6 +1,6 @@
 /** DrawingML, which Word, Excel and PowerPoint share: text in shapes, tables, charts, diagrams and pictures. */
 import { type Block, type Reading, skipHidden } from '../extracted.ts';
-import { Flow } from '../flow.ts';
+import { Flow, scriptOfRise } from '../flow.ts';
 import { childOf, type Element, elementsOf, findAll, textOf } from '../markup.ts';
 import { writeSymbols } from '../notation.ts';
 import { arrangeRows, buildTable } from '../table.ts';
@@ -77,7 +77,7 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
         flow.write(writeFormula(run));
       } else if (run.attributes.type !== 'slidenum' && text !== '') {
         flow.write(text, {
-          script: rise > 0 ? 'super' : rise < 0 ? 'sub' : undefined,
+          script: scriptOfRise(rise),
           isStruck: strike !== 'noStrike',
         });
       }

@@ -122,11 +122,10 @@ export function readOpenDocument(parts: Package, reading: Reading): Content {
   function formatOf(element: Element, outer: Format): Format {
     const position = styleOf(element, 'style:text-position');
     const line = styleOf(element, 'style:text-line-through-style');
-    const script = /^(super|[1-9])/.test(position ?? '')
-      ? 'super'
-      : /^(sub|-)/.test(position ?? '')
-        ? 'sub'
-        : undefined;
+    let script: 'super' | 'sub' | undefined;
+    if (/^(super|[1-9])/.test(position ?? '')) script = 'super';
+    else if (/^(sub|-)/.test(position ?? '')) script = 'sub';
+
     return {
       script: position === undefined ? outer.script : script,
       isStruck: line === undefined ? outer.isStruck : line !== 'none',

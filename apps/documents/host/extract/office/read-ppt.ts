@@ -1,6 +1,6 @@
 /** PowerPoint 97–2003 presentations. A slide counts as a page. @see [MS-PPT] 2.1.2 */
 import { type Block, type Content, type Reading, skipHidden, Unreadable } from '../extracted.ts';
-import { appendMargins, Flow, labelled, withPage } from '../flow.ts';
+import { appendMargins, Flow, labelled, scriptOfRise, withPage } from '../flow.ts';
 import { buildTable } from '../table.ts';
 import type { Streams } from './read-doc.ts';
 
@@ -207,7 +207,7 @@ function readText(atoms: readonly Atom[]): Block[] {
     at += 8 + characterFields.reduce((sum, [bits, bytes]) => sum + (mask & bits ? bytes : 0), 0);
     const rise = mask & 0x80000 && at <= style.length ? style.readInt16LE(at - 2) : 0;
     flow.write(text.slice(from, from + count).replaceAll(/[\r\v]/g, '\n'), {
-      script: rise > 0 ? 'super' : rise < 0 ? 'sub' : undefined,
+      script: scriptOfRise(rise),
     });
     from += count;
   }

@@ -176,7 +176,10 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
   for (const [at, piece] of ordered.entries()) {
     const rise = (box.y - piece.y) / box.size;
     const isSmall = piece.size < 0.9 * box.size;
-    const script = rise > (isSmall ? 0.15 : 0.3) ? 'super' : isSmall && rise < -0.08 ? 'sub' : undefined;
+    let script: 'super' | 'sub' | undefined;
+    if (rise > (isSmall ? 0.15 : 0.3)) script = 'super';
+    else if (isSmall && rise < -0.08) script = 'sub';
+
     const gap = at === 0 ? 0 : gapBetween(ordered[at - 1]!, piece) / box.size;
     // Texts that are printed over each other are separate words too.
     const space =

@@ -27,7 +27,10 @@ export function layOut(allPages: readonly PageText[]): Block[] {
     for (const [layer, flows] of layers.map((layer) => arrangeFlows(splitNarrowColumns(layer))).entries()) {
       for (const flow of flows) {
         for (const part of groupParagraphs(findTables(flow, layer === 0 ? previous : undefined))) {
-          if (layer === 0) last = 'body' in part ? part : part.length === 1 ? last : undefined;
+          if (layer === 0) {
+            if ('body' in part) last = part;
+            else if (part.length !== 1) last = undefined;
+          }
           if ('body' in part) {
             const { header, body, isContinued } = part;
             blocks.push({ header: header.map(toRow), rows: body.map(toRow), isContinued });
