@@ -1,4 +1,8 @@
-"""`test/client/auction/pass-rates.test.ts` and `test/discovery/reputation/careful-workers.system.test.ts` replay the same tables."""
+"""Checks of results.
+
+`test/client/auction/pass-rates.test.ts` and `test/discovery/reputation/careful-workers.system.test.ts` replay the same
+tables.
+"""
 
 import asyncio
 import json

@@ -1,4 +1,7 @@
-"""What the spans of a team of three levels show about each of its faults, as in test/client/tracing/spans.system.test.ts."""
+"""What the spans of a team of three levels show about each of its faults.
+
+test/client/tracing/spans.system.test.ts has the same cases.
+"""
 
 import asyncio
 import logging
