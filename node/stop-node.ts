@@ -35,7 +35,7 @@ export interface NodeParts {
 const drainMs = { pause: 100, max: 2_000 };
 
 /** Longer calls are recovered by their callers after a restart. */
-async function finishCalls({ calls }: MeshPeer): Promise<void> {
+export async function finishCalls({ calls }: MeshPeer): Promise<void> {
   if (!calls.drainAll()) return;
   const endsAtMs = performance.now() + drainMs.max;
   do await sleep(drainMs.pause);

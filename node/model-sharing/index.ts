@@ -17,4 +17,6 @@ export type { Caller } from './callers.ts';
 export { type ForwardedReply, readLimitMs, toFailure } from './forwarded-reply.ts';
 export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
+export { type OnRequest, openTunnels, type Tunnels } from './tunnel.ts';
+export { type Post, post } from './upstream.ts';
 export { callEnded, readAll, toErrorBody } from './wire.ts';

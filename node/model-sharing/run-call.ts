@@ -12,7 +12,7 @@ import { readPauseMs } from './forwarded-reply.ts';
 import { type InferenceRequest, parseRequest, readRequest } from './inference-request.ts';
 import type { OnRefused } from './pacer.ts';
 import { end, isOpen, refuse } from './replies.ts';
-import { post, readAnswer } from './upstream.ts';
+import { type Post, readAnswer } from './upstream.ts';
 import { type CallHead, readAll, requestBytesMax, wireHeaders } from './wire.ts';
 
 export interface Call {
@@ -23,6 +23,7 @@ export interface Call {
   readonly model: ModelFacts;
   readonly allowance: Allowance;
   readonly signal: AbortSignal;
+  readonly post: Post;
   /** The fields that the model has refused in earlier calls. */
   readonly refusedFields: Set<string>;
   /** Stores the call's reservation, if it has a budget. */
@@ -122,7 +123,7 @@ async function callServer(call: Call, request: InferenceRequest, fields: Request
   });
 
   for (;;) {
-    const response = await post(server, request, JSON.stringify(sent), signal);
+    const response = await call.post(server, request, JSON.stringify(sent), signal);
     const status = response.statusCode!;
     const refusal = [400, 422, 429].includes(status) ? await readAll(response, requestBytesMax) : undefined;
     if (refusal !== undefined && status !== 429 && prepared.adapt?.(String(refusal))) continue;

@@ -5,7 +5,8 @@
 import * as z from 'zod';
 import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { countTokens, type Model, type ModelAnswer, type ModelRequest } from '../agent/index.ts';
+import type { Model, ModelAnswer, ModelRequest } from '../agent/index.ts';
+import { countTokens } from '../agent/prompt.ts';
 
 interface Server {
   readonly url: string;
