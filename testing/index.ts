@@ -10,6 +10,14 @@
  * @module ampmesh/testing
  */
 
+export type {
+  ModelBill,
+  ModelFailure,
+  ModelLogEntry,
+  SimulatedModel,
+  SimulatedModelInit,
+  SimulatedRequest,
+} from '../sim/model-servers/model-server-types.ts';
 export { type RecordedTrace, readTrace } from './recorded-trace.ts';
 export type { TestDeployInit, TestDeployment } from './test-deployment.ts';
 export type { TestFaults } from './test-faults.ts';

@@ -16,8 +16,10 @@ import {
 import { AmpError } from '../protocol/errors.ts';
 import { printableLine } from '../protocol/formatting/printable.ts';
 import { noMachine } from '../sim/machines/index.ts';
+import type { SimulatedModel, SimulatedModelInit } from '../sim/model-servers/model-server-types.ts';
 import { addressOfPlace } from '../sim/programs/virtual-network.ts';
 import { createTestFaults } from './create-test-faults.ts';
+import { modelOptions } from './model-options.ts';
 import { RecordedTrace } from './recorded-trace.ts';
 import { answerOldest } from './test-approvals.ts';
 import { deployReplicas, type TestDeployInit, type TestDeployment } from './test-deployment.ts';
@@ -35,7 +37,7 @@ export interface TestMeshInit {
   readonly roundTripMs?: number;
   /** How nodes find agents. With `auto`, as on real nodes, a mesh of 64 or more switches to the DHT before the test begins. @default 'gossip' */
   readonly index?: TestIndex;
-  /** Answers `self.llm` with a text, or with `{ text, tokens, cost }`. */
+  /** Answers `self.llm` with a text, or with `{ text, tokens, cost }`. Without it, `self.llm` calls those of `shareModel`. */
   readonly llm?: StartAgentsInit['llm'];
   /** Answers LLM calls from a trace of `readTrace` instead. The first prompt that differs from it fails the test. */
   readonly replay?: RecordedTrace;
@@ -60,6 +62,8 @@ export interface TestMesh extends TestFaults {
   ): Promise<Started<Agents>>;
   /** Starts replicas that share one identity, as `ampmesh deploy` does. */
   deploy(agent: AgentDefinition, init?: TestDeployInit): Promise<TestDeployment>;
+  /** Starts a simulated LLM server, and shares it through `node`, by default through each node in turn. Resolves three virtual seconds later. */
+  shareModel(init?: SimulatedModelInit & { readonly node?: number }): Promise<SimulatedModel>;
   /** Waits until something needs a person's approval, answers it, and resolves with the question. */
   answer(verdict: 'approve' | 'deny'): Promise<string>;
   /** Lets virtual time pass. */
@@ -79,6 +83,12 @@ export interface TestMesh extends TestFaults {
 /** Virtual time in which news of an agent or a node reaches the other nodes. */
 const settleMs = 3_000;
 const pollMs = 100;
+
+const toLine = (name: string, text: string) => `${performance.now()} ms ${name} ${text}`;
+const refuseLlm = () =>
+  fail(
+    'To answer `self.llm`, give testMesh the option `llm`, or call `mesh.shareModel` before the agent starts.',
+  );
 
 /**
  * Runs `test` with a mesh in this process. Inside it, timers, `Date`, `Math.random` and `crypto` are virtual. An error
@@ -106,17 +116,15 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     roundTripMs: count,
     index: z.enum(testIndexes).optional(),
   });
-  const {
-    nodes = 3,
-    seed = 1,
-    timeLimitMs = 600_000,
-    llm = () => fail('Give testMesh the option `llm` to answer `self.llm`.'),
-  } = init;
+  const { nodes = 3, seed = 1, timeLimitMs = 600_000, llm } = init;
   const { roundTripMs, index, replay } = init;
   if (replay && init.llm) fail('testMesh takes either `llm` or `replay`.');
   const link =
     roundTripMs === undefined ? undefined : ({ latency: { kind: 'constant', ms: roundTripMs / 2 } } as const);
-  return runVirtually({ nodes, seed, timeLimitMs, link, index }, async (virtual) => {
+  const timeline: string[] = [];
+  const onProblem = (node: number, problem: string) => timeline.push(toLine(`n${node}`, `warns: ${problem}`));
+
+  return runVirtually({ nodes, seed, timeLimitMs, link, index, onProblem }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
     const mesh = await openMesh(
@@ -126,7 +134,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
         onQuestion: init.onQuestion,
         sources: init.sources ?? {},
       },
-      running,
+      { running, timeline },
       calls,
     );
     while (isAboutToSwitch(virtual.world, index)) await sleep(settleMs);
@@ -144,15 +152,14 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
 async function openMesh(
   virtual: VirtualWorld,
   scripts: Pick<StartAgentsInit, 'llm' | 'onQuestion' | 'sources'>,
-  running: Map<string, RunningAgent>,
+  { running, timeline }: { readonly running: Map<string, RunningAgent>; readonly timeline: string[] },
   { step, track, throwLostError }: CallTracker,
 ): Promise<TestMesh> {
-  const { world, abort, runOn } = virtual;
+  const { world, services, abort, runOn } = virtual;
   const addresses = world.places.map(({ index }) => addressOfPlace(index));
   const logs: string[] = [];
-  const timeline: string[] = [];
   const keys = new Map<string, AgentKey>();
-  const note = (name: string, line: string) => timeline.push(`${performance.now()} ms ${name} ${line}`);
+  const note = (name: string, line: string) => timeline.push(toLine(name, line));
   const placeOf = (node: number) =>
     (typeof node === 'number' && world.places[node]) ||
     fail(`The nodes have the numbers 0 to ${addresses.length - 1}.`);
@@ -182,10 +189,12 @@ async function openMesh(
     if (asReplica === undefined) checkNames(agents);
     if (agents.some((agent) => hasState(agent ?? {}))) stateKey ??= createAgentKey();
     const nodes = new Map(agents.map((agent) => [agent?.name, chooseNode()]));
+    const isUser = nodes.values().some((node) => node === noMachine);
     const options: StartAgentsInit = {
       ...asReplica,
       stateKey: await stateKey,
       ...scripts,
+      llm: scripts.llm ?? (services.servers.length > 0 || isUser ? undefined : refuseLlm),
       track,
       async connect(name) {
         const first = Math.max(0, nodes.get(name)!);
@@ -243,6 +252,16 @@ async function openMesh(
       agent,
       nodes,
     );
+  }
+
+  async function shareModel(init: Parameters<TestMesh['shareModel']>[0] = {}): Promise<SimulatedModel> {
+    checkOptions('shareModel', init, modelOptions);
+    const { node = services.servers.length % addresses.length } = init;
+    if (placeOf(node).peer === undefined) fail(`Node ${node} is not running.`);
+
+    const server = services.shareModel(node, init);
+    await sleep(settleMs);
+    return server;
   }
 
   function endReplicas(node: number): void {
@@ -315,6 +334,7 @@ async function openMesh(
       ),
     stateKey: () => (stateKey ??= createAgentKey()),
     deploy: (agent, init = {}) => step('deploy', deploy(agent, init)),
+    shareModel: (init) => step('shareModel', shareModel(init)),
     ...createTestFaults({ virtual, placeOf, change, endReplicas, endAgents, restartAgents }),
     answer: (verdict) =>
       step(

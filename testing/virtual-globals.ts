@@ -23,6 +23,7 @@ export function installOverrides(overrides: readonly Override[]) {
   }
   return {
     inside: <Value>(callback: () => Value) => scope.run(values, callback),
+    outside: <Value>(callback: () => Value) => scope.exit(callback),
     remove(): void {
       if (--meshCount > 0) return;
       for (const undo of restore) undo();

@@ -6,14 +6,14 @@ import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import { batchStage, flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { showBatch } from '../batches/read-batch.ts';
-import { openJobs } from '../jobs/detached/index.ts';
+import { openJobs } from '../jobs/detached/open-jobs.ts';
 import {
   type CallHistory,
   listRecentCalls,
   listStateQueues,
-  openFlows,
   readCallHistory,
-} from '../workflows/index.ts';
+} from '../workflows/call-history.ts';
+import { openFlows } from '../workflows/open-flows.ts';
 import {
   type RunKind,
   type RunShown,

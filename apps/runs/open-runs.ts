@@ -18,7 +18,7 @@ import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import { type BatchComparison, compareBatches } from '../batches/compare-batches.ts';
 import { type BatchInput, type ListInputsInit, listInputs } from '../batches/read-batch.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
-import { openFlows } from '../workflows/index.ts';
+import { openFlows } from '../workflows/open-flows.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
 import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
 

@@ -6,13 +6,9 @@ import type { CallShown, TaskRecord, TaskSchedule, TaskShown } from '../../proto
 import { type BatchShown, readPause } from '../batches/read-batch.ts';
 import { type BatchProgress, inputStates, readWish } from '../batches/stored-batch.ts';
 import type { DetachedProgress } from '../jobs/detached/index.ts';
-import {
-  type CallHistory,
-  describeCall,
-  describeFlowRun,
-  describeFlowState,
-  type FlowShown,
-} from '../workflows/index.ts';
+import { type CallHistory, describeCall } from '../workflows/call-history.ts';
+import { describeFlowRun, describeFlowState } from '../workflows/describe-run.ts';
+import type { FlowShown } from '../workflows/open-flows.ts';
 
 export const runKinds = ['batch', 'call', 'workflow', 'job', 'schedule'] as const;
 export type RunKind = (typeof runKinds)[number];

@@ -1,16 +1,23 @@
-/** `WebSocket` and `fetch` of a simulated program. They reach the simulated nodes, and nothing else. */
+/** `WebSocket` and `fetch` of a simulated program. They reach the simulated nodes and LLM servers, and nothing else. */
 import type { FreshModule } from '../behaviour/index.ts';
 import type { PeerWorld } from '../peers/peer-world.ts';
 import type { Witness } from '../peers/sim-agent.ts';
+import type { HttpNetwork } from '../services/http-network.ts';
 import type { Loop } from './event-loop.ts';
+import { createWholeResponses, type FetchInit, fetchVirtually, type OpenResponse } from './virtual-fetch.ts';
 import { VirtualSession } from './virtual-session.ts';
 import { delay } from './virtual-time.ts';
+
+export { addressOfPlace } from './simulated-tokens.ts';
 
 export interface VirtualNetworkComponents {
   readonly world: PeerWorld;
   readonly witness: Witness;
   readonly loop: Loop;
   readonly module: Pick<FreshModule, 'refuse'>;
+  /** Without it, `fetch` reaches only files. */
+  readonly http?: HttpNetwork | undefined;
+  readonly openResponse?: OpenResponse;
 }
 
 /** The one-way delay between an agent and its node. */
@@ -21,16 +28,13 @@ export const transferMs = 2 * wayMs;
 const closeCodes = { done: 1000, lost: 1006, refused: 1008 };
 const states = { CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3 };
 
-/** The URL and token of a simulated node. The `.invalid` domain never resolves to a real host (RFC 2606). */
-export function addressOfPlace(place: number): { readonly url: string; readonly token: string } {
-  return { url: `ws://n${place}.invalid/amp/mesh`, token: 'simulated' };
-}
+const modelRoutes = /^\/(v1\/|shared-models)/;
 
-export function createVirtualNetwork({ world, witness, loop, module }: VirtualNetworkComponents) {
+export function createVirtualNetwork(parts: VirtualNetworkComponents) {
+  const { world, witness, loop, module, http, openResponse = createWholeResponses(loop) } = parts;
+  const { blobs } = world;
   /** The node index of each open socket. */
   const sockets = new Map<Socket, number>();
-  /** Blobs by path, shared by all nodes. File transfer is not modelled. */
-  const blobs = new Map<string, Uint8Array>();
   let hasMoved = false;
 
   function findPlace(call: string, url: URL): number {
@@ -119,12 +123,22 @@ export function createVirtualNetwork({ world, witness, loop, module }: VirtualNe
     }
   }
 
-  /** A simulated `fetch`, which supports only the node's `/blobs/…` routes. */
-  function fetch(address: string, { method, body }: { method?: string; body?: Uint8Array } = {}) {
-    const url = new URL(address);
+  function fetch(address: string | URL | Request, init: FetchInit = {}) {
+    const url = new URL(address instanceof Request ? address.url : address);
+    const isModelRoute = modelRoutes.test(url.pathname) || !url.host.startsWith('n');
+    if (isModelRoute && http?.hosts.has(url.host)) {
+      const send = http.send.bind(http, loop.current);
+      return fetchVirtually({ loop, send, openResponse }, url, init);
+    }
+
+    const { method, body } = init;
     const place = findPlace('fetch', url);
     return delay(loop, transferMs, () => {
-      const { status, bytes } = transfer(place, url.pathname, method === 'PUT' ? body : undefined);
+      const { status, bytes } = transfer(
+        place,
+        url.pathname,
+        method === 'PUT' ? (body as Uint8Array) : undefined,
+      );
       return respond(status, bytes);
     });
   }

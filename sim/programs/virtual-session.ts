@@ -1,6 +1,6 @@
 /**
- * A simulated node's side of an agent socket: the join handshake, then messages in both directions. It has no tokens or
- * rate limits.
+ * A simulated node's side of an agent socket: the join handshake, then messages in both directions. It has no rate limits,
+ * and only the built-in tokens.
  */
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import {
@@ -20,6 +20,7 @@ import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import type { Attachment } from '../../protocol/records.ts';
 import type { PeerWorld } from '../peers/peer-world.ts';
 import type { SeenAgent, Witness } from '../peers/sim-agent.ts';
+import { accessOfToken } from './simulated-tokens.ts';
 
 export interface VirtualSessionInit {
   readonly world: PeerWorld;
@@ -79,6 +80,7 @@ export class VirtualSession {
     const admitted = peer.agents.admitJoin(edge);
     if (!admitted.ok) return this.#refuse(admitted.refusal);
     this.#join = edge;
+    Object.assign(this.#link, { access: accessOfToken(edge.token), address: '127.0.0.1' });
     if (edge.did === undefined) this.#attach(peer.local.attachHosted(edge.name, edge.resume));
     else this.#askToSign(edge.did as Did, edge.name, edge.seq ?? 0);
   }

@@ -46,7 +46,7 @@ test('the root exports at most 25 values, which `ampmesh/client` has too', () =>
   expect(Object.entries(client).filter(([name]) => name in root)).toEqual(Object.entries(root));
 });
 
-test('the root loads in a browser, and imports no application even without tree shaking', async () => {
+test('the root loads in a browser, and of the applications imports only what reads and starts stored work', async () => {
   const { metafile } = await build({
     stdin: { contents: "export * from 'ampmesh';", resolveDir: import.meta.dirname },
     bundle: true,
@@ -55,6 +55,9 @@ test('the root loads in a browser, and imports no application even without tree 
     format: 'esm',
     platform: 'browser',
   });
-  const folders = Object.keys(metafile.inputs).flatMap((path) => /^\w+(?=\/)/.exec(path) ?? []);
-  expect(new Set(folders)).toEqual(new Set(['client', 'crdt', 'node_modules', 'protocol']));
+  const paths = Object.keys(metafile.inputs);
+  const folders = paths.flatMap((path) => /^(apps\/)?\w+(?=\/)/.exec(path)?.[0] ?? []);
+  const storedWork = ['apps/runs', 'apps/batches', 'apps/workflows', 'apps/jobs'];
+  expect(new Set(folders)).toEqual(new Set(['client', 'crdt', 'node_modules', 'protocol', ...storedWork]));
+  expect(paths.filter((path) => /(carry-batch|-runner)\.ts$/.test(path))).toEqual([]);
 });
