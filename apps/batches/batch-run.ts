@@ -103,6 +103,11 @@ export class BatchRun {
   }
 
   async #call(input: StoredInput & { readonly number: number }, freeSlot: () => void): Promise<void> {
+    if (input.reused !== undefined) {
+      const { output, ms } = input.reused;
+      return this.#update(input.number, { state: 'done', ms }, { output: JSON.stringify(output) });
+    }
+
     const { agent, budget, storeCeiling } = this.#init;
     const account = new Account(agent, { pool: budget });
     account.onAdmitted = () => budget.secure(storeCeiling);

@@ -152,7 +152,8 @@ class BatchAttempt {
 
     for await (const { number, record } of readRecords(this.#link, { id: this.#task.id, isBrief: true })) {
       tally.set(number, applyRound(record, round), record.bill);
-      if (record.state === 'done') dearest = maxSpent(dearest ?? nothingSpent, record.bill ?? {});
+      const wasCalled = record.state === 'done' && record.tries > 0;
+      if (wasCalled) dearest = maxSpent(dearest ?? nothingSpent, record.bill ?? {});
     }
 
     const error = 'Its runner was lost while it ran.';

@@ -13,6 +13,7 @@ import {
   type InputState,
   openInputs,
   type ReadRecord,
+  type ReusedResult,
   readRecords,
   readWish,
   type StoredInput,
@@ -32,10 +33,11 @@ export interface BatchShown
   readonly retriedAt?: number | undefined;
 }
 
-export interface BatchInput extends StoredInput, Omit<InputRecord, 'serial' | 'round'> {
+export interface BatchInput extends Omit<StoredInput, 'reused'>, Omit<InputRecord, 'serial' | 'round'> {
   /** Counts from 1. */
   readonly number: number;
   readonly output?: unknown;
+  readonly reused?: ReusedResult | undefined;
 }
 
 export interface ListInputsInit {
@@ -97,9 +99,14 @@ export async function* listInputs(
 ): AsyncGenerator<BatchInput> {
   const order = await link.unpack<BatchOrder>(task.input);
   const { round } = readWish(task.notes ?? [], order);
-  const readInput = openInputs(agent, task.input.files ?? []);
+  const readStored = openInputs(agent, task.input.files ?? []);
   const hasWaiting = states?.includes('waiting') ?? true;
   let next = after + 1;
+
+  async function readInput(number: number) {
+    const { reused, ...input } = await readStored(number);
+    return reused === undefined ? input : { ...input, reused: { from: reused.from, bill: reused.bill } };
+  }
 
   /** An input that has not begun has no record. */
   async function* listUntil(end: number): AsyncGenerator<BatchInput> {

@@ -21,6 +21,7 @@ import { limits } from '../../protocol/limits.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { batchStage, flowsQueue, queueLimits } from '../../protocol/queue/requests.ts';
 import { openInputCheck } from './check-inputs.ts';
+import { type EarlierBatch, openEarlierResults, type TakeResult } from './reuse-results.ts';
 import { type BatchOrder, batchFormat, batchLimits, batchOrderForm } from './stored-batch.ts';
 
 export interface StartBatchInit {
@@ -33,7 +34,11 @@ export interface StartBatchInit {
   /** For a skill with a state: the key of each input. @default a new key for each */
   readonly keys?: readonly string[] | undefined;
   /** For each input: values that appear in its result, such as a row's id. The skill does not get them. */
-  readonly kept?: readonly Readonly<Record<string, string>>[] | undefined;
+  readonly kept?: readonly Readonly<Record<string, unknown>>[] | undefined;
+  /** Calls the skill this often for each input. @default 1 */
+  readonly repeat?: number | undefined;
+  /** An earlier batch of the same skill and environment, whose done results replace equal calls. The caller vouches that the code is unchanged. */
+  readonly reuse?: string | undefined;
   /** For each input. @default 600,000, not counting long waits */
   readonly timeoutMs?: number | undefined;
   /** Starts a new batch at each of these times, unless the previous one has not ended. It needs `name`, and the permission "operate". */
@@ -56,7 +61,9 @@ export const batchShape = {
   budget,
   concurrency: concurrency.optional(),
   keys: z.array(z.string()).optional(),
-  kept: z.array(z.record(z.string(), z.string())).optional(),
+  kept: z.array(z.record(z.string(), z.json())).optional(),
+  repeat: z.int().min(1).optional(),
+  reuse: z.string().optional(),
   timeoutMs,
   cron: z.string().optional(),
   timezone: z.string().optional(),
@@ -79,14 +86,24 @@ export async function startBatch(
   skill: string | SkillContract,
   inputs: readonly unknown[],
   { nameInput = (at) => `Input ${at + 1}`, ...init }: StartBatchInit,
+  findBatch: (run: string) => Promise<EarlierBatch>,
 ): Promise<string> {
   checkOptions('A batch', init, batchShape);
-  checkCount(inputs.length);
+  const count = inputs.length * (init.repeat ?? 1);
+  checkCount(count);
   if (init.cron !== undefined && init.name === undefined) refuse('A batch with `cron` needs a `name`.');
+  if (init.cron !== undefined && init.reuse !== undefined) refuse('A schedule cannot reuse results.');
 
   const caller = openUntypedCaller(agent, { hint: () => undefined });
   const contract = typeof skill === 'string' ? await caller.find(skill) : skill;
-  const texts = await writeInputs(contract, inputs, init, nameInput);
+  const environment = environmentOf(agent.name);
+  const earlier = init.reuse === undefined ? undefined : await findBatch(init.reuse);
+  if (earlier !== undefined && (earlier.skill !== contract.name || earlier.environment !== environment)) {
+    refuse(`The batch ${earlier.id} has another skill or environment, so its results cannot be reused.`);
+  }
+
+  const takeResult = earlier && (await openEarlierResults(earlier));
+  const { texts, reusedCount } = await writeInputs(contract, inputs, init, nameInput, takeResult);
   const link = new QueueLink(agent, flowsQueue, queueInit);
   const id = idOfBatch(init.name ?? makeId().slice(-8), (queueInit.owner ?? agent).did);
   await requireRecords(link, id);
@@ -96,8 +113,9 @@ export async function startBatch(
   const order: BatchOrder = {
     format: batchFormat,
     skill: contract.name,
-    environment: environmentOf(agent.name),
-    count: inputs.length,
+    environment,
+    count,
+    reusedCount: earlier && reusedCount,
     concurrency: init.concurrency ?? concurrencyDefault,
     budget: init.budget,
     timeoutMs: init.timeoutMs,
@@ -142,12 +160,14 @@ function describeOrder({ skill, environment, count }: BatchOrder): string {
 async function writeInputs(
   skill: SkillContract,
   inputs: readonly unknown[],
-  { keys, kept }: StartBatchInit,
+  { keys, kept, repeat = 1 }: StartBatchInit,
   nameInput: (at: number) => string,
-): Promise<readonly string[]> {
+  takeResult: TakeResult | undefined,
+) {
   if (keys !== undefined && skill.state === undefined) {
     refuse(`The skill ${skill.name} has no state, so it takes no key.`);
   }
+  if (keys !== undefined && repeat > 1) refuse('The samples of an input would share the state of its key.');
   if (keys !== undefined && keys.length !== inputs.length) refuse('`keys` must have one key for each input.');
   if (kept !== undefined && kept.length !== inputs.length) {
     refuse('`kept` must have one item for each input.');
@@ -157,6 +177,7 @@ async function writeInputs(
   const problems: string[] = [];
   const files: string[][] = [];
   let bytes = 0;
+  let reusedCount = 0;
 
   for (const [at, given] of inputs.entries()) {
     const { value: input } = await encodeValue(nameInput(at), given);
@@ -173,12 +194,17 @@ async function writeInputs(
       refuse(`${nameInput(at)} needs a key of 1 to ${queueLimits.stateKeyBytesMax} bytes.`);
     }
 
-    const text = JSON.stringify({ input, key, kept: kept?.[at] });
-    if (at % batchLimits.inputsOfFile === 0) files.push([]);
-    files.at(-1)!.push(text);
-    bytes += utf8Length(text);
-    if (bytes > batchLimits.bytesMax) {
-      refuse(`The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB.`, 'Split them.');
+    for (let sample = 1; sample <= repeat; sample += 1) {
+      const reused = takeResult?.({ input, key });
+      if (reused !== undefined) reusedCount += 1;
+
+      const text = JSON.stringify({ input, key, kept: kept?.[at], ...(repeat > 1 && { sample }), reused });
+      if ((at * repeat + sample - 1) % batchLimits.inputsOfFile === 0) files.push([]);
+      files.at(-1)!.push(text);
+      bytes += utf8Length(text);
+      if (bytes > batchLimits.bytesMax) {
+        refuse(`The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB.`, 'Split them.');
+      }
     }
   }
   if (problems.length > 0) refuse(problems.join(' '));
@@ -190,7 +216,7 @@ async function writeInputs(
       'Split them.',
     );
   }
-  return texts;
+  return { texts, reusedCount };
 }
 
 /** A node or a leader of release 0.12.0 refuses a request for records. */

@@ -33,6 +33,8 @@ export const batchOrderForm = z.object({
   skill: z.string(),
   environment: z.string(),
   count: z.int().min(1).max(batchLimits.inputsMax),
+  /** The inputs that have the result of an earlier batch. */
+  reusedCount: z.int().min(0).optional(),
   concurrency: z.int().min(1).max(batchLimits.concurrencyMax),
   budget: z.strictObject({ calls: limit, tokens: limit, cost: limit }).optional(),
   timeoutMs: z.int().positive().optional(),
@@ -48,7 +50,18 @@ export interface StoredInput {
   readonly input: unknown;
   readonly key?: string | undefined;
   /** Values that appear in the input's result. The skill does not get them. */
-  readonly kept?: Readonly<Record<string, string>> | undefined;
+  readonly kept?: Readonly<Record<string, unknown>> | undefined;
+  /** With `repeat`: which sample of its input this is, from 1. */
+  readonly sample?: number | undefined;
+  /** The runner records this result, and makes no call. */
+  readonly reused?: (ReusedResult & Pick<InputRecord, 'ms'> & { readonly output: unknown }) | undefined;
+}
+
+export interface ReusedResult {
+  /** The id of the batch that has made the call. */
+  readonly from: string;
+  /** What that batch has paid for it. */
+  readonly bill?: Bill | undefined;
 }
 
 /** `unknown`: its call has begun and has no outcome, so it may have acted. */

@@ -17,6 +17,7 @@ import { nothingSpent } from '../../protocol/models/thinking.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import { type BatchComparison, compareBatches } from '../batches/compare-batches.ts';
 import { type BatchInput, type ListInputsInit, listInputs } from '../batches/read-batch.ts';
+import type { EarlierBatch } from '../batches/reuse-results.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
 import { openFlows } from '../workflows/index.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
@@ -79,6 +80,16 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     yield* listInputs(agent, link, await agent.queue(flowsQueue, init).show(id), terms);
   }
 
+  async function findEarlier(said: string): Promise<EarlierBatch> {
+    const { id, batch } = (await finder.show(said, ['batch'])) as RunShown & { kind: 'batch' };
+    return {
+      id,
+      skill: batch.skill,
+      environment: batch.environment,
+      results: results(id, { states: ['done'] }),
+    };
+  }
+
   /** The run goes on while the keepers elect a leader, or the node restarts. */
   async function reread(run: RunShown): Promise<RunShown> {
     try {
@@ -137,6 +148,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
         typeof skill === 'string' || isContract(skill) ? skill : skill.name,
         inputs,
         terms,
+        findEarlier,
       ),
     list: finder.list,
     show: finder.show,

@@ -16,7 +16,19 @@ const examples = `Examples:
   ampmesh call classify --each tickets.csv --name night --budget cost=20 --out results.csv
 `;
 
-const batchOnly = ['name', 'budget', 'concurrency', 'out', 'cron', 'timezone', 'column', 'encoding'] as const;
+const batchOnly = [
+  'name',
+  'budget',
+  'concurrency',
+  'out',
+  'cron',
+  'timezone',
+  'column',
+  'keep',
+  'encoding',
+  'repeat',
+  'reuse',
+] as const;
 const singleOnly = ['delay', 'idempotencyKey', 'user', 'showTexts', 'answer'] as const;
 
 export function addCallCommand(parent: Command): void {
@@ -56,6 +68,11 @@ export function addCallCommand(parent: Command): void {
     .option(
       '--keep <columns>',
       'columns that appear in the results although the skill does not take them, such as an id',
+    )
+    .option('--repeat <count>', 'call the skill this often for each input (default: 1)')
+    .option(
+      '--reuse <run>',
+      'take the done results of this earlier batch, and run only the other inputs. You vouch that the code is unchanged',
     )
     .option('--encoding <name>', 'encoding of a file that is not Unicode, such as windows-1252')
     .summary('call a skill or a shared tool, once or for each input of a file')

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { openRuns } from '../../apps/runs/index.ts';
 import { openUntypedCaller } from '../../client/define/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseEnvironment } from '../../protocol/identity/environment.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
@@ -12,7 +13,17 @@ import { checkOutFile, followBatch, writeResults } from './follow-batch.ts';
 import { readInputFile, toInputs } from './read-inputs.ts';
 
 type Worded =
-  'name' | 'budget' | 'concurrency' | 'out' | 'cron' | 'timezone' | 'column' | 'keep' | 'encoding';
+  | 'name'
+  | 'budget'
+  | 'concurrency'
+  | 'out'
+  | 'cron'
+  | 'timezone'
+  | 'column'
+  | 'keep'
+  | 'encoding'
+  | 'repeat'
+  | 'reuse';
 
 export interface BatchFlags
   extends PersonFlags,
@@ -28,6 +39,8 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     budget: flags.budget === undefined ? undefined : parseBudget(flags.budget),
     concurrency: readWhole('--concurrency', flags.concurrency),
     timeoutMs: readSpanMs('--timeout', flags.timeout),
+    repeat: readWhole('--repeat', flags.repeat),
+    reuse: flags.reuse,
     cron,
     timezone,
   };
@@ -48,6 +61,11 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
       if (run.kind !== 'batch') return print(flags.json === true ? json(run) : `${id} ${run.note}`);
       if (flags.name !== undefined && run.startedAt < beganAt) {
         note(`The batch ${id} exists already, so nothing new was started.`);
+      }
+      if (run.batch.reusedCount !== undefined) {
+        note(
+          `It reuses ${run.batch.reusedCount} of ${countOf(run.batch.count, 'result')} from an earlier batch.`,
+        );
       }
       if (
         run.state !== 'done' &&

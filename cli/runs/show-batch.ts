@@ -53,6 +53,7 @@ export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownB
     began: showMoment(startedAt),
     ended: endedAt && showMoment(endedAt),
     'time left': leftMs !== undefined && showSpan(Math.max(1_000, leftMs)),
+    reused: batch.reusedCount,
     budget: describeAmounts(budget),
     bill: bill && describeSpent(bill),
     forfeited: forfeited && describeForfeit(forfeited),
@@ -73,6 +74,7 @@ export function printInput({
   traceId,
   call,
   bill,
+  reused,
 }: BatchInput): void {
   printFacts({
     number,
@@ -82,6 +84,7 @@ export function printInput({
     time: ms !== undefined && showSpan(ms),
     trace: traceId,
     call,
+    'taken from': reused?.from,
     bill: bill && describeSpent(bill),
   });
   for (const [name, value] of Object.entries({ input, output, error })) {

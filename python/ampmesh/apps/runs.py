@@ -37,7 +37,9 @@ class Runs:
         budget: Budget | None = None,
         concurrency: int | None = None,
         keys: Sequence[str] | None = None,
-        kept: Sequence[dict[str, str]] | None = None,
+        kept: Sequence[dict[str, Any]] | None = None,
+        repeat: int | None = None,
+        reuse: str | None = None,
         timeout: float | None = None,
     ) -> str:
         """Store a batch that calls the skill for each input, and return its id. A bad input starts nothing."""
@@ -52,6 +54,8 @@ class Runs:
             "concurrency": concurrency,
             "keys": keys and [*keys],
             "kept": kept and [*kept],
+            "repeat": repeat,
+            "reuse": reuse,
             "timeoutMs": None if timeout is None else round(timeout * 1_000),
         }
         path = f"/skills/{quote(skill if isinstance(skill, str) else skill.name, safe='')}/batches"

@@ -264,6 +264,30 @@ test('two batches are compared by their inputs, wherever those stand', () =>
     });
   }));
 
+test('a batch reuses each done result once, and pays only for the other inputs', () =>
+  inBatchWorld('safe', async (world) => {
+    await world.startWorker();
+    world.behave = (id, self) => (id === 2 ? Promise.reject(new Error('bad')) : self.llm(`ask ${id}`));
+    const first = (await world.follow(await world.start(3))).id;
+    const { ms, bill } = (await world.results(first))[0]!;
+    world.behave = (id, self) => self.llm(`ask ${id}`);
+    world.begun.length = 0;
+
+    const second = await world.follow(
+      await world.start(4, { reuse: first, repeat: 2, budget: { calls: 20 } }),
+    );
+    expect(second).toMatchObject({ state: 'done', batch: { count: 8, reusedCount: 2, bill: { calls: 6 } } });
+    expect(world.begun.toSorted()).toEqual([1, 2, 2, 3, 4, 4]);
+    const results = await world.results(second.id);
+    expect(results.map(({ sample }) => sample)).toEqual([1, 2, 1, 2, 1, 2, 1, 2]);
+    expect(results[0]).toMatchObject({ output: { twice: 2 }, tries: 0, ms, reused: { from: first, bill } });
+
+    const third = await world.follow(await world.start(4, { reuse: second.id }));
+    expect(third).toMatchObject({ state: 'done', batch: { reusedCount: 4 } });
+    expect(world.begun).toHaveLength(6);
+    expect((await world.results(third.id))[0]!.reused).toEqual({ from: first, bill });
+  }));
+
 test('a batch and the history of a call last seven days, and then leave no row', () =>
   inBatchWorld('stateful', async (world) => {
     world.behave = (id, self) => self.step('look', () => `seen ${id}`);
