@@ -2,13 +2,13 @@
 
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { parseArgsStringToArgv } from 'string-argv';
 import { changeAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { fillTemplate, takesIdentifier } from '../../apps/sources/kinds/command/command-template.ts';
 import { UndeclaredCodeError } from '../../apps/sources/kinds/command/run-command.ts';
 import { previewShare } from '../../apps/sources/serve/preview-share.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { splitCommand } from '../../protocol/text/split-command.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
 import { refuseOpenShare, wouldBeOpen } from '../../server/service/open-shares.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
@@ -63,7 +63,7 @@ export async function addSource(
     listGiven(flags).find((flag) => !allowed.includes(flag)),
     'a source',
   );
-  const words = parseArgsStringToArgv(command);
+  const words = splitCommand(command);
   const sign = command
     .replaceAll(/"[^"]*"|'[^']*'/g, '')
     .split(/\s+/)

@@ -8,6 +8,9 @@ import type { QueueStateMachine } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
 import type { TaskSchedule } from './task-record.ts';
 
+/** As in Vixie cron, each time of a list such as `0 2,14 * * *` runs once, also on a day when the clocks change. */
+export const cronRules = { fixedTimeRule: 'no-wildcard' } as const;
+
 export class Schedules {
   readonly #book: QueueStateMachine;
   readonly #rows: LeaderRows;
@@ -96,12 +99,12 @@ export class Schedules {
   }
 }
 
-function findNext(
+export function findNext(
   { cron, timezone }: Pick<TaskSchedule, 'cron' | 'timezone'>,
   atMs: number,
 ): Checked<number> {
   try {
-    const next = new Cron(cron, { timezone }).nextRun(new Date(atMs));
+    const next = new Cron(cron, { timezone, ...cronRules }).nextRun(new Date(atMs));
     return next === null
       ? refuse('AMP-2006', `"${cron}" does not match any future time.`, 'with.cron')
       : accept(+next);

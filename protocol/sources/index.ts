@@ -80,7 +80,7 @@ export type {
 } from './results.ts';
 export { lacksData, type Severity } from './severities.ts';
 export { toTemplate } from './template.ts';
-export { hasOffsetTime, isOffsetTime } from './time-offsets.ts';
+export { hasOffsetTime, isOffsetTime, readZoneName } from './time-offsets.ts';
 export {
   describeWindow,
   hasBound,

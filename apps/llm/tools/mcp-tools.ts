@@ -15,11 +15,11 @@ import {
   type Tool,
 } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
-import { parseArgsStringToArgv } from 'string-argv';
 import { toText } from '../../../client/internal.ts';
 import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
+import { splitCommand } from '../../../protocol/text/split-command.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';
 import type { AgentTool, ToolResult } from '../agent/index.ts';
 import type { ToolEntry } from '../agent-file/agent-fields.ts';
@@ -50,7 +50,7 @@ export async function openMcpTools(
   listener?: ToolListener,
 ) {
   const { mcp = '' } = entry;
-  const [command = '', ...args] = typeof mcp === 'string' ? parseArgsStringToArgv(mcp) : mcp;
+  const [command = '', ...args] = typeof mcp === 'string' ? splitCommand(mcp) : mcp;
   const key = secrets.read(entry.key);
   // Beside these it gets PATH, HOME and the like, and so no key of a model.
   const [env, ownHeaders] = [entry.env, entry.headers].map((all = {}) =>

@@ -4,6 +4,7 @@ import { Cron } from 'croner';
 import { openMemory } from '../../../client/graph/index.ts';
 import { sleep } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
+import { cronRules } from '../../../protocol/queue/schedules.ts';
 import type { Flow } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import { runSteps } from '../run-steps.ts';
@@ -80,7 +81,9 @@ export async function keepStanding(
 
 function findNextTime({ cron, timezone, every = Infinity }: Triggers): number | undefined {
   const next =
-    cron === undefined ? undefined : new Cron(cron, { timezone }).nextRun(new Date(Date.now()))?.getTime();
+    cron === undefined
+      ? undefined
+      : new Cron(cron, { timezone, ...cronRules }).nextRun(new Date(Date.now()))?.getTime();
   const atMs = Math.min(next ?? Infinity, Date.now() + every);
   return Number.isFinite(atMs) ? atMs : undefined;
 }

@@ -34,10 +34,30 @@ test.each([
   "SELECT seen = TIMESTAMP @ AT TIME ZONE 'Europe/Berlin' FROM t",
   'SELECT seen = g FROM t, generate_series(TIMESTAMP @, TIMESTAMP @, INTERVAL 1 DAY) s(g)',
   'SELECT seen = ANY([@]::TIMESTAMP[]) FROM t',
+  'SELECT seen = @::TIMESTAMP_NS FROM t',
+  "SELECT nanosecond('2026-10-05 14:00:00.123456789+02:00'::TIMESTAMP_NS) = 123456789",
+  "SELECT seen = '2026-10-05 05:00:00 America/Los_Angeles' FROM t",
+  "SELECT seen = TIMESTAMP '2026-10-05 14:00:00 Europe/Berlin' AND seen = '2026-10-05 12:00:00 UTC' FROM t",
+  "SELECT seen = TIMESTAMPTZ '2026-10-05 14:00:00 Europe/Berlin' FROM t",
+  "SELECT note <> '2026-10-05 14:00:00 ERROR' FROM t",
   "SELECT seen = strptime(@, '%Y-%m-%dT%H:%M:%S%z') FROM t",
 ])('%s holds for the instant', async (form) => {
   const { sql, notices } = await resolveOffsets(db, form.replaceAll('@', noon));
   expect([await readRow(db, sql), notices]).toEqual([[true], []]);
+});
+
+test.each([
+  "seen = '2026-10-05 13:00:00 BST'",
+  "seen = TIMESTAMPTZ '2026-10-05 04:00:00 PST'",
+  "seen = '2026-10-05 14:00:00 +02:00'",
+  "seen = '2026-10-05 14:00:00 Europe/Atlantis'",
+  "seen = (SELECT start::TIMESTAMP FROM (SELECT '2026-10-05 14:00:00 Europe/Berlin' AS start))",
+])('%s is refused, because its zone would be dropped or guessed', async (condition) => {
+  await expect(resolveOffsets(db, `FROM t WHERE ${condition}`)).rejects.toThrow(/cannot be applied/);
+});
+
+test.each(['ln(0)', 'sqrt(-1)'])('%s is an error, and no number', async (value) => {
+  await expect(readRow(db, `SELECT ${value}`)).rejects.toThrow(/Out of Range/);
 });
 
 test.each(['VIEW stored', 'TEMP VIEW passing'])('a %s of a file compares by the instant', async (view) => {

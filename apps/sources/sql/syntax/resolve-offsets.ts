@@ -1,10 +1,10 @@
 /**
  * Makes a constant such as `'2026-10-05T14:00:00+02:00'` mean its instant. Times are `TIMESTAMP`s in UTC, and DuckDB's
- * cast to that type drops an offset. The bound plan shows which constants get that cast, and those are rewritten in UTC.
+ * cast to that type drops an offset or a zone. The bound plan shows which constants get that cast, and those are rewritten in UTC.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { hasOffsetTime, isOffsetTime, quoteName } from '../../../../protocol/sources/index.ts';
-import { readRow } from './parser.ts';
+import { hasOffsetTime, isOffsetTime, quoteName, readZoneName } from '../../../../protocol/sources/index.ts';
+import { readRow, SqlError } from './parser.ts';
 import { argumentsOf, listAll, type Syntax } from './tree.ts';
 
 export interface ResolvedSql {
@@ -32,8 +32,8 @@ type Use = 'time' | 'zoned' | 'other';
 
 type ViewRow = [isTemporary: boolean, schema: string, name: string, columns: [name: string, type: string][]];
 
-const zonelessType = /"(?:TIMESTAMP(?:_M?S|_SEC)?|DATETIME)"/i;
-const zonedType = /"(?:TIMESTAMPTZ|TIMESTAMP WITH TIME ZONE|TIMESTAMP_NS)"/i;
+const zonelessType = /"(?:TIMESTAMP(?:_[MN]?S|_SEC)?|DATETIME)"/i;
+const zonedType = /"(?:TIMESTAMPTZ|TIMESTAMP WITH TIME ZONE)"/i;
 /** As in `E'` and `$$`. */
 const openingBytesMax = 2;
 const advice = 'A cast to TIMESTAMP ignores the offset of a computed text. Cast it to TIMESTAMPTZ.';
@@ -63,9 +63,13 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
   let bytes: Buffer = Buffer.from(sql);
   let isUnsure = false;
   for (const [constant, use] of [...uses].sort(([a], [b]) => b.query_location! - a.query_location!)) {
+    const zone = readZoneName(textOf(constant));
+    // An abbreviation has several meanings: DuckDB takes BST for Bangladesh.
+    if ((use === 'time' || use === 'zoned') && zone !== undefined && !zone.includes('/')) refuseZone(zone);
     if (use === 'zoned' || (use === 'other' && !castsComputedText)) continue;
 
     const rewritten = use === 'time' ? await writeInUtc(db, bytes, constant) : undefined;
+    if (rewritten === undefined && zone?.includes('/')) refuseZone(zone);
     if (rewritten === undefined) isUnsure = true;
     else bytes = rewritten;
   }
@@ -73,6 +77,12 @@ export async function resolveOffsets(db: DuckDBConnection, sql: string): Promise
   const notices = isUnsure ? [advice] : [];
   if (bound.some(ordersAsText)) notices.push(textAdvice);
   return { sql: bytes.toString(), notices };
+}
+
+function refuseZone(zone: string): never {
+  throw new SqlError(
+    `the zone "${zone}" cannot be applied. Write an offset, as in '2027-03-04 14:00:00+01:00', or a zone's full name, as in TIMESTAMPTZ '2027-03-04 14:00:00 Europe/Berlin'`,
+  );
 }
 
 /** DuckDB cannot serialize a plan that reads a file. So during `read`, each view has only its columns' types. */
@@ -159,5 +169,9 @@ async function writeInUtc(db: DuckDBConnection, sql: Buffer, constant: Located):
   const convert = "SELECT timezone('UTC', TRY_CAST($1::VARCHAR AS TIMESTAMPTZ))::VARCHAR";
   const [utc] = await readRow(db, convert, [text]);
   if (utc === null) return undefined;
-  return Buffer.concat([sql.subarray(0, start), Buffer.from(String(utc)), sql.subarray(start + text.length)]);
+
+  // TIMESTAMPTZ has only microseconds.
+  const [fraction = ''] = /\.\d+/.exec(text) ?? [];
+  const exact = String(utc).replace(/(\.\d+)?$/, fraction);
+  return Buffer.concat([sql.subarray(0, start), Buffer.from(exact), sql.subarray(start + text.length)]);
 }
