@@ -11,7 +11,8 @@ export interface EarlierBatch extends Pick<BatchOrder, 'skill' | 'environment'> 
 
 export type TakeResult = (input: StoredInput) => StoredInput['reused'];
 
-const identifyCall = ({ input, key }: StoredInput) => toCanonicalJson([input, key ?? null]);
+const identifyCall = ({ input, key }: Pick<StoredInput, 'input' | 'key'>) =>
+  toCanonicalJson([input, key ?? null]);
 
 /** Each result is handed out once, so the samples of a repeated input stay independent. */
 export async function openEarlierResults({ id, results }: EarlierBatch): Promise<TakeResult> {

@@ -14,4 +14,4 @@ export { batchShape, checkCount, type StartBatchInit } from '../batches/start-ba
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
 export { openRuns, type RetryRunInit, type Runs, type RunsInit } from './open-runs.ts';
 export { type RunKind, type RunShown, type RunState, type RunSummary, runKinds } from './summarize-run.ts';
-export { toResultLine, toResultsCsv } from './write-results.ts';
+export { tabulateResults, toResultLine, toResultsCsv } from './write-results.ts';

@@ -1,5 +1,5 @@
 /** `ampmesh call`, which is also `ampmesh tools call`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { CallToolInit } from '../../client/tools/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { withAgent } from '../connect/with-agent.ts';
@@ -25,6 +25,7 @@ const batchOnly = [
   'timezone',
   'column',
   'keep',
+  'format',
   'encoding',
   'repeat',
   'reuse',
@@ -51,20 +52,23 @@ export function addCallCommand(parent: Command): void {
     .option('--show-texts', 'let OpenTelemetry spans hold the inputs, prompts and outputs of this call')
     .option('--answer <text...>', 'answer the skill’s questions in turn (default: ask in the terminal)')
     .optionsGroup('Batches:')
-    .option('--each <file>', 'call the skill for each row of a table, or each line of a file (- for stdin)')
+    .option(
+      '--each <file>',
+      'call the skill for each row of a table, each item of a JSON array, or each line of a file (- for stdin)',
+    )
     .option('--name <name>', 'name of the batch. The same command again follows it, and starts nothing')
     .option('--budget <limits>', 'for all its LLM calls, such as cost=20 or calls=500,tokens=900000')
     .option('--concurrency <count>', 'inputs that run at once (default: 16)')
     .option(
       '--out <file>',
-      'write the results in the order of the inputs, as .csv or .jsonl (default: stdout)',
+      'write the results in the order of the inputs, as .csv, .jsonl, .xlsx or .parquet (default: stdout)',
     )
     .option(
       '--cron <pattern>',
       'start it at these times instead of now, such as "0 2 * * *". It needs --name',
     )
     .option('--timezone <zone>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
-    .option('--column <name>', 'for a skill that takes text: the column that has it')
+    .option('--column <name>', 'the column that has the whole input. Name a nested field as in output.text')
     .option(
       '--keep <columns>',
       'columns that appear in the results although the skill does not take them, such as an id',
@@ -73,6 +77,16 @@ export function addCallCommand(parent: Command): void {
     .option(
       '--reuse <run>',
       'take the done results of this earlier batch, and run only the other inputs. You vouch that the code is unchanged',
+    )
+    .addOption(
+      new Option('--format <name>', 'format of stdin, or of a file with another ending').choices([
+        'csv',
+        'tsv',
+        'jsonl',
+        'json',
+        'text',
+        'xlsx',
+      ]),
     )
     .option('--encoding <name>', 'encoding of a file that is not Unicode, such as windows-1252')
     .summary('call a skill or a shared tool, once or for each input of a file')

@@ -16,7 +16,7 @@ Name a run by its id, the start of its id, or its name. On a trusted machine, yo
 `;
 const out = [
   '--out <path>',
-  'for a batch, a .csv or .jsonl file. For a workflow or a job, a folder',
+  'for a batch, a .csv, .jsonl, .xlsx or .parquet file. For a workflow or a job, a folder',
 ] as const;
 
 export function addRunCommand(program: Command): void {

@@ -5,6 +5,7 @@ import {
   readRecords,
   tableBytesMax,
 } from '../../apps/documents/files/table/table.ts';
+import { isTotalLabel } from '../../apps/documents/files/table/totals.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export const isTableName = (name: string) => /\.(?:csv|tsv|xlsx|xls|ods)$/i.test(name);
@@ -28,19 +29,13 @@ export function readItemRows(path: string, bytes: Uint8Array) {
     table!.records.slice(start).every((row) => row.length === header.length || row.join('').trim() === '');
   const [records, headerAt] = isTitled ? [table!.records, start] : [joinSingleColumn(table), 0];
   const columns = records[headerAt] ?? [];
-  const totals = new Set(columns.length > 1 ? layout?.totals.numbers : []);
+  // Ids and ratings add up by chance, so an item is left out only if a cell says nothing but "Total".
+  const isLabelled = (number: number) => records[number - 1]!.some((cell) => isTotalLabel(cell, true));
+  const totals = new Set(columns.length > 1 ? layout?.totals.numbers.filter(isLabelled) : []);
   const rows = records
     .map((cells, at) => ({ cells, number: at + 1 }))
     .filter(({ number }) => number > headerAt + 1 && !totals.has(number));
-  const doubts = new Map(layout?.columns.map(({ at, column }) => [at, column.doubts ?? []]));
-  return {
-    columns,
-    headerAt,
-    rows,
-    totals: [...totals],
-    decimalMark: layout?.decimalMark ?? 'point',
-    doubts,
-  };
+  return { columns, headerAt, rows, totals: [...totals] };
 }
 
 function readOneTable(path: string, bytes: Uint8Array): Records | undefined {

@@ -1,16 +1,19 @@
 /** `ampmesh call SKILL --each FILE`. */
+
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { openRuns } from '../../apps/runs/index.ts';
-import { openUntypedCaller } from '../../client/define/index.ts';
+import { checkResultsFile, type DataFormat, type ReadInput, readInputs } from '../../apps/datasets/index.ts';
+import { batchLimits, checkCount, openRuns } from '../../apps/runs/index.ts';
+import { openUntypedCaller, type SkillContract } from '../../client/define/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseEnvironment } from '../../protocol/identity/environment.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
+import { readEncodingFlag } from '../flags/encoding-flag.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { command, json, note, print } from '../terminal/screen.ts';
-import { checkOutFile, followBatch, writeResults } from './follow-batch.ts';
-import { readInputFile, toInputs } from './read-inputs.ts';
+import { deliverResults, followBatch } from './follow-batch.ts';
 
 type Worded =
   | 'name'
@@ -29,6 +32,7 @@ export interface BatchFlags
   extends PersonFlags,
     Readonly<Partial<Record<Worded | 'key' | 'timeout' | 'environment', string>>> {
   readonly each: string;
+  readonly format?: DataFormat;
   readonly detach?: boolean;
 }
 
@@ -45,14 +49,13 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     timezone,
   };
   checkFlags(flags);
-  const file = await readInputFile(flags.each, flags.encoding);
 
   await asPerson(
     { ...flags, operator: cron !== undefined },
     async (agent, queueInit) => {
       const runs = openRuns(agent, queueInit);
       const skill = await openUntypedCaller(agent, { hint: note }).find(name);
-      const { inputs, notes, ...read } = toInputs(file, skill, flags);
+      const { inputs, notes, ...read } = await collectInputs(skill, flags);
       const beganAt = Date.now();
       const id = await runs.startBatch(skill, inputs, { ...init, ...read });
       const run = await runs.show(id, [cron === undefined ? 'batch' : 'schedule']);
@@ -80,14 +83,51 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
       if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
 
       if (run.endedAt === undefined) note(`The batch ${id} continues if this command ends.`);
-      await followBatch(runs, id, () => writeResults(runs.results(id), out));
+      await followBatch(runs, id, () => deliverResults(runs.results(id), out));
     },
     parseEnvironment(flags.environment),
   );
 }
 
+async function collectInputs(
+  skill: SkillContract,
+  { each, key, column, keep, format, encoding }: BatchFlags,
+) {
+  const notes: string[] = [];
+  const rows = readInputs(each, skill, {
+    key,
+    column,
+    keep: keep?.split(',').map((name) => name.trim()),
+    format,
+    encoding: await readEncodingFlag(encoding),
+    onNote: (text) => notes.push(text),
+  });
+
+  const read: ReadInput[] = [];
+  let charCount = 0;
+  for await (const row of rows) {
+    checkCount(read.push(row));
+    charCount += JSON.stringify([row.input, row.kept]).length;
+    if (charCount > batchLimits.bytesMax) {
+      throw new AmpError(
+        'AMP-1502',
+        `The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB. Split them.`,
+      );
+    }
+  }
+
+  return {
+    inputs: read.map(({ input }) => input),
+    keys: key === undefined ? undefined : read.map((row) => row.key!),
+    kept: keep === undefined ? undefined : read.map(({ kept }) => kept!),
+    nameInput: (at: number) => read[at]!.place,
+    notes,
+  };
+}
+
 function checkFlags({ each, name, cron, timezone, out, detach }: BatchFlags): void {
   const refuse = (what: string) => new AmpError('AMP-1502', what);
+  if (each !== '-' && !existsSync(each)) throw refuse(`There is no file ${each}.`);
   if (cron !== undefined && name === undefined) throw refuse('Name the schedule with --name.');
   if (cron === undefined && timezone !== undefined) throw refuse('--timezone needs --cron.');
   if (out === undefined) return;
@@ -98,5 +138,5 @@ function checkFlags({ each, name, cron, timezone, out, detach }: BatchFlags): vo
     );
   }
   if (resolve(out) === resolve(each)) throw refuse('--out would replace the file of inputs.');
-  checkOutFile(out);
+  checkResultsFile(out);
 }

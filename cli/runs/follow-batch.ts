@@ -1,16 +1,5 @@
 /** Follows a batch in the terminal, writes its results, and says what is left to do. */
-import { accessSync, constants, createWriteStream, statSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import {
-  type BatchInput,
-  type RunShown,
-  type Runs,
-  toResultLine,
-  toResultsCsv,
-} from '../../apps/runs/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import type { BatchInput, RunShown, Runs } from '../../apps/runs/index.ts';
 import { describeSpent } from '../../protocol/models/thinking.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { exitCodes } from '../terminal/exit.ts';
@@ -105,49 +94,21 @@ export function adviseOnBatch({ id, state, batch }: ShownBatch) {
   return [...unknown, 'To run the inputs that are not done:', command(...retry)];
 }
 
-/** Call it before the batch starts. @throws AmpError AMP-1502 */
-export function checkOutFile(path: string): void {
-  if (!/\.(csv|jsonl|ndjson)$/i.test(path)) {
-    throw new AmpError('AMP-1502', '--out takes a file that ends with .csv or .jsonl.');
-  }
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) {
-    throw new AmpError('AMP-1502', `${path} is a folder.`);
-  }
-  try {
-    accessSync(dirname(path), constants.W_OK);
-  } catch (cause) {
-    throw new AmpError(
-      'AMP-1502',
-      `${path} cannot be written: its folder is missing or read-only.`,
-      {},
-      cause,
-    );
-  }
-}
+/** The readers and writers of tables load only where a file needs them. */
+export const loadDatasets = () => import('../../apps/datasets/index.ts');
 
-/** A file is replaced only once it is whole. */
-export async function writeResults(
+/** Without a path, it prints them. */
+export async function deliverResults(
   inputs: AsyncIterable<BatchInput>,
   path: string | undefined,
 ): Promise<void> {
-  if (path === undefined) {
-    for await (const input of inputs) {
-      print(json(input));
-      if (input.number % 1_000 === 0) await flushOutput();
-    }
-    return;
+  if (path !== undefined) {
+    await (await loadDatasets()).writeResults(path, inputs);
+    return note(`The results are in ${path}.`);
   }
 
-  async function* listTexts(isCsv: boolean) {
-    if (isCsv) yield toResultsCsv(await Array.fromAsync(inputs));
-    else for await (const input of inputs) yield toResultLine(input);
+  for await (const input of inputs) {
+    print(json(input));
+    if (input.number % 1_000 === 0) await flushOutput();
   }
-  const draft = `${path}.${process.pid}.tmp`;
-  try {
-    await pipeline(listTexts(/\.csv$/i.test(path)), createWriteStream(draft));
-    await rename(draft, path);
-  } finally {
-    await rm(draft, { force: true });
-  }
-  note(`The results are in ${path}.`);
 }

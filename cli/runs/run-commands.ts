@@ -18,7 +18,7 @@ import { exitCodes } from '../terminal/exit.ts';
 import { block, command, json, note, print, progress, table } from '../terminal/screen.ts';
 import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
 import { printRun, printSteps, withRuns } from './explain-run.ts';
-import { checkOutFile, concludeBatch, followBatch, type ShownBatch, writeResults } from './follow-batch.ts';
+import { concludeBatch, deliverResults, followBatch, loadDatasets, type ShownBatch } from './follow-batch.ts';
 import { printComparison, printInput } from './show-batch.ts';
 
 interface RunFlags extends PersonFlags, Readonly<Partial<Record<'out' | 'input' | 'budget', string>>> {
@@ -44,7 +44,7 @@ function withRun(
 ) {
   return withRuns(flags, async (runs, agent, init) => {
     const run = await runs.show(said, kinds);
-    if (run.kind === 'batch' && flags.out !== undefined) checkOutFile(flags.out);
+    if (run.kind === 'batch' && flags.out !== undefined) (await loadDatasets()).checkResultsFile(flags.out);
     await act(run, { runs, agent, init, flags });
   });
 }
@@ -134,7 +134,7 @@ async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opene
   if (kind === 'call') return followCall(id, opened);
 
   await followBatch(runs, id, async () => {
-    if (flags.out !== undefined) await writeResults(runs.results(id), flags.out);
+    if (flags.out !== undefined) await deliverResults(runs.results(id), flags.out);
     if (flags.json === true) print(json(await runs.show(id, ['batch'])));
   });
 }
@@ -159,7 +159,7 @@ export function printResult(said: string, flags: RunFlags): Promise<void> {
     }
     if (run.kind !== 'batch') return follow(run, opened);
 
-    await writeResults(
+    await deliverResults(
       runs.results(run.id, { states: flags.failed ? ['failed', 'unknown'] : undefined }),
       flags.out,
     );

@@ -1,7 +1,13 @@
 /** Spreadsheets, through SheetJS. */
 
 import type { CellObject, WorkBook, WorkSheet } from '@e965/xlsx';
-import { markHiddenSheets, recordsOf, sheetLibrary } from '../../../files/spreadsheet.ts';
+import {
+  editXmlParts,
+  joinWideReferences,
+  markHiddenSheets,
+  recordsOf,
+  sheetLibrary,
+} from '../../../files/spreadsheet.ts';
 import { findStruckCells, type StruckCells } from '../../../files/struck-cells.ts';
 import { type Block, type Content, type Reading, skipHidden } from '../extracted.ts';
 import { labelled, linesOf } from '../flow.ts';
@@ -19,7 +25,7 @@ const spannedColumnsMax = 1_000;
 export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Package): Content {
   // Unpacking each part first applies the size limit, which the library lacks.
   const texts = new Map(parts?.names.map((name) => [name, parts.bytes(name)]));
-  const book = sheetLibrary().read(bytes, {
+  const book = sheetLibrary().read(editXmlParts(bytes, joinWideReferences), {
     dense: true,
     cellFormula: false,
     cellHTML: [...texts.values()].some((part) => part.includes('<vertAlign') || part.includes('<strike')),

@@ -1,0 +1,12 @@
+/**
+ * Reads data sets literally, and writes the results of batches. It needs Node.js.
+ *
+ * @example
+ *   for await (const { input, place } of readInputs('tickets.parquet', skill, { onNote })) use(input);
+ *   await writeResults('teams.xlsx', runs.results(id));
+ */
+export type { DataFormat } from './dataset.ts';
+export { formatOf, openDataset } from './open-dataset.ts';
+export { checkValue, isRecord, openFields } from './open-fields.ts';
+export { type ReadInput, type ReadInputsInit, readInputs } from './read-inputs.ts';
+export { checkResultsFile, writeResults } from './write-results.ts';
