@@ -1,4 +1,5 @@
 /** How a call can fail: what a handler throws to say so, and the error that its caller gets. */
+import { causeOf } from '../../protocol/calls/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import {
   type CallError,
@@ -34,6 +35,15 @@ export class CallRefusal extends Error {
   }
 }
 
+/** The request lacks the user that its skill needs, or has one that the skill does not believe. */
+export class UserRefusal extends CallRefusal {
+  static override readonly name = 'UserRefusal';
+
+  constructor(message: string) {
+    super('denied', message);
+  }
+}
+
 export const refuseAsMoved = (to: Did) => new CallRefusal('moved', 'another replica can start it sooner', to);
 
 /** A handler's error with the name and the data that its caller may see. */
@@ -53,13 +63,16 @@ export function describeError(error: unknown): CallError {
   // The caller adds its own code and advice.
   const text = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
   const message = text.slice(0, messageCharsMax).toWellFormed().replace(/\.$/, '');
+  if (error instanceof UserRefusal) return { kind: error.kind, message, name: UserRefusal.name };
   if (error instanceof CallRefusal) return { kind: error.kind, message };
   const origin = originOf(error);
+  const cause = causeOf(error);
   return {
     kind: 'failed',
     message,
     name: String(Object(error).name ?? 'Error').slice(0, 200),
     ...(origin && { origin }),
+    ...(cause && { cause }),
   };
 }
 
@@ -73,7 +86,7 @@ const codes: Partial<Record<string, ErrorCode>> = {
 };
 
 /** The names of classes that say nothing about a failure. */
-const plainNames = new Set(['Error', 'AmpError']);
+const plainNames = new Set(['Error', 'AmpError', UserRefusal.name]);
 
 const advice: Partial<Record<CallError['kind'], string>> = {
   deadline: 'Raise `timeoutMs` if the skill needs longer.',
@@ -81,17 +94,17 @@ const advice: Partial<Record<CallError['kind'], string>> = {
   denied: 'Ask the owner of the skill for access, or an operator to add you to a group in its audience.',
 };
 
-/** `facts.outcome` says whether the call is safe to repeat: it is `not-started`, `failed` or `unknown`. `facts.origin` says where a failure arose. */
+/** `facts.outcome` says whether the call is safe to repeat: it is `not-started`, `failed` or `unknown`. `facts.origin` says where a failure arose, and `facts.cause` whose fault it is. */
 export function failureOf(
   worker: string,
   skill: string,
-  { kind, message, name, machine, origin, traceId }: CallFailure,
+  { kind, message, name, machine, origin, cause, traceId }: CallFailure,
   data?: unknown,
 ): AmpError {
   const startedOutcome = kind === 'failed' ? 'failed' : 'unknown';
   const outcome = hasNotStarted(kind) ? 'not-started' : startedOutcome;
   const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
-  const lacksUser = kind === 'denied' && message.includes('`user`');
+  const lacksUser = kind === 'denied' && name === UserRefusal.name;
   const usual = lacksUser
     ? 'Name the user with `user` or `--user`, as docs/frameworks.md shows.'
     : advice[kind];
@@ -104,6 +117,7 @@ export function failureOf(
     data,
     ...(machine && { machine }),
     ...(origin && { origin }),
+    ...(cause && { cause }),
     ...(traceId && { traceId }),
   };
   const reason = name === undefined || plainNames.has(name) ? message : `${name}: ${message}`;

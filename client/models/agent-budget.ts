@@ -1,5 +1,6 @@
 /** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
 
+import { type FailureCause } from '../../protocol/calls/index.ts';
 import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
@@ -45,6 +46,12 @@ interface Reservation {
   settle(used?: Spending): void;
 }
 
+/** A budget for each job stops only that job, so the input is at fault. */
+export function causeOfBudget(per: BudgetPeriod, reason: string): FailureCause | undefined {
+  if (per === 'ever') return { fault: 'account', reason };
+  return per === 'day' ? { fault: 'account', reason, resetsAt: new Date().setUTCHours(24, 0, 0, 0) } : undefined;
+}
+
 export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): BudgetAccount {
   const { per = 'day' } = budget;
   const rows = per === 'job' ? kept.journal : kept.usage;
@@ -69,11 +76,12 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
             ? `The agent’s budget${per === 'ever' ? '' : ` for the ${per}`}`
             : 'The asker’s budget';
         const figures = `${kind}: ${Number(left.toFixed(6))} left, ${Number(need.toFixed(6))} needed`;
-        throw new AmpError('AMP-2102', `${whose} is used up (${figures}).`, {
+        const what = `${whose} is used up (${figures}).`;
+        throw new AmpError('AMP-2102', what, {
           isFinal: true,
           figures,
           isAskers: askers < own,
-          ...(askers < own && { origin: 'budget' }),
+          ...(askers < own ? { origin: 'budget' } : { cause: causeOfBudget(per, what) }),
         });
       };
       spareOf('calls');

@@ -1,4 +1,5 @@
 /** Admits the LLM calls of an agent under its own budget. `python/ampmesh/define/llm/own_budget.py` does the same. */
+import { causeOfBudget } from './agent-budget.ts';
 import { type CallDemand, type Grant, isCut, narrowGrant } from '../../protocol/budget/grants.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import {
@@ -139,7 +140,8 @@ export class OwnBudget {
 
   #refuse(why: string): AmpError {
     const period = this.#per === 'ever' ? '' : ` for the ${this.#per}`;
-    return new AmpError('AMP-2102', `The agent’s budget${period} ${why}.`, { isFinal: true });
+    const what = `The agent’s budget${period} ${why}.`;
+    return new AmpError('AMP-2102', what, { isFinal: true, cause: causeOfBudget(this.#per, what) });
   }
 
   /** Resolves with `undefined` if this process counts for itself. */

@@ -1,4 +1,5 @@
-/** Bounded retries of LLM calls, with growing delays. */
+/** Retries of LLM calls, with growing delays. `python/ampmesh/define/llm/retry.py` does the same. */
+import { causeOf, isWaitedOut } from '../../protocol/calls/index.ts';
 import { handleWhen, retry } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
 import { sleep } from '../connection/index.ts';
@@ -12,14 +13,11 @@ export interface Tries {
 
 /** These attempts outlast a restart of the model server, and cost little if it never returns. */
 const triesMax = 4;
-const firstPauseMs = 1_000;
+const pauseMs = { first: 1_000, max: 8_000 };
 /** The total time limit for retries. It applies when calls hang and so fail slowly. */
 const tryingMsMax = 180_000;
 
-/**
- * Tracks retries. An `AmpError` may set the facts `retryAfterMs` (the delay that a server requested) and `isFinal` (do
- * not retry).
- */
+/** Tracks a few retries. An error with the fact `isFinal` gets none. */
 export function createTries(): Tries {
   let count = 0;
   let sinceMs = 0;
@@ -27,10 +25,9 @@ export function createTries(): Tries {
     failed(error, nowMs) {
       if (count === 0) sinceMs = nowMs;
       count += 1;
-      const { retryAfterMs, isFinal } = error instanceof AmpError ? error.facts : {};
+      const { isFinal } = error instanceof AmpError ? error.facts : {};
       if (isFinal === true || count >= triesMax || nowMs - sinceMs >= tryingMsMax) return undefined;
-      const told = typeof retryAfterMs === 'number' && retryAfterMs > 0 ? retryAfterMs : 0;
-      return Math.min(tryingMsMax, Math.max(told, firstPauseMs * 2 ** (count - 1)));
+      return Math.min(tryingMsMax, findPauseMs(error, count));
     },
     worked() {
       count = 0;
@@ -38,45 +35,50 @@ export function createTries(): Tries {
   };
 }
 
+function findPauseMs(error: unknown, failureCount: number): number {
+  const stated = causeOf(error)?.retryAfterMs ?? (error instanceof AmpError && error.facts.retryAfterMs);
+  const backOffMs = Math.min(pauseMs.max, pauseMs.first * 2 ** (failureCount - 1));
+  return Math.max(Number(stated) || 0, backOffMs);
+}
+
 interface RetryLimits {
   readonly signal: AbortSignal;
-  /** Until then, a rate limit is no failure. In Unix ms. */
+  /** In Unix ms. */
   readonly deadlineAt?: number | undefined;
 }
 
-/** Retries `attempt` by the rules of {@link createTries}. */
-export function retryWhile<T>(
+/**
+ * Repeats `attempt` while its error may pass. A rate limit or an outage is waited out until shortly before the deadline,
+ * so that its error still reaches the requester. Other errors, and calls without a deadline, get a few tries.
+ */
+export async function retryWhile<T>(
   mayPass: (error: unknown) => boolean,
-  { signal, deadlineAt = 0 }: RetryLimits,
+  { signal, deadlineAt = Infinity }: RetryLimits,
   attempt: () => Promise<T>,
   onFailure?: (error: unknown) => void,
 ): Promise<T> {
   const tries = createTries();
-  let pauseMs: number | undefined;
+  const lastTryAt = deadlineAt - Math.min(2_000, (deadlineAt - Date.now()) / 10);
+  let waitCount = 0;
 
-  function mayRetry(error: unknown): boolean {
-    if (signal.aborted || !mayPass(error)) return false;
+  function planPause(error: unknown): number | undefined {
+    if (signal.aborted || !mayPass(error)) return undefined;
+    if (deadlineAt === Infinity || !isWaitedOut(causeOf(error))) return tries.failed(error, Date.now());
 
-    const { status, retryAfterMs } = error instanceof AmpError ? error.facts : {};
-    const limitMs = Math.max(firstPauseMs, Number(retryAfterMs));
-    pauseMs =
-      status === 429 && deadlineAt < Infinity && Date.now() + limitMs < deadlineAt
-        ? limitMs
-        : tries.failed(error, Date.now());
-    if (pauseMs !== undefined) onFailure?.(error);
-    return pauseMs !== undefined;
+    waitCount += 1;
+    const ms = findPauseMs(error, waitCount);
+    return Date.now() + ms < lastTryAt ? ms : undefined;
   }
 
-  // The library's own pauses cannot be cancelled.
-  return retry(handleWhen(mayRetry), {}).execute(async () => {
-    if (pauseMs !== undefined) await sleep(pauseMs, signal);
-    return attempt();
-  });
-}
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const ms = planPause(error);
+      if (ms === undefined) throw error;
 
-/** `Retry-After` is seconds or a date. @see RFC 9110, 10.2.3 */
-export function readRetryAfter(header: string | undefined, nowMs: number): number | undefined {
-  if (header === undefined) return undefined;
-  const ms = /^\d+$/.test(header.trim()) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
-  return Number.isFinite(ms) ? Math.max(0, ms) : undefined;
+      onFailure?.(error);
+      await sleep(ms, signal);
+    }
+  }
 }

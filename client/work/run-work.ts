@@ -2,6 +2,7 @@
  * Runs one piece of work until it finishes, is cancelled, reaches its deadline, or would exceed its budget. In the last
  * case it returns the partial result, marked as incomplete.
  */
+import { causeOf, type FailureCause } from '../../protocol/calls/index.ts';
 import { type Amount, nothing } from '../../protocol/budget/amount.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -33,7 +34,7 @@ export interface WorkResult {
   readonly reason?: string;
 }
 
-export type WorkEnd = WorkResult | { readonly reason: string };
+export type WorkEnd = WorkResult | { readonly reason: string; readonly cause?: FailureCause | undefined };
 
 export interface RunningWork {
   readonly signal: AbortSignal;
@@ -41,6 +42,9 @@ export interface RunningWork {
   readonly ended: Promise<WorkEnd>;
   stop(reason: string): void;
 }
+
+/** In the `ext` of a `failure`: its cause. */
+export const causeMark = 'amp/cause';
 
 export const overBudget = 'over-budget';
 /** The failure reason of work that ran out of time. */
@@ -98,7 +102,8 @@ export function runWork(
 
   function fail(error: unknown): void {
     const isOverBudget = isExhausted || (account.hasRefused && !signal.aborted);
-    end(isOverBudget ? { content: kept, complete: false, reason: overBudget } : { reason: reasonOf(error) });
+    if (isOverBudget) end({ content: kept, complete: false, reason: overBudget });
+    else end({ reason: reasonOf(error), cause: causeOf(error) });
   }
 
   async function run(): Promise<void> {

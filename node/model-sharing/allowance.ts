@@ -18,6 +18,10 @@ export interface Headroom {
   readonly isHeld: boolean;
   /** It is the grant of the request's own account. */
   readonly isGrant?: boolean;
+  /** All callers share it. */
+  readonly isCommon?: boolean;
+  /** When it starts again, in Unix ms. */
+  readonly resetsAt?: number;
   /** Says that it does not cover the call. */
   explain(): string;
 }
@@ -34,7 +38,7 @@ export function findDemand(models: readonly ModelFacts[], demand: Demand): CallD
   const each = models.map(({ price, window }) => {
     const input = demand.inputMax + storedOf(demand, window);
     const output = (demand.output ?? answerTokensOf(window)) * demand.answers;
-    return { tokens: input + output, cost: costOfTokens(toHighestPrice(price), { input, output }) };
+    return { tokens: input + output, cost: costOfTokens(toHighestPrice(price, { ...demand, input }), { input, output }) };
   });
   const findMost = (kind: 'tokens' | 'cost') => each.reduce((most, limit) => Math.max(most, limit[kind]), 0);
   return { tokens: findMost('tokens'), cost: findMost('cost'), promptTokens: demand.input };
@@ -48,8 +52,9 @@ export function allow(
 ): Allowance | 'wait' | { readonly usedUp: Headroom } {
   if (budgets.length === 0) return { input: 0, output: 0 };
 
-  const highest = toHighestPrice(price);
   const stored = storedOf(demand, window);
+  const highest = toHighestPrice(price, { ...demand, input: demand.inputMax + stored });
+  const likely = toHighestPrice(price, { ...demand, input: demand.input + stored }, false);
   const wanted = demand.output ?? answerTokensOf(window);
   const least = Math.min(wanted, outputMin);
   let input = demand.inputMax + stored;
@@ -58,7 +63,7 @@ export function allow(
 
   for (const budget of budgets) {
     const { kind, free, held, isHeld } = budget;
-    const [perInput, perOutput] = kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, highest.out / 1e6];
+    const [perInput, perOutput] = kind === 'tokens' ? [1, 1] : [likely.in / 1e6, highest.out / 1e6];
     const priceOf = (read: number, written: number) => read * perInput + written * demand.answers * perOutput;
     if (priceOf(demand.input + stored, least) > free + held) return { usedUp: budget };
 
@@ -73,5 +78,10 @@ export function allow(
     }
   }
   if (mustWait) return 'wait';
-  return { input, output: outputMax * demand.answers, ...(demand.answers > 0 && { outputMax }) };
+  return {
+    input,
+    output: outputMax * demand.answers,
+    ...(demand.serviceTier !== undefined && { serviceTier: demand.serviceTier }),
+    ...(demand.answers > 0 && { outputMax }),
+  };
 }

@@ -1,4 +1,5 @@
 /** Estimates the tokens of a request. The serving node repeats the estimate, and refuses a call that announced another. */
+import { type RequestFields } from '../../protocol/models/apis/index.ts';
 import type { RequestFacts, RouteKind } from '../../protocol/models/apis/index.ts';
 import type { Demand } from './wire.ts';
 
@@ -10,7 +11,7 @@ const templateTokens = 64;
 const fileBytesPerToken = 64;
 
 /** A token has at least one byte, and ordinary text has more than three bytes per token. */
-export function measureDemand(kind: RouteKind, body: Buffer, facts: RequestFacts): Demand {
+export function measureDemand(kind: RouteKind, body: Buffer, facts: RequestFacts, fields: RequestFields): Demand {
   if (kind === 'count') return { inputMax: 0, input: 0, answers: 0, isContinued: false };
 
   const bytes = { image: 0, file: 0 };
@@ -18,9 +19,14 @@ export function measureDemand(kind: RouteKind, body: Buffer, facts: RequestFacts
   const textBytes = body.length - bytes.image - bytes.file;
   const extra = facts.media.length * mediaTokens + templateTokens;
 
+  const input = Math.ceil(textBytes / 3 + bytes.file / fileBytesPerToken) + extra;
+  const schemaTokens = Math.floor((JSON.stringify(fields.response_format)?.length ?? 0) / 3);
   return {
     inputMax: textBytes + bytes.file + extra,
-    input: Math.ceil(textBytes / 3 + bytes.file / fileBytesPerToken) + extra,
+    input,
+    // The JSON around the messages is about as long as their template.
+    prompt: Math.max(1, input - schemaTokens - templateTokens),
+    ...(facts.serviceTier !== undefined && { serviceTier: facts.serviceTier }),
     ...(facts.outputMax !== undefined && { output: facts.outputMax }),
     answers: kind === 'embed' ? 0 : facts.answers,
     isContinued: facts.storedId !== undefined,

@@ -14,9 +14,9 @@ export {
   readApiKey,
 } from '../../protocol/models/apis/index.ts';
 export type { Caller } from './callers.ts';
-export { type ForwardedReply, readLimitMs, toFailure } from './forwarded-reply.ts';
+export { causeOfFault, type ForwardedReply, findCause, toCauseHeaders, toFailure } from './forwarded-reply.ts';
 export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
 export { type OnRequest, openTunnels, type Tunnels } from './tunnel.ts';
 export { type Post, post } from './upstream.ts';
-export { callEnded, readAll, toErrorBody } from './wire.ts';
+export { callEnded, decodeUsed, readAll, toErrorBody } from './wire.ts';

@@ -1,5 +1,10 @@
 /** Runs a call that has its slot: reads the prompt, calls the LLM server, and relays the answer. */
 
+import { type Used } from './wire.ts';
+import { toCauseHeaders } from './forwarded-reply.ts';
+import { ServerExchange, type ServerReply } from './ask-server.ts';
+import { type AnswerSizes } from './answer-limit.ts';
+import { type FailureCause } from '../../protocol/calls/index.ts';
 import { once } from 'node:events';
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { isDeepStrictEqual } from 'node:util';
@@ -24,33 +29,23 @@ export interface Call {
   readonly allowance: Allowance;
   readonly signal: AbortSignal;
   readonly post: Post;
-  /** The fields that the model has refused in earlier calls. */
-  readonly refusedFields: Set<string>;
+  /** What earlier calls have shown of the model. */
+  readonly learned: AnswerSizes & { readonly refusedFields: Set<string> };
   /** Stores the call's reservation, if it has a budget. */
   readonly onSending: () => void;
   readonly onLimited: OnRefused;
-  /** What it has used so far. It is absent until the LLM server is called, and after a rate limit. */
-  used?: TokenCounts;
+  /** What it has used. It is absent if the LLM server was not called, or has refused for no fault of the input. */
+  used?: Used;
   isComplete?: boolean;
   /** The time until the LLM server began its reply. */
-  replyMs?: number;
-}
-
-/** How far the call to the LLM server has come. */
-interface Outcome {
-  readonly startedAtMs: number;
-  status?: number;
-  answer?: ReturnType<typeof readAnswer>;
-  /** The server's connection failed while the caller was still there. */
-  isBroken?: boolean;
-  isLimited?: boolean;
+  replyMs?: number | undefined;
 }
 
 /** A caller that neither sends its prompt nor reads its answer for this long loses its slot. */
 const stallMs = 120_000;
 
 export async function runCall(call: Call): Promise<void> {
-  const { stream, route, head, model, signal } = call;
+  const { stream, route, head } = call;
   const api = apiOf(route);
   const body = await unlessStalled(
     stream,
@@ -67,102 +62,77 @@ export async function runCall(call: Call): Promise<void> {
   if (request.forbidden !== undefined) return refuse(stream, api, 400, 'AMP-1502', request.forbidden);
   call.onSending();
 
-  const outcome: Outcome = { startedAtMs: Date.now() };
+  const exchange = new ServerExchange(call, request, fields);
+  let cause: FailureCause | undefined;
   try {
-    const { response, answer, isLimited } = await callServer(call, request, fields);
-    const status = response.statusCode!;
-    call.replyMs = Date.now() - outcome.startedAtMs;
-    outcome.status = status;
-    outcome.answer = answer;
-    outcome.isLimited = isLimited;
-    if (isLimited) call.onLimited(Date.now(), readPauseMs(response.headers));
-    // The reply to a wrong key often quotes a part of it.
-    if ([401, 403].includes(status) || (status >= 300 && status < 400)) {
-      response.destroy();
-      return refuse(
-        stream,
-        api,
-        502,
-        'AMP-2704',
-        `The server of ${model.name} answered ${status}. Its owner must check its key and URL.`,
-      );
-    }
-    const paced = isLimited && { [wireHeaders.paced]: 1 };
-    const headers = { ':status': status, ...pickReplyHeaders(api, response.headers), ...paced };
-    await relay(stream, headers, answer.pieces, signal);
+    const reply = await exchange.ask();
+    cause = reply.cause;
+    await passOn(call, reply, exchange);
   } catch (error) {
-    outcome.isBroken = isOpen(stream);
-    const reason = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
-    if (stream.headersSent) {
-      end(stream, encodeURIComponent(`its server stopped answering (${reason})`));
-    } else {
-      refuse(stream, api, 502, 'AMP-2704', `The server of ${model.name} does not answer (${reason}).`, {
-        [wireHeaders.down]: reason === 'ECONNRESET' ? 'ended' : 1,
-      });
-    }
+    if (isOpen(stream)) exchange.noteBreak();
+    cause = reportBreak(call, error as NodeJS.ErrnoException, exchange.used);
   } finally {
-    const { isEnded = false, fault } = outcome.answer?.completion ?? {};
-    call.isComplete = isEnded && fault === undefined && outcome.status! < 300;
-    if (request.kind !== 'count' && !outcome.isLimited) call.used = countUsed(call, request, outcome);
+    const { used } = exchange;
+    const isUnbilled = used.input + used.output === 0 && cause !== undefined && cause.fault !== 'input';
+    call.isComplete = exchange.isComplete;
+    call.replyMs = exchange.replyMs;
+    if (request.kind !== 'count' && !isUnbilled) call.used = used;
   }
 }
 
-function isAnnounced(request: InferenceRequest, { demand }: CallHead): boolean {
-  return isDeepStrictEqual(request.demand, demand);
+function isAnnounced({ demand }: InferenceRequest, head: CallHead): boolean {
+  const { prompt, serviceTier, ...older } = demand;
+  return isDeepStrictEqual(head.demand.prompt === undefined ? older : demand, head.demand);
 }
 
-/** Sends the request, and again as long as its API can adapt it to the server's refusal. */
-async function callServer(call: Call, request: InferenceRequest, fields: RequestFields) {
-  const { route, server, model, allowance, refusedFields, signal } = call;
-  const sent = { ...fields, model: model.name };
-  const prepared = request.api.prepare(sent, {
-    route,
-    provider: model.api,
-    outputMax: allowance.outputMax,
-    refusedFields,
-  });
+async function passOn(call: Call, reply: ServerReply, exchange: ServerExchange): Promise<void> {
+  const { stream, route, model, signal } = call;
+  const { status, cause, pieces } = reply;
 
-  for (;;) {
-    const response = await call.post(server, request, JSON.stringify(sent), signal);
-    const status = response.statusCode!;
-    const refusal = [400, 422, 429].includes(status) ? await readAll(response, requestBytesMax) : undefined;
-    if (refusal !== undefined && status !== 429 && prepared.adapt?.(String(refusal))) continue;
-
-    const isLimited =
-      status === 429 && response.headers['x-should-retry'] !== 'false' && !lacksCredit(refusal!);
-    return { response, isLimited, answer: readAnswer(response, server, request.api, prepared, refusal) };
+  // The reply to a wrong key often quotes a part of it.
+  const isUnauthorized = [401, 403].includes(status) && cause?.fault === 'account';
+  if (isUnauthorized || (status >= 300 && status < 400)) {
+    const why = `The server of ${model.name} answered ${status}. Its owner must check its key and URL.`;
+    const headers = toCauseHeaders({ fault: 'account', isCommon: true, reason: why });
+    return refuse(stream, apiOf(route), 502, 'AMP-2704', why, headers);
   }
+
+  // Without a stated pause, the pacer chooses one.
+  if (cause?.fault === 'rate') call.onLimited(Date.now(), cause.retryAfterMs || undefined);
+
+  const headers = {
+    ':status': status,
+    ...reply.headers,
+    ...(cause && toCauseHeaders(cause)),
+    ...(cause?.fault === 'rate' && { [wireHeaders.paced]: 1 }),
+    ...(cause?.fault === 'service' && { [wireHeaders.down]: 1 }),
+    ...(Array.isArray(pieces) && { [wireHeaders.used]: JSON.stringify(exchange.used) }),
+  };
+  await relay(stream, headers, pieces, signal);
 }
 
-/** OpenAI answers an account without credit with a 429 too, and waiting does not help that. */
-function lacksCredit(refusal: Buffer): boolean {
-  const { code, type } = Object(Object(parseJson(String(refusal))).error);
-  return code === 'insufficient_quota' || type === 'insufficient_quota';
-}
+function reportBreak({ stream, route, model }: Call, error: NodeJS.ErrnoException, used: Used): FailureCause {
+  const reason = error.code ?? error.message;
+  const why = `The server of ${model.name} does not answer (${reason}).`;
+  const cause = { fault: 'service', retryAfterMs: 0, reason: why } as const;
 
-/** The usage that the server has stated, or else an estimate. A server that fails is paid only for what it has sent. */
-function countUsed(
-  { allowance }: Call,
-  { demand, isStream }: InferenceRequest,
-  { startedAtMs, status = 0, answer, isBroken }: Outcome,
-): TokenCounts {
-  const { usage, isUsagePartial, fault, contentCount = 0 } = answer?.completion ?? {};
-  if (usage !== undefined && !isUsagePartial) return usage;
-
-  const hasFailed = isBroken === true || fault !== undefined || status >= 300;
-  if (hasFailed && contentCount === 0) return usage ?? { input: 0, output: 0 };
-
-  const unseen = isStream ? 0 : ((Date.now() - startedAtMs) / 1_000) * unseenTokensPerSecond;
-  const written = Math.ceil(answer?.estimateOutput() || unseen) * Math.sign(demand.answers);
-  const output = allowance.outputMax === undefined ? written : Math.min(written, allowance.output);
-  return { input: hasFailed ? 0 : demand.input, ...usage, output };
+  if (stream.headersSent) {
+    end(stream, encodeURIComponent(`its server stopped answering (${reason})`));
+  } else {
+    refuse(stream, apiOf(route), 502, 'AMP-2704', why, {
+      ...toCauseHeaders(cause),
+      [wireHeaders.down]: reason === 'ECONNRESET' ? 'ended' : 1,
+      [wireHeaders.used]: JSON.stringify(used),
+    });
+  }
+  return cause;
 }
 
 /** The head waits for the first piece, because until then the call can still move to another server. */
 async function relay(
   stream: ServerHttp2Stream,
   head: OutgoingHttpHeaders,
-  pieces: AsyncIterable<string>,
+  pieces: ServerReply['pieces'],
   signal: AbortSignal,
 ): Promise<void> {
   for await (const piece of pieces) {

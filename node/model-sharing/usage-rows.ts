@@ -56,7 +56,8 @@ export class UsageRows {
     if (run !== '') book(this.#changes[detailsBucket], toKey('runs', day, server, payer, agent, model, run));
   }
 
-  flush(): void {
+  /** @param others are stored in the same transaction */
+  flush(others: Parameters<Store['commit']>[0] = []): void {
     const writes = Object.entries(this.#changes).flatMap(([bucket, changes]) =>
       [...changes].map(([key, change]) => {
         const stored = this.#store.get(bucket, key);
@@ -64,9 +65,9 @@ export class UsageRows {
         return { bucket, key, value: sums.calls === 0 ? null : JSON.stringify(sums) };
       }),
     );
-    if (writes.length === 0) return;
+    if (writes.length + others.length === 0) return;
 
-    this.#store.commit([...writes, ...this.#listOutdated()]);
+    this.#store.commit([...writes, ...others, ...this.#listOutdated()]);
     for (const changes of Object.values(this.#changes)) changes.clear();
   }
 

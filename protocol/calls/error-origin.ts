@@ -1,11 +1,8 @@
-/** Where an error arose, which decides whose fault it is. `python/ampmesh/calls/error_origin.py` does the same. */
+/** Where an error arose. `python/ampmesh/calls/error_origin.py` does the same. */
 import { AmpError } from '../errors.ts';
 import { type ErrorOrigin, errorOrigins } from './frames.ts';
 
 const causesMax = 8;
-/** With these statuses, a provider refuses one request, and would refuse it again. */
-const requestStatuses: readonly unknown[] = [400, 413, 422];
-const networkCodes = /^(E(CONN|HOST|NET|NOTFOUND|AI_AGAIN|TIMEDOUT|PIPE)|UND_ERR_)/;
 
 /** The errors of other libraries have no facts. */
 const marked = new WeakMap<object, ErrorOrigin>();
@@ -59,27 +56,10 @@ export function isRepetition(error: unknown): boolean {
   return listCauses(error).some((cause) => cause instanceof AmpError && cause.facts.repeats !== undefined);
 }
 
-export const isProviderFault = (status: number) => status >= 400 && !requestStatuses.includes(status);
-
-/**
- * Marks the error of an LLM call as its provider's, unless the request is at fault.
- * @param isOwnCode it comes from the function of `think`, where only an HTTP status or a network error counts
- */
-export function markProviderFailure(error: unknown, isOwnCode: boolean): unknown {
-  const fields: Readonly<Record<string, unknown>>[] = listCauses(error).map((cause) =>
-    cause instanceof AmpError ? cause.facts : { ...cause },
-  );
-  const status = fields
-    .map((field) => field.status ?? field.statusCode)
-    .find((value) => typeof value === 'number');
-  const isOfNetwork = fields.some(({ code }) => networkCodes.test(String(code)));
-
-  const isProviders = status === undefined ? isOfNetwork || !isOwnCode : isProviderFault(status);
-  return isProviders && originOf(error) === undefined ? markOrigin(error, 'llm') : error;
-}
-
 export function listCauses(error: unknown): readonly Error[] {
   const causes: Error[] = [];
-  for (let one = error; one instanceof Error && causes.length < causesMax; one = one.cause) causes.push(one);
+  for (let link = error; link instanceof Error && causes.length < causesMax; link = link.cause) {
+    causes.push(link);
+  }
   return causes;
 }

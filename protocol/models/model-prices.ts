@@ -4,7 +4,7 @@ import * as z from 'zod';
 const amount = z.number().min(0).max(1e9);
 
 /** Per million tokens. A kind of token without a price costs as much as other input or output. */
-export const modelPriceSchema = z.object({
+export const modelRatesSchema = z.object({
   in: amount,
   out: amount,
   cacheRead: amount.optional(),
@@ -12,6 +12,16 @@ export const modelPriceSchema = z.object({
   /** For an hour or longer. @default cacheWrite */
   cacheWriteLong: amount.optional(),
   reasoning: amount.optional(),
+});
+export type ModelRates = z.infer<typeof modelRatesSchema>;
+
+export const modelPriceSchema = modelRatesSchema.extend({
+  /** The rates for a whole call whose prompt has more than `above` tokens, in ascending order. */
+  tiers: z.array(modelRatesSchema.extend({ above: amount })).max(8).optional(),
+  /** By service tier: the factor of all rates. @default `usualFactors` */
+  serviceTiers: z.record(z.string().max(32), amount).optional(),
+  /** It comes from a catalogue, and not from the model's owner. */
+  isListed: z.boolean().optional(),
 });
 export type ModelPrice = z.infer<typeof modelPriceSchema>;
 
@@ -23,37 +33,62 @@ export interface TokenCounts {
   readonly cacheWrite?: number;
   readonly cacheWriteLong?: number;
   readonly reasoning?: number;
+  /** The one that the reply states, unless it is the usual one. */
+  readonly serviceTier?: string | undefined;
+}
+
+type CallSize = Pick<TokenCounts, 'input' | 'serviceTier'>;
+
+/** OpenAI's, for most of its models. */
+const usualFactors: Readonly<Record<string, number>> = { flex: 0.5, priority: 2, fast: 2 };
+const optionalRates = ['cacheRead', 'cacheWrite', 'cacheWriteLong', 'reasoning'] as const;
+
+function findRates(price: ModelPrice, { input, serviceTier = '' }: CallSize) {
+  const factors = new Map(Object.entries(price.serviceTiers ?? usualFactors));
+  return {
+    rates: price.tiers?.findLast(({ above }) => input > above) ?? price,
+    factor: factors.get(serviceTier) ?? 1,
+  };
 }
 
 export function costOfTokens(price: ModelPrice | undefined, counts: TokenCounts): number {
   if (price === undefined) return 0;
 
+  const { rates, factor } = findRates(price, counts);
   const { input, output, cacheRead = 0, cacheWrite = 0, cacheWriteLong = 0, reasoning = 0 } = counts;
   const millionths =
-    Math.max(0, input - cacheRead - cacheWrite - cacheWriteLong) * price.in +
-    cacheRead * (price.cacheRead ?? price.in) +
-    cacheWrite * (price.cacheWrite ?? price.in) +
-    cacheWriteLong * (price.cacheWriteLong ?? price.cacheWrite ?? price.in) +
-    Math.max(0, output - reasoning) * price.out +
-    reasoning * (price.reasoning ?? price.out);
-  return millionths / 1e6;
+    Math.max(0, input - cacheRead - cacheWrite - cacheWriteLong) * rates.in +
+    cacheRead * (rates.cacheRead ?? rates.in) +
+    cacheWrite * (rates.cacheWrite ?? rates.in) +
+    cacheWriteLong * (rates.cacheWriteLong ?? rates.cacheWrite ?? rates.in) +
+    Math.max(0, output - reasoning) * rates.out +
+    reasoning * (rates.reasoning ?? rates.out);
+  return (millionths * factor) / 1e6;
 }
 
-/** The owner's price comes before the cost that a gateway states, because it may be in another currency. */
+/** The owner's price comes first, because it may be in another currency. Then the cost that a gateway states, and then a listed price. */
 export function findCost(
   price: ModelPrice | undefined,
   counts: TokenCounts | undefined,
   stated: number | undefined,
 ): number | undefined {
-  return price !== undefined && counts !== undefined ? costOfTokens(price, counts) : stated;
+  if (price === undefined || counts === undefined) return stated;
+  return (price.isListed ? stated : undefined) ?? costOfTokens(price, counts);
 }
 
-/** The most that a token of input and of output can cost. */
-export function toHighestPrice(price: ModelPrice = { in: 0, out: 0 }): ModelPrice {
-  const { cacheRead = 0, cacheWrite = 0, cacheWriteLong = 0, reasoning = 0 } = price;
+/**
+ * The most that a token of input and of output can cost in such a call. A provider may refuse a cheaper service tier.
+ * @param writesCache false if the prompt is taken to be uncached
+ */
+export function toHighestPrice(price: ModelPrice | undefined, call: CallSize, writesCache = true): ModelRates {
+  if (price === undefined) return { in: 0, out: 0 };
+
+  const { rates, factor } = findRates(price, call);
+  const { cacheRead = 0, cacheWrite = 0, cacheWriteLong = 0, reasoning = 0 } = rates;
+  const highestIn = writesCache ? Math.max(rates.in, cacheRead, cacheWrite, cacheWriteLong) : rates.in;
   return {
-    in: Math.max(price.in, cacheRead, cacheWrite, cacheWriteLong),
-    out: Math.max(price.out, reasoning),
+    in: Math.max(1, factor) * highestIn,
+    out: Math.max(1, factor) * Math.max(rates.out, reasoning),
   };
 }
 
@@ -64,11 +99,22 @@ export function completePrice(
 ): ModelPrice | undefined {
   if (own === undefined || known === undefined) return own ?? known;
 
-  const price = { ...own };
-  for (const kind of ['cacheRead', 'cacheWrite', 'cacheWriteLong', 'reasoning'] as const) {
-    const base = kind === 'reasoning' ? 'out' : 'in';
-    if (known[kind] === undefined || known[base] === 0) continue;
-    price[kind] ??= Number(((known[kind] / known[base]) * own[base]).toPrecision(6));
+  const convert = (rate: number, base: 'in' | 'out') => Number(((rate / known[base]) * own[base]).toPrecision(6));
+  function complete<Rates extends ModelRates>(rates: Rates, from: ModelRates): Rates {
+    for (const kind of optionalRates) {
+      const base = kind === 'reasoning' ? 'out' : 'in';
+      if (from[kind] !== undefined && known![base] > 0) rates[kind] ??= convert(from[kind], base);
+    }
+    return rates;
   }
-  return price;
+
+  const { tiers = [], serviceTiers } = known;
+  const converted = tiers.map((tier) =>
+    complete({ above: tier.above, in: convert(tier.in, 'in'), out: convert(tier.out, 'out') }, tier),
+  );
+  return {
+    ...(tiers.length > 0 && known.in * known.out > 0 && { tiers: converted }),
+    ...(serviceTiers && { serviceTiers }),
+    ...complete({ ...own }, known),
+  };
 }

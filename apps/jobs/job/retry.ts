@@ -1,5 +1,6 @@
 /** Bounded retries with growing delays. */
 
+import { deadlineIn, readWorkScope } from '../../../client/internal.ts';
 import { retryWhile } from '../../../client/internal.ts';
 import { BudgetUsedUp } from './member/member-budget.ts';
 
@@ -9,7 +10,8 @@ export function withRetries<T>(
   attempt: () => Promise<T>,
   onFailure?: (error: unknown) => void,
 ): Promise<T> {
-  return retryWhile((error) => !(error instanceof BudgetUsedUp), { signal }, attempt, onFailure);
+  const limits = { signal, deadlineAt: deadlineIn(readWorkScope()) };
+  return retryWhile((error) => !(error instanceof BudgetUsedUp), limits, attempt, onFailure);
 }
 
 /** Returns the message of an error or any other thrown value. */

@@ -1,5 +1,6 @@
 /** The kind of agent that a YAML file describes: one driven by an LLM. */
 
+import { AmpError } from '../../../protocol/errors.ts';
 import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -73,10 +74,10 @@ export async function openModelKind(
     const check = () => findTrouble({ ...choice, headers }, key);
     checks.push(check);
     void check().then((trouble) => trouble !== undefined && warn(trouble));
-    if (file.budget.cost !== undefined && choice.price === undefined) {
-      warn(
-        `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,
-      );
+    if (file.budget.cost !== undefined && model.hosted && model.price === undefined) {
+      const what = `budget.cost cannot limit ${choice.name}, because it is hosted and has no price.`;
+      const todo = 'Give it a `price`, such as { in: 0.15, out: 0.60 }, or limit `tokens` instead.';
+      throw new AmpError('AMP-1502', what, {}, undefined, todo);
     }
   }
   const workspace = file.workspace && (await openWorkspace(file, path));

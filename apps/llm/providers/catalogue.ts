@@ -25,8 +25,11 @@ export async function lookUpModel(
   if (api === undefined && !url.startsWith('https:')) return {};
   const { calcPrice } = await import('@pydantic/genai-prices');
   const usage = { input_tokens: 1_000, output_tokens: 1_000 };
-  const calculate = () =>
-    calcPrice(usage, name.replace(/^models\//, ''), api ? { providerId: api } : { providerApiUrl: url });
+  const calculate = (serviceTier?: string) =>
+    calcPrice(usage, name.replace(/^models\//, ''), {
+      ...(api ? { providerId: api } : { providerApiUrl: url }),
+      ...(serviceTier && { priceContext: { service_tier: serviceTier } }),
+    });
   const found = calculate();
   // The library guesses the provider from the model's name if it does not know the address.
   if (found === null || (api === undefined && !new RegExp(found.provider.api_pattern).test(url))) {
@@ -34,13 +37,36 @@ export async function lookUpModel(
   }
   const window = found.model.context_window ?? (api && unknownWindowTokens);
   const perMillion = (price: number) => Number((price * 1_000).toPrecision(6));
-  function readRate(name: string): number | undefined {
+  function readRate(name: string, promptTokens = 0): number | undefined {
     const rate = (calculate() ?? found!).model_price[name];
-    return typeof rate === 'object' ? rate.base : rate;
+    if (typeof rate !== 'object') return rate;
+    return rate.tiers.findLast(({ start }) => promptTokens > start)?.price ?? rate.base;
   }
+
+  const starts = Object.values(found.model_price).flatMap((rate) =>
+    typeof rate === 'object' ? rate.tiers.map(({ start }) => start) : [],
+  );
+  const tiers = [...new Set(starts)]
+    .sort((a, b) => a - b)
+    .map((above) => ({
+      above,
+      in: readRate('input_mtok', above + 1) ?? 0,
+      out: readRate('output_mtok', above + 1) ?? 0,
+      cacheRead: readRate('cache_read_mtok', above + 1),
+      cacheWrite: readRate('cache_write_mtok', above + 1),
+      cacheWriteLong: readRate('cache_write_1h_mtok', above + 1),
+      reasoning: readRate('output_reasoning_mtok', above + 1),
+    }));
+
+  const factors = (found.model.price_variants ?? [])
+    .map(({ when }) => when.service_tier)
+    .filter((tier) => typeof tier === 'string')
+    .map((tier) => [tier, Number((calculate(tier)!.total_price / found.total_price).toPrecision(4))]);
   return {
     ...(window && { window: Math.min(window, windowTokensMax) }),
     price: {
+      ...(tiers.length > 0 && { tiers }),
+      ...(factors.length > 0 && found.total_price > 0 && { serviceTiers: Object.fromEntries(factors) }),
       get in() {
         return perMillion((calculate() ?? found).input_price);
       },

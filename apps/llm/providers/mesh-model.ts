@@ -1,5 +1,6 @@
 /** A shared model of the mesh as an agent's LLM. Its calls go through the `/v1` of the agent's node. */
 
+import { causeOf } from '../../../protocol/calls/index.ts';
 import { fetchModels, type OpenAiAccess } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
@@ -28,9 +29,11 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
   /** The usable servers of each matching model, the best model first. */
   async function find(readers?: readonly string[]): Promise<SharedModel[][]> {
     if (listed === undefined || Date.now() - listed.atMs > freshMs) {
-      listed = { atMs: Date.now(), models: fetchModels(access()) };
+      listed = { atMs: Date.now(), models: fetchModels(access(), { wantsDown: true }) };
     }
-    const matching = matchModels(await listed.models, choice.name).filter(({ mayCall }) => mayCall);
+    const callable = matchModels(await listed.models, choice.name).filter(({ mayCall }) => mayCall);
+    // A call waits for a server that is down only if no other is up.
+    const matching = callable.every(({ isDown }) => isDown) ? callable : callable.filter(({ isDown }) => !isDown);
     best = matching[0];
     const usable = matching.filter((server) => readers?.includes(toReaderKey(server)) ?? true);
     return [...Map.groupBy(usable, ({ name }) => name).values()];
@@ -71,7 +74,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
       throw new AmpError(
         'AMP-1507',
         'No shared model that may take this call is online.',
-        {},
+        { cause: { fault: 'service' } },
         undefined,
         sharedModelAdvice,
       );
@@ -141,7 +144,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
 /** A provider also lists models that an account may not use. After its refusal, only its own other models are tried. */
 function mayTryOther(error: unknown, first: string, other: string): boolean {
   if (!(error instanceof AmpError) || error.facts.isOverGrant) return false;
-  if (/AMP-270\d/.test(error.what)) return true;
+  if ((causeOf(error)?.fault ?? 'input') !== 'input') return true;
 
   const api = recogniseChatModel(first)?.api;
   return error.facts.isFinal === true && api !== undefined && api === recogniseChatModel(other)?.api;

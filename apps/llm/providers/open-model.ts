@@ -3,8 +3,12 @@
  * client libraries are loaded only here, so that other commands start quickly.
  */
 
+import { type ModelAnswer } from '../agent/index.ts';
+import { classifyRefusal, type ProviderReply } from '../../../protocol/models/provider-refusals.ts';
+import { causeOfReply } from '../../../protocol/models/reply-cause.ts';
+import { type FailureCause } from '../../../protocol/calls/index.ts';
 import * as z from 'zod';
-import { readRetryAfter, toCallHeaders } from '../../../client/internal.ts';
+import { toCallHeaders } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
@@ -191,7 +195,7 @@ export async function openModel(
         throw failed(choice, key, `failed: ${reasonOf(error)}`, error.facts);
       }
       if (!ai.APICallError.isInstance(error)) throw failed(choice, key, `failed: ${reasonOf(error)}`, {});
-      const { statusCode, isRetryable, responseHeaders, responseBody = '' } = error;
+      const { statusCode, responseHeaders, responseBody = '' } = error;
       if (
         isSchemaSent &&
         (statusCode === 400 || statusCode === 422) &&
@@ -231,16 +235,15 @@ export async function openModel(
       ) {
         refusesTools = true;
       }
-      const retryAfterMs =
-        (Number(responseHeaders?.['retry-after-ms']) || undefined) ??
-        readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ??
-        readRetryInfo(responseBody);
+      const readHeader = (name: string) => responseHeaders?.[name];
+      const cause = findCause(statusCode, { body: hideSecrets(choice, key, responseBody), readHeader }, !!shared);
       const facts = {
-        ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
-        ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
-        ...(statusCode === overGrantStatus && { isOverGrant: true }),
+        cause,
+        ...(cause.retryAfterMs === undefined ? { isFinal: true } : { retryAfterMs: cause.retryAfterMs }),
+        ...(statusCode === overGrantStatus && !cause.isCommon && { isOverGrant: true }),
         // The server works, but not for this prompt.
-        ...([400, 413, 422].includes(statusCode ?? 0) ? { isRefused: true } : { origin: 'llm' }),
+        ...(cause.isRefused ? { isRefused: true } : { origin: 'llm' }),
+        billed: readBilled(readHeader(modelHeaders.bill)),
       };
       const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
       const unreached =
@@ -380,29 +383,45 @@ function hintOfAddress(url: string): string {
   return /\/v\d+\/?$/.test(url) ? '' : `. Is it ${right}?`;
 }
 
-/** Gemini gives the delay in the error body, as a `google.rpc.RetryInfo`. */
-function readRetryInfo(body: string): number | undefined {
-  const seconds = /"retryDelay":\s*"(\d+(?:\.\d+)?)s"/.exec(body)?.[1];
-  return seconds === undefined ? undefined : Math.ceil(Number(seconds) * 1_000);
+/** A shared model's node has classified the reply. Without a status, no server has answered. */
+function findCause(
+  status: number | undefined,
+  reply: Omit<ProviderReply, 'status'>,
+  isShared: boolean,
+): FailureCause {
+  if (status === undefined) return { fault: isShared ? 'mesh' : 'service', retryAfterMs: 0 };
+  if (status < 300) return { fault: 'service', retryAfterMs: 0 };
+  return isShared ? causeOfReply(status, reply.readHeader) : classifyRefusal({ ...reply, status });
+}
+
+/** What a shared model's node has booked for a failed call. */
+function readBilled(header: string | undefined): ModelAnswer | undefined {
+  const { tokens } = JSON.parse(header ?? '{}');
+  return tokens && { text: '', tokenCount: tokens, writtenCount: tokens };
+}
+
+function hideSecrets({ headers = {} }: ModelChoice, key: string | undefined, text: string): string {
+  // Short header values are ordinary words, not secrets.
+  const secrets = [...(key ? [key] : []), ...Object.values(headers).filter((value) => value.length >= 8)];
+  return secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
 }
 
 export const sharedModelAdvice = 'Run `ampmesh models` to see the state of its server.';
 
 /** Builds the error for a failed call. It omits the cause and redacts the API key, which some servers echo. */
 function failed(
-  { url, name, headers = {} }: ModelChoice,
+  choice: ModelChoice,
   key: string | undefined,
   what: string,
   facts: Readonly<Record<string, unknown>>,
 ): AmpError {
+  const { url, name } = choice;
   const isShared = name.startsWith(meshModelPrefix);
   const where = isShared ? '' : ` at ${url}`;
   const said = `The model ${name}${where} ${what}`.replace(/[^.]$/, '$&.');
-  // Short header values are ordinary words, not secrets.
-  const secrets = [...(key ? [key] : []), ...Object.values(headers).filter((value) => value.length >= 8)];
   return new AmpError(
     'AMP-1507',
-    secrets.reduce((text, secret) => text.replaceAll(secret, '***'), said),
+    hideSecrets(choice, key, said),
     facts,
     undefined,
     isShared ? sharedModelAdvice : undefined,

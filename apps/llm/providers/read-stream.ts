@@ -1,4 +1,5 @@
 /** Reads the SDK's stream of one call into an answer. */
+import { type FailureCause } from '../../../protocol/calls/index.ts';
 import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
 import { apiOf, createReplyReader, explainNoAnswer } from '../../../protocol/models/apis/index.ts';
 import type { ModelAnswer, ModelRequest, ToolCall } from '../agent/index.ts';
@@ -9,7 +10,7 @@ const answerLengthMax = 8_000_000;
 /** The reply has ended, but is no answer. */
 export class NoAnswerError extends Error {
   /** `billed` is what it has used. With `isFinal`, asking again would not help. */
-  readonly facts: { readonly billed: ModelAnswer; readonly isFinal?: true; readonly isRefused?: true };
+  readonly facts: { readonly billed: ModelAnswer; readonly isFinal?: true; readonly isRefused?: true; readonly cause?: FailureCause };
 
   constructor(message: string, facts: NoAnswerError['facts']) {
     super(message);
@@ -58,7 +59,10 @@ export async function readStream(
     const billed = { text: '', ...end };
     if (part.finishReason === 'content-filter') completion.isFiltered = true;
     const problem = explainNoAnswer(completion);
-    if (problem !== undefined) throw new NoAnswerError(problem, { billed, isFinal: true, isRefused: true });
+    if (problem !== undefined) {
+      const cause = { fault: 'input', isRefused: true } as const;
+      throw new NoAnswerError(problem, { billed, cause, isFinal: true, isRefused: true });
+    }
     if (!isKnownFinish(part.finishReason, part.rawFinishReason)) {
       throw new NoAnswerError(`its answer is incomplete (finish reason: ${part.rawFinishReason ?? 'none'})`, {
         billed,

@@ -1,6 +1,6 @@
 /** The settings of a shared model server and of a shared MCP server. */
 import * as z from 'zod';
-import { modelPriceSchema } from '../../../protocol/models/model-prices.ts';
+import { modelRatesSchema } from '../../../protocol/models/model-prices.ts';
 import { audienceListSchema } from '../../documents/host/audience-file.ts';
 import { modelShape, toolShape } from '../agent-file/agent-fields.ts';
 
@@ -26,7 +26,7 @@ export const modelShareSchema = z.strictObject({
   personBudget: limit.optional(),
   per: z.enum(['day', 'month']).optional(),
   // These replace what the server states.
-  price: z.strictObject(modelPriceSchema.shape).optional(),
+  price: z.strictObject(modelRatesSchema.shape).optional(),
   window: modelShape.window,
   hosted: modelShape.hosted,
 });

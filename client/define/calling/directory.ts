@@ -90,7 +90,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     const listed = near.map(({ name, skill, description }) => `${name} (${skill ?? description})`);
     const hint = near.length === 0 ? '' : ` The nearest: ${listed.join(', ')}.`;
     const todo = 'Start such an agent, or use words of its description. An agent never finds itself.';
-    return new AmpError('AMP-1406', `${what}${hint}`, {}, undefined, todo);
+    return new AmpError('AMP-1406', `${what}${hint}`, { outcome: 'not-started' }, undefined, todo);
   }
 
   async function skillNotFound({

@@ -1,4 +1,5 @@
 /** What the handlers of a defined agent have in their scope beyond its terms: a slot, a journal, a user and a listener. */
+import { causeOf, listCauses, markCause } from '../../../protocol/calls/index.ts';
 import { markOrigin, type Origin, originOf } from '../../../protocol/calls/index.ts';
 import type { Place, TextConsent } from '../../calls/index.ts';
 import type { RunReporter } from '../../request/index.ts';
@@ -77,8 +78,8 @@ interface HandlerLife extends WorkLife {
   hasHadCost?: boolean;
   /** A budget has refused a call of `modelClient`. */
   refusal?: Error;
-  /** The provider has failed the latest one. */
-  isLlmDown?: boolean;
+  /** The error of its latest wait for an LLM or an agent, until it begins another. */
+  lastFailure?: unknown;
 }
 
 export interface Scope extends ScopeTerms {
@@ -102,8 +103,16 @@ export async function runToEnd<Value>(scope: Scope, handler: () => Value): Promi
     const value = await runInScope(scope, handler);
     if (scope.life.refusal === undefined) return value;
   } catch (error) {
-    if (scope.life.isLlmDown && originOf(error) === undefined) markOrigin(error, 'llm');
+    inheritFailure(error, scope.life.lastFailure);
     if (scope.life.refusal === undefined) throw error;
   }
   throw scope.life.refusal;
+}
+
+/** A handler or its framework may throw an error of its own in place of a failed call's. */
+function inheritFailure(error: unknown, failure: unknown): void {
+  if (causeOf(error) !== undefined || listCauses(error).includes(failure as Error)) return;
+
+  markCause(error, causeOf(failure));
+  if (originOf(failure) === 'llm' && originOf(error) === undefined) markOrigin(error, 'llm');
 }

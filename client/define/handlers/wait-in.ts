@@ -25,11 +25,13 @@ export async function waitIn<Value>(
   life.hasAskedOthers ||= isAsking;
   if (isAsking) life.askingCount = (life.askingCount ?? 0) + 1;
   life.hasHadCost ||= isCostly;
+  if (isAsking) life.lastFailure = undefined;
   if (isCostly) scope.onCost?.(wait, true);
   try {
     return await ((place && scope.place?.[place]?.(wait)) ?? wait());
   } catch (error) {
     life.hasFailedWait ||= isAsking;
+    if (isAsking) life.lastFailure = error;
     throw error;
   } finally {
     life.waitCount--;

@@ -1,5 +1,6 @@
 /** Runs one skill for one request, however that arrived: checks the caller and the input, waits for a place, and checks the output. */
 
+import { causeOf, markCause } from '../../../protocol/calls/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../../protocol/budget/amount.ts';
 import { markOrigin, originOf, outliveAccount, toScopeTerms } from '../../../protocol/calls/index.ts';
@@ -432,7 +433,9 @@ function toReported({ errors = [] }: SkillInit, error: unknown): Error {
   const message = maskSecrets(
     error instanceof AmpError ? error.what : String(Object(error).message ?? error),
   );
-  if (declared !== undefined) return new ReportedError(declared.name, message, fields);
+  if (declared !== undefined) {
+    return markCause(new ReportedError(declared.name, message, fields), causeOf(error));
+  }
   const { name = 'Error', constructor: own } = Object(error);
   const className = name === 'Error' && error instanceof Error ? own.name : String(name);
   const reported = Object.assign(new ReportedError(className, message, fields.data), { cause: error });

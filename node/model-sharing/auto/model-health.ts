@@ -1,6 +1,7 @@
 /** Remembers which models fail. A failure makes the router avoid a model for a while, and is no evidence on its accuracy. */
+import { pauseMsMax } from '../../../protocol/models/provider-refusals.ts';
 import { BoundedCache } from '../../adapters/bounded-cache.ts';
-import { restMsMax, shortLimitMs } from '../forwarded-reply.ts';
+import { shortLimitMs } from '../forwarded-reply.ts';
 
 /** A model that is down or overloaded is asked last for this long. The time doubles while it keeps failing. */
 const restMs = { first: 1_000, max: 10_000 } as const;
@@ -34,7 +35,7 @@ export function createModelHealth(onProblem: (problem: string) => void) {
 
   function rest(model: string, ms: number, isUnavailable: boolean): void {
     const state = stateOf(model);
-    state.restsUntilMs = Math.max(state.restsUntilMs, Date.now() + Math.min(restMsMax, ms));
+    state.restsUntilMs = Math.max(state.restsUntilMs, Date.now() + Math.min(pauseMsMax, ms));
     if (isUnavailable) state.unavailableUntilMs = state.restsUntilMs;
   }
 
@@ -55,7 +56,7 @@ export function createModelHealth(onProblem: (problem: string) => void) {
     isResting,
     /** Its own conversations try it last too. */
     isUnavailable: (model: string) => Date.now() < stateOf(model).unavailableUntilMs,
-    lateAfterMs: (model: string) => Math.min(restMsMax, lateFactor * stateOf(model).slowestMs),
+    lateAfterMs: (model: string) => Math.min(pauseMsMax, lateFactor * stateOf(model).slowestMs),
 
     noteSuccess(model: string, firstContentMs: number): void {
       const state = stateOf(model);

@@ -1,4 +1,5 @@
 /** OpenAI's chat completions, with the text completions and embeddings that have the same usage and errors. */
+import { withServiceTier } from './common-fields.ts';
 import { maxTokensRefusal } from '../shared-models.ts';
 import {
   addCall,
@@ -59,7 +60,7 @@ export const chatCompletions: ModelApi = {
     return (event) => {
       completion.id ??= textOf(event.id);
       completion.model ??= textOf(event.model);
-      completion.usage = readUsage(event.usage) ?? completion.usage;
+      completion.usage = withServiceTier(readUsage(event.usage), event.service_tier) ?? completion.usage;
       completion.cost = readCost(event.usage) ?? completion.cost;
       if (event.error || event.type === 'error') completion.fault ??= readFault(event.error || event);
       for (const choice of listOf(event.choices)) readChoice(completion, choice, { addText, addPiece });

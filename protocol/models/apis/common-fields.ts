@@ -1,4 +1,5 @@
 /** Reads the fields that all APIs share, and those that servers such as llama.cpp accept on every route. */
+import { type TokenCounts } from '../model-prices.ts';
 import type { Completion, Json, Prompt, PromptMessage, PromptPart, RequestFields } from './model-api.ts';
 
 const limitFields = ['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'] as const;
@@ -31,6 +32,7 @@ export function readCommonFacts(fields: RequestFields) {
     cacheKey: textOf(fields.prompt_cache_key),
     isStream: fields.stream === true,
     isBackground: fields.service_tier === 'flex',
+    serviceTier: textOf(fields.service_tier),
     forbidden: findForbiddenField(fields),
   };
 }
@@ -93,6 +95,12 @@ export function toPrompt(instructions: unknown, messages: readonly PromptMessage
   const first = given ? undefined : messages.find(({ role }) => role === 'system' || role === 'developer');
   const system = given ?? first?.parts.find((part) => part.type === 'text')?.content;
   return { system, messages: messages.filter((message) => message !== first) };
+}
+
+/** Adds the service tier that a reply states to its usage, because the price follows it. */
+export function withServiceTier(usage: TokenCounts | undefined, stated: unknown): TokenCounts | undefined {
+  const isUsual = !isText(stated) || ['default', 'standard', 'auto'].includes(stated);
+  return isUsual || usage === undefined ? usage : { ...usage, serviceTier: stated };
 }
 
 export function readCost(usage: Json): number | undefined {

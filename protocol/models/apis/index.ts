@@ -36,10 +36,20 @@ export {
   type ReplyReader,
 } from './read-reply.ts';
 
+export { writeChatCompletion } from './write-chat-completion.ts';
+
 type HttpHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 
 const apis = [chatCompletions, responses, messages];
 const commonReplyHeaders = ['content-type', 'retry-after', 'retry-after-ms', 'x-should-retry'];
+
+/** LiteLLM states the cost of a reply that is not streamed in this header. */
+export const costHeader = 'x-litellm-response-cost';
+
+export function readGatewayCost(header: unknown, isWhole: boolean): number | undefined {
+  const cost = isWhole ? Number.parseFloat(String(header)) : Number.NaN;
+  return cost >= 0 && cost < Infinity ? cost : undefined;
+}
 
 /** The API of a path below `/v1`. Paths such as `/models` have the errors of chat completions. */
 export function apiOf(route: string): ModelApi {

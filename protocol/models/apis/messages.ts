@@ -169,7 +169,7 @@ function readEnd(completion: Completion, event: Json, message: Json): void {
 
   const error = event.error || event;
   const status = [...errorTypes].find(([, type]) => type === error.type)?.[0] ?? 502;
-  completion.fault ??= { status, message: describeError(error) };
+  completion.fault ??= { status, message: describeError(error), error };
 }
 
 /** `input_tokens` leaves out the cached tokens, and all sums leave out compactions. */

@@ -63,6 +63,7 @@ export interface RequestFacts {
   readonly answers: number;
   readonly isStream: boolean;
   readonly isBackground: boolean;
+  readonly serviceTier: string | undefined;
   /** Why the request would escape the owner's limits. */
   readonly forbidden: string | undefined;
 }
@@ -71,6 +72,8 @@ export interface RequestFacts {
 export interface Fault {
   readonly status: number;
   readonly message: string;
+  /** As the provider has sent it. */
+  readonly error?: Json;
 }
 
 /** What has been read of a reply so far. Of several choices, `text` and `calls` are the first one's. */

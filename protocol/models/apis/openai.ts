@@ -4,9 +4,7 @@ import { describeError, tokensOf } from './common-fields.ts';
 import type { Fault, Json, ModelApi } from './model-api.ts';
 
 const statusByCode = new Map<unknown, number>([
-  [429, 429],
   ['rate_limit_exceeded', 429],
-  [400, 400],
   ['invalid_request_error', 400],
   ['invalid_prompt', 400],
   ['invalid_encrypted_content', 400],
@@ -24,8 +22,10 @@ export const openAi = {
 } satisfies Partial<ModelApi>;
 
 export function readFault(error: Json): Fault {
-  const status = statusByCode.get(error.code) ?? statusByCode.get(error.type) ?? 502;
-  return { status, message: describeError(error) };
+  // OpenRouter and vLLM state the status as the code.
+  const stated = error.code >= 400 && error.code < 600 ? Number(error.code) : undefined;
+  const status = stated ?? statusByCode.get(error.code) ?? statusByCode.get(error.type) ?? 502;
+  return { status, message: describeError(error), error };
 }
 
 /** Compatible servers mix the names of both APIs. Cached and reasoning tokens are included in the sums. */

@@ -1,4 +1,5 @@
 /** OpenAI's Responses API. */
+import { withServiceTier } from './common-fields.ts';
 import {
   addCall,
   isText,
@@ -116,7 +117,7 @@ function readResponse(completion: Completion, response: Json, addText: (delta: s
     completion.id = response.id;
     completion.accountState.push(response.id);
   }
-  completion.usage = readUsage(response.usage) ?? completion.usage;
+  completion.usage = withServiceTier(readUsage(response.usage), response.service_tier) ?? completion.usage;
   completion.model ??= textOf(response.model);
   completion.cost = readCost(response.usage) ?? completion.cost;
   if (response.incomplete_details?.reason === 'content_filter') completion.isFiltered = true;

@@ -63,6 +63,6 @@ function findDemand(
 ): CallDemand {
   const input = bytesPerToken * readCount + imageTokens * imageCount;
   const output = maxTokens ?? answerTokensOf(window);
-  const cost = costOfTokens(toHighestPrice(price), { input, output });
+  const cost = costOfTokens(toHighestPrice(price, { input }), { input, output });
   return { tokens: input + output, cost, promptTokens: readCount };
 }

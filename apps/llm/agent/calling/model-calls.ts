@@ -3,6 +3,7 @@
  * usage.
  */
 
+import { causeOf, type FailureCause } from '../../../../protocol/calls/index.ts';
 import { readWorkScope } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
@@ -175,6 +176,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     let streamed = '';
     let answer: ModelAnswer | undefined;
     let isFailed = true;
+    let cause: FailureCause | undefined;
     try {
       wanted.onStart?.();
       answer = await model.call({
@@ -202,6 +204,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       const shortfall = error instanceof AmpError && error.facts.isOverGrant === true && fallShort();
       if (shortfall) throw shortfall;
 
+      cause = causeOf(error);
       // A refused or filtered reply is billed too.
       if (error instanceof AmpError) answer ??= error.facts.billed as ModelAnswer | undefined;
       if (!signal.aborted) restsUntilMs.set(keyOf(model), Date.now() + restMs);
@@ -220,7 +223,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       endCall?.();
       if (answer !== undefined) callContext.thought?.spend({ calls: 1, ...used });
       else if (signal.aborted || streamed !== '') callContext.thought?.spend({ calls: 1 });
-      else callContext.thought?.withdraw();
+      else callContext.thought?.withdraw(cause);
       settle(
         used.tokens === 0
           ? undefined
