@@ -99,6 +99,8 @@ export class BatchBudget implements AccountPool {
     this.#largestCall = maxSpent(this.#largestCall ?? call, call);
   }
 
+  noteOutage(): void {}
+
   noteUnstated(kind: SizeKind): void {
     if (this.#limit[kind] !== undefined) this.unstated = kind;
   }

@@ -1,5 +1,6 @@
 /** The long-polling requests of one queue: workers waiting for tasks, and clients waiting for results. */
 
+import { hasMissedDeadline } from './task-record.ts';
 import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
 import type { ClaimTerms, QueueStateMachine } from './queue-state.ts';
 import type { QueueWith } from './requests.ts';
@@ -119,7 +120,8 @@ export class WaitingCalls {
       else if (task.endedAt !== undefined) {
         const { state, reason, isDegraded, fencing } = task;
         const result = state === 'done' ? this.#book.rows.readPayload(id, `result-${fencing}`) : {};
-        page.add({ id, state, reason, isDegraded, ...result } satisfies TaskEnded);
+        const isLate = hasMissedDeadline(task) || undefined;
+        page.add({ id, state, reason, isDegraded, isLate, ...result } satisfies TaskEnded);
       }
     }
     return page.items;

@@ -122,7 +122,7 @@ const descriptions: Descriptions = {
   'budget.calls': 'Maximum number of LLM calls.',
   'budget.tokens': 'Maximum number of LLM tokens.',
   'budget.cost':
-    'Maximum cost of LLM calls and tool calls. A model or tool without a `price` counts as free, unless the mesh or the built-in catalogue of hosted models has a price for it.',
+    'Maximum cost of LLM calls and tool calls. A hosted model needs a `price`, unless the mesh or the built-in catalogue has one. A local model or a tool without one counts as free.',
   'budget.per':
     'When the budget resets: `day` (at midnight UTC), `job` (for each job or task) or `ever` (never). The default is `day`.',
   'budget.callsAtOnce': 'Maximum number of LLM calls that the agent makes at the same time.',

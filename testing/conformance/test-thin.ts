@@ -9,7 +9,7 @@ import { declareSkill, startKitAgent, step, type TeamRun, testBallot, testBid } 
 const injectedPrefix = 'kit-';
 const usedUp = {
   code: 'AMP-2102',
-  message: "AMP-2102 The coalition's budget is used up.",
+  message: "AMP-2102 The request's budget is used up.",
   facts: { isFinal: true },
 };
 

@@ -1,5 +1,6 @@
 /** Has a coalition run several skills as its parts. */
 
+import { causeOf } from '../../../protocol/calls/index.ts';
 import type { Origin } from '../../../protocol/calls/index.ts';
 import { originOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -200,7 +201,7 @@ async function runForOrigin(
 
   const result = end.value;
   for (const outcome of resumed) {
-    if (outcome.status === 'rejected') result.failures.add(describeCause(outcome.reason));
+    if (outcome.status === 'rejected') result.failures.set(describeCause(outcome.reason), outcome.reason);
   }
   const absent = (await new Replies(agent, result.missing).listMissing()).map(describeMissing);
   if (workers.some(({ isAmongMore }) => isAmongMore)) {
@@ -214,7 +215,7 @@ async function runForOrigin(
   const done = collectResults(parts, records, failure, usage, writeReceipt(caller, goal, parts, records));
 
   if (account.hasRefused) absent.unshift(usedUp);
-  for (const reason of result.failures) {
+  for (const reason of result.failures.keys()) {
     caller.hint(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
   }
   if (absent.length > 0) caller.hint(`Not all agents bid for "${goal}": ${listSome(absent, '; ')}.`);
@@ -345,21 +346,22 @@ function explainFailure(
   { hasRefused, isUsedUp }: Account,
 ) {
   const refused = [...refusals].map(([name, reason]) => `${name}: ${reason}`);
-  const reasons = [...failures, ...(checks?.explain() ?? []), ...refused, ...absent];
+  const checked = checks?.explain() ?? [];
   const unwanted = withoutBids.length > 0 ? [`nobody bid for ${listSome(withoutBids, ', ')}`] : [];
   const unchecked = checks?.unchecked.size ? { unchecked: Object.fromEntries(checks.unchecked) } : undefined;
   if (!hasRefused) {
     const origin = originOf(checks?.outage);
-    const facts = { ...unchecked, ...(origin && { origin }) };
-    return { reasons: [...unwanted, ...reasons], todo: unchecked && adviceOnUnchecked, facts };
+    const cause = [...failures.values(), checks?.outage].map(causeOf).findLast(Boolean);
+    const facts = { ...unchecked, ...(origin && { origin }), ...(cause && { cause }) };
+    return { reasons: [...unwanted, ...failures.keys(), ...checked, ...refused, ...absent], todo: unchecked && adviceOnUnchecked, facts };
   }
 
   // Each bidder and worker would repeat it.
-  const others = reasons.filter((reason) => !reason.includes(usedUpReason));
+  const others = [...failures].flatMap(([reason, error]) => (originOf(error) === 'budget' ? [] : reason));
   return {
-    reasons: [usedUp, ...others],
+    reasons: [usedUp, ...others, ...checked, ...absent],
     todo: "Raise the coalition's `budget`. It also pays for the bids.",
-    facts: { ...unchecked, origin: 'budget', ...(isUsedUp && { isOwnBudget: true }) },
+    facts: { ...unchecked, origin: 'budget', cause: { fault: 'account' }, ...(isUsedUp && { isOwnBudget: true }) },
   };
 }
 

@@ -1,4 +1,5 @@
 /** The worker's side of a request: checks its user, and reports the handler's run to its listener. */
+import { UserRefusal } from '../../calls/errors.ts';
 import { type Origin, toRunId } from '../../../protocol/calls/index.ts';
 import { CallRefusal } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
@@ -17,12 +18,12 @@ export async function requireUser(
   const check = async () => [(await findPassFault(agent, origin, usersFrom)) ?? ''];
   // A call may wait for longer than its pass lasts.
   const [fault] = await (journal?.remember('the user', check) ?? check());
-  if (fault) throw new CallRefusal('denied', fault);
+  if (fault) throw new UserRefusal(fault);
 
   const { user } = origin!.pass!;
   const key = journal?.init.task.key;
   if (key !== undefined && key !== keyOfUser(user, key)) {
-    throw new CallRefusal('denied', 'its `key` must begin with its `user` and a slash');
+    throw new UserRefusal('its `key` must begin with its `user` and a slash');
   }
   return user;
 }

@@ -1,17 +1,12 @@
-"""Where an error arose, which decides whose fault it is. `protocol/calls/error-origin.ts` does the same."""
+"""Where an error arose. `protocol/calls/error-origin.ts` does the same."""
 
-import socket
 from typing import Literal, get_args
-from urllib.error import URLError
 
 from ..protocol.wire import AmpError
 
 Origin = Literal["budget", "llm", "nested"]
 
 CAUSES_MAX = 8
-# With these statuses, a provider refuses one request, and would refuse it again.
-REQUEST_STATUSES = (400, 413, 422)
-NETWORK_ERRORS = (ConnectionError, TimeoutError, socket.gaierror, URLError)
 # The errors of other libraries have no facts. A caller sees no attribute that begins with an underscore.
 MARK = "_ampmesh_origin"
 
@@ -67,37 +62,6 @@ def is_thrown_by_callee(error: BaseException) -> bool:
 def is_repetition(error: BaseException) -> bool:
     """Whether it is the stored failure of an earlier call with the same idempotency key. Nothing has run again."""
     return any(isinstance(one, AmpError) and "repeats" in one.facts for one in list_causes(error))
-
-
-def is_provider_fault(status: int) -> bool:
-    return status >= 400 and status not in REQUEST_STATUSES
-
-
-def mark_provider_failure(error: BaseException, is_own_code: bool) -> None:
-    """Marks the error of an LLM call as its provider's, unless the request is at fault.
-
-    With `is_own_code` it comes from the function of `think`, where only an HTTP status or a network error counts.
-    """
-    causes = list_causes(error)
-    status = next((one for one in map(_read_status, causes) if isinstance(one, int)), None)
-    if status is None:
-        # httpx, which the providers' libraries use, has its own class for all errors of the network.
-        is_of_httpx = any(base.__name__ == "TransportError" for one in causes for base in type(one).__mro__)
-        is_providers = not is_own_code or is_of_httpx or any(isinstance(one, NETWORK_ERRORS) for one in causes)
-    else:
-        is_providers = is_provider_fault(status)
-
-    if is_providers and origin_of(error) is None:
-        mark_origin(error, "llm")
-
-
-def _read_status(error: BaseException) -> object:
-    if isinstance(error, AmpError):
-        return error.facts.get("status")
-    response = getattr(error, "response", None)
-    return (
-        getattr(error, "status_code", None) or getattr(error, "status", None) or getattr(response, "status_code", None)
-    )
 
 
 def list_causes(error: BaseException) -> list[BaseException]:

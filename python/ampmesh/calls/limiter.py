@@ -30,6 +30,13 @@ class Refusal(Exception):
         """For the kind `moved`: the replica that the worker suggests."""
 
 
+class UserRefusal(Refusal):
+    """The request lacks the user that its skill needs, or has one that the skill does not believe."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__("denied", message)
+
+
 @dataclass(frozen=True)
 class PlaceCounts:
     """The places as one of their skills finds them."""

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from ..calls.failure_cause import CAUSE_MARK, read_cause
 from ..calls.values import encode, invalid, pack, to_json, unpack
 from ..connection.connection import Connection
 from ..connection.liveness import Liveness, watch_after
@@ -112,6 +113,8 @@ async def request_task(
     code = "AMP-1408" if end["type"] == "receipt" else "AMP-1407"
     refusal = end.get("ext", {}).get(REFUSAL_MARK) if end["type"] == "decline" else None
     details = {} if refusal is None else {"refusal": refusal, "reason": end["reason"]}
+    if cause := read_cause(end.get("ext", {}).get(CAUSE_MARK)):
+        details["cause"] = cause
     raise AmpError(
         code,
         f"{worker.name} failed at the task: {end['reason']}.",

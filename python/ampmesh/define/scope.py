@@ -12,7 +12,8 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ..calls.error_origin import mark_origin, origin_of
+from ..calls.error_origin import list_causes, mark_origin, origin_of
+from ..calls.failure_cause import cause_of, mark_cause
 from ..calls.text_consent import TextConsent
 from ..protocol.payer import Payer
 from ..protocol.request_terms import RequestTerms
@@ -48,8 +49,8 @@ class Life:
     on_cancel: list[Callable[[], None]] = field(default_factory=list)
     refusal: Exception | None = None
     """A budget has refused an LLM call of a framework."""
-    is_llm_down: bool = False
-    """The provider has failed the latest such call."""
+    last_failure: BaseException | None = None
+    """The error of its latest wait for an LLM or an agent, until it begins another."""
     """It counts for the width of its chain."""
     span: "NoSpan | None" = None
     """That of a handler which is no skill."""
@@ -178,12 +179,21 @@ def raising_refusal(life: Life) -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        if life.is_llm_down and origin_of(error) is None:
-            mark_origin(error, "llm")
+        _inherit_failure(error, life.last_failure)
         if life.refusal is None:
             raise
     if life.refusal is not None:
         raise life.refusal
+
+
+def _inherit_failure(error: Exception, failure: BaseException | None) -> None:
+    """A handler or its framework may raise an error of its own in place of a failed call's."""
+    if failure is None or cause_of(error) is not None or failure in list_causes(error):
+        return
+
+    mark_cause(error, cause_of(failure))
+    if origin_of(failure) == "llm" and origin_of(error) is None:
+        mark_origin(error, "llm")
 
 
 @contextmanager
@@ -199,12 +209,14 @@ def waiting_in_scope(is_costly: bool = False) -> Iterator[None]:
     scope.life.wait_count += 1
     scope.life.has_asked_others = True
     scope.life.has_had_cost |= is_costly
+    scope.life.last_failure = None
     try:
         if on_cost is not None and on_cost(wait, True):
             raise asyncio.CancelledError
         yield
-    except BaseException:
+    except BaseException as error:
         scope.life.has_failed_wait = True
+        scope.life.last_failure = error
         raise
     finally:
         scope.life.wait_count -= 1

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
-from ..calls.limiter import Refusal
+from ..calls.limiter import UserRefusal
 from ..connection.connection import Connection
 from ..define.journal.journal import read_journal
 from ..protocol.origin import RUN_ID_LENGTH, Origin
@@ -25,11 +25,11 @@ async def require_user(connection: Connection, task: Task, users_from: Sequence[
     # A call may wait for longer than its pass lasts.
     [fault] = await (journal.remember("the user", check) if (journal := read_journal()) else check())
     if fault or origin.user_pass is None:
-        raise Refusal("denied", fault)
+        raise UserRefusal(fault)
 
     user = origin.user_pass.user
     if task.key is not None and task.key != key_of_user(user, task.key):
-        raise Refusal("denied", "its `key` must begin with its `user` and a slash")
+        raise UserRefusal("its `key` must begin with its `user` and a slash")
     return user
 
 

@@ -16,7 +16,7 @@ from ..protocol.wire import AmpError, Message, new_id, remember
 from .reports import REPORT_SECONDS, TOTAL_MS, Granted
 
 KINDS = ("calls", "tokens", "cost")
-USED_UP_REASON = "The coalition's budget is used up"
+USED_UP_REASON = "The request's budget is used up"
 # No event tells that a budget can be asked again.
 RETRY_SECONDS = 2
 # The time in which a durable run continues on another replica after a crash.
@@ -39,7 +39,7 @@ class Thought:
         self._id = self.account and new_id()
         self._spent: dict[str, float] = dict.fromkeys(KINDS, 0)
 
-    async def report(self, step: str) -> str:
+    async def report(self, step: str, outage: str | None = None) -> str:
         if self.account is None:
             return "open"
 
@@ -48,6 +48,8 @@ class Thought:
             state["unstated"] = sorted(self._unstated)
         if step == "ask" and self._demand and self.account.is_limited:
             state["demand"] = self._demand
+        if outage:
+            state["outage"] = outage
         if self._is_short:
             state["isShort"] = True
         flags = {"isUnknown": self.is_unknown, "isLimited": self.account.is_limited, "isCalling": self._is_calling}
@@ -105,7 +107,7 @@ class Thought:
             raise AmpError(
                 "AMP-2102",
                 "The requester's budget can no longer be asked.",
-                {"isOfCoalition": True, "origin": "nested"},
+                {"isOfCoalition": True, "origin": "nested", "cause": {"fault": "mesh"}},
             )
         if state == "used-up":
             raise _used_up()
@@ -121,10 +123,13 @@ class Thought:
         self._is_short = True
         return _used_up()
 
-    def withdraw(self) -> None:
+    def withdraw(self, cause: Message | None) -> None:
         """Takes back an admitted call that the provider has refused."""
         self._is_calling = False
-        self.outgoing.connection.spawn(self.report("failed"))
+        outage = (
+            cause.get("reason", "A model's server is unavailable.") if cause and cause["fault"] == "service" else None
+        )
+        self.outgoing.connection.spawn(self.report("failed", outage))
 
     def spend(self, used: Message, is_partial: bool = False, unstated: Sequence[str] = ()) -> None:
         """`unstated` is what a hosted model has left unknown. A budget of such a kind admits no further call."""
@@ -135,7 +140,9 @@ class Thought:
 
 
 def _used_up() -> AmpError:
-    return AmpError("AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True, "origin": "budget"})
+    return AmpError(
+        "AMP-2102", f"{USED_UP_REASON}.", {"isOfCoalition": True, "origin": "budget", "cause": {"fault": "account"}}
+    )
 
 
 @asynccontextmanager

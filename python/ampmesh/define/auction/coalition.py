@@ -12,6 +12,7 @@ from typing import Any
 
 from ...apps.asking import Budget
 from ...calls.error_origin import origin_of
+from ...calls.failure_cause import cause_of
 from ...calls.outgoing import start_span
 from ...calls.text_consent import withdraw
 from ...calls.values import encode
@@ -29,7 +30,6 @@ from ...request.read_request import read_request
 from ...request.request_of_parts import PartsRequest, separate_user
 from ...thinking.account import Account
 from ...thinking.reports import TOTAL_MS
-from ...thinking.thinking import USED_UP_REASON
 from ...work.offers import Coalition, FinishedPart
 from ..calling import SkillCaller
 from ..directory import Replica, find_replicas
@@ -362,7 +362,8 @@ def _collect_results(
         if one.key in results
     }
     receipt = {**open_receipt(auction.connection, auction.goal), "parts": finished}
-    failures = [*(run.report.failures if run else []), *resumed]
+    errors = run.report.failures if run else {}
+    failures = [*errors, *resumed]
     silences = run.silences if run else {}
     late = run.report.missing if run else []
     absent = {auction.names[did]: silences.get(did, "it did not answer in time") for did in late}
@@ -377,7 +378,8 @@ def _collect_results(
         todo = ""
         if auction.account.has_refused:
             # Each bidder and worker would repeat it.
-            reasons = ["the budget is used up", *(one for one in reasons if USED_UP_REASON not in one)]
+            others = [why for why, error in errors.items() if error is None or origin_of(error) != "budget"]
+            reasons = ["the budget is used up", *others, *(checks.explain() if checks else []), *_name_each(absent)]
             todo = " Raise the coalition's `budget`. It also pays for the bids."
         elif run and run.report.without_bids:
             reasons.insert(0, f"nobody bid for {_list_some(run.report.without_bids, ', ')}")
@@ -393,6 +395,8 @@ def _collect_results(
             facts |= {"origin": "budget", **({"isOwnBudget": True} if auction.account.is_used_up else {})}
         elif checks is not None and checks.outage is not None:
             facts["origin"] = origin_of(checks.outage)
+        if causes := [*filter(None, map(cause_of, (*errors.values(), checks.outage if checks else None)))]:
+            facts["cause"] = causes[-1]
         if refused := {key: own for key, own in records.refused.items() if key not in results}:
             facts["refused"] = refused
             todo = todo or ADVICE_ON_REFUSALS

@@ -290,7 +290,7 @@ class AuctionRun:
             self.report.note_lateness(order)
             return "late"
 
-        self.report.failures[f"{name}: {describe_cause(error)}"] = None
+        self.report.failures[f"{name}: {describe_cause(error)}"] = error
         # The requester's own budget must not cost a worker its reputation.
         if self._auction.account.has_refused:
             self.report.track(order, "skipped")

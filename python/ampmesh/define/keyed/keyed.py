@@ -265,7 +265,7 @@ class KeyedCall:
         skill = self._skill.name
         is_ended = isinstance(error, AmpError) and error.code == "AMP-2003"
 
-        if isinstance(error, asyncio.TimeoutError) or (is_ended and "deadline" in str(error)):
+        if isinstance(error, asyncio.TimeoutError) or (isinstance(error, AmpError) and error.facts.get("isLate")):
             what = f'{skill} did not finish for the key "{self._options.key}" within {self._request.seconds:g} s.'
             todo = (
                 "Check that an agent with this skill runs and no earlier call of the key waits, or raise `timeout`."

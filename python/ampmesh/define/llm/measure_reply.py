@@ -1,9 +1,12 @@
 """What one reply of a model adds to a bill, as in client/define/llm/measure-reply.ts."""
 
+import asyncio
+import json
 import re
 from collections.abc import Mapping
 from urllib.parse import unquote
 
+from ...connection.connection import Connection
 from ...protocol.wire import Message
 from ..keyed.texts import without_none
 from .reply_reader import ReplyReader
@@ -14,22 +17,37 @@ LOCAL_HOST = re.compile(
 )
 
 
-def find_server(shared: list[Message], asked: str, headers: Mapping[str, str]) -> Message:
-    """Each server has its own prices, and the router names the model that it chose."""
+# OpenAI's factors for the service tiers of most of its models.
+USUAL_FACTORS = {"flex": 0.5, "priority": 2, "fast": 2}
+
+
+async def find_server(connection: Connection, asked: str, headers: Mapping[str, str]) -> Message:
+    """The server that has answered a call of a shared model. Each has its own prices."""
+    machine = unquote(headers.get("x-ampmesh-machine", ""))
+    if "x-ampmesh-server" in headers or not machine:
+        return dict(json.loads(unquote(headers.get("x-ampmesh-server", "{}"))))
 
     def to_bare(name: str) -> str:
         return name.removeprefix("mesh/").removeprefix("models/").removesuffix(":latest")
 
+    # A node of release 0.13.0 names only the machine, and the model that its router chose.
+    shared: list[Message] = json.loads(await asyncio.to_thread(connection.node.fetch, "GET", "/shared-models"))
     wanted = to_bare(unquote(headers.get("x-ampmesh-model", "")) or asked)
-    same = {one.get("machine"): one for one in shared if to_bare(one["name"]) == wanted}
-    return same.get(unquote(headers.get("x-ampmesh-machine", "")), next(iter(same.values()), {}))
+    same = {model.get("machine"): model for model in shared if to_bare(model["name"]) == wanted}
+    return same.get(machine, next(iter(same.values()), {}))
+
+
+def read_bill(headers: Mapping[str, str]) -> Message:
+    """What the ledger has booked for a whole reply of a shared model."""
+    return dict(json.loads(headers.get("x-ampmesh-bill", "{}")))
 
 
 def measure_reply(reader: ReplyReader, server: Message, header_cost: float | None = None) -> Message:
-    """The owner's price comes before the cost that a gateway states, because it may be in another currency."""
+    """The owner's price comes first, as it may be in another currency. Then a gateway's cost, and a listed price."""
     usage, price = reader.usage, server.get("price")
     stated = header_cost if reader.cost is None else reader.cost
-    cost = _find_cost(price, usage) if price and usage else stated
+    is_stated_first = stated is not None and price and price.get("isListed")
+    cost = _find_cost(price, usage) if price and usage and not is_stated_first else stated
     used = complete_bill(without_none({"tokens": usage and usage["input"] + usage["output"], "cost": cost}), server)
 
     # A reply that has failed or was cancelled does not show that its server states no usage.
@@ -46,7 +64,13 @@ def complete_bill(stated: Message, server: Message) -> Message:
     return dict(stated) if server.get("price") else {"cost": 0, **stated}
 
 
-def _find_cost(price: Mapping[str, float], usage: Mapping[str, int]) -> float:
+def _find_cost(price: Message, usage: Message) -> float:
+    factor = price.get("serviceTiers", USUAL_FACTORS).get(usage.get("serviceTier"), 1)
+    tiers = [tier for tier in price.get("tiers", []) if usage["input"] > tier["above"]]
+    return float(factor * _apply_rates(tiers[-1] if tiers else price, usage))
+
+
+def _apply_rates(price: Mapping[str, float], usage: Mapping[str, int]) -> float:
     cached = usage["cacheRead"] + usage["cacheWrite"] + usage["cacheWriteLong"]
     write_price = price.get("cacheWrite", price["in"])
     millionths = (

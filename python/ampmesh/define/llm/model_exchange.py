@@ -16,7 +16,7 @@ from ...protocol.wire import Message
 from ..scope import in_scope
 from ..typed import misuse
 from .json_fields import parse_object, read
-from .measure_reply import LOCAL_HOST, find_server, measure_reply
+from .measure_reply import LOCAL_HOST, complete_bill, find_server, measure_reply, read_bill
 from .reply_reader import ReplyReader
 
 # Stands for the agent's node, which may be unknown yet or may change. No resolver knows the name, so a call that
@@ -71,6 +71,8 @@ class ModelReply:
     """What the reply adds to the bill."""
     hides_usage: bool = False
     """The framework has not asked for the event with the usage, and may not expect it."""
+    booked: Message | None = None
+    """What the ledger has booked, if the reply of a shared model is whole or has failed."""
 
 
 @functools.cache
@@ -86,9 +88,6 @@ def import_httpx() -> Any:
 
 async def send_model_request(connection: Connection, exchange: ModelExchange) -> ModelReply:
     fields, request = exchange.fields, exchange.request
-    shared: list[Message] = []
-    if exchange.is_shared and not exchange.is_free:
-        shared = json.loads(await asyncio.to_thread(connection.node.fetch, "GET", "/shared-models"))
 
     # A streamed completion states its usage only on request.
     options = read(fields, "stream_options", dict)
@@ -103,10 +102,17 @@ async def send_model_request(connection: Connection, exchange: ModelExchange) ->
         response = await _send(connection, exchange, request.content)
 
     own_server = {"isHosted": not LOCAL_HOST.fullmatch(request.url.host)}
-    server = find_server(shared, exchange.model, response.headers) if exchange.is_shared else own_server
+    is_billed_by_node = exchange.is_shared and not exchange.is_free
+    server = await find_server(connection, exchange.model, response.headers) if is_billed_by_node else own_server
+    booked = read_bill(response.headers) if is_billed_by_node else {}
     stated = "" if is_event_stream(response.headers) else response.headers.get(COST_HEADER, "")
     cost = float(stated) if re.fullmatch(r"\d+(\.\d+)?(e-\d+)?", stated) else None
-    return ModelReply(response, lambda reader: measure_reply(reader, server, cost), hides_usage)
+    return ModelReply(
+        response,
+        lambda reader: measure_reply(reader, server, cost),
+        hides_usage,
+        complete_bill(booked, server) if booked else None,
+    )
 
 
 async def _send(connection: Connection, exchange: ModelExchange, body: bytes) -> Any:

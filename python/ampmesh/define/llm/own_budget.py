@@ -17,6 +17,7 @@ from .usage_log import day_of
 
 # No event tells that another replica's call has ended.
 HELD_SECONDS = 0.2
+DAY_MS = 86_400_000
 
 
 @dataclass(frozen=True)
@@ -115,4 +116,10 @@ class OwnBudget:
 
     def _refuse(self, why: str) -> AmpError:
         period = "" if self._per == "ever" else f" for the {self._per}"
-        return AmpError("AMP-2102", f"The agent's budget{period} {why}.")
+        what = f"The agent's budget{period} {why}."
+
+        # A budget for each job stops only that job, so the input is at fault.
+        cause: Message = {"fault": "account", "reason": what}
+        if self._per == "day":
+            cause["resetsAt"] = (now_ms() // DAY_MS + 1) * DAY_MS
+        return AmpError("AMP-2102", what, {"cause": cause} if self._per in ("day", "ever") else {})

@@ -9,8 +9,9 @@ from ...protocol.wire import Message
 from .json_fields import list_objects, read, read_count
 
 
-def read_openai_usage(usage: Message) -> Message | None:
+def read_openai_usage(reply: Message) -> Message | None:
     """Compatible servers mix the names of both APIs."""
+    usage, tier = read(reply, "usage", dict), read(reply, "service_tier", str)
     if not isinstance(usage.get("prompt_tokens", usage.get("input_tokens")), int):
         return None
 
@@ -32,6 +33,7 @@ def read_openai_usage(usage: Message) -> Message | None:
         "cacheWrite": max(0, read_count(of_input, "cache_write_tokens") - long),
         "cacheWriteLong": long,
         "reasoning": read_count(of_output, "reasoning_tokens") or output - written,
+        **({} if tier in ("", "default", "standard", "auto") else {"serviceTier": tier}),
     }
 
 

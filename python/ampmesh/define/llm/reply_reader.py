@@ -125,7 +125,7 @@ class _ChatReader(ReplyReader):
 
     def _read_fields(self, event: Message) -> None:
         self._note_head(event)
-        self.usage = read_openai_usage(read(event, "usage", dict)) or self.usage
+        self.usage = read_openai_usage(event) or self.usage
 
         choice = next((one for one in list_objects(event.get("choices")) if not one.get("index")), {})
         message = read(choice, "message", dict) or read(choice, "delta", dict)
@@ -161,7 +161,7 @@ class _ResponseReader(ReplyReader):
 
     def _read_response(self, response: Message) -> None:
         self._note_head(response)
-        self.usage = read_openai_usage(read(response, "usage", dict)) or self.usage
+        self.usage = read_openai_usage(response) or self.usage
 
         status = response.get("status")
         is_filtered = read(response, "incomplete_details", dict).get("reason") == "content_filter"
