@@ -1,5 +1,5 @@
 /** Makes a deadline hold while the agent's own node is away. `python/ampmesh/connection/liveness.py` does the same. */
-import { AmpError } from '../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../protocol/errors.ts';
 
 interface NodeLink {
   askNode(message: { readonly type: string } & Record<string, unknown>): Promise<unknown>;
@@ -41,7 +41,7 @@ export function holdDeadline<Value>(
       // Without a connection this times out at once. A refusal is an answer too.
       agent
         .askNode({ type: 'query', what: 'agents', filter: { agents: [] } })
-        .then(checkAgain, (error) => (Object(error).code === 'AMP-1505' ? fail() : checkAgain()));
+        .then(checkAgain, (error) => (isErrorNamed(error, 'timed-out') ? fail() : checkAgain()));
     }
 
     function checkAgain(): void {

@@ -1,4 +1,6 @@
 /** Adapts the built-in embedder to the indexes, with a bounded cache of vectors. */
+
+import { evictOldest } from '../protocol/collections/bounded.ts';
 import { createBuiltinEmbedder, quantize, type TextEmbedder } from './embed/index.ts';
 import type { VectorSource } from './vector-source.ts';
 
@@ -25,7 +27,7 @@ export function createBuiltinVectors({
     embed(text) {
       const vector = known.get(text) ?? embedder.embed(text);
       known.set(text, vector);
-      if (known.size > textsMax) known.delete(known.keys().next().value!);
+      evictOldest(known, textsMax);
       return vector;
     },
     quantize(vector) {

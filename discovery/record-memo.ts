@@ -2,8 +2,10 @@
  * Caches parsed and signature-checked records, which a node receives repeatedly from gossip and neighbours. Time, mesh
  * and authority are checked again on each receipt.
  */
+
 import type { Did } from '../protocol/brand.ts';
 import { toHex, utf8 } from '../protocol/bytes.ts';
+import { evictOldest } from '../protocol/collections/bounded.ts';
 import type { Keys } from '../protocol/ports.ts';
 import type { SignatureDomain } from '../protocol/signing/canonical.ts';
 import type { SealedBytes } from './sealed.ts';
@@ -44,7 +46,7 @@ export class RecordMemo {
     this.#byText.set(domain, known);
     known.set(text, kept);
     const { recordsMax = recordsMaxDefault, recordsMaxOf } = this.#init;
-    if (known.size > (recordsMaxOf?.[domain] ?? recordsMax)) known.delete(known.keys().next().value!);
+    evictOldest(known, recordsMaxOf?.[domain] ?? recordsMax);
     return kept;
   }
 

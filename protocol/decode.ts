@@ -4,7 +4,8 @@ import * as z from 'zod';
 import type { Did } from './brand.ts';
 import { utf8 } from './bytes.ts';
 import { isCallType } from './calls/index.ts';
-import { accept, type Checked, type Refusal, refuse } from './errors.ts';
+import { accept, type Checked, isCodeNamed, type Refusal, refuse } from './errors.ts';
+import { fieldsOf } from './fields-of.ts';
 import { checkJson, describeLength, type JsonObject, parseJsonObject } from './json.ts';
 import { limits } from './limits.ts';
 import {
@@ -36,7 +37,9 @@ export function readAgentMessage(text: string): Checked<AgentMessage> {
   // A node forwards a call's text and never reads its value, so the value may have any keys and depth.
   const json = parsed.ok && !isCallType(parsed.value.type) ? checkJson(parsed.value) : parsed;
   if (json.ok) return readAgentObject(json.value);
-  return parsed.ok && json.refusal.code === 'AMP-1002' ? withOwnLimit(parsed.value, json.refusal) : json;
+  return parsed.ok && isCodeNamed(json.refusal.code, 'too-large')
+    ? withOwnLimit(parsed.value, json.refusal)
+    : json;
 }
 
 /** A text is too long for any field. The limit of its own field is the one that the sender needs to know. */
@@ -165,7 +168,7 @@ function describeSize(issue: Issue, all: readonly Issue[], whole: unknown): stri
     other.code === 'too_big' && `${other.path}` === `${issue.path}`;
   const limit = Math.min(...[issue, ...all.filter(isAlike)].map(({ maximum }) => Number(maximum)));
 
-  const value = issue.path.reduce((part, key) => Object(part)[key], whole);
+  const value = issue.path.reduce((part, key) => fieldsOf(part)[key], whole);
   if (typeof value === 'string') return describeLength(value, limit);
   return Array.isArray(value) ? `The list has ${value.length} items; the limit is ${limit}.` : undefined;
 }

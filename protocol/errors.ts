@@ -3,6 +3,10 @@ import { errorTable } from './error-table.ts';
 
 export { errorTable };
 export type ErrorCode = keyof typeof errorTable;
+export type ErrorName = (typeof errorTable)[ErrorCode]['name'];
+type CodeNamed<Name> = {
+  [Code in ErrorCode]: (typeof errorTable)[Code]['name'] extends Name ? Code : never;
+}[ErrorCode];
 
 /**
  * A caller's mistake or a failed operation. Match on `code`, never on the text.
@@ -31,9 +35,24 @@ export class AmpError extends Error {
   }
 }
 
-/** Whether the error is an `AmpError` whose code has this name in the table. */
-export function isErrorNamed(error: unknown, name: (typeof errorTable)[ErrorCode]['name']): boolean {
-  return error instanceof AmpError && errorTable[error.code]?.name === name;
+/** Whether the error is an `AmpError` whose code has one of these names in the table. */
+export function isErrorNamed<Name extends ErrorName>(
+  error: unknown,
+  ...names: readonly Name[]
+): error is AmpError & { readonly code: CodeNamed<Name> } {
+  return error instanceof AmpError && isCodeNamed(error.code, ...names);
+}
+
+/** The same for the code of a refusal, a frame or a stored failure. */
+export function isCodeNamed(code: unknown, ...names: readonly ErrorName[]): boolean {
+  const name = errorNameOf(code);
+  return name !== undefined && names.includes(name);
+}
+
+/** The name of a code in the table. A later release may send a code that has none here. */
+export function errorNameOf(code: unknown): ErrorName | undefined {
+  const isKnown = typeof code === 'string' && Object.hasOwn(errorTable, code);
+  return isKnown ? errorTable[code as ErrorCode].name : undefined;
 }
 
 /** A vote takes no files, so the usual advice for AMP-1002 does not help. `python/ampmesh/protocol/well_formed.py` has it too. */
@@ -42,7 +61,7 @@ const adviceOnLongVote =
 
 /** What to do about an error. @param path the field that was refused */
 export function adviceFor(code: ErrorCode, path?: unknown): string {
-  const isLongVote = code === 'AMP-1002' && /^(question|options)\b/.test(String(path));
+  const isLongVote = isCodeNamed(code, 'too-large') && /^(question|options)\b/.test(String(path));
   return isLongVote ? adviceOnLongVote : errorTable[code].todo;
 }
 

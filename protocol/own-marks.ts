@@ -1,3 +1,5 @@
+import { fieldsOf } from './fields-of.ts';
+
 /**
  * Keys in a message's `ext` field, which nodes of every release forward: for example its topic and receiver
  * requirements.
@@ -96,7 +98,7 @@ export const coderMark = 'amp/coder';
 export const patchFileName = 'change.patch';
 
 export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | undefined {
-  const commit: unknown = Object(ext)[baseCommitMark];
+  const commit: unknown = fieldsOf(ext)[baseCommitMark];
   return typeof commit === 'string' ? commit : undefined;
 }
 

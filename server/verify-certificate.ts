@@ -15,6 +15,7 @@ import {
 } from '../protocol/decisions/index.ts';
 import { envelopeDomain, matchSchema } from '../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
+import { fieldsOf } from '../protocol/fields-of.ts';
 import { printableLine } from '../protocol/formatting/printable.ts';
 import { type JsonObject, readJsonObject } from '../protocol/json.ts';
 import type { Keys } from '../protocol/ports.ts';
@@ -94,7 +95,7 @@ function verifyAgreedValue(file: JsonObject, keys: VerifyKeys): Checked<Verified
   const verified = verifyAgreement(keys, file);
   if (!verified.ok) return verified;
   const agreement = verified.value;
-  if (Object(agreement.value).certificate !== 'ballots') {
+  if (fieldsOf(agreement.value).certificate !== 'ballots') {
     return accept({ type: 'agreement', agreement, text: describeAgreement(agreement) });
   }
 

@@ -10,7 +10,7 @@ import {
   type SqliteStore,
   writePrivateFile,
 } from '../../node/internal.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 
 export interface AgentHome {
   /** The agent's name including its number, such as `writer-0`. */
@@ -56,14 +56,14 @@ export function openAgentHome(name: string): AgentHome {
       ),
     };
   } catch (error) {
-    if (!(error instanceof AmpError && error.code === 'AMP-1302')) throw error;
+    if (!isErrorNamed(error, 'store-in-use')) throw error;
     const where = error.facts.pid === undefined ? '' : `, as process ${error.facts.pid}`;
     throw new AmpError('AMP-2106', `The agent ${name} is already running${where}.`, error.facts, error);
   }
 }
 
 export function isRunningElsewhere(error: unknown): error is AmpError {
-  return error instanceof AmpError && error.code === 'AMP-2106';
+  return isErrorNamed(error, 'agent-runs');
 }
 
 /** An agent keeps its key, and with it its reputation, from one run to the next. */

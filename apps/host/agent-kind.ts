@@ -2,13 +2,15 @@
  * The interface that `ampmesh agent run` needs from a kind of agent. Keys, folders, joining and stopping are handled in
  * common.
  */
+
 import type { Command } from 'commander';
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
 import type { NodeAccess } from '../../node/internal.ts';
+import type { ErrorName } from '../../protocol/errors.ts';
 
 export interface AgentKind {
   /** Codes of errors from the node after which the agent is useless, so that the command fails. */
-  readonly fatalCodes?: readonly string[];
+  readonly fatalErrors?: readonly ErrorName[];
   /** Agents are named `<name>-<number>`, unless `--name` overrides it. */
   readonly name: string;
   readonly capabilities: readonly CapabilityAnnouncement[];

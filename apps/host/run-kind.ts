@@ -8,6 +8,7 @@ import {
 } from '../../client/connection/index.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/internal.ts';
 import { followAddress, type NodeAccess } from '../../node/internal.ts';
+import { isCodeNamed, isErrorNamed } from '../../protocol/errors.ts';
 import { durationUnitsMs } from '../../protocol/formatting/duration.ts';
 import { qualify } from '../../protocol/identity/environment.ts';
 import type { SkillReport } from '../../protocol/work/work-report.ts';
@@ -113,11 +114,11 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const warn = (line: string) => init.warn(name, line);
       const progress: AgentSeat['progress'] = (task, ...counts) =>
         init.progress?.(`${name} ${task}`, ...counts);
-      if (kind.fatalCodes !== undefined) {
+      if (kind.fatalErrors !== undefined) {
         agent.on('error', (error) => {
-          if (kind.fatalCodes?.includes(error.code)) ended.reject(error);
+          if (isCodeNamed(error.code, ...(kind.fatalErrors ?? []))) ended.reject(error);
           // A reply that arrives after its job has ended is nothing that the user could correct.
-          else (error.code === 'AMP-1405' ? note : warn)(error.message);
+          else (isErrorNamed(error, 'space-closed') ? note : warn)(error.message);
         });
       }
       note(`joined as ${agent.did}`);

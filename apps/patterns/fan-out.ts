@@ -8,7 +8,7 @@ import { makeId } from '../../client/internal.ts';
 import type { FanOutTargets } from '../../client/work/index.ts';
 import { requestTask, type TaskContent, type TaskResult } from '../../client/work/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 
 export interface FanOutInit {
   /** Workers that have not answered within this time are reported as late. @default 60,000 */
@@ -93,7 +93,7 @@ export async function fanOut(
 
   function fail(from: Did, error: unknown): void {
     if (error instanceof AmpError && typeof error.facts.machine === 'string') silent.add(error.facts.machine);
-    const isLate = stop.signal.aborted || (error instanceof AmpError && error.code === 'AMP-1505');
+    const isLate = stop.signal.aborted || isErrorNamed(error, 'timed-out');
     if (isLate) {
       late.push(from);
       return log.push({ kind: 'late', from });

@@ -1,8 +1,9 @@
 /** Lists the runs that a viewer may see, and finds one by its id or name. The keepers decide what that is. */
+
 import type { Agent } from '../../client/connection/index.ts';
 import { QueueLink, runEach } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
-import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { AmpError, type ErrorName, isErrorNamed } from '../../protocol/errors.ts';
 import { batchStage, flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { showBatch } from '../batches/read-batch.ts';
@@ -37,15 +38,15 @@ const readAtOnce = 16;
 /** A run that pauses during the listing would otherwise be missed. */
 const listedStates = ['waiting', 'working', 'waiting', 'done', 'dead', 'cancelled'] as const;
 
-/** Resolves with `undefined` if the keepers refuse with one of these codes. */
+/** Resolves with `undefined` if the keepers refuse with one of these errors. */
 async function unless<Value>(
-  codes: readonly ErrorCode[],
+  names: readonly ErrorName[],
   asking: Promise<Value>,
 ): Promise<Value | undefined> {
   try {
     return await asking;
   } catch (error) {
-    if (error instanceof AmpError && codes.includes(error.code)) return undefined;
+    if (isErrorNamed(error, ...names)) return undefined;
     throw error;
   }
 }
@@ -74,7 +75,9 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
       if (known !== undefined && known.endedAt === task.endedAt) return void summaries.push(known);
       // The order of a run that its runner gave up may be unreadable.
       const shown =
-        task.reason === undefined ? await unless(['AMP-2002', 'AMP-2601'], flows.show(task.id)) : undefined;
+        task.reason === undefined
+          ? await unless(['no-such-task', 'bad-flow'], flows.show(task.id))
+          : undefined;
       summaries.push(summarizeWorkflow(task, shown));
     });
     endedWorkflows = new Map(
@@ -84,7 +87,7 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
   }
 
   async function listCalls(): Promise<readonly RunSummary[]> {
-    const queues = (await unless(['AMP-1212'], listStateQueues(agent, init))) ?? [];
+    const queues = (await unless(['no-right'], listStateQueues(agent, init))) ?? [];
     const calls = await Promise.all(
       queues.map((queue) => listRecentCalls(new QueueLink(agent, queue, init))),
     );
@@ -93,7 +96,7 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
 
   /** Only operators have schedules. */
   async function listSchedules() {
-    return (await unless(['AMP-1212'], agent.queue(flowsQueue, init).stats()))?.schedules ?? [];
+    return (await unless(['no-right'], agent.queue(flowsQueue, init).stats()))?.schedules ?? [];
   }
 
   async function list(kinds: readonly RunKind[] = runKinds): Promise<readonly RunSummary[]> {
@@ -114,7 +117,7 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
   }
 
   async function readFlowTask(id: string, kinds: readonly RunKind[]): Promise<RunShown | undefined> {
-    const task = await unless(['AMP-2002'], agent.queue(flowsQueue, init).show(id));
+    const task = await unless(['no-such-task'], agent.queue(flowsQueue, init).show(id));
     if (task === undefined || !kinds.includes(task.stage === batchStage ? 'batch' : 'workflow')) {
       return undefined;
     }
@@ -128,12 +131,12 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
   }
 
   async function readJob(id: string): Promise<RunShown | undefined> {
-    const job = await unless(['AMP-2002'], openJobs(agent, init).show(id));
+    const job = await unless(['no-such-task'], openJobs(agent, init).show(id));
     return job && { ...summarizeJob(job), job };
   }
 
   async function readCall(id: string): Promise<RunShown | undefined> {
-    const queues = (await unless(['AMP-1212'], listStateQueues(agent, init))) ?? [];
+    const queues = (await unless(['no-right'], listStateQueues(agent, init))) ?? [];
     let found: CallHistory | undefined;
 
     for (const owner of [init.owner, ...(init.stateKeys ?? [])]) {

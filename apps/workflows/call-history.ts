@@ -6,6 +6,8 @@ import { describeTaskState, QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { readPastId, type StepNote } from '../../protocol/calls/index.ts';
 import { nameApprover } from '../../protocol/decisions/index.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { parseJsonObject } from '../../protocol/json.ts';
 import { isStateQueue } from '../../protocol/queue/requests.ts';
 import type { CallShown, QueueStats, StepShown, TaskRecord } from '../../protocol/queue/task-record.ts';
@@ -38,8 +40,7 @@ const partsForm = z.object({
 });
 
 /** The queue does not have the call, is closed to the viewer, or has a leader without histories. */
-const isAbsent = (error: unknown) =>
-  ['AMP-2002', 'AMP-1212', 'AMP-1005', 'AMP-1009'].includes(Object(error).code);
+const isAbsent = (error: unknown) => isErrorNamed(error, 'no-such-task', 'no-right', 'schema', 'unknown-key');
 
 export const describeCall = ({ skill, task }: CallShown) => `${skill} for ${task.key}`;
 
@@ -158,7 +159,7 @@ function toEntry(record: Noted): FlowEntry | [] {
   if (kind === 'undo') return { ...head, type: 'undone', problem: error };
   if (error !== undefined) return { ...head, type: 'step', state: 'failed', reason: error };
 
-  const { verdict, option, reason, by = '', approver } = Object(readResult(record));
+  const { verdict, option, reason, by = '', approver } = fieldsOf(readResult(record)) as StoredAnswer;
   if (kind !== 'approval' || verdict === undefined) {
     return { ...head, type: 'step', state: 'done', output: describeResult(record) };
   }
@@ -200,3 +201,10 @@ function describeResult(record: Noted): string {
   const verdict = `${fields.verdict === 'approve' ? 'approved' : 'denied'}${by && ` by ${by}`}`;
   return [verdict, fields.option, fields.reason].filter(Boolean).join(': ');
 }
+
+/** A person's answer, as the step of an approval stores it. */
+type StoredAnswer = Partial<Parameters<typeof nameApprover>[0]> & {
+  readonly verdict?: string;
+  readonly option?: string;
+  readonly reason?: string;
+};

@@ -3,7 +3,7 @@
 import type { Agent } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { batchStage, flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
@@ -178,7 +178,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     },
     async result(id, waiting) {
       await queue.result(id, waiting).catch((error: unknown) => {
-        if (!(error instanceof AmpError && error.code === 'AMP-2003')) throw error;
+        if (!isErrorNamed(error, 'no-result')) throw error;
       });
       return show(id);
     },

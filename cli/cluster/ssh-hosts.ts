@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { pipeline, Readable } from 'node:stream';
 import { bulkhead, ExponentialBackoff, handleWhenResult, retry } from 'cockatiel';
 import { commandArguments, commandFile } from '../../node/local/own-command.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import {
   type ClusterPlan,
@@ -83,7 +84,7 @@ export function askHosts(
     });
 
     const line = output.split('\n').findLast((text) => text.startsWith(`{"${healthField}"`));
-    const health = line && hostHealthSchema.safeParse(Object(parseJson(line))[healthField]).data;
+    const health = line && hostHealthSchema.safeParse(fieldsOf(parseJson(line))[healthField]).data;
     return { health: health ? { ...health, host } : describeLostHost(host, problem), isReached };
   });
 }

@@ -7,7 +7,7 @@ import { type Command, Option } from 'commander';
 import { findBaseCommit } from '../../apps/build/git/index.ts';
 import { isPassagesOnly } from '../../apps/jobs/answer/index.ts';
 import { checkTeamOptions } from '../../apps/jobs/job/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
 import { readWindow } from '../../protocol/sources/index.ts';
@@ -319,7 +319,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     for (const gap of listBudgetGaps(outcome.result.spent, budget.budget)) note(gap);
     process.exitCode = stop.signal.aborted ? exitCodes.interrupted : exitCodeOfJob(outcome);
   } catch (error) {
-    if (error instanceof AmpError && error.code === 'AMP-1406' && !isJson) await adviseProvider(flags);
+    if (isErrorNamed(error, 'nobody-offered') && !isJson) await adviseProvider(flags);
     if (!stop.signal.aborted) throw attach.length === 0 ? adviseFile(error) : error;
     reportError(error, isJson);
     process.exitCode = exitCodes.interrupted;
@@ -344,7 +344,7 @@ function readMaxAge(text: string | undefined): number | undefined {
 
 /** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
-  if (!(error instanceof AmpError) || error.code !== 'AMP-1406' || error.facts.isAlone === true) return error;
+  if (!isErrorNamed(error, 'nobody-offered') || error.facts.isAlone === true) return error;
   if (error.facts.isUncovered === true || error.facts.skills !== undefined) return error;
   // If agents reported failures, the error already names the cause.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;

@@ -11,7 +11,7 @@ import {
 } from '../../apps/workflows/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
@@ -222,7 +222,7 @@ async function findRun(agent: Agent, init: QueueInit, said: string): Promise<str
   try {
     return (await openRuns(agent, init).show(said, ['workflow'])).id;
   } catch (error) {
-    if (!(error instanceof AmpError && error.code === 'AMP-2002')) throw error;
+    if (!isErrorNamed(error, 'no-such-task')) throw error;
     throw new AmpError(
       'AMP-1502',
       `You have no run "${said}". \`ampmesh flow list\` shows your runs. Add --operator to see the runs of all users.`,

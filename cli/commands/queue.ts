@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { isStateQueue, scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
@@ -371,7 +371,7 @@ async function retryTask({ agent, queue, flags }: Asked, id: string): ReturnType
     try {
       return await agent.queue(queue.name, { owner }).retry(id, flags);
     } catch (error) {
-      if (!['AMP-2002', 'AMP-1212'].includes(Object(error).code)) throw error;
+      if (!isErrorNamed(error, 'no-such-task', 'no-right')) throw error;
     }
   }
   return queue.retry(id, flags);
@@ -412,7 +412,7 @@ async function changeTasks(
 async function configure({ agent, queue, flags }: Asked): Promise<void> {
   // Settings may be made before the first task, so an unknown name is not an error.
   await checkQueueExists({ agent, queue }).catch((error: AmpError) => {
-    if (error.code !== 'AMP-1502') throw error;
+    if (!isErrorNamed(error, 'bad-usage')) throw error;
     note(`Warning: ${error.what} The settings apply to a new queue of that name.`);
   });
   const { with: audience, daily } = readRuleFlags(flags);

@@ -2,7 +2,7 @@
 import type { EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeVerdict, verdictCasesMin } from '../../protocol/selection/index.ts';
@@ -75,7 +75,7 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
           ...chosen,
           signal: stop.signal,
         }).catch((error: unknown) => {
-          if (!stop.signal.aborted && !(error instanceof AmpError && error.code === 'AMP-1406')) throw error;
+          if (!stop.signal.aborted && !isErrorNamed(error, 'nobody-offered')) throw error;
           if (!stop.signal.aborted) report((error as AmpError).what);
           return [];
         });

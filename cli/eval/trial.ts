@@ -7,7 +7,7 @@ import { upload } from '../../apps/documents/files/attachments.ts';
 import { findContracts } from '../../client/define/index.ts';
 import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../client.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { environmentOf } from '../../protocol/identity/environment.ts';
 import { readAttachFlag } from '../ask/attach.ts';
 
@@ -35,7 +35,7 @@ export async function scoreCase(
     await rateAnswer(agent, result, score);
     return score;
   } catch (error) {
-    if (!(error instanceof AmpError) || error.code !== 'AMP-1406') throw error;
+    if (!isErrorNamed(error, 'nobody-offered')) throw error;
     await refuseStateSkills(agent, members.only ?? []);
     onProblem(error.what);
     return 0;

@@ -1,7 +1,7 @@
 /** Finds the user's corrections and low ratings of an agent's answers, from `ampmesh ask` and from the chat. */
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView, request } from '../../node/local/node-client.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import { isAgentNamed } from '../../protocol/identity/agent-name.ts';
 import { followChat } from '../../server/web-api/browser/chat-events.ts';
 import type { Chat, ChatHead } from '../../server/web-api/browser/chat-types.ts';
@@ -54,7 +54,7 @@ function findNode(choice: NodeChoice): NodeAccess | undefined {
   try {
     return findNodes(choice, 'operator')[0];
   } catch (error) {
-    if (choice.node !== undefined || !(error instanceof AmpError && error.code === 'AMP-1503')) throw error;
+    if (choice.node !== undefined || !isErrorNamed(error, 'no-node')) throw error;
     note(`${error.what} Ratings and corrections from the chat are left out.`);
     return undefined;
   }

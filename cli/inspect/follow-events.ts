@@ -5,7 +5,7 @@ import { createParser } from 'eventsource-parser';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { request } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 
 export interface FollowEventsInit {
   /** Start after this event of each node; -1 for all that is kept. */
@@ -32,7 +32,7 @@ export async function followEvents(node: NodeAccess, init: FollowEventsInit): Pr
     if (init.signal.aborted) return;
     if (init.onEnd === undefined) throw error;
     // The node works, but this token may not read its events.
-    if (error instanceof AmpError && error.code === 'AMP-1212') return;
+    if (isErrorNamed(error, 'no-right')) return;
   }
   init.onEnd?.(node);
 }

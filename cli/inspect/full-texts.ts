@@ -2,7 +2,7 @@
 import { readableText } from '../../client.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 
 /** The maximum number of ids per request to a node. */
@@ -32,7 +32,7 @@ async function readMessages(node: NodeAccess, ids: string): Promise<readonly Env
   try {
     return await readView<Envelope[]>(node, `/messages?ids=${ids}`);
   } catch (error) {
-    if (error instanceof AmpError && error.code === 'AMP-1503') return [];
+    if (isErrorNamed(error, 'no-node')) return [];
     throw error;
   }
 }

@@ -6,6 +6,7 @@ import { findAppArmorAdvice } from '../../apps/build/sandbox/apparmor.ts';
 import { openSandbox } from '../../apps/build/sandbox/open-sandbox.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import { isPrivateAddress } from '../../node/local/private-address.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 
 /** macOS 15. */
 const darwinWithLanPrivacy = 24;
@@ -17,7 +18,7 @@ export async function findSandboxBlock() {
     () => undefined,
     (error: Error) => error,
   );
-  if (why === undefined || Object(why.cause).code === 'ENOENT') return [];
+  if (why === undefined || fieldsOf(why.cause).code === 'ENOENT') return [];
   const what = 'AppArmor keeps bubblewrap from starting, so "ampmesh build" has no sandbox.';
   return [{ kind: 'sandbox', level: 'note', what, todo } as const];
 }

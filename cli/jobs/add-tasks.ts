@@ -9,7 +9,7 @@ import { checkTaskFiles, upload } from '../../apps/documents/files/attachments.t
 import { saveResultFiles } from '../../apps/host/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
@@ -206,7 +206,7 @@ export async function checkCapacity(
 ): Promise<void> {
   const stats = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
     (error: AmpError) => {
-      if (error.code !== 'AMP-1212') throw error;
+      if (!isErrorNamed(error, 'no-right')) throw error;
     },
   );
   // On NATS a large queue moves to a log of its own, which has no such limit.

@@ -1,6 +1,6 @@
 /** The lines on stderr that tell the user about slow queue requests and about warnings in their replies. */
 import type { QueueInit, QueueLink } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import { adviseOnFullStore, type QueueStats } from '../../protocol/queue/task-record.ts';
 import { note } from '../terminal/screen.ts';
 
@@ -30,7 +30,7 @@ export function watchQueueRequests(
     try {
       return await askNode(message);
     } catch (error) {
-      if (error instanceof AmpError && error.code === 'AMP-2001') noteWait();
+      if (isErrorNamed(error, 'no-majority')) noteWait();
       throw error;
     } finally {
       clearTimeout(timer);

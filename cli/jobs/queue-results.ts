@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../client/connection/index.ts';
 import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { QueuedState, QueueStats } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { flushOutput, note } from '../terminal/screen.ts';
@@ -110,7 +110,7 @@ async function untilAllEnded(queue: Queue, meanwhile: () => Promise<unknown>): P
       toldAtMs = Date.now();
       await noteProgress(queue);
     } catch (error) {
-      if (toldAtMs === 0 || !isPassing(error) || error.code !== 'AMP-2001') throw error;
+      if (toldAtMs === 0 || !isPassing(error) || !isErrorNamed(error, 'no-majority')) throw error;
       note(`Still waiting. ${error.what}`);
     }
   }
@@ -128,14 +128,14 @@ async function noteProgress(queue: Queue): Promise<void> {
 export function readStats(queue: Queue): Promise<QueueStats | undefined> {
   return queue
     .stats()
-    .catch((error: AmpError) => (error.code === 'AMP-1212' ? undefined : Promise.reject(error)));
+    .catch((error: AmpError) => (isErrorNamed(error, 'no-right') ? undefined : Promise.reject(error)));
 }
 
 /** Distinguishes a mistyped queue name from an empty queue. Guests are not permitted to list queues. */
 export async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | 'queue'>): Promise<void> {
   const all = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
     (error: AmpError) => {
-      if (error.code !== 'AMP-1212') throw error;
+      if (!isErrorNamed(error, 'no-right')) throw error;
     },
   );
   const names = all

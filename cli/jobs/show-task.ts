@@ -1,6 +1,6 @@
 /** Formats tasks and jobs for the terminal. */
 import { describeTaskState, type Queue, showMoment } from '../../client/queue/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { isStateQueue, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
@@ -20,7 +20,7 @@ export async function labelByValues(queue: Queue, tasks: readonly TaskRecord[]):
       return { ...task, label: describeInput((await queue.show(task.id)).input) };
     } catch (error) {
       // It was deleted meanwhile.
-      if (error instanceof AmpError && error.code === 'AMP-2002') return task;
+      if (isErrorNamed(error, 'no-such-task')) return task;
       throw error;
     }
   }

@@ -5,7 +5,8 @@ import type { Command } from 'commander';
 import { type AgentKey, readAgentKey, readStateKey } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isCodeNamed } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
 import { stateQueuePrefix } from '../../protocol/queue/requests.ts';
@@ -69,8 +70,8 @@ async function findAdmitted([link, ...others]: readonly QueueLink[]): Promise<Qu
     await link!.call('keys', { key: '-' });
     return link!;
   } catch (error) {
-    const { code } = Object(error);
-    if (code === 'AMP-1212' && others.length > 0) return findAdmitted(others);
+    const { code } = fieldsOf(error);
+    if (isCodeNamed(code, 'no-right') && others.length > 0) return findAdmitted(others);
     throw error;
   }
 }

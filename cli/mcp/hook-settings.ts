@@ -1,6 +1,7 @@
 /** Adds the commands of `ampmesh mcp hook` to an assistant's settings, beside the user's own hooks. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { editTools } from '../../server/assistants/adapters/adapter.ts';
 import { editJson, type HookSettings, readJson } from './assistant-settings.ts';
 import { writeOpencodePlugin } from './opencode-plugin.ts';
@@ -37,7 +38,7 @@ export function withHooks(settings: HookSettings, text: string, command: HookCom
     changed = editJson(changed, ['version'], 1);
   }
   for (const [event, name] of Object.entries(settings.events)) {
-    const list: unknown = Object(readJson(changed).hooks)[name] ?? [];
+    const list: unknown = fieldsOf(readJson(changed).hooks)[name] ?? [];
     if (!Array.isArray(list)) throw new Error(`hooks.${name} is not a list`);
     const isWanted = command !== undefined && (event !== 'wait' || command.includes(wakesFlag));
     const wanted = isWanted ? toHook(settings, event, showHookCommand(command, settings, event)) : undefined;
@@ -63,8 +64,8 @@ function toHook({ format }: HookSettings, event: string, command: string): objec
 
 /** A group to which the user has added another command is the user's. */
 function isOwnHook(item: unknown, event: string): boolean {
-  const commands: unknown = Object(item).hooks ?? [item];
+  const commands: unknown = fieldsOf(item).hooks ?? [item];
   if (!Array.isArray(commands) || commands.length !== 1) return false;
-  const line = String(Object(commands[0]).command);
+  const line = String(fieldsOf(commands[0]).command);
   return ownPattern.test(line) && line.endsWith(' wait') === (event === 'wait');
 }

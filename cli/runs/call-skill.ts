@@ -9,7 +9,7 @@ import {
   type Waiting,
 } from '../../client/define/index.ts';
 import { followAddress } from '../../node/local/local-nodes.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
 import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
 import { openPersonKey } from '../connect/person-key.ts';
@@ -89,7 +89,7 @@ export async function callSkill(
     const output = await caller.call(skill, input, { ...init, signal, onRestart, onWaiting }, extras);
     if (onItem === undefined) await show(isSubmitted ? 'id' : 'output', output);
   } catch (error) {
-    const isNodeLost = error instanceof AmpError && error.code === 'AMP-1503';
+    const isNodeLost = isErrorNamed(error, 'no-node');
     if (isNodeLost && task) {
       note(`The call is stored, and can still finish. To cancel it: ampmesh run cancel ${task}`);
     }

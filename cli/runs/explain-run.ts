@@ -56,7 +56,7 @@ export function explainRun(id: string, flags: Flags, unknown: AmpError): Promise
 }
 
 function unlessMissing(error: unknown): undefined {
-  if (error instanceof AmpError && ['AMP-2002', 'AMP-1212'].includes(error.code)) return undefined;
+  if (isErrorNamed(error, 'no-such-task', 'no-right')) return undefined;
   throw error;
 }
 

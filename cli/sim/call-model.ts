@@ -10,7 +10,7 @@ import { lookUpModel } from '../../apps/llm/providers/catalogue.ts';
 import { openMeshModel } from '../../apps/llm/providers/mesh-model.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { openFileTools } from '../../apps/llm/tools/file-tools.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { meshModelPrefix } from '../../protocol/models/shared-models.ts';
 import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
 import { note, progress } from '../terminal/screen.ts';
@@ -100,7 +100,7 @@ export function createModelCaller(scenario: string, slowMs = 30_000): CallModel 
       return { ...answer, ...(model.price && { price: model.price }) };
     } catch (error) {
       const isOfScenario = settings.url !== undefined && settings.agentFile === undefined;
-      if (!(isOfScenario && error instanceof AmpError && error.code === 'AMP-1507')) throw error;
+      if (!(isOfScenario && isErrorNamed(error, 'model-failed'))) throw error;
       // Only agent files have the fields `silence` and `timeout`.
       const what = error.what.replace(/ \(field `\w+`\)/, '');
       throw new AmpError(error.code, what, error.facts, undefined, scenarioAdvice);

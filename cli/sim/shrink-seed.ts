@@ -1,6 +1,6 @@
 /** Make a failing run small: the fewest peers, then the fewest faults, with which the same seed still fails. */
 
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { shrinkList, shrinkNumber } from '../../sim/check/shrink.ts';
 import { readAliased } from '../../sim/scenario/deprecated-names.ts';
 import {
@@ -70,7 +70,7 @@ function findFailure(
     }
     return undefined;
   } catch (error) {
-    if (!(error instanceof AmpError) || error.code !== 'AMP-1904') throw error;
+    if (!isErrorNamed(error, 'broken-invariant')) throw error;
     return { kind: String(error.facts?.checker), text: error.message };
   }
 }

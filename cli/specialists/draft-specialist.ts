@@ -9,6 +9,7 @@ import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
 import { parseAgentYaml, readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { readOutputData } from '../../apps/workflows/definition/placeholders.ts';
 import { type Agent, fenceRule, fenceText, searchDocuments, searchTools } from '../../client.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { toName } from '../deploy/as-deployer.ts';
 import { type MeteredLlm, openMeteredLlm, openTrialAgent } from '../improve/open-trial-agent.ts';
 import { normalizeQuestion } from '../improve/split-cases.ts';
@@ -102,7 +103,7 @@ function findModel(folder: string): unknown {
     .sort()
     .map((name) => join(folder, name));
   const models = paths.map(
-    (path) => Object(parseAgentYaml(path, readSaved(path, 'The agent’s file')).toJson()).model,
+    (path) => fieldsOf(parseAgentYaml(path, readSaved(path, 'The agent’s file')).toJson()).model,
   );
   return models.find((model) => model !== undefined) ?? 'auto';
 }

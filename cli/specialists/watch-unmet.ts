@@ -2,6 +2,7 @@
 import { digestText } from '../../apps/documents/client/index.ts';
 import { requestReportSchema } from '../../apps/jobs/cache/report-request.ts';
 import type { Agent, DeliveredOf } from '../../client.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 
 /** A rating counts if it comes within this many requests. */
@@ -31,5 +32,5 @@ export function watchUnmet(agent: Agent, onUnmet: (request: string) => void): vo
 
 function remember(map: Map<string, string>, key: string, request: string): void {
   map.set(key, request);
-  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+  evictOldest(map, rememberedMax);
 }

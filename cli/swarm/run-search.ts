@@ -16,7 +16,7 @@ import {
   repositoryTermsSchema,
 } from '../../apps/swarm/host/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { originOf } from '../../protocol/machines/local-node.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import type { Terminal } from '../board/plan-build.ts';
@@ -142,7 +142,7 @@ function toSaved({ id }: Swarm, flags: SearchFlags, clone: string): SavedSearch 
 
 async function reopen(agent: Agent, { id }: SavedSearch, { cancel }: SearchFlags): Promise<Swarm> {
   const swarm = await Swarm.open(agent, id).catch(async (error: unknown) => {
-    if (cancel !== true || !(error instanceof AmpError) || error.code !== 'AMP-2002') throw error;
+    if (cancel !== true || !isErrorNamed(error, 'no-such-task')) throw error;
     await saveSearch(undefined);
     throw new AmpError(
       error.code,

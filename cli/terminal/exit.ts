@@ -2,7 +2,7 @@
 
 import { describeFullDisk } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { block, json, note, print } from './screen.ts';
 
 export const exitCodes = {
@@ -17,15 +17,15 @@ export const exitCodes = {
   interrupted: 130,
 } as const;
 
-const deniedCodes: ReadonlySet<string> = new Set(['AMP-1202', 'AMP-1207', 'AMP-1212']);
-
 /** Returns the exit code for an error. */
 export function exitCodeOf(error: unknown): number {
   if (!(error instanceof AmpError)) return exitCodes.failure;
-  if (error.code === 'AMP-1503') return exitCodes.unreachable;
-  if (error.code === 'AMP-1505') return exitCodes.timeout;
-  if (deniedCodes.has(error.code)) return exitCodes.denied;
-  return error.code.startsWith('AMP-15') || error.code === 'AMP-2601' ? exitCodes.usage : exitCodes.failure;
+  if (isErrorNamed(error, 'no-node')) return exitCodes.unreachable;
+  if (isErrorNamed(error, 'timed-out')) return exitCodes.timeout;
+  if (isErrorNamed(error, 'denied', 'forbidden-origin', 'no-right')) return exitCodes.denied;
+  return error.code.startsWith('AMP-15') || isErrorNamed(error, 'bad-flow')
+    ? exitCodes.usage
+    : exitCodes.failure;
 }
 
 /** Call it after a command has failed. A wrong clock shows as many different errors, such as an unknown agent. */
@@ -45,7 +45,7 @@ export function reportError(error: unknown, isJson: boolean, clock?: string): vo
   const full =
     exitCodeOf(error) === exitCodes.usage ? undefined : describeFullDisk(homeFolder(), homeFolder('node'));
   if (full === undefined) return note(block(`ampmesh: ${message}`));
-  const isNodeDown = error instanceof AmpError && error.code === 'AMP-1503';
+  const isNodeDown = isErrorNamed(error, 'no-node');
   note(
     block(`ampmesh: ${full.what} ${full.todo}`),
     block(isNodeDown ? `${error.code} ${error.what}` : message),

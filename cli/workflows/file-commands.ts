@@ -18,7 +18,7 @@ import {
   setMeshRules,
   type WrittenRules,
 } from '../../apps/workflows/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { readAttachFlag } from '../ask/attach.ts';
 import { openPersonKey } from '../connect/person-key.ts';
 import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
@@ -111,7 +111,7 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
       );
     });
   } catch (error) {
-    if (!(error instanceof AmpError && error.code === 'AMP-1503')) throw error;
+    if (!isErrorNamed(error, 'no-node')) throw error;
     note(`${error.what} The agents and the mesh's rules were not checked.`);
   }
   const steps = flow.steps.map(({ name, kind, after }) => ({

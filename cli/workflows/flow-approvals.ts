@@ -5,7 +5,7 @@
 import { openFlows } from '../../apps/workflows/index.ts';
 import { runEach } from '../../client/define/index.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { NodeChoice } from '../connect/find-nodes.ts';
 import { asPerson } from '../jobs/as-person.ts';
 
@@ -52,7 +52,7 @@ export async function listFlowApprovals(
     });
   }).catch((error: unknown) => {
     // A token that may only approve has no runs, and neither has a serve-only machine.
-    if (!(error instanceof AmpError && ['AMP-1202', 'AMP-1212', 'AMP-1222'].includes(error.code))) {
+    if (!isErrorNamed(error, 'denied', 'no-right', 'serve-only')) {
       throw error;
     }
   });

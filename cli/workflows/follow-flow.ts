@@ -16,7 +16,7 @@ import {
   outputText,
 } from '../../apps/workflows/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import { showSpan } from '../jobs/as-person.ts';
@@ -91,7 +91,7 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
           : lookMs.working,
       );
     } catch (error) {
-      if (!(error instanceof AmpError && ['AMP-2001', 'AMP-1505'].includes(error.code))) throw error;
+      if (!isErrorNamed(error, 'no-majority', 'timed-out')) throw error;
       note(`${error.what} Still waiting.`);
     }
   }

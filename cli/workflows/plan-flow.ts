@@ -22,7 +22,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { openUntypedCaller } from '../../client/define/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { isDid } from '../../protocol/identity/did.ts';
@@ -115,7 +115,7 @@ async function listCalledSkills(agent: Agent, { steps }: Flow) {
       const [listed] = await agent.listAgents([did as Did]);
       return { step, found: [listed?.name ?? did], lack: undefined };
     } catch (error) {
-      if (!(error instanceof AmpError && error.code === 'AMP-1406')) throw error;
+      if (!isErrorNamed(error, 'nobody-offered')) throw error;
       const known = (await caller.list()).contracts.map(({ name }) => name);
       return {
         step,
@@ -149,7 +149,7 @@ async function openJudge(agent: Agent, { goal, must, set }: PlanInit) {
       );
       return { text: stringify(flow, { lineWidth: 0 }), mistakes: lacks.join('\n') };
     } catch (error) {
-      if (error instanceof AmpError && error.code === 'AMP-2601') return { text: '', mistakes: error.what };
+      if (isErrorNamed(error, 'bad-flow')) return { text: '', mistakes: error.what };
       throw error;
     }
   }

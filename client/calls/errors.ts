@@ -9,6 +9,7 @@ import {
   taskRefusal,
 } from '../../protocol/calls/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 
 /** The end of one attempt at one worker. With `error`, the payload is the error's data. */
 export interface Outcome extends CallPayload {
@@ -51,14 +52,14 @@ const messageCharsMax = 2_000;
 
 export function describeError(error: unknown): CallError {
   // The caller adds its own code and advice.
-  const text = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
+  const text = error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error);
   const message = text.slice(0, messageCharsMax).toWellFormed().replace(/\.$/, '');
   if (error instanceof CallRefusal) return { kind: error.kind, message };
   const origin = originOf(error);
   return {
     kind: 'failed',
     message,
-    name: String(Object(error).name ?? 'Error').slice(0, 200),
+    name: String(fieldsOf(error).name ?? 'Error').slice(0, 200),
     ...(origin && { origin }),
   };
 }

@@ -1,5 +1,7 @@
 /** The spaces that an agent is about to join. Its requests about such a space wait, instead of being refused. */
 
+import { fieldsOf } from '../../protocol/fields-of.ts';
+
 /** By agent and space. */
 const joining = new Map<string, Promise<unknown>>();
 
@@ -17,5 +19,5 @@ export function whenJoined<Value>(
   send: () => Promise<Value>,
 ): Promise<Value> {
   if (joining.size === 0) return send();
-  return joining.get(`${agent} ${request.space ?? Object(request.filter).space}`)?.then(send) ?? send();
+  return joining.get(`${agent} ${request.space ?? fieldsOf(request.filter).space}`)?.then(send) ?? send();
 }

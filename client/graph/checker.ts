@@ -1,6 +1,7 @@
 /** Verifies signatures asynchronously with WebCrypto, in Node.js and in browsers. */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url } from '../../protocol/bytes.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { decodeDid } from '../../protocol/identity/did.ts';
 import type { SignatureClaim } from '../../protocol/signing/signing.ts';
 
@@ -10,14 +11,13 @@ const keysMax = 4_096;
 export type CheckSignature = (claim: SignatureClaim) => Promise<boolean>;
 
 export function createChecker(): CheckSignature {
-  const keys = new Map<Did, Promise<CryptoKey> | undefined>();
+  const keys = new BoundedMap<Did, Promise<CryptoKey> | undefined>(keysMax);
 
   function keyOf(signer: Did): Promise<CryptoKey> | undefined {
     const known = keys.get(signer);
     if (known !== undefined) return known;
     const bytes = decodeDid(signer);
     if (bytes === undefined) return undefined;
-    if (keys.size >= keysMax) keys.delete(keys.keys().next().value!);
     const key = crypto.subtle.importKey('raw', bytes as BufferSource, 'Ed25519', false, ['verify']);
     // Callers that await the key see the error. The cached promise must not cause an unhandled rejection.
     key.catch(() => undefined);

@@ -12,7 +12,7 @@ import {
   relateEdit,
   retractEdit,
 } from '../../crdt/index.ts';
-import { AmpError, type Checked } from '../../protocol/errors.ts';
+import { AmpError, type Checked, isErrorNamed } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId, readClockLagMs } from '../connection/index.ts';
 import type { CopyStore } from './copy-records.ts';
@@ -182,5 +182,5 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
 }
 
 function isLost(error: unknown): boolean {
-  return error instanceof AmpError && (error.code === 'AMP-1503' || error.code === 'AMP-1505');
+  return isErrorNamed(error, 'no-node', 'timed-out');
 }

@@ -1,6 +1,7 @@
 /** A winner's side of a coalition's space, which exists only once a winner asks for it. */
 import { auctionMark } from '../../protocol/auction/index.ts';
 import type { Did, MessageId } from '../../protocol/brand.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import { type Agent, holdRequests, sleep, waitFor } from '../connection/index.ts';
 import { answerInvitation } from '../decisions/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
@@ -33,7 +34,7 @@ export function expectSpace(agent: Agent, id: MessageId, requester: Did, signal:
   const coalition = recent.get(id) ?? { requester };
   recent.delete(id);
   recent.set(id, coalition);
-  if (recent.size > recentMax) recent.delete(recent.keys().next().value);
+  evictOldest(recent, recentMax);
 
   return () => joinSpace(agent, id, coalition, signal);
 }

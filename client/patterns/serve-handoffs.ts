@@ -2,6 +2,7 @@
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
 import { callMark } from '../../protocol/calls/index.ts';
+import { BoundedSet } from '../../protocol/collections/bounded.ts';
 import { findPathFault } from '../../protocol/handoff/index.ts';
 import { toBudget, toSpending } from '../../protocol/work/index.ts';
 import { type Agent, type TeamContent, waitFor } from '../connection/index.ts';
@@ -51,7 +52,7 @@ export function serveHandoffs(
   handler: HandoffHandler,
   init: Pick<ServeWorkInit, 'store'> = {},
 ): HandoffService {
-  const handed = new Set<string>();
+  const handed = new BoundedSet<string>(handedMax);
 
   function work({ id: task, mail, left, spend, ...rest }: Work): Promise<TeamContent> {
     const { promise, resolve, reject } = Promise.withResolvers<Parameters<HandedTask['finish']>[0]>();
@@ -86,7 +87,6 @@ export function serveHandoffs(
         }),
       ];
     });
-    if (handed.size > handedMax) handed.delete(handed.values().next().value!);
     return end ?? { kind: 'kept', reason: 'no-answer' };
   }
 

@@ -3,6 +3,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { fitsCeiling } from '../../protocol/budget/amount.ts';
 import { callMark, payerOfMessage } from '../../protocol/calls/index.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import { findPathFault } from '../../protocol/handoff/index.ts';
 import { readWork, toBudget, toSpending, writeBid } from '../../protocol/work/index.ts';
@@ -31,7 +32,7 @@ export function serveOffers(agent: Agent, init: OffersInit) {
     const key = keyOfCall(to, task);
     if (calls.has(key) || call.deadlineAt <= Date.now()) return;
     calls.set(key, undefined);
-    if (calls.size > bidsMax) calls.delete(calls.keys().next().value!);
+    evictOldest(calls, bidsMax);
 
     const answer = await refuseIfThrown(() =>
       runForPayer(payerOfMessage({ ext }), () =>

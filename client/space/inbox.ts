@@ -10,6 +10,7 @@ import {
   type TextSimilarity,
   wordSimilarity,
 } from '../../protocol/attention/index.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import { contentOf } from '../../protocol/message-types/content-of.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
@@ -180,10 +181,10 @@ function isAboutOwn(message: Delivered, own: ReadonlySet<string>): boolean {
 function keep(ids: Set<string>, id: string): void {
   ids.delete(id);
   ids.add(id);
-  if (ids.size > ownMax) ids.delete(ids.values().next().value!);
+  evictOldest(ids, ownMax);
 }
 
 function remember(goals: Map<string, string>, space: string, goal: string): void {
   goals.set(space, goal);
-  if (goals.size > goalsMax) goals.delete(goals.keys().next().value!);
+  evictOldest(goals, goalsMax);
 }

@@ -6,6 +6,7 @@
 import { RE2JS } from 're2js';
 import * as z from 'zod';
 import { thinLimits } from '../../protocol/connections/thin.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
 import { encodeValue } from '../calls/index.ts';
 import { reasonOf } from '../connection/index.ts';
@@ -258,7 +259,7 @@ class Validator {
 
     for (const step of steps) {
       const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
-      target = Object.hasOwn(Object(target), key) ? Object(target)[key] : undefined;
+      target = Object.hasOwn(Object(target), key) ? fieldsOf(target)[key] : undefined;
     }
     return target ?? this.#refuse(`\`$ref\` must name a part of the same schema, as #/$defs/Name does`);
   }

@@ -1,7 +1,7 @@
 /** Sends one request to a tool server: as a call, or as a task where calls are not available. */
 import type { Did } from '../../protocol/brand.ts';
 import { readTraceContext } from '../../protocol/calls/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { lostAfterMs } from '../../protocol/machines/liveness.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
@@ -87,6 +87,6 @@ export async function requestServer(
       { replicas: () => server.instances?.map((did) => ({ did, name: server.name })) ?? [server], byMail },
     )
     .catch((error: unknown) => {
-      throw error instanceof AmpError && error.code === 'AMP-1430' ? lostError(error.facts.machine) : error;
+      throw isErrorNamed(error, 'outcome-unknown') ? lostError(error.facts.machine) : error;
     });
 }

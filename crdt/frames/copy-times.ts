@@ -1,4 +1,6 @@
 /** The format of a compaction's copy. The last entry of each frame lists the times at which its entries were first written. */
+
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { EntryValue } from './entry-value.ts';
 
@@ -30,7 +32,7 @@ export function markOfWrite<Mark extends { readonly epoch: string; readonly at: 
   if (keys.at(-1) !== copyTimesKey) return mark;
 
   // A stored checkpoint of 0.9.0 has copied the list like any entry, so it counts only in its own epoch.
-  const { epoch, times } = Object(update.structs.at(-1)!.value);
+  const { epoch, times } = fieldsOf(update.structs.at(-1)!.value);
   if (epoch !== mark.epoch || !Array.isArray(times)) return mark;
 
   const at = times[place];

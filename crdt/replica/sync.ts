@@ -5,6 +5,7 @@
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { compareText, toHex, utf8 } from '../../protocol/bytes.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
 import type { Frame } from '../frames/frame.ts';
 import { encodeRun } from '../frames/frame-run.ts';
@@ -328,7 +329,7 @@ function sendCheckpoints(state: ReplicaState, log: EpochLog, to: NodeId): undefi
   }
 
   cursors.set(name, epoch);
-  if (cursors.size > wantedMax) cursors.delete(cursors.keys().next().value!);
+  evictOldest(cursors, wantedMax);
 }
 
 /** Requests frames in search of a fork, unless that request is pending. After half its timeout, other peers may be asked too. */

@@ -1,6 +1,7 @@
 /** The sealed texts of one space on one replica: storing, opening, asking for and erasing them. */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../protocol/bytes.ts';
+import { oldestKey } from '../../protocol/collections/bounded.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
 import type { HashBytes } from '../frames/frame.ts';
 import { entityId, entryOfEntity } from '../graph/graph-entity.ts';
@@ -100,7 +101,7 @@ export class ClaimTexts {
     this.#offered.set(digest, text);
     this.#offeredBytes += text.length + digest.length;
 
-    while (this.#offeredBytes > offeredBytesMax) this.#withdraw(this.#offered.keys().next().value!);
+    while (this.#offeredBytes > offeredBytesMax) this.#withdraw(oldestKey(this.#offered));
     return digest;
   }
 

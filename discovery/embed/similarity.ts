@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { createBuiltinEmbedder } from './builtin.ts';
 import { compareQuantized, quantize } from './quantize.ts';
 import type { TextEmbedder } from './words.ts';
@@ -9,11 +10,10 @@ const vectorsMax = 2_000;
 export function createSimilarity(
   embedder: TextEmbedder = createBuiltinEmbedder(),
 ): (left: string, right: string) => number {
-  const vectors = new Map<string, Int8Array>();
+  const vectors = new BoundedMap<string, Int8Array>(vectorsMax);
   const vectorOf = (text: string): Int8Array => {
     const known = vectors.get(text) ?? quantize(embedder.embed(text));
     vectors.set(text, known);
-    if (vectors.size > vectorsMax) vectors.delete(vectors.keys().next().value!);
     return known;
   };
   return (left, right) => Math.max(0, compareQuantized(vectorOf(left), vectorOf(right)));

@@ -4,6 +4,7 @@
  * @see E. S. Page, Continuous inspection schemes, 1954
  */
 import type { Did } from '../../protocol/brand.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { type Ignored, ignore, type Machine, type Persist } from '../../protocol/machine.ts';
 
 /** First outputs that make the baseline. Measured: 20 gave 8 false alarms in 100 agents over 160 outputs. */
@@ -61,7 +62,7 @@ interface Watched {
 }
 
 export function createDriftWatch(): DriftWatch {
-  const watched = new Map<Did, Watched>();
+  const watched = new BoundedMap<Did, Watched>(watchedMax);
   return { step, scoreOf: (agent) => watched.get(agent)?.sum ?? 0 };
 
   function step(input: DriftInput): readonly DriftEffect[] {
@@ -90,7 +91,6 @@ export function createDriftWatch(): DriftWatch {
     };
     watched.delete(agent);
     watched.set(agent, found);
-    if (watched.size > watchedMax) watched.delete(watched.keys().next().value!);
     return found;
   }
 

@@ -7,6 +7,7 @@
 import { sleep } from '../../client/connection/index.ts';
 import type { Action, Expert, Intent, Offer, Situation, Verdict } from '../../client.ts';
 import type { OpenWork } from '../../protocol/attention/index.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { listGivenUp } from '../../protocol/job/coordination.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import { listOutdated } from '../../protocol/job/outdated.ts';
@@ -62,7 +63,7 @@ const jobsMax = 32;
 
 /** Wraps a work module as an expert for `runExpert`. */
 export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
-  const jobs = new Map<string, JobMemory>();
+  const jobs = new BoundedMap<string, JobMemory>(jobsMax);
   let keeper: FileKeeper | undefined;
   const timeoutMs = init.inputTimeoutMs ?? 2_000;
   const workMs = init.workMs ?? (module.workMs ?? 0) * (init.pace ?? 1);
@@ -78,7 +79,6 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       isImpatient: false,
     };
     jobs.set(id, known);
-    if (jobs.size > jobsMax) jobs.delete(jobs.keys().next().value!);
     return known;
   }
 

@@ -7,6 +7,7 @@ import { readCorrections } from '../../apps/documents/files/table/corrections.ts
 import { tableBytesMax } from '../../apps/documents/files/table/table.ts';
 import { sleep } from '../../client/connection/index.ts';
 import type { Agent, Situation } from '../../client.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { readHead, streamFile } from './file-stream.ts';
@@ -80,7 +81,7 @@ async function readAttachment(
   const key = `${sha256} ${situation.view.goal}`;
   const attachment = large.get(key) ?? readLarge(file, situation);
   large.set(key, attachment);
-  if (large.size > largeMax) large.delete(large.keys().next().value!);
+  evictOldest(large, largeMax);
   attachment.catch(() => large.delete(key));
   return { ...(await attachment), name };
 }

@@ -1,5 +1,6 @@
 /** Reads the first bytes of an attached file, so that an agent can decide whether to offer. */
 import type { Agent } from '../../client.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { readHead, streamFile } from './file-stream.ts';
 import { type FileForm, formByHead, headBytes } from './work/file-form.ts';
@@ -23,12 +24,11 @@ const knownMax = 64;
 
 /** Returns a function that fetches the beginning of a file through the agent's node, once per file. */
 export function createLook(agent: Pick<Agent, 'blobs'>): Look {
-  const known = new Map<string, Promise<Glance | undefined>>();
+  const known = new BoundedMap<string, Promise<Glance | undefined>>(knownMax);
   return (file, asker, bytesMax = headBytes) => {
     const key = `${file.sha256} ${bytesMax}`;
     const glance = known.get(key) ?? lookOnce(agent, { sha256: file.sha256, from: asker, bytesMax });
     known.set(key, glance);
-    if (known.size > knownMax) known.delete(known.keys().next().value!);
     return glance;
   };
 }

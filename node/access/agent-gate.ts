@@ -1,6 +1,8 @@
 /** Stands between the node and an agent whose part has a rule. A refused request never reaches the agent's process. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Did } from '../../protocol/brand.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { environmentOf } from '../../protocol/identity/environment.ts';
 import type { Store } from '../../protocol/ports.ts';
 import {
@@ -105,7 +107,7 @@ export function gateAgent(
     const count = nameWork(message) === undefined ? 0 : 1;
     const decision = gate.pass(who, resource, peer.nowMs(), count);
     if (decision.isAllowed && count > 0) charged.set(work, vote);
-    if (charged.size > chargedMax) charged.delete(charged.keys().next().value!);
+    evictOldest(charged, chargedMax);
     return decision;
   }
 
@@ -144,6 +146,6 @@ export function gateAgent(
 /** The delegation is for the node, and is no part of a source's request. */
 function withoutDelegation(message: Incoming, text: string): string {
   if (!isSourceSkill(message.skill ?? '')) return text;
-  const { delegation, ...value } = Object(message.value);
+  const { delegation, ...value } = fieldsOf(message.value);
   return delegation === undefined ? text : JSON.stringify({ ...message, value });
 }

@@ -2,6 +2,7 @@
 
 import { isListedApprover } from '../../protocol/decisions/index.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { isInAudience, readAudienceTags, readEpoch } from '../../protocol/privacy/index.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 import { listCallApprovals } from '../runtime/all-approvals.ts';
@@ -22,7 +23,7 @@ function listAudiences({ capabilities }: MeshPeer, { from, opinions, audience }:
     .flatMap(({ body: { capability, tags } }) => {
       // The audience of a folder is not that of its agent.
       if (readEpoch(tags) !== undefined) return [];
-      const isAsking = capability === Object(opinions).action;
+      const isAsking = capability === fieldsOf(opinions).action;
       return [
         readAudienceTags(tags).audience,
         isAsking ? readAudienceTags(tags, 'with:').audience : undefined,

@@ -2,6 +2,7 @@
 import type { Stream } from '@libp2p/interface';
 import * as z from 'zod';
 import type { Did, NodeId } from '../../protocol/brand.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import * as f from '../../protocol/message-fields.ts';
 import { credentialSchema, type Identity } from '../../protocol/privacy/index.ts';
 import type { Libp2pTransport } from '../adapters/index.ts';
@@ -109,7 +110,7 @@ export async function openSenders(peer: MeshPeer, transport: Libp2pTransport, me
 function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);
   map.set(key, value);
-  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+  evictOldest(map, rememberedMax);
 }
 
 export function writeLine(stream: Stream, value: unknown): void {

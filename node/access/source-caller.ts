@@ -1,4 +1,6 @@
 /** A private source in code admits what a new share does: its audience, its owner, and the members of their private jobs. */
+
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import {
   delegationSchema,
   findReaderFault,
@@ -16,7 +18,7 @@ export function findJobRequester(
   rule: SourceRule,
   { from, value }: Incoming,
 ): Identity | undefined {
-  const { data: delegation } = delegationSchema.safeParse(Object(value).delegation);
+  const { data: delegation } = delegationSchema.safeParse(fieldsOf(value).delegation);
   if (delegation === undefined || delegation.owners.length === 0) return undefined;
   const identified = peer.agents.identify(source, { agents: [], delegation });
   if (!identified.ok) return undefined;

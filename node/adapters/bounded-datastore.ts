@@ -3,6 +3,7 @@
  * could push; ampmesh stores its own signed records instead.
  */
 import type { createLibp2p } from 'libp2p';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 
 export type Datastore = NonNullable<NonNullable<Parameters<typeof createLibp2p>[0]>['datastore']>;
 type Key = Parameters<Datastore['put']>[0];
@@ -16,7 +17,7 @@ const entriesMax = 10_000;
 const refusedPrefix = '/dht';
 
 export function createBoundedDatastore(): Datastore {
-  const entries = new Map<string, Pair>();
+  const entries = new BoundedMap<string, Pair>(entriesMax);
 
   function put(key: Key, value: Uint8Array): Key {
     const name = key.toString();
@@ -24,7 +25,6 @@ export function createBoundedDatastore(): Datastore {
       throw new Error('this mesh keeps no Kademlia values and no providers');
     }
     entries.delete(name);
-    if (entries.size >= entriesMax) entries.delete(entries.keys().next().value as string);
     // The value may be a view of a pooled buffer of 64 KiB.
     entries.set(name, { key, value: new Uint8Array(value) });
     return key;

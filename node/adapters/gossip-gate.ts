@@ -4,6 +4,7 @@
  * peer's score.
  */
 import type { NodeId } from '../../protocol/brand.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import type { Clock, GossipVerdict } from '../../protocol/ports.ts';
 import { TokenBucket } from './token-bucket.ts';
 
@@ -51,7 +52,7 @@ interface Waiting {
 }
 
 export function createGossipGate({ clock }: { readonly clock: Clock }): GossipGate {
-  const neighbours = new Map<NodeId, { arrivals: TokenBucket; messages: TokenBucket }>();
+  const neighbours = new BoundedMap<NodeId, { arrivals: TokenBucket; messages: TokenBucket }>(neighboursMax);
   /** Ordered by deadline, since all entries have the same timeout. */
   const waiting = new Set<Waiting>();
   const counts: GossipGateCounts = {
@@ -68,7 +69,6 @@ export function createGossipGate({ clock }: { readonly clock: Clock }): GossipGa
   function bucketsOf(neighbour: NodeId): { arrivals: TokenBucket; messages: TokenBucket } {
     const known = neighbours.get(neighbour);
     if (known !== undefined) return known;
-    if (neighbours.size >= neighboursMax) neighbours.delete(neighbours.keys().next().value as NodeId);
     const nowMs = clock.nowMs();
     const buckets = {
       arrivals: new TokenBucket(arrivalRate, nowMs),

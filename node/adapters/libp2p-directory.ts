@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import type { PeerId, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareBytes, toHex } from '../../protocol/bytes.ts';
+import { oldestKey } from '../../protocol/collections/bounded.ts';
 import { planTravelMs } from '../../protocol/connections/travel-time.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Directory, DirectoryEvent, LookupHop, RecordValidator } from '../../protocol/ports.ts';
@@ -109,7 +110,7 @@ export function createLibp2pDirectory(
 
   function isInRate(from: NodeId): boolean {
     const bucket = askers.get(from) ?? new TokenBucket(askerRate, clock.nowMs());
-    if (!askers.has(from) && askers.size >= askersMax) askers.delete(askers.keys().next().value as NodeId);
+    if (!askers.has(from) && askers.size >= askersMax) askers.delete(oldestKey(askers));
     askers.set(from, bucket);
     return bucket.take(1, clock.nowMs());
   }

@@ -3,8 +3,8 @@ import { publicKeyFromRaw } from '@libp2p/crypto/keys';
 import type { PeerId } from '@libp2p/interface';
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
 import type { NodeId } from '../../protocol/brand.ts';
+import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
 import { decodeDid, encodeDid } from '../../protocol/identity/did.ts';
-import { BoundedCache } from './bounded-cache.ts';
 
 /** Cache of conversions, because one is needed for every incoming message. */
 const names = new WeakMap<PeerId, NodeId>();

@@ -1,7 +1,7 @@
 /** Lets a node verify each signature once. Records repeat their signers' attachments, and a certificate its ballots. */
 import { createHash } from 'node:crypto';
+import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
 import type { Keys } from '../../protocol/ports.ts';
-import { BoundedCache } from './bounded-cache.ts';
 
 /** Heuristic: the signatures of a few votes of the largest size, in about 0.5 MiB. */
 const signaturesMax = 2_048;

@@ -19,7 +19,8 @@ import {
 import { copyFile, type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { AmpError } from '../../protocol/errors.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { countPassed } from './collect-buffers.ts';
 
 export interface BlobStoreInit {
@@ -98,7 +99,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
   let fileCount = 0;
   let removedCount = 0;
   /** Cached hash states of partial files. After a restart the file is reread instead. */
-  const hashes = new Map<string, { readonly hash: Hash; readonly at: number }>();
+  const hashes = new BoundedMap<string, { readonly hash: Hash; readonly at: number }>(hashesKeptMax);
 
   function size(sha256: string): number | undefined {
     const path = pathOf(sha256);
@@ -170,7 +171,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
       await file.sync();
     } catch (error) {
       const isFull = (error as NodeJS.ErrnoException).code === 'ENOSPC';
-      const isLost = isFull || (error instanceof AmpError && error.code === 'AMP-1331');
+      const isLost = isFull || isErrorNamed(error, 'blob-too-large');
       await leave(upload, isLost ? undefined : hash, at);
       throw isFull ? doesNotFit('the disk is full', blobBytesMax) : error;
     } finally {
@@ -251,7 +252,6 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
 
   function keepHash(sha256: string, hash: Hash, at: number): void {
     hashes.set(sha256, { hash, at });
-    if (hashes.size > hashesKeptMax) hashes.delete(hashes.keys().next().value!);
   }
 
   function readStart(sha256: string, length: number): string {

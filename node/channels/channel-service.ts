@@ -16,6 +16,7 @@ import {
   type ReplayBuffer,
   readChannelMessage,
 } from '../../protocol/channel/index.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import { type JsonObject, readJsonObject } from '../../protocol/json.ts';
 import type { EventKind } from '../permissions/index.ts';
@@ -163,7 +164,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     };
     channels.set(id, channel);
     usedIds.set(id, undefined);
-    if (usedIds.size > usedIdsMax) usedIds.delete(usedIds.keys().next().value!);
+    evictOldest(usedIds, usedIdsMax);
     const { opener, acceptor } = parties;
     note({ ...describeMessage(envelope), kind: 'channel-opened', channel: id, from: opener, to: acceptor });
     return channel;

@@ -2,6 +2,7 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { splitPartToken } from '../../protocol/privacy/index.ts';
 import type { Access } from '../permissions/index.ts';
 import { deriveTokenKey } from './token-key.ts';
@@ -62,7 +63,7 @@ function toDelegate({ skills, ...access }: Access): Access {
 }
 
 export function createGuard(init: GuardInit): Guard {
-  const failures = new Map<string, { count: number; sinceMs: number }>();
+  const failures = new BoundedMap<string, { count: number; sinceMs: number }>(addressesMax);
   /** Maps each callback that ends a connection to the hash of that connection's token. */
   const uses = new Map<() => void, string>();
   const delegateEnd = `.${randomBytes(24).toString('base64url')}`;
@@ -96,7 +97,6 @@ export function createGuard(init: GuardInit): Guard {
   function countFailure(address: string): void {
     const entry = recent(address);
     failures.set(address, { ...entry, count: entry.count + 1 });
-    if (failures.size > addressesMax) failures.delete(failures.keys().next().value!);
   }
 
   return {

@@ -1,4 +1,6 @@
 /** The queue of calls waiting for one LLM server, and the policy that picks the next one. */
+
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { type CallPriority, callPriorities } from '../../protocol/models/model-slots.ts';
 
 /**
@@ -31,7 +33,7 @@ export function createCallQueue<Call extends QueuedCall>(order: CallOrder): Call
   const levels = callPriorities.map(() => new Map<string, Set<Call>>());
   const lanesOf = (call: Call) => levels[order === 'priority' ? callPriorities.indexOf(call.priority) : 0]!;
   const laneOf = (call: QueuedCall) => (order === 'fifo' ? '' : call.agent);
-  const lastTurns = new Map<string, number>();
+  const lastTurns = new BoundedMap<string, number>(turnsMax);
   let size = 0;
   let turn = 0;
 
@@ -64,7 +66,6 @@ export function createCallQueue<Call extends QueuedCall>(order: CallOrder): Call
         remove(call);
         lastTurns.delete(laneOf(call));
         lastTurns.set(laneOf(call), ++turn);
-        if (lastTurns.size > turnsMax) lastTurns.delete(lastTurns.keys().next().value!);
         return call;
       }
       return undefined;

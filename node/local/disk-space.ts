@@ -1,5 +1,6 @@
 /** Free disk space, for the node and for commands that explain why it has stopped. */
 import { statfsSync } from 'node:fs';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 
 /** Below this, a database cannot grow its write-ahead log. */
 const fullBytes = 8 * 2 ** 20;
@@ -28,7 +29,7 @@ export function isDiskFull(folder: string): boolean {
 }
 
 export function isDiskFullError(error: unknown): boolean {
-  const { code, errcode, cause } = Object(error);
+  const { code, errcode, cause } = fieldsOf(error);
   return code === 'ENOSPC' || errcode === sqliteFull || (cause !== undefined && isDiskFullError(cause));
 }
 

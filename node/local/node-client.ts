@@ -1,7 +1,7 @@
 /** Reads a node's HTTP side for the command line. */
 import { json } from 'node:stream/consumers';
 import { findCertificateError } from '../../protocol/connections/certificate-error.ts';
-import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
+import { AmpError, type ErrorCode, errorTable, isCodeNamed } from '../../protocol/errors.ts';
 import type { NodeAccess } from './local-nodes.ts';
 
 const localTimeoutMs = 30_000;
@@ -56,7 +56,7 @@ export async function request(node: NodeAccess, path: string, init: RequestInit 
   }
   if (response.ok) return response;
   const refusal = readRefusal(node, response.status, await response.text());
-  if (refusal.code === 'AMP-1212') throw describeKeyFile(node, refusal);
+  if (isCodeNamed(refusal.code, 'no-right')) throw describeKeyFile(node, refusal);
   if ([401, 403, 429].includes(response.status)) {
     throw new AmpError('AMP-1202', `The node ${node.name} refuses the token.`, { node: node.name });
   }

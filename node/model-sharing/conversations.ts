@@ -3,8 +3,8 @@
  * markers are ignored, because they may change with every turn. Only digests are kept.
  */
 import { hash } from 'node:crypto';
+import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
 import type { Completion, Turn } from '../../protocol/models/apis/index.ts';
-import { BoundedCache } from '../adapters/bounded-cache.ts';
 import type { InferenceRequest } from './inference-request.ts';
 
 /** A reply takes four to ten keys. */

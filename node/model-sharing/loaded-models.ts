@@ -3,8 +3,8 @@
  * of its loading. A request for one that does not fit waits until another has finished its calls and is unloaded.
  */
 import * as z from 'zod';
+import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
 import { isSameModel, type ModelServer } from '../../protocol/models/shared-models.ts';
-import { BoundedCache } from '../adapters/bounded-cache.ts';
 
 export const loadedPath = '/loaded';
 

@@ -9,8 +9,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '../../protocol/brand.ts';
+import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
 import { parseJson } from '../../protocol/models/apis/index.ts';
-import { BoundedCache } from '../adapters/bounded-cache.ts';
 import type { CatalogEntry } from './catalog.ts';
 import { loadedPath, memoriesSchema, type ServerMemory } from './loaded-models.ts';
 import { type createServerStates, keyOf } from './server-states.ts';

@@ -2,6 +2,7 @@
 
 import type { Registry } from 'prom-client';
 import type { Did } from '../../protocol/brand.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Store } from '../../protocol/ports.ts';
 import type { Links, Problem } from '../adapters/peers/index.ts';
@@ -204,5 +205,6 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
 }
 
 function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  if (map.set(key, value).size > rememberedMax) map.delete(map.keys().next().value!);
+  map.set(key, value);
+  evictOldest(map, rememberedMax);
 }

@@ -3,6 +3,7 @@
  * they stay in memory. The disk has only the counts, the times and the classes of errors.
  */
 import type { Did, SpaceId } from '../../protocol/brand.ts';
+import { oldestKey } from '../../protocol/collections/bounded.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { restrictedTag } from '../../protocol/privacy/index.ts';
@@ -67,7 +68,7 @@ export function openWorkHistory(peer: MeshPeer, store: Store) {
     skills.delete(key);
     skills.set(key, history);
     changed.add(key);
-    if (skills.size > keptMax.skills) remove(skills.keys().next().value!);
+    if (skills.size > keptMax.skills) remove(oldestKey(skills));
   }
 
   function remove(key: string): void {
@@ -119,7 +120,7 @@ export function openWorkHistory(peer: MeshPeer, store: Store) {
 
     seeEvent(event: MeshEvent): void {
       if (event.kind === 'decision-opened' && questions.set(event.decision, event).size > keptMax.questions) {
-        questions.delete(questions.keys().next().value);
+        questions.delete(oldestKey(questions));
       }
       if (event.kind !== 'ballot-cast') return;
 

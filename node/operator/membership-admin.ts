@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
+import { oldestKey } from '../../protocol/collections/bounded.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import { isDid } from '../../protocol/identity/did.ts';
 import { type OperatorRecord, operatorRecordSchema } from '../../protocol/identity/operator-record.ts';
@@ -142,7 +143,7 @@ export class MembershipAdmin {
     if (admissions.admits(node)) return true;
     if (admissions.of(node) !== undefined || this.#knocking.has(node)) return false;
     if (this.#knocking.size >= knockingMax) {
-      this.#knocking.delete(this.#knocking.values().next().value!);
+      this.#knocking.delete(oldestKey(this.#knocking));
     } else {
       this.#peer.events.note({ kind: 'node-turned-away', peer: node, todo: `ampmesh mesh invite ${node}` });
     }

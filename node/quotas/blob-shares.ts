@@ -2,7 +2,7 @@
  * Per-token disk quotas for blobs. A token may use three quarters of the space that others leave. Operators have no
  * quota.
  */
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import type { ValueStore, ValueUpload } from '../blobs/value-store.ts';
@@ -123,7 +123,7 @@ export function createBlobShares({
 
   return (access, address) => {
     function report(error: unknown): never {
-      if (error instanceof AmpError && error.code === 'AMP-1331') quotas.report('files', { address }, access);
+      if (isErrorNamed(error, 'blob-too-large')) quotas.report('files', { address }, access);
       throw error;
     }
 

@@ -1,5 +1,7 @@
 /** Counts quota rejections per caller, reports them to the operator, and detects callers that keep retrying. */
 
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
+import { errorNameOf } from '../../protocol/errors.ts';
 import { TokenBucket } from '../adapters/token-bucket.ts';
 import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -40,7 +42,7 @@ export class QuotaWatch {
   readonly lanes = new TokenThrottle(() => this.#peer.nowMs());
   readonly #peer: Pick<MeshPeer, 'events' | 'nowMs'>;
   /** Keyed by quota, token and address, since agent names are free to create. Ordered from least to most recent. */
-  readonly #tallies = new Map<string, Tally>();
+  readonly #tallies = new BoundedMap<string, Tally>(rowsMax);
 
   constructor(peer: Pick<MeshPeer, 'events' | 'nowMs'>) {
     this.#peer = peer;
@@ -62,7 +64,6 @@ export class QuotaWatch {
     };
     this.#tallies.delete(key);
     this.#tallies.set(key, tally);
-    if (this.#tallies.size > rowsMax) this.#tallies.delete(this.#tallies.keys().next().value!);
     const who: Caller =
       tally.hits.has(caller.agent) || tally.hits.size < agentsPerTokenMax ? caller : { tokenName, address };
     const count = (tally.hits.get(who.agent)?.count ?? 0) + 1;
@@ -83,11 +84,11 @@ export class QuotaWatch {
 }
 
 const quotasByRefusal: ReadonlyMap<string | undefined, Quota> = new Map([
-  ['AMP-1203', 'messages'],
-  ['AMP-1605', 'capabilities'],
-  ['AMP-1707', 'memory'],
-  ['AMP-1708', 'memory'],
-  ['AMP-1861', 'approvals'],
+  ['slow-down', 'messages'],
+  ['record-quota', 'capabilities'],
+  ['memory-quota', 'memory'],
+  ['daily-writes', 'memory'],
+  ['too-much-waits', 'approvals'],
   ['mailbox-full', 'mail'],
   ['refused', 'mail'],
 ]);
@@ -101,5 +102,5 @@ export function quotaOf(answer: string): Quota | undefined {
     return undefined;
   }
   const { code, reason } = JSON.parse(answer) as { readonly code?: string; readonly reason?: string };
-  return quotasByRefusal.get(code ?? reason);
+  return quotasByRefusal.get(code === undefined ? reason : errorNameOf(code));
 }

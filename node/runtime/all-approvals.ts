@@ -1,6 +1,6 @@
 /** Joins a node's own approval queue with the approvals of calls with a key, which the keepers store. */
 import type { ApprovalAnswer } from '../../protocol/decisions/index.ts';
-import { accept, type Checked } from '../../protocol/errors.ts';
+import { accept, type Checked, isCodeNamed } from '../../protocol/errors.ts';
 import { ownServeOnlyRefusal } from '../../protocol/privacy/index.ts';
 import type { CallApproval } from '../../protocol/queue/task-record.ts';
 import type { Access } from '../permissions/index.ts';
@@ -33,7 +33,7 @@ export async function answerAnyApproval(
   if (!isOwn && peer.servers.hasSelf) return { ok: false, refusal: ownServeOnlyRefusal };
 
   const reply = isOwn ? undefined : await askKeepers(peer, 'approve', { id, ...answer }, access);
-  if (reply === undefined || reply.refusal?.code === 'AMP-1005') {
+  if (reply === undefined || isCodeNamed(reply.refusal?.code, 'schema')) {
     return peer.approvals.answer(id, answer, peer.tokens.identities.ofAccess(access));
   }
   if (reply.refusal !== undefined) return { ok: false, refusal: reply.refusal };

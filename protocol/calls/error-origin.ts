@@ -1,5 +1,5 @@
 /** Where an error arose, which decides whose fault it is. `python/ampmesh/calls/error_origin.py` does the same. */
-import { AmpError } from '../errors.ts';
+import { AmpError, isCodeNamed, isErrorNamed } from '../errors.ts';
 import { type ErrorOrigin, errorOrigins } from './frames.ts';
 
 const causesMax = 8;
@@ -35,14 +35,16 @@ function readFacts({ code, facts }: AmpError): ErrorOrigin | undefined {
   if (facts.origin === 'budget' && facts.isOwnBudget === true) return undefined;
   if (facts.kind === 'invalid') return undefined;
 
-  const isOfAgent = facts.outcome !== undefined || code === 'AMP-1406' || code === 'AMP-1407';
+  const isOfAgent =
+    facts.outcome !== undefined || isCodeNamed(code, 'nobody-offered') || isCodeNamed(code, 'task-not-done');
   return readOrigin(facts.origin) ?? (isOfAgent ? 'nested' : undefined);
 }
 
 /** Whether an error says that an LLM provider is down, or that a called agent could not start. */
 export function isOutage(error: unknown): boolean {
   const hasNotStarted = (error: Error) =>
-    error instanceof AmpError && (error.facts.outcome === 'not-started' || error.code === 'AMP-1406');
+    error instanceof AmpError &&
+    (error.facts.outcome === 'not-started' || isErrorNamed(error, 'nobody-offered'));
   const origin = originOf(error);
   return origin === 'llm' || (origin === 'nested' && listCauses(error).some(hasNotStarted));
 }

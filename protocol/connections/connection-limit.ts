@@ -1,5 +1,7 @@
 /** How many connections a node keeps, and which one it closes at that limit. Real and simulated nodes share these rules. */
 
+import { BoundedSet } from '../collections/bounded.ts';
+
 export const connectionsMaxDefault = 300;
 /** Heuristic: as many further connections as a node's dialer remembers peers. */
 export const reservedConnectionsMax = 2_000;
@@ -26,12 +28,11 @@ const callPartnersMax = 16;
 
 /** The nodes whose calls or replies arrived last. Otherwise the DHT's passing connections would evict an asker's. */
 export class CallPartners<Node> {
-  readonly #nodes = new Set<Node>();
+  readonly #nodes = new BoundedSet<Node>(callPartnersMax);
 
   add(node: Node): void {
     this.#nodes.delete(node);
     this.#nodes.add(node);
-    if (this.#nodes.size > callPartnersMax) this.#nodes.delete(this.#nodes.values().next().value!);
   }
 
   has(node: Node): boolean {

@@ -1,5 +1,6 @@
 /** Who may answer a request for approval, and who has. */
 import { accept, type Checked, refuse } from '../errors.ts';
+import { fieldsOf } from '../fields-of.ts';
 import { type Identity, isInAudience } from '../privacy/index.ts';
 import type { Approver } from './approval-answer.ts';
 
@@ -12,7 +13,7 @@ export const approversMark = 'amp/approvers';
 export const approverMark = 'amp/approver';
 
 export function readApprovers(opinions: unknown): readonly string[] | undefined {
-  const listed: unknown = Object(opinions)[approversMark];
+  const listed: unknown = fieldsOf(opinions)[approversMark];
   return Array.isArray(listed) ? listed.filter((approver) => typeof approver === 'string') : undefined;
 }
 

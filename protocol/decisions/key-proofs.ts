@@ -7,6 +7,7 @@ import { rosterMax } from '../consensus/quorum.ts';
 import type { AgreementFile } from '../consensus/verify.ts';
 import { matchReceived } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
+import { fieldsOf } from '../fields-of.ts';
 import type { Keys } from '../ports.ts';
 import { type Attachment, attachmentSchema, attachmentSignature } from '../records.ts';
 import { checkSignature } from '../signing/signing.ts';
@@ -39,14 +40,15 @@ export function addKeyProofs(file: BallotCertificate | AgreementFile, proofs: re
   if (file.certificate !== 'agreement') return file;
 
   // The file's schema is strict, and has room for `rosterMax` records. Only the value of a further message is free.
-  const { proposal } = Object(file.messages[0]).proposed;
+  const { proposal } = fieldsOf(fieldsOf(file.messages[0]).proposed);
   return { ...file, messages: [...file.messages, { type: 'proposal', proposal, value: { attachments } }] };
 }
 
 /** Returns the records of a certificate of either kind, and refuses it if one of them is forged. */
 export function readKeyProofs(keys: Pick<Keys, 'verify'>, file: unknown): Checked<readonly Attachment[]> {
-  const { attachments = [], messages } = Object(file);
-  const proofs = matchReceived(proofsSchema, messages?.[1]?.value?.attachments ?? attachments);
+  const { attachments = [], messages } = fieldsOf(file);
+  const { value } = fieldsOf(fieldsOf(messages)[1]);
+  const proofs = matchReceived(proofsSchema, fieldsOf(value).attachments ?? attachments);
   if (!proofs.ok) return refuse('AMP-1852', 'The proofs of the keys are malformed.', 'attachments');
 
   const forged = proofs.value.find((proof) => !checkSignature(keys, attachmentSignature(proof)));

@@ -8,6 +8,7 @@
  */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
+import { BoundedSet } from '../collections/bounded.ts';
 import { type Ignored, ignore, type Machine, type MachineInput } from '../machine.ts';
 
 /** A claim as it was announced. */
@@ -105,7 +106,7 @@ interface ClaimedItem {
 export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit): ClaimMachine {
   const things = new Map<string, ClaimedItem>();
   /** Released (claim, item) pairs. A release may arrive before its claim. */
-  const released = new Set<string>();
+  const released = new BoundedSet<string>(rememberedMax);
 
   function step(input: ClaimInput): readonly ClaimEffect[] {
     switch (input.type) {
@@ -244,7 +245,6 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
 
   function remember(claim: string): void {
     released.add(claim);
-    if (released.size > rememberedMax) released.delete(released.keys().next().value!);
   }
 
   return {

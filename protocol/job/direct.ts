@@ -7,6 +7,7 @@ import * as z from 'zod';
 import type { Did } from '../brand.ts';
 import { didField } from '../contract-net/bodies.ts';
 import { readAgentObject } from '../decode.ts';
+import { fieldsOf } from '../fields-of.ts';
 import { checkJson, type JsonObject, longJsonSizes } from '../json.ts';
 import { limits } from '../limits.ts';
 import { beginningsOf } from '../long-content/index.ts';
@@ -61,7 +62,7 @@ export function readUnsigned(
   given: unknown,
   known: Partial<Pick<Envelope, 'from' | 'name' | 'space' | 'mesh'>>,
 ): Envelope | undefined {
-  const message = { ...Object(given), ...known } as JsonObject;
+  const message = { ...fieldsOf(given), ...known } as JsonObject;
   if (!checkJson(message, longJsonSizes).ok) return undefined;
   const read = readAgentObject(beginningsOf(message));
   const isWhole = [message.id, message.from, message.at].every((field) => field !== undefined);

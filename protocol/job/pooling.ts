@@ -1,5 +1,6 @@
 /** The two calls with which a requester pools what agents know. `README.md` specifies them. */
 import * as z from 'zod';
+import { fieldsOf } from '../fields-of.ts';
 import * as f from '../message-fields.ts';
 import { factsMax, pooledFactSchema, spendingSchema } from './messages.ts';
 
@@ -54,6 +55,6 @@ const poolingSchema = z.object({
 export type Pooling = z.infer<typeof poolingSchema>;
 
 export function readPooling({ type, content }: { readonly type: string; readonly content?: unknown }) {
-  const { pooling } = Object(content);
+  const { pooling } = fieldsOf(content);
   return type === 'progress' && pooling !== undefined ? poolingSchema.safeParse(pooling).data : undefined;
 }

@@ -2,6 +2,8 @@
  * The record of a direct job: its entries, signed once by the requester and stored as one entry of a space that has no
  * other member. A long or slow job has several parts. Readers get the entries back from `expandRecords`.
  */
+
+import { fieldsOf } from '../fields-of.ts';
 import type { Envelope } from '../messages.ts';
 import { readUnsigned } from './direct.ts';
 import { type JobRecordPart, readJobMessage } from './messages.ts';
@@ -12,7 +14,7 @@ export function readRecordPart(message: {
   readonly content?: unknown;
   readonly to?: unknown;
 }): JobRecordPart | undefined {
-  const isPart = message.to === undefined && Object(message.content).record !== undefined;
+  const isPart = message.to === undefined && fieldsOf(message.content).record !== undefined;
   return isPart ? readJobMessage(message).record : undefined;
 }
 

@@ -1,9 +1,11 @@
+import { fieldsOf } from '../fields-of.ts';
+
 /** Whether a process of this machine runs. Call it only in Node.js. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
   } catch (error) {
-    if (Object(error).code !== 'EPERM') return false;
+    if (fieldsOf(error).code !== 'EPERM') return false;
   }
   return !isZombie(pid);
 }

@@ -1,6 +1,7 @@
 /** Discovers the mesh's Raft group and candidate keepers by querying neighbours, and propagates changes to them. */
 import type { NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
+import { BoundedMap } from '../collections/bounded.ts';
 import { keeperBuckets, type StoreReader } from './keeper-disk.ts';
 import { type KeeperEffects, type KeeperGroup, nameOfKeeper, type RaftMessageOf } from './messages.ts';
 
@@ -51,7 +52,7 @@ interface HeardNode {
 export class GroupFinder {
   readonly #init: GroupFinderInit;
   readonly #effects: KeeperEffects;
-  readonly #heard = new Map<NodeId, HeardNode>();
+  readonly #heard = new BoundedMap<NodeId, HeardNode>(knownMax);
   /** What each node last announced. It outlasts the connection, because a node that has shut down stays away. */
   readonly #intents = new Map<NodeId, Intent>();
   /** Neighbours of neighbours that have not been queried yet. */
@@ -151,7 +152,6 @@ export class GroupFinder {
         this.#intents.delete(node);
       }
     }
-    if (this.#heard.size > knownMax) this.#heard.delete(this.#heard.keys().next().value!);
     if (this.#init.peers().length >= namedMax) return;
     for (const node of peers) if (this.#named.size < namedMax) this.#named.add(node);
   }

@@ -1,5 +1,6 @@
 /** Turns the events of one or more nodes into the entries of a timeline. */
 
+import { fieldsOf } from '../fields-of.ts';
 import { countOf } from '../formatting/count-of.ts';
 import { createClaimDescriber } from './describe-claims.ts';
 import { createMachineDescriber } from './describe-machines.ts';
@@ -37,7 +38,7 @@ export function createDescriber(
       event.postedFor,
     ];
     const known = dids.flat().flatMap((did) => (names.has(did) ? [[did, names.get(did)]] : []));
-    return { ...event, names: { ...Object.fromEntries(known), ...Object(event.names) } };
+    return { ...event, names: { ...Object.fromEntries(known), ...fieldsOf(event.names) } };
   }
 
   function repeatsWorkStep({ space, from, type }: LoggedEvent): boolean {

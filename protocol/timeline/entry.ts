@@ -1,5 +1,7 @@
 /** One line of the timeline, and the event that it comes from. */
 
+import { fieldsOf } from '../fields-of.ts';
+
 export interface LoggedEvent {
   readonly kind: string;
   readonly atMs: number;
@@ -48,7 +50,7 @@ export function formatEntry({ who, what, detail }: Sentence): string {
 
 /** The name that the event gives to an agent or a node, or else the end of its DID. */
 export function nameIn({ names }: LoggedEvent, did: unknown): string {
-  return Object(names)[String(did)] ?? `…${String(did).slice(-8)}`;
+  return String(fieldsOf(names)[String(did)] ?? `…${String(did).slice(-8)}`);
 }
 
 /** Names the agents of the field `missing`, and counts those that it omits. */

@@ -1,3 +1,5 @@
+import { BoundedMap } from '../collections/bounded.ts';
+
 /**
  * A circuit breaker that stops a requester from giving work to a failing agent. Clients and the node's ranking share
  * it.
@@ -8,14 +10,13 @@ const pairsMax = 4_096;
 
 /** Counts consecutive failures per requester and agent, so that one requester's bad tasks do not block others. */
 export class Breakers {
-  readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
+  readonly #failures = new BoundedMap<string, { readonly count: number; readonly atMs: number }>(pairsMax);
 
   note(asker: string, agent: string, hasFailed: boolean, atMs: number): void {
     const key = `${asker} ${agent}`;
     const count = (this.#failures.get(key)?.count ?? 0) + 1;
     this.#failures.delete(key);
     if (hasFailed) this.#failures.set(key, { count, atMs });
-    if (this.#failures.size > pairsMax) this.#failures.delete(this.#failures.keys().next().value!);
   }
 
   /** Whether the breaker is open. After `openMs` it is half-open: one failure reopens it, and a success closes it. */

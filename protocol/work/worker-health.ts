@@ -4,6 +4,8 @@
  * @see Envoy's outlier detection, and Page 1954, "Continuous Inspection Schemes" (CUSUM)
  */
 
+import { BoundedMap, BoundedSet } from '../collections/bounded.ts';
+
 /** `abandoned`: its requester gave up, which counts only if the work was late. `skipped` says nothing about the worker. */
 export const workEnds = ['done', 'failed', 'abandoned', 'skipped'] as const;
 export type WorkEnd = (typeof workEnds)[number];
@@ -52,9 +54,9 @@ const peersMax = 16;
 const workersMax = 1_024;
 
 export class WorkerHealth {
-  readonly #workers = new Map<string, Worker>();
+  readonly #workers = new BoundedMap<string, Worker>(workersMax);
   /** The workers with the latest results, the oldest first. */
-  readonly #recent = new Set<Worker>();
+  readonly #recent = new BoundedSet<Worker>(peersMax);
 
   readonly #areUnlike: boolean;
 
@@ -74,7 +76,6 @@ export class WorkerHealth {
   /** `work` is any value that identifies it. A `promisedMs` of Infinity is never late. */
   begin(worker: string, work: unknown, atMs: number, promisedMs?: number): void {
     if (!this.#workers.has(worker)) {
-      if (this.#workers.size >= workersMax) this.#workers.delete(this.#workers.keys().next().value!);
       this.#workers.set(worker, new Worker());
     }
     this.#workers.get(worker)!.open.set(work, { startedAtMs: atMs, promisedMs });
@@ -169,7 +170,6 @@ export class WorkerHealth {
 
     this.#recent.delete(own);
     this.#recent.add(own);
-    if (this.#recent.size > peersMax) this.#recent.delete(this.#recent.values().next().value!);
   }
 
   /** Inputs that fail everywhere raise it, and so accuse nobody. */

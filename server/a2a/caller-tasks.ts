@@ -7,7 +7,7 @@ import { contentOfParts, partOfFile } from '../../apps/launch/adapters/a2a-parts
 import { type Agent, type Delivered, makeId, reasonOf } from '../../client/connection/index.ts';
 import { runForPayer } from '../../client/internal.ts';
 import { payerMark, payerOfMessage } from '../../protocol/calls/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { askOptions } from '../../protocol/job/ask-options.ts';
 import { verdicts } from '../../protocol/job/verdict.ts';
 import { limits } from '../../protocol/limits.ts';
@@ -114,7 +114,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
         );
       }
     } catch (error) {
-      const isNobody = error instanceof AmpError && error.code === 'AMP-1406';
+      const isNobody = isErrorNamed(error, 'nobody-offered');
       if (jobs.has(id)) book.setState(id, isNobody ? 'REJECTED' : 'FAILED', reasonOf(error));
     } finally {
       jobs.delete(id);

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { AgentCard } from '@a2a-js/sdk';
 import type { Response } from 'express';
 import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { answerJsonRpc, answerRest } from './bindings.ts';
@@ -64,7 +64,7 @@ export function openA2aIntegration(
 }
 
 function keepUnknown(error: unknown): AmpError {
-  if (error instanceof AmpError && error.code === 'AMP-2201') return error;
+  if (isErrorNamed(error, 'no-such-agent')) return error;
   throw error;
 }
 

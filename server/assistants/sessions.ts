@@ -1,4 +1,6 @@
 /** The conversations of one window, as its hooks report them. */
+
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import type { HookInput } from './adapters/adapter.ts';
 
 export interface Session {
@@ -73,7 +75,7 @@ export function markTold({ told }: Session, ...keys: readonly string[]): boolean
 }
 
 export function trimOldest(kept: Set<string> | Map<string, unknown>, countMax: number): void {
-  while (kept.size > countMax) kept.delete(kept.keys().next().value!);
+  evictOldest(kept, countMax);
 }
 
 function createSession({ session_id, transcript_path }: HookInput): Session {

@@ -12,7 +12,7 @@ import {
   type Receipt,
   waitFor,
 } from '../../client/connection/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 
 /** A caller's identity in the mesh, and the store that holds its records. */
 export interface IntegrationCaller {
@@ -87,7 +87,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
   function joinLater(why: unknown): void {
     joining = undefined;
     clearTimeout(retry);
-    if (isClosed || !(why instanceof AmpError) || why.code !== 'AMP-1503') return;
+    if (isClosed || !isErrorNamed(why, 'no-node')) return;
     retry = setTimeout(() => {
       joining ??= join(false);
       // The next call reports to its caller that no node is reachable.

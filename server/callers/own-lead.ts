@@ -13,6 +13,7 @@ import { connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import { fetchModels, openAiAccessOf } from '../../client/models/index.ts';
 import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
 import { type Access, hasRight } from '../../node/permissions/index.ts';
+import { BoundedSet } from '../../protocol/collections/bounded.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import * as f from '../../protocol/message-fields.ts';
 import { matchModels } from '../../protocol/models/shared-models.ts';
@@ -67,7 +68,7 @@ function openLead(
   { agentToken }: IntegrationHost,
   only?: string,
 ) {
-  const requesters = new Set<string>();
+  const requesters = new BoundedSet<string>(requestersMax);
   let starting: ReturnType<typeof start> | undefined;
   let isBusy = () => false;
 
@@ -109,7 +110,6 @@ function openLead(
     async admit(requester: string, access: Access): Promise<string> {
       requesters.delete(requester);
       requesters.add(requester);
-      if (requesters.size > requestersMax) requesters.delete(requesters.values().next().value!);
       starting ??= start(access);
       const agent = await starting.catch((error: unknown) => {
         starting = undefined;

@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { Agent, Delivered, DeliveredOf } from '../../client/connection/index.ts';
 import { answerInvitation, isPlainInvitation } from '../../client/decisions/index.ts';
 import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../client/work/index.ts';
+import { BoundedSet } from '../../protocol/collections/bounded.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { openAnnouncements } from './announcements.ts';
 import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
@@ -51,7 +52,7 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
   let readerCount = 0;
   let listener: Listener = { canHear: async () => Date.now() - calledAtMs < listeningMs };
   /** The questions and task ids for which an offer was sent. */
-  const offered = new Set<string>();
+  const offered = new BoundedSet<string>(offersMax);
   const declaration = { isHosted: init.isLocal !== true };
   const delegate = openDelegate(caller, {
     declaration,
@@ -123,7 +124,6 @@ export function openAssistant(caller: IntegrationCaller, init: AssistantInit = {
 
   function noteOffer(about: string): void {
     offered.add(about);
-    if (offered.size > offersMax) offered.delete(offered.values().next().value!);
   }
 
   function receive(mail: InboxMessage, type: string): void {

@@ -4,6 +4,7 @@ import { toNodeHandler } from '@modelcontextprotocol/node';
 import { createMcpHandler, type RequestId } from '@modelcontextprotocol/server';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { type Assistant, openAssistant } from './assistant.ts';
 import { sessionPrefix } from './connection-label.ts';
@@ -55,7 +56,7 @@ export function openMcpIntegration(callers: Callers): IntegrationHandler {
 /** A client that got an id with any later reply would lose its label. The handler reports invalid JSON. */
 async function isInitialize(sent: Request): Promise<boolean> {
   return (
-    Object(
+    fieldsOf(
       await sent
         .clone()
         .json()

@@ -13,6 +13,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { type Access, authorize } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { fenceRule } from '../../protocol/models/fence.ts';
 import type { Assistant } from './assistant.ts';
@@ -90,7 +91,7 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         .finally(assistant.noteCall());
       init.afterCall?.();
       const called = name === 'more' ? String(given.tool) : name;
-      const isUnchecked = !Object(own)[called]?.isReadOnly && !checkedTools.includes(called);
+      const isUnchecked = !fieldsOf(fieldsOf(own)[called]).isReadOnly && !checkedTools.includes(called);
       const reminders = isUnchecked && label.read().length > 0 ? [privateReminder] : [];
       if ('content' in lines) {
         return {

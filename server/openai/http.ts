@@ -7,7 +7,7 @@ import * as z from 'zod';
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import { type Agent, makeId, reasonOf } from '../../client/connection/index.ts';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, type ErrorName, errorNameOf } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { suggestAutoModel } from '../../protocol/models/shared-models.ts';
 import { findAgentByName, listAllAgents, listRivals } from '../callers/agent-by-name.ts';
@@ -25,13 +25,13 @@ const meshModel = 'ampmesh';
 const votePrefix = `${meshModel}:vote-`;
 const listedVotes = ['auto', 3];
 const readJson = promisify(express.json({ limit: '24mb', type: () => true }));
-const statusOf: Readonly<Record<string, number>> = {
-  'AMP-1212': 403,
-  'AMP-1406': 422,
-  'AMP-1502': 400,
-  'AMP-2201': 404,
-  'AMP-2203': 429,
-};
+const statuses = new Map<ErrorName | undefined, number>([
+  ['no-right', 403],
+  ['nobody-offered', 422],
+  ['bad-usage', 400],
+  ['no-such-agent', 404],
+  ['too-much-open', 429],
+]);
 
 type Caller = ReturnType<typeof openCaller>;
 
@@ -160,7 +160,7 @@ async function complete(
 function sendError(thrown: unknown, response: Response): void {
   const message = thrown instanceof Error ? thrown.message : reasonOf(thrown);
   const code = thrown instanceof AmpError ? thrown.code : null;
-  const status = statusOf[code ?? ''] ?? 502;
+  const status = statuses.get(errorNameOf(code)) ?? 502;
   const error = { message, type: status < 500 ? 'invalid_request_error' : 'server_error', param: null, code };
   if (response.headersSent) {
     sendEvent(response, { error });

@@ -4,7 +4,7 @@
  */
 import { EventEmitter } from 'node:events';
 import type { AskInit } from '../../apps/jobs/job/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 
 export type JobListeners = { [Name in 'onText' | 'onTextReset' | 'onActivity']: NonNullable<AskInit[Name]> };
@@ -69,7 +69,7 @@ export function openChatJobs() {
     }
     const answer = await (ended.get(key)?.answer ?? follow()).catch((error: unknown) => {
       // No team has worked, and the user may have started an agent before asking again.
-      if (error instanceof AmpError && error.code === 'AMP-1406') ended.delete(key);
+      if (isErrorNamed(error, 'nobody-offered')) ended.delete(key);
       throw error;
     });
     // Asking again after an answer is a wish for a new one.

@@ -13,7 +13,7 @@ import { markBoot } from '../../node/local/renamed-host.ts';
 import { shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
 import { reserveSpareFile } from '../../node/local/spare-file.ts';
 import { markStarted, markStarting } from '../../node/local/starting-nodes.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { watchRemovedParts } from './forget-removed.ts';
 import { controlSocket, environmentFile, hasService, serviceFile } from './service-client.ts';
 import { openServiceLog } from './service-log.ts';
@@ -96,7 +96,7 @@ function takeLock() {
   try {
     return openSqliteStore({ file: homeFolder('service', 'lock.sqlite') });
   } catch (error) {
-    if (!(error instanceof AmpError && error.code === 'AMP-1302')) throw error;
+    if (!isErrorNamed(error, 'store-in-use')) throw error;
     throw new AmpError('AMP-1523', `The service is already running: ${error.what}`, error.facts, error);
   }
 }

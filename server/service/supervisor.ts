@@ -24,6 +24,7 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { lowMemoryLaunch } from '../../node/local/shrink-when-idle.ts';
 import { markStarted } from '../../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import type { LocalNode } from '../../protocol/machines/local-node.ts';
 import { describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { resolveSettings } from '../settings.ts';
@@ -435,7 +436,7 @@ function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared:
 
 /** `ampmesh add FILE` stores a command that every release can run. This one runs the file's host directly. */
 function readSourceFile(run: unknown): string | undefined {
-  const file: unknown = Object(run)[2];
+  const file: unknown = fieldsOf(run)[2];
   if (typeof file !== 'string' || !isAbsolute(file) || languageOf(file) === undefined) return undefined;
   return isDeepStrictEqual(run, ['agent', 'dev', file, '--no-watch']) ? file : undefined;
 }

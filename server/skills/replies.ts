@@ -1,9 +1,10 @@
 /** Writes the course of a call as one JSON reply or as server-sent events. */
+
 import { once } from 'node:events';
 import type { Response } from 'express';
 import { encodeValue } from '../../client/calls/index.ts';
 import type { Waiting } from '../../client/define/index.ts';
-import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { AmpError, type ErrorName, errorNameOf } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 
 export interface Reply {
@@ -20,20 +21,20 @@ export const traceHeader = 'x-amp-trace';
 /** Proxies close a silent connection after about a minute. */
 const keepAliveMs = 15_000;
 
-const statuses: Partial<Record<ErrorCode, number>> = {
-  'AMP-1002': 413,
-  'AMP-1005': 400,
-  'AMP-1502': 400,
-  'AMP-1212': 403,
-  'AMP-1406': 404,
-  'AMP-2002': 404,
-  'AMP-2004': 409,
-  'AMP-1407': 422,
-  'AMP-1431': 429,
-  'AMP-2005': 429,
-  'AMP-2001': 503,
-  'AMP-1505': 504,
-};
+const statuses = new Map<ErrorName | undefined, number>([
+  ['too-large', 413],
+  ['schema', 400],
+  ['bad-usage', 400],
+  ['no-right', 403],
+  ['nobody-offered', 404],
+  ['no-such-task', 404],
+  ['wrong-task-state', 409],
+  ['task-not-done', 422],
+  ['overloaded', 429],
+  ['queues-full', 429],
+  ['no-majority', 503],
+  ['timed-out', 504],
+]);
 
 /** Bytes become base64, and dates ISO 8601. */
 async function toJson(value: unknown): Promise<string> {
@@ -119,7 +120,7 @@ export async function sendFailure(response: Response, { code, message, facts }: 
   if (response.headersSent) {
     response.end(toEvent('failed', body));
   } else {
-    let status = statuses[code] ?? 502;
+    let status = statuses.get(errorNameOf(code)) ?? 502;
     if (kind === 'invalid') status = 400;
     else if (facts.isAway === true) status = 503;
 

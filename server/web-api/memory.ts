@@ -7,7 +7,7 @@ import type { Known } from '../../client/graph/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isCodeNamed } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { PageViewer } from './person.ts';
@@ -54,7 +54,7 @@ export async function lookIntoMemory(
     const found = peer.memory.look(what, filter, text, limit);
     if (found.ok) return found.value.items;
     // A space has no knowledge graph until the first write.
-    if (found.refusal.code === 'AMP-1401') return [];
+    if (isCodeNamed(found.refusal.code, 'not-a-member')) return [];
     throw new AmpError(found.refusal.code, found.refusal.message);
   }
 

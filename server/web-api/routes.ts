@@ -11,7 +11,7 @@ import { hasRight } from '../../node/permissions/index.ts';
 import type { pageRoutes } from '../../node/permissions/page-operations.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { matchSchema } from '../../protocol/decode.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
@@ -191,7 +191,7 @@ export function openPageIntegration(
     } catch (error) {
       if (!(error instanceof AmpError) || response.headersSent) throw error;
       response
-        .status(['AMP-2502', 'AMP-2002'].includes(error.code) ? 404 : 400)
+        .status(isErrorNamed(error, 'job-not-shown', 'no-such-task') ? 404 : 400)
         .json({ code: error.code, error: error.what });
     }
   };

@@ -11,7 +11,7 @@ import {
   shortestTour,
 } from '../../apps/swarm/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { PageViewer } from './person.ts';
 
 export type ListedSearches = Awaited<ReturnType<typeof listSearches>>;
@@ -37,9 +37,7 @@ async function follow(agent: Agent, id: string): Promise<Swarm> {
   }
   return swarm.catch((error: unknown) => {
     open.delete(id);
-    throw error instanceof AmpError && error.code === 'AMP-2002'
-      ? new AmpError('AMP-2502', 'There is no such search.')
-      : error;
+    throw isErrorNamed(error, 'no-such-task') ? new AmpError('AMP-2502', 'There is no such search.') : error;
   });
 }
 

@@ -1,5 +1,7 @@
 /** Counts messages between pairs of agents at this node, only while a viewer is connected. */
+
 import type { Observability } from '../../node/observability/index.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 
 export type Traffic = ReturnType<typeof watchTraffic>;
 
@@ -29,7 +31,8 @@ export function watchTraffic({ peer, journal }: Observability) {
       if (hearer === undefined || hearer === from) return;
       const pair = from < hearer ? `${from} ${hearer}` : `${hearer} ${from}`;
       pairs.delete(pair);
-      if (pairs.set(pair, at).size > pairsMax) pairs.delete(pairs.keys().next().value!);
+      pairs.set(pair, at);
+      evictOldest(pairs, pairsMax);
     });
   }
 

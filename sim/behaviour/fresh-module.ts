@@ -1,6 +1,7 @@
 /** Loads a user's module so that no variable outlives a run, and maps errors to locations in the user's files. */
 
 import { AmpError } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { type BehaviourSettings, fitSettings } from '../../protocol/programs/behaviour.ts';
 import { agentMark, listExportedAgents } from '../../protocol/programs/study.ts';
 import { CallFailure } from '../llm/index.ts';
@@ -71,7 +72,7 @@ export class FreshModule {
     const { path } = this.#program;
     const hasFunction = () => typeof this.#exports.default === 'function';
     const listMissed = () =>
-      Object.keys(given).filter((name) => Object(this.#exports.settings)[name] !== given[name]);
+      Object.keys(given).filter((name) => fieldsOf(this.#exports.settings)[name] !== given[name]);
 
     // Only afterwards is it known whether a default export is a function, which gets its settings from its context.
     this.#exports = this.evaluate(replaced, (own, exports) => 'default' in exports || override(own, given));

@@ -1,6 +1,7 @@
 /** A behaviour's module for one run: its agents, the environment that they share, and its observer. */
 
 import { AmpError } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import {
   type Behaviour,
   type BehaviourContext,
@@ -98,7 +99,7 @@ export class Realm {
       return new GuardedBehaviour(this.module, index, made as Behaviour);
     }
     const advice =
-      Object(made).step === undefined ? '' : '; for a stepped model, add `steps:` to the scenario';
+      fieldsOf(made).step === undefined ? '' : '; for a stepped model, add `steps:` to the scenario';
     throw badBehaviour(
       `the default export of ${this.#path} ${fault} (agent a${index})${advice}`,
       advice === '' ? 'code' : 'behaviour',

@@ -6,7 +6,7 @@ import { MessageChannel } from 'node:worker_threads';
 import { bulkhead, DelegateBackoff, handleWhen, type IPolicy, IterableBackoff, retry, wrap } from 'cockatiel';
 import type { RecordedAnswer, RecordedQuestion } from '../../analysis/recording.ts';
 import { readAnswers, recordAnswer } from '../../analysis/recording.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { SimModelSettings } from './model-settings.ts';
 import type { Answered, Asked, LineEnd } from './thread-channel.ts';
 
@@ -110,7 +110,7 @@ export class SimModelService {
 
 function createPolicy(callsAtOnce: number): IPolicy {
   const factsOf = (error: unknown) => (error instanceof AmpError ? error.facts : {});
-  const isFailure = (error: unknown) => error instanceof AmpError && error.code === 'AMP-1507';
+  const isFailure = (error: unknown) => isErrorNamed(error, 'model-failed');
   const isBusy = (error: unknown) => typeof factsOf(error).retryAfterMs === 'number';
   const waiting = retry(handleWhen(isBusy), {
     maxAttempts: Number.POSITIVE_INFINITY,

@@ -5,6 +5,7 @@
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import type { Heard } from '../../protocol/programs/behaviour.ts';
 import { conversationsMax, drawnEdgesMax, drawnNodesMax } from '../light/run-log.ts';
 import type { RunEvent, RunResult, Topology } from '../scenario/model.ts';
@@ -41,7 +42,7 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
   readonly #world: PeerWorld;
   readonly #startMs: number;
   readonly #talks: Talk[] = [];
-  readonly #talkOf = new Map<string, Talk>();
+  readonly #talkOf = new BoundedMap<string, Talk>(idsMax);
   #lines: Line[] = [];
   #lineCount = 0;
   /** The sampling interval: only every n-th conversation is logged. */
@@ -126,7 +127,6 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
   #name(id: unknown, talk: Talk): void {
     if (typeof id !== 'string' || id === '' || this.#talkOf.has(id)) return;
     this.#talkOf.set(id, talk);
-    if (this.#talkOf.size > idsMax) this.#talkOf.delete(this.#talkOf.keys().next().value!);
   }
 
   #note(agent: SeenAgent, what: 'says' | 'hears', message: Heard, talk: Talk): void {

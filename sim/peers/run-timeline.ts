@@ -1,7 +1,9 @@
 /** The timeline of a simulated run: the events of all nodes, the agents' logs, and the faults that the scenario injects. */
+
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { presentEvent } from '../../node/runtime/present-event.ts';
 import type { NodeId } from '../../protocol/brand.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { createDescriber, isRoutine, type TimelineEntry } from '../../protocol/timeline/index.ts';
 import type { RunEvent } from '../scenario/model.ts';
 import type { PeerWorld } from './peer-world.ts';
@@ -44,7 +46,7 @@ export class RunTimeline implements Witness {
       const event = presentEvent(peer, stored);
       const nodes = [event.peer ?? [], event.peers ?? []].flat() as NodeId[];
       const machines = nodes.map((node) => [node, `n${this.#world.gossip.indexOf(node)}`]);
-      const names = { ...Object(event.names), ...Object.fromEntries(machines) };
+      const names = { ...fieldsOf(event.names), ...Object.fromEntries(machines) };
       // A machine that is cut off accuses all others.
       if (nodes.length > 0 && findFault(this.#world, place) !== undefined) return;
 

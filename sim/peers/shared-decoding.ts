@@ -6,6 +6,7 @@ import { beaconForm } from '../../discovery/presence.ts';
 import { freezeDeep, RecordMemo } from '../../discovery/record-memo.ts';
 import type { Packet } from '../../node/runtime/core/index.ts';
 import { AttachmentCache, createDecoding, type Decoding } from '../../node/runtime/core/index.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -106,7 +107,7 @@ class SharedMemo extends RecordMemo {
     // Never evict: peers keep references to the cached values, so eviction would create duplicates.
   }
 
-  readonly #hashes = new Map<string, string>();
+  readonly #hashes = new BoundedMap<string, string>(recordsMax);
   readonly #keys = new WeakMap<object, string>();
 
   override keyOf<Body extends object>(body: Body, make: (body: Body) => string): string {
@@ -122,7 +123,6 @@ class SharedMemo extends RecordMemo {
     if (known !== undefined) return known;
     const made = super.hashText(text, hash);
     this.#hashes.set(text, made);
-    if (this.#hashes.size > recordsMax) this.#hashes.delete(this.#hashes.keys().next().value!);
     return made;
   }
 }

@@ -1,6 +1,7 @@
 /** One embedder shared by all simulated peers, so that each text is embedded and quantised only once. */
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import { createBuiltinVectorSource } from '../../node/runtime/discovery/index.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 
 /** The number of cached texts, about 100 MB of vectors. The oldest is evicted first. */
 const textsMax = 50_000;
@@ -14,7 +15,7 @@ function findBuiltIn(): VectorSource {
 }
 
 export function createSharedVectors(source: VectorSource = findBuiltIn()): VectorSource {
-  const vectors = new Map<string, Float32Array>();
+  const vectors = new BoundedMap<string, Float32Array>(textsMax);
   const bytes = new WeakMap<Float32Array, Int8Array>();
 
   return {
@@ -25,7 +26,6 @@ export function createSharedVectors(source: VectorSource = findBuiltIn()): Vecto
       if (known !== undefined) return known;
       const vector = source.embed(text);
       vectors.set(text, vector);
-      if (vectors.size > textsMax) vectors.delete(vectors.keys().next().value!);
       return vector;
     },
     quantize(vector) {

@@ -3,6 +3,7 @@
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { attachmentBytes, LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import { LongCompactMap } from '../../protocol/collections/compact-map.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { isEdgeType } from '../../protocol/messages.ts';
@@ -227,7 +228,7 @@ export class SimAgent {
     const key = known === undefined || known === from ? mailId : `${from} ${mailId}`;
     if (this.#read.get(key) === from) return true;
     this.#read.set(key, this.#init.world.nameOnce(from));
-    if (this.#read.size > readMax) this.#read.delete(this.#read.keys().next().value!);
+    evictOldest(this.#read, readMax);
     return false;
   }
 

@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { findPython } from '../../node/local/find-python.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isCodeNamed } from '../../protocol/errors.ts';
 import { type BehaviourSettings, fitSettings } from '../../protocol/programs/behaviour.ts';
 import { type BehaviourProgram, badBehaviour, type OutsideReader } from '../behaviour/index.ts';
 import type { PeerWorld } from '../peers/peer-world.ts';
@@ -111,7 +111,7 @@ export class PythonHost {
           action.what,
           {},
           undefined,
-          action.code === 'AMP-1905' ? '' : undefined,
+          isCodeNamed(action.code, 'not-deterministic') ? '' : undefined,
         );
     }
   }

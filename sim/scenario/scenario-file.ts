@@ -3,7 +3,7 @@
  * line and column, and suggests a fix.
  */
 import { dirname, isAbsolute, resolve } from 'node:path';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { addReleasedNames, readAliased, resolveKeys, resolveName, resolveTree } from './deprecated-names.ts';
 import {
   type Located,
@@ -299,7 +299,7 @@ function readTree(path: string, init: LoadInit, stack: readonly string[]): Locat
   try {
     below = readTree(parent, init, chain);
   } catch (error) {
-    if (error instanceof AmpError && error.code === 'AMP-1903') {
+    if (isErrorNamed(error, 'bad-experiment')) {
       throw scenarioError(
         extended.node.at,
         `there is no file ${parent}`,

@@ -2,6 +2,7 @@
 
 import { basename } from 'node:path';
 import { gossipNodesMax } from '../../node/runtime/discovery/index.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import type { Latency } from '../network/link-model.ts';
 import { chooseIndex } from '../peers/index-choice.ts';
 import type { PeersScenario } from '../peers/peers-scenario.ts';
@@ -66,7 +67,7 @@ export function describeLlms(
 /** Lists the plain values that are equal at all grid points. */
 function describeFixed(subject: string, all: readonly object[]): string | false {
   const fixed = Object.entries(all[0] ?? {})
-    .filter(([key, value]) => Object(value) !== value && all.every((item) => Object(item)[key] === value))
+    .filter(([key, value]) => Object(value) !== value && all.every((item) => fieldsOf(item)[key] === value))
     .map(([key, value]) => `${key} = ${typeof value === 'string' ? `“${value}”` : value}`);
   return fixed.length > 0 && `${subject} were ${joinWords(fixed)}.`;
 }

@@ -1,4 +1,6 @@
 /** Runs a stepped model: creates its agents, activates them in each step, and delivers their messages. */
+
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import type { BehaviourSettings } from '../../protocol/programs/behaviour.ts';
 import type { Position, StepAgent, StepWorld } from '../../protocol/programs/study.ts';
 import { badBehaviour, enterAgent, noAgent, type Realm, rejectPromise } from '../behaviour/index.ts';
@@ -368,5 +370,5 @@ export class StepScheduler {
 }
 
 function hasHandler(agent: StepAgent | undefined, name: string): boolean {
-  return typeof Object(agent)[name] === 'function';
+  return typeof fieldsOf(agent)[name] === 'function';
 }

@@ -1,6 +1,7 @@
 /** When a node asks the mesh for an agent's name, and which agents it then lists. */
 import { expect, test, vi } from 'vitest';
 import { answerByName, type Found } from '../../node/runtime/messaging/agent-queries.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { standInDid } from '../../sim/discovery/stand-ins.ts';
 import { attachmentOf, localAgent, openLoneCore } from '../harness/lone-core.ts';
 import { partial } from '../harness/partial.ts';
@@ -42,7 +43,7 @@ function lookUp(labels: readonly Label[], { isDhtNeeded = true, name = 'ann', li
 
   const done = vi.fn<(found: Found) => void>();
   answerByName(partial(parts), localAgent(7, 'ben', { link }), partial({ filter: { name } }), done);
-  const dids = done.mock.lastCall![0].items.map((item) => Object(item).did);
+  const dids = done.mock.lastCall![0].items.map((item) => fieldsOf(item).did);
   return {
     asksMesh: find.mock.calls.length > 0,
     listed: labels.filter((label) => dids.includes(agents[label].agent)),

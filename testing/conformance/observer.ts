@@ -1,11 +1,13 @@
 /** Records what the tested agent sends, waits for expected messages, and checks the rules that hold at all times. */
+
 import { type Delivered, waitFor } from '../../client/connection/index.ts';
+import { type ErrorName, isCodeNamed } from '../../protocol/errors.ts';
 import { findJobMessageFault } from '../../protocol/job/messages.ts';
 import type { Frame } from './agent-proxy.ts';
 import { BrokenRule, type RuleId } from './rules.ts';
 
 /** Not the agent's fault: a request to slow down, a reference that is unknown yet, and a post that raced the job's end. */
-const harmlessCodes: readonly unknown[] = ['AMP-1203', 'AMP-1403', 'AMP-1405'];
+const harmless: readonly ErrorName[] = ['slow-down', 'unknown-reference', 'space-closed'];
 /** A test run has a few hundred frames. */
 const framesMax = 20_000;
 
@@ -49,7 +51,7 @@ export class Observer {
       this.fail(this.current, `It caused more than ${framesMax} frames.`);
     }
     if (from === 'agent') this.#checkSent(frame);
-    else if (frame.type === 'error' && !harmlessCodes.includes(frame.code)) {
+    else if (frame.type === 'error' && !isCodeNamed(frame.code, ...harmless)) {
       const isJoining = this.current === 'C1' || this.current === 'C4';
       const path = frame.path === undefined ? '' : ` (field "${frame.path}")`;
       this.fail(isJoining ? this.current : 'C2', `The node answered ${frame.code}${path}: ${frame.message}`);

@@ -8,6 +8,7 @@ import { connectAgent, createAgentKey, waitFor, within } from '../../client/conn
 import { startNode } from '../../node/start-node.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { type Frame, startAgentProxy } from './agent-proxy.ts';
 import { Observer } from './observer.ts';
 import { appliesTo, BrokenRule, type Role, type RuleId, rules } from './rules.ts';
@@ -251,7 +252,7 @@ function expectCapability(observer: Observer): Promise<string> {
   return observer.expect('C1', 'It announced no capability', () =>
     observer.frames.agent
       .flatMap((frame) => frame.capabilities ?? frame.capability ?? [])
-      .map((capability): unknown => Object(capability).text)
+      .map((capability): unknown => fieldsOf(capability).text)
       .find((text) => typeof text === 'string'),
   );
 }

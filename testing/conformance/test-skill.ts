@@ -5,6 +5,7 @@ import { sleep } from '../../client/connection/index.ts';
 import { callByMail } from '../../client/define/index.ts';
 import { checkContent } from '../../node/runtime/reputation/index.ts';
 import { callsFeature, callsTag } from '../../protocol/calls/index.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import { hasLongInteger } from '../../protocol/json.ts';
 import type { Frame } from './agent-proxy.ts';
 import { BrokenRule, type RuleId } from './rules.ts';
@@ -59,7 +60,7 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
       () => list('call_reply', id)[0],
     );
     if (reply.to !== requester.did) throw new BrokenRule(rule, 'The `to` of its reply is not the caller.');
-    if (Object(reply.error).kind !== kind) {
+    if (fieldsOf(reply.error).kind !== kind) {
       throw new BrokenRule(
         rule,
         `Its reply must have ${kind ?? 'no'} error, and is ${JSON.stringify(reply)}.`,

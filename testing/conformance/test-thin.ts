@@ -17,7 +17,7 @@ export async function testThinAgent(run: TeamRun, given: TestedSkill | undefined
   const { observer, pass } = run;
   const join = observer.frames.agent.find(({ type }) => type === 'join')!;
   const skill = chooseSkill(join, given);
-  const hasBallots = Object(join.handlers).includes?.('onBallot') === true;
+  const hasBallots = Array.isArray(join.handlers) && join.handlers.includes('onBallot');
   if (skill === undefined && !hasBallots) {
     throw new BrokenRule('C1', 'It has neither a skill nor `onBallot`.');
   }

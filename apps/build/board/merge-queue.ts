@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPassing, reasonOf } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { findLfsStore, findRootCommit, GitError, listChangedPaths } from '../git/index.ts';
 import type { Sandbox } from '../sandbox/index.ts';
 import { type Board, stages } from './board.ts';
@@ -56,7 +56,7 @@ const addsNothing =
 /** True for errors that a later try can overcome: a lost node, leader, lease or file transfer. */
 export function isTemporary(error: unknown): boolean {
   if (error instanceof AmpError) {
-    return error.code === 'AMP-2008' || error.code === 'AMP-1334' || isPassing(error);
+    return isErrorNamed(error, 'lease-ended', 'blob-not-found') || isPassing(error);
   }
   // `fetch` throws a TypeError with the network error as its cause.
   return error instanceof TypeError && error.cause !== undefined;

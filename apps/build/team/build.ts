@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { type Agent, createAgentKey, readAgentKey } from '../../../client/connection/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import type { TaskRecord, TaskShown } from '../../../protocol/queue/task-record.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
@@ -202,6 +202,6 @@ export class Build {
 
 async function cancelUnlessDone(board: Board, id: string): Promise<void> {
   await board.call('cancel', { id }).catch((error: unknown) => {
-    if (!(error instanceof AmpError && error.code === 'AMP-2004')) throw error;
+    if (!isErrorNamed(error, 'wrong-task-state')) throw error;
   });
 }

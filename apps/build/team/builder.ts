@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../../client/connection/index.ts';
 import { makeId } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import {
   type AgentLoop,
@@ -75,8 +75,7 @@ export function createBuilder(
         try {
           return await agentLoop.write({ ...thought, step: 'build' }, context);
         } catch (error) {
-          const facts =
-            error instanceof AmpError && error.code === 'AMP-1507' ? error.facts : { isFinal: true };
+          const facts = isErrorNamed(error, 'model-failed') ? error.facts : { isFinal: true };
           const delayMs = retryDelaysMs[count];
           if (facts.isFinal === true || delayMs === undefined) throw error;
           await sleep(Math.max(delayMs, Number(facts.retryAfterMs ?? 0)), undefined, about);

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import type { Block } from '../../llm/agent/index.ts';
 import { fetchBranch, readBranch, refOfBoard } from '../board/branch.ts';
 import type { CommitTest } from '../board/integrate.ts';
@@ -76,7 +76,7 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
         return undefined;
       } catch (error) {
         signal.throwIfAborted();
-        if (!(error instanceof AmpError && ['AMP-2101', 'AMP-2102', 'AMP-2108'].includes(error.code))) {
+        if (!isErrorNamed(error, 'prompt-too-long', 'agent-budget-used-up', 'no-plan')) {
           throw error;
         }
         return { ...found, missing: [...found.missing, `There is no new plan. ${reasonOf(error)}`] };

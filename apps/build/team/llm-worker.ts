@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
 import { reasonOf } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isCodeNamed } from '../../../protocol/errors.ts';
 import { type AgentTool, type Block, defineTool } from '../../llm/agent/index.ts';
 import type { CodingTask } from '../board/board-worker.ts';
 import { runCheck } from '../board/run-check.ts';
@@ -214,11 +214,11 @@ export async function workWithLlm(
       const { code, facts } =
         error instanceof AmpError ? error : { code: '', facts: {} as AmpError['facts'] };
       const hasChanged = (await copy.snapshot()).tree !== start.tree;
-      if (code === 'AMP-2101' && count < conversationsMax) continue;
+      if (isCodeNamed(code, 'prompt-too-long') && count < conversationsMax) continue;
       // The merge queue sends unfinished work back with its log, so that the next attempt continues it.
       if (hasChanged && checks.length > 0) return '';
       // Another worker may have a working LLM, or a budget of its own.
-      if (!hasChanged && (code === 'AMP-1507' || facts.isAskers === false)) throw error;
+      if (!hasChanged && (isCodeNamed(code, 'model-failed') || facts.isAskers === false)) throw error;
       return { question: `The worker stopped before the end: ${reasonOf(error)}` };
     }
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { createTaskFolder } from '../../host/watchdog.ts';
@@ -171,7 +171,7 @@ export async function joinBuilds(
     } catch (error) {
       if (signal.aborted || isTemporary(error)) continue;
       warn(`cannot look for builds: ${reasonOf(error)}`);
-      if (error instanceof AmpError && error.code === 'AMP-1212') break;
+      if (isErrorNamed(error, 'no-right')) break;
       await pause(restMs);
     }
   }

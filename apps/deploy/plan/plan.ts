@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import type { AgentKey } from '../../../client/connection/index.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { didPattern } from '../../../protocol/identity/did.ts';
 import { environmentPattern } from '../../../protocol/identity/environment.ts';
 import { grantSchema } from '../../../protocol/identity/instance-proof.ts';
@@ -132,7 +133,7 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   if (plan === undefined) return 'it is malformed, or needs a newer release of ampmesh';
   if (
     plan.deployer !== deployer ||
-    !isSignedBy(deployer, signingBytes(domain, Object(signed)), Object(signed).sig)
+    !isSignedBy(deployer, signingBytes(domain, Object(signed)), fieldsOf(signed).sig)
   ) {
     return 'the deployer has not signed it';
   }

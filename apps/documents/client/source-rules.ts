@@ -2,6 +2,7 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { identify, identifyByNodes, readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import {
   type Delegation,
   type Identity,
@@ -51,7 +52,7 @@ function remember<Value>(map: Map<string, Fresh<Value>>, key: string, value: Pro
   const entry = { untilMs: Infinity, value };
   map.delete(key);
   map.set(key, entry);
-  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+  evictOldest(map, rememberedMax);
   value.then(
     () => {
       entry.untilMs = Date.now() + freshMs;

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { basename, extname } from 'node:path';
 import { toIndexText } from '../../../discovery/internal.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import {
   type Excerpt,
@@ -89,7 +90,7 @@ function openDatabase(file: string): Database {
   try {
     return new Database(file, schema);
   } catch (error) {
-    if (Object(error).errcode !== noRoomForLogIndex) throw error;
+    if (fieldsOf(error).errcode !== noRoomForLogIndex) throw error;
     // SQLite then keeps that index in memory.
     return new Database(file, `PRAGMA locking_mode = EXCLUSIVE; ${schema}`);
   }

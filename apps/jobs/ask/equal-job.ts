@@ -12,7 +12,7 @@ import { followSpace, sha256, within } from '../../../client/internal.ts';
 import type { Space } from '../../../client/space/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { askBytes } from '../../../protocol/job/equal-ask.ts';
 import { type JobEnd, jobEnds, judgeJob } from '../../../protocol/job/job-over.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
@@ -172,7 +172,7 @@ interface Running {
 /** Equal asks in flight, the earliest first; a node that does not know them has none. */
 async function findEqual(agent: Agent, key: string, tried: ReadonlySet<string>): Promise<readonly Running[]> {
   const found = await agent.query('asks', key).catch((error: unknown) => {
-    if (error instanceof AmpError && (error.code === 'AMP-1005' || error.code === 'AMP-1505')) {
+    if (isErrorNamed(error, 'schema', 'timed-out')) {
       return { items: [] };
     }
     throw error;

@@ -2,7 +2,7 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import type { RecallInit } from '../cache/index.ts';
 import { askDeadlineMs, isDeclined, type JobResult } from '../job/index.ts';
 
@@ -55,7 +55,7 @@ export async function fallBack(
 }
 
 function keepNobodyOffered(error: unknown): AmpError {
-  if (error instanceof AmpError && error.code === 'AMP-1406') return error;
+  if (isErrorNamed(error, 'nobody-offered')) return error;
   throw error;
 }
 

@@ -1,7 +1,7 @@
 /** Tells the autoscaler that proposes specialists, if one runs, whether an open request has found somebody. */
 import * as z from 'zod';
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { autoscalerPrefix } from '../../../protocol/own-marks.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { digestText } from '../../documents/client/index.ts';
@@ -52,7 +52,7 @@ export async function reportRequest(
     return result;
   } catch (error) {
     // Only the error of an open job lists the nearest capabilities.
-    if (error instanceof AmpError && error.code === 'AMP-1406' && 'nearest' in error.facts) await send(false);
+    if (isErrorNamed(error, 'nobody-offered') && 'nearest' in error.facts) await send(false);
     throw error;
   }
 }

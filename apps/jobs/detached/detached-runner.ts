@@ -2,7 +2,7 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { makeId } from '../../../client/internal.ts';
-import { AmpError, type ErrorCode } from '../../../protocol/errors.ts';
+import { AmpError, type ErrorName, isErrorNamed } from '../../../protocol/errors.ts';
 import { pickAskOptions } from '../../../protocol/job/ask-options.ts';
 import { describeRedundancy } from '../../../protocol/raft/redundancy.ts';
 import { attachedRunner, type RoutedInit, type Runner } from '../ask/index.ts';
@@ -15,9 +15,7 @@ type Reconnect = () => Promise<Agent>;
 
 /** Timeout for the keepers' first reply, and the pause between retries. */
 const timeoutMs = 3_000;
-const outOfReach: readonly ErrorCode[] = ['AMP-1503', 'AMP-1505', 'AMP-2001'];
-const hasCode = (error: unknown, ...codes: ErrorCode[]) =>
-  error instanceof AmpError && codes.includes(error.code);
+const outOfReach: readonly ErrorName[] = ['no-node', 'timed-out', 'no-majority'];
 
 /** If the keepers have no majority, the job runs attached. */
 export function createDetachedRunner(reconnect: Reconnect): Runner {
@@ -27,7 +25,7 @@ export function createDetachedRunner(reconnect: Reconnect): Runner {
     const probe = await openJobs(agent, { timeoutMs })
       .show(id)
       .catch((error: unknown) => error);
-    if (!hasCode(probe, 'AMP-2002')) {
+    if (!isErrorNamed(probe, 'no-such-task')) {
       const text =
         'Too few nodes are reachable to store this job, so the job ends if its requester disconnects.';
       onProgress?.({ type: 'attached', reason: 'no-majority', text, at: Date.now() });
@@ -99,10 +97,10 @@ export async function awaitDetached(
       });
       return await jobs.result(id);
     } catch (error) {
-      if (hasCode(error, 'AMP-2002')) {
+      if (isErrorNamed(error, 'no-such-task')) {
         throw new AmpError('AMP-2002', 'The mesh no longer stores this job.', { id }, error, 'Ask again.');
       }
-      if (!hasCode(error, ...outOfReach)) throw error;
+      if (!isErrorNamed(error, ...outOfReach)) throw error;
     }
   }
 }

@@ -6,7 +6,7 @@ import { type Agent, type AgentKey, createAgentKey, readAgentKey } from '../../.
 import { openQueue } from '../../../client/internal.ts';
 import type { QueuedTask, QueueWorker } from '../../../client/queue/index.ts';
 import type { Space } from '../../../client/space/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { printableLine } from '../../../protocol/formatting/printable.ts';
 import { pickAskOptions } from '../../../protocol/job/ask-options.ts';
 import { detachedMark } from '../../../protocol/own-marks.ts';
@@ -80,7 +80,7 @@ export function carryJobs(runner: Agent, init: CarryJobsInit): QueueWorker {
         const result = conclude(task, await carry(task, init, teller), before);
         return { ...storeJobResult(result), askerKey: task.state?.key };
       } catch (error) {
-        const isNobody = error instanceof AmpError && error.code === 'AMP-1406';
+        const isNobody = isErrorNamed(error, 'nobody-offered');
         const isTeamAway = isNobody && before !== undefined;
         teller.report(
           isNobody && !isTeamAway

@@ -20,6 +20,7 @@ import {
 import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { offerForAsks } from '../../../client/work/index.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { atMostOnceVersion, effectsMark } from '../../../protocol/own-marks.ts';
@@ -106,7 +107,7 @@ export function kindOfMember(
         stopOffering();
         await Promise.all([votes.drain(), service.drain()]);
       });
-      agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
+      agent.on('error', (error) => isErrorNamed(error, 'unknown-reference') || warn(error.message));
       agent.on('message', ({ type, to, from, id: parent }) => {
         const content =
           'This agent accepts tasks, not messages. Send an award, or use send_message with as_task.';

@@ -7,6 +7,7 @@ import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { actOnlyForOthers, reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { askOptions } from '../../../protocol/job/ask-options.ts';
 import { searchDocuments } from '../../documents/client/index.ts';
 import { composeAnswer } from '../../jobs/answer/index.ts';
@@ -57,7 +58,7 @@ export async function withMeshEndpoint<Value>(
   );
   app.use((error: unknown, _request: Request, response: Response, _next: NextFunction) => {
     // Express exposes the errors of a body that it cannot parse.
-    const usual = Object(error).expose === true ? 'AMP-1502' : 'AMP-1522';
+    const usual = fieldsOf(error).expose === true ? 'AMP-1502' : 'AMP-1522';
     response
       .status(400)
       .json({ code: error instanceof AmpError ? error.code : usual, error: reasonOf(error) });

@@ -15,7 +15,7 @@ export function createPostgresKind(name: string, init: PostgresKindInit): AgentK
   return {
     name,
     capabilities: [],
-    fatalCodes: ['AMP-1212'],
+    fatalErrors: ['no-right'],
     serve(seat) {
       const consent = openConsentFile(seat.folder);
       const share = openPostgresShare({ ...init, consent }, (notice) => seat.onHealth?.({ notice }));

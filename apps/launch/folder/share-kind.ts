@@ -10,7 +10,7 @@ export function createShareKind(name: string, knowledge: Knowledge): AgentKind {
     name,
     capabilities: [],
     // Topics are announced after joining, so a token that may only `ask` is refused only then.
-    fatalCodes: ['AMP-1212'],
+    fatalErrors: ['no-right'],
     // Receive every request, because only a search of the documents shows whether the agent can help.
     threshold: 0,
     serve(seat) {

@@ -2,6 +2,7 @@
 
 import { makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import type { AgentTool } from '../../llm/agent/index.ts';
@@ -36,7 +37,7 @@ export function createSourceKind(name: string, init: SourceKindInit): AgentKind 
     name,
     run,
     capabilities: [],
-    fatalCodes: ['AMP-1212'],
+    fatalErrors: ['no-right'],
     serve(seat) {
       const share = openCommandShare({ ...init, name, run }, seat.store, (problem) => {
         seat.onHealth?.({ notice: problem });
@@ -95,7 +96,7 @@ function createToolRunner([wanted, ...pairs]: readonly string[], tools: readonly
       return text;
     } catch (error) {
       throw new Error(signal.aborted ? 'its tool took too long' : 'its tool failed', {
-        cause: Object(error).message,
+        cause: fieldsOf(error).message,
       });
     }
   };

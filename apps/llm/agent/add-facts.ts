@@ -6,6 +6,7 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import type { Known, Memory } from '../../../client/graph/index.ts';
 import { type IncomingCall, makeId } from '../../../client/internal.ts';
+import { BoundedMap } from '../../../protocol/collections/bounded.ts';
 import { factsMax } from '../../../protocol/job/messages.ts';
 import { factCharsMax, poolingSkills, questionCharsMax } from '../../../protocol/job/pooling.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
@@ -68,7 +69,7 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
   const { documents: _, ...withoutFolder } = init;
   const skills = holdFacts(loop, withoutFolder)?.skills;
   if (skills === undefined) return;
-  const requests = new Map<string, Progress>();
+  const requests = new BoundedMap<string, Progress>(requestsMax);
   let callCount = 0;
 
   function takeCall(progress: Progress): boolean {
@@ -147,7 +148,6 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
     if (request === undefined) return;
     const progress = requests.get(request.id) ?? { seen: new Set(), callCount: 0, last: Promise.resolve() };
     requests.set(request.id, progress);
-    if (requests.size > requestsMax) requests.delete(requests.keys().next().value!);
     progress.last = progress.last
       .then(() => share(request, progress))
       .then(() => review(request, progress))

@@ -4,7 +4,7 @@
  */
 
 import { makeId, truncationNote } from '../../../client/internal.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { fenceRule, quotesOriginMark } from '../../../protocol/models/fence.ts';
 import type { CallPriority } from '../../../protocol/models/model-slots.ts';
@@ -225,8 +225,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         );
       const reply = await call().catch((error: unknown) => {
         // A server whose model supports no tools refuses the request. The additional tools are optional.
-        const isRefused =
-          error instanceof AmpError && error.code === 'AMP-1507' && error.facts.isFinal === true;
+        const isRefused = isErrorNamed(error, 'model-failed') && error.facts.isFinal === true;
         if (
           !isRefused ||
           own.length > 0 ||

@@ -3,6 +3,7 @@
 import { type AgentStore, createMemoryStore } from '../../../client/connection/index.ts';
 import { sha256 } from '../../../client/internal.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
+import { oldestKey } from '../../../protocol/collections/bounded.ts';
 import { delegationLifetimeMsMax } from '../../../protocol/privacy/index.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 
@@ -95,7 +96,7 @@ export function openJournal(store: AgentStore): Journal {
     },
     buffer({ asker, id }) {
       if (buffers.has(`${asker} ${id}`)) return;
-      while (bufferedCount >= bufferedRowsMax) takeBuffer(buffers.keys().next().value!);
+      while (bufferedCount >= bufferedRowsMax) takeBuffer(oldestKey(buffers));
       buffers.set(`${asker} ${id}`, new Map());
       bufferedCount += 1;
     },

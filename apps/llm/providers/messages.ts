@@ -1,6 +1,7 @@
 /** Turns a request into the messages of a chat, with the reasoning that a provider wants back, and its cache marks. */
 import { createHash } from 'node:crypto';
 import type { ModelMessage } from 'ai';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { ModelRequest, ToolTurn } from '../agent/index.ts';
 import type { ReasoningEcho } from './reasoning.ts';
 
@@ -53,7 +54,7 @@ function isClaudes({ parts, providerOptions }: ReasoningEcho): boolean {
   const details = [providerOptions?.openaiCompatible?.reasoning_details ?? []].flat();
   return (
     parts.some((part) => 'anthropic' in part.providerOptions) ||
-    details.some((detail) => /^anthropic/.test(Object(detail).format))
+    details.some((detail) => /^anthropic/.test(String(fieldsOf(detail).format)))
   );
 }
 

@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { readRetryAfter, toCallHeaders } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
 import {
@@ -79,7 +80,7 @@ export async function openModel(
       middleware: ai.extractReasoningMiddleware({ tagName: 'think' }),
     });
   const { timeout = timeoutDefault, temperature, seed, maxTokens = Infinity, provider } = choice;
-  const hasFixedThinking = Object(choice.providerOptions?.thinking).type === 'enabled';
+  const hasFixedThinking = fieldsOf(choice.providerOptions?.thinking).type === 'enabled';
   let thinking: MessageRules['thinking'] = hasFixedThinking ? 'all' : 'unchanged';
   const isClaude = provider === 'anthropic' && recogniseChatModel(choice.name) !== undefined;
   const usualLimit = isClaude ? { maxOutputTokens: claudeAnswerTokens } : {};

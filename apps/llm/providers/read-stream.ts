@@ -1,5 +1,6 @@
 /** Reads the SDK's stream of one call into an answer. */
 import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { apiOf, createReplyReader, explainNoAnswer } from '../../../protocol/models/apis/index.ts';
 import type { ModelAnswer, ModelRequest, ToolCall } from '../agent/index.ts';
 import { collectReasoning, dropUnopenedThinking } from './reasoning.ts';
@@ -33,7 +34,7 @@ export async function readStream(
     heard(part.type.endsWith('-delta'));
     if (part.type === 'error') throw part.error;
     reasoning.add(part);
-    if (part.type === 'raw' && Array.isArray(Object(part.rawValue).choices)) readParsed(part.rawValue);
+    if (part.type === 'raw' && Array.isArray(fieldsOf(part.rawValue).choices)) readParsed(part.rawValue);
     if (part.type === 'text-delta') {
       text += part.text;
       if (text.length > answerLengthMax) throw new Error(`it wrote more than ${answerLengthMax} characters`);

@@ -35,7 +35,7 @@ export async function openToolShareKind(
     name,
     tools: tools.own,
     capabilities: [],
-    fatalCodes: ['AMP-1212'],
+    fatalErrors: ['no-right'],
     serve(seat) {
       const { agent, store, folder, warn } = seat;
       const log = openAuditLog(folder, agent, warn);

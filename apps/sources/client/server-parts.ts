@@ -1,5 +1,5 @@
 /** Keeps the reply of a serve-only machine from speaking for other machines, and from failing their query. */
-import { AmpError } from '../../../protocol/errors.ts';
+import { type AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import type { Column } from '../../../protocol/sources/index.ts';
 import { type Part, rejectPart } from './collect-parts.ts';
 import { integerType } from './query-rows.ts';
@@ -56,7 +56,7 @@ export async function leaveOutFailing<Value>(
       kept.push(...group);
       return true;
     } catch (error) {
-      if (!(error instanceof AmpError && error.code === 'AMP-1502')) throw error;
+      if (!isErrorNamed(error, 'bad-usage')) throw error;
       if (errors.push(error) > attemptsMax) throw errors[0];
       return false;
     }

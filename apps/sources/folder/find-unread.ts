@@ -2,6 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { basename } from 'node:path';
 import ignore from 'ignore';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Gap } from '../../../protocol/sources/index.ts';
 import { matchesFilter, type UnreadFile } from '../../documents/client/index.ts';
@@ -140,8 +141,8 @@ function judgeUnknown({ file, path }: ListedFile): Unread[] {
     if (isLogName) openText(path).close();
   } catch (error) {
     // A temporary file, such as SQLite's journal, can vanish after the listing. A log may have been rotated instead.
-    if (!isLogName && Object(error).code === 'ENOENT') return [];
-    return [{ file, reason: `cannot be read (${Object(error).code ?? Object(error).message})` }];
+    if (!isLogName && fieldsOf(error).code === 'ENOENT') return [];
+    return [{ file, reason: `cannot be read (${fieldsOf(error).code ?? fieldsOf(error).message})` }];
   }
   return isLogName ? [{ file, reason: 'is in a format that cannot be read as a log' }] : [];
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { CpuBudget } from './cpu-budget.ts';
 import { startScanWorker } from './open-scanner.ts';
 import { type Found, type ScanOrder, scanInputs } from './scan-inputs.ts';
@@ -72,7 +73,7 @@ describe('in virtual time', () => {
     const remaining = new Map<number, Step[]>();
 
     function postMessage({ id, order }: Turn): void {
-      if (order !== undefined) remaining.set(id, [...Object(order).steps]);
+      if (order !== undefined) remaining.set(id, [...(fieldsOf(order).steps as Step[])]);
       const step = remaining.get(id)!.shift();
       const outcome = remaining.get(id)!.length > 0 ? { isPaused: true } : { reply: 'done' };
       if (step === 'work') setTimeout(() => worker.emit('message', { ...outcome, cpuMs: 50 }), 50);

@@ -6,6 +6,7 @@ import { sleep, untilAnswered } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { utf8Length } from '../../../protocol/bytes.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import {
   type Entry,
   entryBytesMax,
@@ -86,7 +87,7 @@ export class Swarm {
     const { agent, view } = this;
     const asked = { type: 'query', what: 'graph', filter: { space: 'commons', ids: [] } };
     const { complete, explain } = await untilAnswered(agent, () => agent.askNode(asked));
-    if (complete === false || 'missingFrames' in Object(explain)) return true;
+    if (complete === false || 'missingFrames' in fieldsOf(explain)) return true;
     return view.members.values().some(({ node, phase }) => node !== agent.node && phase === 'working');
   }
 

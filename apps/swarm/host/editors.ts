@@ -1,7 +1,7 @@
 /** The three kinds of worker that change files: any program, a coding agent through ACP, and an LLM. */
 import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { fenceRule, fenceText } from '../../../protocol/models/fence.ts';
 import {
   createWorkspaceTools,
@@ -221,7 +221,10 @@ export function editWithLlm(builder: Builder): Editor {
       // What is left of the budget does not pay for another call.
       if (error.facts.isAskers === true) {
         await swarm.write({ kind: 'end', reason: 'budget' });
-      } else if (error.code !== 'AMP-2101' && (error.code !== 'AMP-2102' || 'isAskers' in error.facts)) {
+      } else if (
+        !isErrorNamed(error, 'prompt-too-long') &&
+        (!isErrorNamed(error, 'agent-budget-used-up') || 'isAskers' in error.facts)
+      ) {
         throw error;
       }
       return { idea: 'An unfinished change', lesson: error.what };

@@ -3,6 +3,8 @@
  * yes. There are two exceptions, and `listApprovalWarnings` reports both: a step that handles the refusal, and a step where
  * branches merge.
  */
+
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { isAlwaysRun } from './constraints.ts';
 import type { Flow, FlowStep } from './flow-fields.ts';
 import { plainAnswer, readCondition } from './placeholders.ts';
@@ -127,10 +129,10 @@ export function listUnapprovedEffects(
   return steps.filter(hasEffect).flatMap(({ name: step }) => {
     if (approvals.some((approval) => isAfter(step, approval))) return [];
 
-    const { after } = Object(written[step]);
+    const { after } = fieldsOf(written[step]);
     const approval = approvals.findLast((approval) => {
       const isUnused = !steps.some(({ name }) => isAfter(name, approval));
-      const hasOwnOrder = after !== undefined && (after.length === 0 || !isUnused);
+      const hasOwnOrder = after !== undefined && (fieldsOf(after).length === 0 || !isUnused);
       return order.indexOf(approval) < order.indexOf(step) && !isAfter(approval, step) && !hasOwnOrder;
     });
     return approval === undefined ? [] : { step, approval };

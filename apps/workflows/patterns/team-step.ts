@@ -2,7 +2,7 @@
 
 import { makeId } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { composeAnswer } from '../../jobs/answer/index.ts';
 import { openJobs } from '../../jobs/detached/index.ts';
@@ -82,8 +82,8 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
     const unread = result.unread?.map(({ sha256 }) => sha256);
     return journal.add('answered', key, { ...used, output, files, unread });
   } catch (error) {
-    if (!(error instanceof AmpError) || (error.code !== 'AMP-2003' && error.code !== 'AMP-2602')) throw error;
-    if (error.code === 'AMP-2602') await jobs.cancel(id).catch(run.agent.report);
+    if (!isErrorNamed(error, 'no-result', 'step-failed')) throw error;
+    if (isErrorNamed(error, 'step-failed')) await jobs.cancel(id).catch(run.agent.report);
     return journal.add('failed', key, { how: 'failed', reason: error.what.replace(`${id} `, '') });
   }
 }

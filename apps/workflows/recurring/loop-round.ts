@@ -2,7 +2,7 @@
  * One round of a `loop` workflow: observe, rank the gaps, assign them, observe again, and record which actions helped.
  */
 import * as z from 'zod';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import type { Flow, FlowStep } from '../definition/flow-fields.ts';
 import { conditionHolds, readOutputData } from '../definition/placeholders.ts';
@@ -183,7 +183,7 @@ export async function runLoopRound(
       await performStep(own, step);
     } catch (error) {
       const reason = reasonOfStep(error);
-      const isRuled = error instanceof AmpError && error.code === 'AMP-2603';
+      const isRuled = isErrorNamed(error, 'against-the-rules');
       const isOutOfBudget = isRuled && error.facts.isBudget === true;
       if (run.cancelled.aborted) return;
       if (gap.question !== undefined || isOutOfBudget) {

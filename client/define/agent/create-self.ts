@@ -1,6 +1,7 @@
 /** Assembles the object through which an agent's handlers act. */
 
 import * as z from 'zod';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { environmentOf, qualifyTopic } from '../../../protocol/identity/environment.ts';
 import {
   type Agent,
@@ -171,7 +172,7 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
     const entries = Object.entries(methods).map(([name, member]) => {
       if (typeof member === 'function') return [name, wrap(member)];
 
-      const isGroup = Object(Reflect.get(recordedMethods, name)).members;
+      const isGroup = fieldsOf(Reflect.get(recordedMethods, name)).members;
       return [name, isGroup ? tracked(member) : member];
     });
     return Object.fromEntries(entries) as Methods;
@@ -260,7 +261,7 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
       return offers;
     },
     async publish(topic, message) {
-      if (!('schema' in Object(topic))) fail('`publish` takes a topic from defineTopic.');
+      if (!('schema' in fieldsOf(topic))) fail('`publish` takes a topic from defineTopic.');
       const chain = describeNextEvent(readScope(scope), agent.name);
       await parse(`A message of the topic ${topic.name}`, topic.schema as Schema | undefined, message);
       await openTopic(agent, qualifyTopic(topic.name, environmentOf(agent.name))).publish(

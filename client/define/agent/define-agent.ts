@@ -1,5 +1,6 @@
 /** Checks an agent's definition, and marks it so that commands and the simulator find it among a file's exports. */
 import * as z from 'zod';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { agentMark } from '../../../protocol/programs/study.ts';
 import { lineFilterShape } from '../../../protocol/sources/index.ts';
 import { traceLocation } from '../graph/shared-state.ts';
@@ -14,7 +15,7 @@ const skillsMax = 31;
 const handlers = (kind: string) =>
   z.array(
     z.custom(
-      (value) => kind in Object(value) && typeof Object(value).handler === 'function',
+      (value) => kind in fieldsOf(value) && typeof fieldsOf(value).handler === 'function',
       `expected ${kind}.handle(function)`,
     ),
   );

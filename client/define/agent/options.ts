@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 
@@ -47,4 +48,4 @@ export function checkOptions(where: string, given: unknown, shape: z.ZodRawShape
   fail(`${where}: \`${cutText(issue.path.join('.'), 100)}\`: ${message}.`);
 }
 
-export const aSignal = z.custom((value) => 'aborted' in Object(value), 'expected an AbortSignal');
+export const aSignal = z.custom((value) => 'aborted' in fieldsOf(value), 'expected an AbortSignal');

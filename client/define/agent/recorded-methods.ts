@@ -1,4 +1,6 @@
 /** Declares how a call with a key records each member of `self`. A member without an entry does not compile. */
+
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { QueryResult } from '../../../protocol/sources/index.ts';
 import { deadlineIn } from '../../scope/index.ts';
@@ -32,7 +34,7 @@ type Declarations<Owner> = { readonly [Name in keyof Owner]-?: Declared<Owner[Na
 
 /** The DID of an instance would differ between replicas. */
 const identifyVoter = (voter: AgentRef) =>
-  Object(voter).identity ?? Object(voter).name ?? Object(voter).did ?? voter;
+  fieldsOf(voter).identity ?? fieldsOf(voter).name ?? fieldsOf(voter).did ?? voter;
 
 export const recordedMethods: Declarations<Self> = {
   name: 'never',
@@ -80,7 +82,7 @@ export const recordedMethods: Declarations<Self> = {
   },
   rate: {
     input: (work, verdict) => ({ receipt: receiptOf(work), verdict }),
-    name: (work) => Object(receiptOf(work)).subject,
+    name: (work) => fieldsOf(receiptOf(work)).subject,
   },
   graph: {
     members: {
@@ -188,7 +190,9 @@ export function recordMethod<Given extends unknown[], Result>(
 
 function describeArguments(...given: unknown[]): unknown {
   const withoutSignal = (argument: unknown) =>
-    Object(argument).signal instanceof EventTarget ? { ...Object(argument), signal: undefined } : argument;
+    fieldsOf(argument).signal instanceof EventTarget
+      ? { ...fieldsOf(argument), signal: undefined }
+      : argument;
   return { ...given.map(withoutSignal) };
 }
 

@@ -1,7 +1,8 @@
 /** Connects defined agents, serves their handlers, and stops them gracefully. */
 
 import * as z from 'zod';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { printableLine } from '../../../protocol/formatting/printable.ts';
 import {
   type GraphChoice,
@@ -135,7 +136,7 @@ export async function startAgentsIn(
     hosting: z.unknown().optional(),
     ...Object.fromEntries(callbacks.map((name) => [name, callback])),
   });
-  if (!Array.isArray(definitions) || !definitions.every((definition) => agentMark in Object(definition))) {
+  if (!Array.isArray(definitions) || !definitions.every((definition) => agentMark in fieldsOf(definition))) {
     fail('Only the results of defineAgent can be started.');
   }
   const twice = definitions.find(
@@ -244,7 +245,7 @@ async function join(
   agent.on('error', (error) => {
     note(`error: ${error.message}`);
     // The text of each refusal begins with its capability, and one warning is enough.
-    if (error.code === 'AMP-1605') {
+    if (isErrorNamed(error, 'record-quota')) {
       hint(
         `${name} cannot be called for all of its skills. ${error.what.replace(/^".*?" was not announced\. /, '')}`,
       );

@@ -1,5 +1,7 @@
 /** In a coalition, a date arrives as ISO text unless the schema demands a `Date`. */
 
+import { fieldsOf } from '../../../protocol/fields-of.ts';
+
 /** Calls `parse` with the dates of `value` as text, and if it refuses those, with the value itself. */
 export function parseWithDatesAsText<Result>(
   value: unknown,
@@ -14,7 +16,7 @@ function convertDates(value: unknown): unknown {
   // The tag also identifies values of another realm, such as those of a simulated program.
   const kind = Object.prototype.toString.call(value).slice(8, -1);
   if (kind === 'Date') return (value as Date).toJSON();
-  if ((kind !== 'Array' && kind !== 'Object') || 'toJSON' in Object(value)) return value;
+  if ((kind !== 'Array' && kind !== 'Object') || 'toJSON' in fieldsOf(value)) return value;
 
   const entries = Object.entries(value as object);
   const converted = entries.map(([, field]) => convertDates(field));

@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { partsMax } from '../../../protocol/auction/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { factsOf, fieldsOf } from '../../../protocol/fields-of.ts';
 import { toPlainSignal } from '../../scope/index.ts';
 import { aFunction, aSignal, checkOptions, fail, milliseconds, spendingLimit } from '../agent/options.ts';
 import { type Recording, recordMethod } from '../agent/recorded-methods.ts';
@@ -73,8 +74,11 @@ export async function formCoalition(
   }
 
   function onReplay(outcome: PromiseSettledResult<DoneParts>): void {
-    const done = outcome.status === 'fulfilled' ? outcome.value : Object(outcome.reason).facts;
-    for (const [key, value] of Object.entries(done?.results ?? {})) onFinished(key, done.workers[key], value);
+    const done = outcome.status === 'fulfilled' ? outcome.value : factsOf(outcome.reason);
+    const workers = fieldsOf(done.workers);
+    for (const [key, value] of Object.entries(fieldsOf(done.results))) {
+      onFinished(key, workers[key] as Parameters<typeof onFinished>[1], value);
+    }
   }
 
   const signal = init.signal ? AbortSignal.any([init.signal, failed.signal]) : failed.signal;

@@ -3,6 +3,7 @@
 import type { Origin } from '../../../protocol/calls/index.ts';
 import { originOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { type Usage, usedUpReason } from '../../../protocol/models/thinking.ts';
 import { encodeValue, startSpan } from '../../calls/index.ts';
 import { describeMissing, findTravel, Replies, readCallerIdentity, waitFor } from '../../connection/index.ts';
@@ -57,7 +58,7 @@ export interface DoneParts {
   readonly receipt?: WorkReceipt;
 }
 
-export const isTyped = (part: Part | DescribedPart): part is Part => 'skill' in Object(part);
+export const isTyped = (part: Part | DescribedPart): part is Part => 'skill' in fieldsOf(part);
 export const expand = (part: DescribedPart) =>
   typeof part === 'string' ? { description: part, input: part } : part;
 

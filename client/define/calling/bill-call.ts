@@ -1,5 +1,7 @@
 /** Gives a call with a `budget` or `onUsage` an account of its own. */
+
 import { AmpError } from '../../../protocol/errors.ts';
+import { factsOf } from '../../../protocol/fields-of.ts';
 import { nothingSpent, type Usage } from '../../../protocol/models/thinking.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
 import type { Agent } from '../../connection/index.ts';
@@ -56,7 +58,8 @@ export function createBillStages(
 
   async function reportBill(request: CallRequest, options: CallOptions, route: Route): Promise<CallOutput> {
     const [end] = await Promise.allSettled([route(request, options)]);
-    const recorded = end.status === 'fulfilled' ? end.value.usage : Object(end.reason).facts?.usage;
+    const recorded =
+      end.status === 'fulfilled' ? end.value.usage : (factsOf(end.reason).usage as Usage | undefined);
     await awaitListener(onUsage?.(usage ?? recorded ?? { ...nothingSpent, unknown: [agent.name] }), given);
 
     if (end.status === 'rejected') throw end.reason;

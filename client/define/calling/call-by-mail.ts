@@ -4,7 +4,7 @@
  */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { type CallError, type CallPayload, callMark, type MoveScope } from '../../../protocol/calls/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isCodeNamed } from '../../../protocol/errors.ts';
 import { checkJson, type JsonObject } from '../../../protocol/json.ts';
 import {
   type CallRequest,
@@ -120,7 +120,7 @@ export function asCallError(error: unknown, worker: MailWorker): unknown {
   if (!(error instanceof AmpError)) return error;
 
   const { code, facts, what } = error;
-  const isSlow = code === 'AMP-1505' && facts.machine === undefined;
+  const isSlow = isCodeNamed(code, 'timed-out') && facts.machine === undefined;
   const todo = isSlow ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
   let outcome: 'failed' | 'not-started' | 'unknown' = 'unknown';
   if (facts.type === 'failure') outcome = 'failed';

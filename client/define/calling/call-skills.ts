@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { type MoveScope, readTraceContext } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { thinkingMark } from '../../../protocol/models/thinking.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { type CallRequest, failureOf, traceIdOf } from '../../calls/index.ts';
@@ -199,7 +200,7 @@ function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras
     return;
   }
 
-  if (!extras.isUntyped && !('handle' in Object(skill))) {
+  if (!extras.isUntyped && !('handle' in fieldsOf(skill))) {
     fail('`call` takes a skill from defineSkill, or a description.');
   }
   if (!extras.isSubmitted && (skill.stream ?? false) !== (extras.onItem !== undefined)) {
@@ -237,7 +238,7 @@ async function routeCall(
   if (request.onItem === undefined) return { name, value };
 
   // By mail, and with a key, the items arrive as one list.
-  const items = (request.checked ? value : (Object(value).items ?? value)) ?? [];
+  const items = (request.checked ? value : (fieldsOf(value).items ?? value)) ?? [];
   if (!Array.isArray(items)) {
     throw new AmpError('AMP-1407', `The skill ${skill.name} of ${name} is no stream.`);
   }

@@ -1,7 +1,9 @@
 /** Finds other agents by meaning, by skill and by name. An agent that has just started may take a moment to appear. */
 
+import type { Did } from '../../../protocol/brand.ts';
 import { callsTag, idempotentTag } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { isDid } from '../../../protocol/identity/did.ts';
 import { environmentOf } from '../../../protocol/identity/environment.ts';
@@ -68,7 +70,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
 
   /** A name means the agent of the caller's environment, unless it has its own, such as `mailer~default`. */
   function readAddress(ref: AgentRef): unknown {
-    if (typeof ref !== 'string') return Object(ref).did;
+    if (typeof ref !== 'string') return fieldsOf(ref).did;
     if (ref.includes('~')) return ref.replace(/~default$/, '');
     return isDid(ref) || environment === '' ? ref : `${ref}~${environment}`;
   }
@@ -187,7 +189,8 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       let isCut = false;
       const search = async (text: string) => {
         const { items, explain } = await query('discover', text, filter);
-        isCut = Object(explain).reasons?.includes('cut') === true;
+        const { reasons } = fieldsOf(explain);
+        isCut = Array.isArray(reasons) && reasons.includes('cut');
         return (items as FoundSkill[]).flatMap((item) => item.hits);
       };
       const similar = await search(description);
@@ -270,7 +273,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const wanted = readAddress(ref);
       const all = await listReplicas(skill, isRetry);
       const named = all.filter((replica) => isAddressed(replica, wanted));
-      const instances = all.filter((replica) => isAddressed(replica, Object(ref).instanceOf));
+      const instances = all.filter((replica) => isAddressed(replica, fieldsOf(ref).instanceOf));
       if (instances.length > 0 && (isRetry || named.length === 0)) return instances;
       if (new Set(named.map(identityOf)).size === 1) return named;
       const { did, name, verdict } = await directory.resolve(ref);
@@ -302,7 +305,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       if (isDid(wanted)) {
         // A recorded result of `find` can outlive its instance.
         const listed = await readSurely(agent, signal, () =>
-          agent.listAgents([Object(ref).instanceOf ?? wanted]),
+          agent.listAgents([(fieldsOf(ref).instanceOf as Did | undefined) ?? wanted]),
         );
         const known = listServing(listed).find(({ did }) => did === wanted) ?? onePerAgent(listed)[0];
         return {

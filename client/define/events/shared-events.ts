@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
+import { evictOldest, oldestKey } from '../../../protocol/collections/bounded.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { chooseInstance, isOwnTurn, readInstances } from '../agent/run-once.ts';
 import type { Self } from '../types.ts';
@@ -79,7 +80,7 @@ export class SharedEvents {
 
     this.#kept.set(event.key, { ...event, run, keptAtMs: Date.now() });
     if (this.#kept.size > eventsMax) {
-      this.#kept.delete(this.#kept.keys().next().value!);
+      this.#kept.delete(oldestKey(this.#kept));
       this.#hint(
         `${this.#self.name} keeps only ${eventsMax} events for other replicas, so their failure would lose some.`,
       );
@@ -209,5 +210,5 @@ function remember(latest: Map<string, number>, { key, at }: SharedEvent): void {
   const known = latest.get(key) ?? at;
   latest.delete(key);
   latest.set(key, Math.max(known, at));
-  if (latest.size > eventsMax) latest.delete(latest.keys().next().value!);
+  evictOldest(latest, eventsMax);
 }

@@ -4,6 +4,8 @@
  */
 import type { CountedBelief } from '../../../crdt/graph/index.ts';
 import type { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import { type Agent, sleep } from '../../connection/index.ts';
 import { type Known, openMemory } from '../../graph/index.ts';
@@ -41,7 +43,9 @@ export function planReport(
   const { endedMs, lastValue, lastMs, otherMs } = present.ends;
   const untilMs = toCanonicalJson(lastValue) === toCanonicalJson(value) ? otherMs : lastMs;
   const hasRival = untilMs > endedMs;
-  const same = hasRival ? undefined : repeatable.find(({ provenance }) => Object(provenance).at > endedMs);
+  const same = hasRival
+    ? undefined
+    : repeatable.find(({ provenance }) => Number(fieldsOf(provenance).at) > endedMs);
   return { same, endsClaims: { untilMs, earlierMs: endedMs } };
 }
 
@@ -111,7 +115,7 @@ export class BeliefWatch {
       await readInstances(this.#self).then(
         (instances) => turns.update(instances),
         // The next look follows in any case.
-        (error: AmpError) => error.code === 'AMP-1505' || this.#report(error),
+        (error: AmpError) => isErrorNamed(error, 'timed-out') || this.#report(error),
       );
     }
   }
@@ -128,7 +132,7 @@ export class BeliefWatch {
         await (subject === allSubjects ? this.#lookAtAll() : this.#lookAt(subject)).catch(
           (error: AmpError) => {
             // A busy node has not answered in time, and no further event may come.
-            if (error.code === 'AMP-1505') this.#stale.add(subject);
+            if (isErrorNamed(error, 'timed-out')) this.#stale.add(subject);
             else this.#report(error);
           },
         );

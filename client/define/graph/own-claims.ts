@@ -1,6 +1,7 @@
 /** Replaces an agent's claim of a subject and predicate by its next one. `python/ampmesh/graph/own_claims.py` does the same. */
 
-import { AmpError } from '../../../protocol/errors.ts';
+import { type ErrorName, isErrorNamed } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { retractsFeature, retractsMax } from '../../../protocol/message-types/graph.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
@@ -56,7 +57,7 @@ export async function writeClaim(
     return await memory.claim(claim, retracts);
   } catch (error) {
     const { chain, ...rest } = claim;
-    if (chain === undefined || !(error instanceof AmpError) || error.code !== 'AMP-1702') throw error;
+    if (chain === undefined || !isErrorNamed(error, 'bad-edit')) throw error;
     return memory.claim(rest, retracts);
   }
 }
@@ -172,7 +173,7 @@ export class OwnClaims {
     if ((await this.#query({ ids: [id] })).claims.length > 0) return false;
 
     // The node refuses the id if somebody has erased the claim.
-    await writeClaim(this.#memory, claim).catch(ignoreCode('AMP-1705'));
+    await writeClaim(this.#memory, claim).catch(ignoreError('bad-claim'));
     return true;
   }
 
@@ -191,12 +192,12 @@ export class OwnClaims {
   async #query(filter: object): Promise<{ claims: Known[]; isCut: boolean }> {
     const asked = { type: 'query', what: 'graph', filter: { space, ...filter }, limit: pageClaimsMax };
     const { items, explain } = await readSurely(this.#agent, this.#signal, () => this.#agent.askNode(asked));
-    return { claims: items as Known[], isCut: Object(explain).isCut === true };
+    return { claims: items as Known[], isCut: fieldsOf(explain).isCut === true };
   }
 
   async #retract(id: string, isWritten = false): Promise<void> {
     // The claim may have expired, or the agent may have moved, since it was listed.
-    if (!isWritten) await this.#memory.retract(id).catch(ignoreCode('AMP-1706'));
+    if (!isWritten) await this.#memory.retract(id).catch(ignoreError('unknown-entity'));
     this.noteEnded(id);
     this.#note(`retracts its earlier claim …${id.slice(-6)}`);
   }
@@ -211,8 +212,8 @@ function isRepeat({ body, expiresAt }: Known, { value, expiresInMs }: Statement)
   return areLasting && toCanonicalJson(body.value ?? null) === toCanonicalJson(value);
 }
 
-function ignoreCode(code: string): (error: unknown) => void {
+function ignoreError(name: ErrorName): (error: unknown) => void {
   return (error) => {
-    if (!(error instanceof AmpError) || error.code !== code) throw error;
+    if (!isErrorNamed(error, name)) throw error;
   };
 }

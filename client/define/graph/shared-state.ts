@@ -4,6 +4,8 @@ import * as z from 'zod';
 import { traceAmountMax } from '../../../crdt/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { mendTexts } from '../../../protocol/text/mend-texts.ts';
@@ -232,8 +234,7 @@ export function openGraph(
       try {
         await memory.attest(id, stance);
       } catch (error) {
-        const hasExpired =
-          (error as AmpError).code === 'AMP-1706' && ownEntriesOf(agent).has(`expiring ${id}`);
+        const hasExpired = isErrorNamed(error, 'unknown-entity') && ownEntriesOf(agent).has(`expiring ${id}`);
         if (!hasExpired) throw error;
         return note(`does not ${stance} the claim …${id.slice(-6)}, which has expired`);
       }
@@ -267,7 +268,7 @@ export function openGraph(
       const matching = found.filter(({ similarity = 1, score = 0 }) => Math.max(similarity, score) >= fitMin);
       return toListed(
         matching.map(toClaim),
-        Object(explain).isCut === true && matching.length === found.length,
+        fieldsOf(explain).isCut === true && matching.length === found.length,
       );
     },
   };

@@ -1,7 +1,7 @@
 /** Follows the traces under a prefix. `python/ampmesh/graph/traces.py` does the same. */
 import type { Sensed } from '../../../crdt/traces/index.ts';
 import type { Chain } from '../../../protocol/calls/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { type DatedTrace, pageTraces, waitFor } from '../../connection/index.ts';
 import { readSurely, whenUp } from '../agent/reconnect.ts';
 import { chainOfEvent } from '../events/chains.ts';
@@ -78,7 +78,7 @@ export async function watchTraces(
       await whenUp(agent, signal);
       await followEvents();
     } catch (error) {
-      if (!(error instanceof AmpError && error.code === 'AMP-1505')) throw error;
+      if (!isErrorNamed(error, 'timed-out')) throw error;
     }
   }
 }

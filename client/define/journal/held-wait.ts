@@ -1,4 +1,6 @@
 /** A wait during which the handler keeps running. The keepers store it like a suspension, so it survives the worker. */
+
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { queueLimits, type TaskPayload } from '../../../protocol/queue/requests.ts';
 import type { KeyedTask, QueueLink, SuspendTerms } from '../../queue/index.ts';
 
@@ -36,7 +38,7 @@ export class HeldWait {
         if (record?.value !== undefined) return String(record.value);
       }
     } catch (error) {
-      const hasEnded = ['AMP-2008', 'AMP-1211'].includes(Object(error).code);
+      const hasEnded = isErrorNamed(error, 'lease-ended', 'closed');
       if (hasEnded) return undefined;
       throw error;
     }

@@ -1,5 +1,6 @@
 /** Stores the error of a step, and rebuilds it with its class and its fields. */
 import { AmpError, type ErrorCode, errorTable } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
 import { toText } from '../keyed/texts.ts';
 import type { ErrorClass } from '../types.ts';
@@ -20,10 +21,10 @@ const builtIn: readonly ErrorClass[] = [TypeError, RangeError, SyntaxError, Refe
 const requestFields = ['headers', 'request', 'config', 'options'];
 
 export const messageOf = (error: unknown) =>
-  maskSecrets(error instanceof AmpError ? error.what : String(Object(error).message ?? error));
+  maskSecrets(error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error));
 
 export async function describeFailure(error: unknown, declared: readonly ErrorClass[]): Promise<string> {
-  const { name = 'Error', message = error } = Object(error);
+  const { name = 'Error', message = error } = fieldsOf(error);
   const own = error instanceof AmpError ? error : undefined;
   const isInstance = (errorClass: ErrorClass) => error instanceof errorClass;
   const failure: Failure = {
@@ -56,16 +57,16 @@ function buildError(failure: Failure, fields: unknown, declared: readonly ErrorC
   const { prototype } =
     [...declared, ...builtIn].find((errorClass) => errorClass.name === failure.class) ?? Error;
   const error = Object.setPrototypeOf(new Error(message), prototype);
-  return Object.defineProperties(error, Object.getOwnPropertyDescriptors({ ...Object(fields), name }));
+  return Object.defineProperties(error, Object.getOwnPropertyDescriptors({ ...fieldsOf(fields), name }));
 }
 
 /** Leaves out a field that cannot be stored, such as a socket, or that has a secret somewhere inside. */
 async function readFields(error: unknown, isDeclared: boolean): Promise<object> {
   if (typeof error !== 'object' || error === null) return {};
-  const { code, status, cause } = Object(error);
-  const { name: _name, message: _message, stack: _stack, ...own } = Object(error);
+  const { code, status, cause } = fieldsOf(error);
+  const { name: _name, message: _message, stack: _stack, ...own } = fieldsOf(error);
   // `fetch` has the code of a network error in its cause.
-  const causeCode = Object(cause).code;
+  const causeCode = fieldsOf(cause).code;
   const all = { code, status, ...own, cause: causeCode === undefined ? undefined : { code: causeCode } };
   const kept: [string, unknown][] = [];
 

@@ -1,5 +1,6 @@
 /** The steps that an author wraps: a function, a stream, or the HTTP request of an LLM client. */
 
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import { parseFrame } from '../../calls/index.ts';
 import { hasAmbientScope } from '../../scope/index.ts';
@@ -152,7 +153,7 @@ export async function recordItems<Item>(
 }
 
 /** Whether the reader has ended the stream. */
-const isLeft = (error: unknown) => error instanceof StreamLeft || Object(error).name === 'AbortError';
+const isLeft = (error: unknown) => error instanceof StreamLeft || fieldsOf(error).name === 'AbortError';
 
 /** A form's parts stand for its body, because their boundary is random. JSON stands for itself in any order of keys. */
 export async function describeRequest(

@@ -1,7 +1,7 @@
 /** Sleeps and approvals that survive their worker. */
 
 import { approversMark } from '../../../protocol/decisions/index.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { type AskedApproval, queueLimits } from '../../../protocol/queue/requests.ts';
 import { type Agent, readSteadyTime, sleep, waitFor } from '../../connection/index.ts';
 import { askPerson, type PersonAnswer } from '../../decisions/index.ts';
@@ -130,7 +130,7 @@ export async function askAtNode(agent: Agent, asked: Question, signal: AbortSign
   };
 
   const answer = await askPerson(agent, { question, signal, ...details }).catch((error: unknown) => {
-    if (deadlineMs && !signal.aborted && error instanceof AmpError && error.code === 'AMP-1505') {
+    if (deadlineMs && !signal.aborted && isErrorNamed(error, 'timed-out')) {
       return unanswered;
     }
     throw error;

@@ -1,5 +1,7 @@
 /** Reads and writes a key's state with its version. */
+
 import type { CallPayload } from '../../../protocol/calls/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { CallRefusal, encodeValue, parseFrame, unpackValue } from '../../calls/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import type { StateInit } from '../types.ts';
@@ -40,7 +42,7 @@ export async function readState(
   }
 
   // Stored fields that this code does not know stay in the state, so a rollback loses nothing.
-  return { ...Object(defaults), ...Object(value) };
+  return { ...fieldsOf(defaults), ...fieldsOf(value) };
 }
 
 /** Returns `undefined` for a state that was deleted. */

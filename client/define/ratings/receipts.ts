@@ -1,6 +1,7 @@
 /** The receipt of a coalition or a vote: who has done what, so that it can be rated later. */
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { environmentOf } from '../../../protocol/identity/environment.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { subjectCharsMax, versionMark } from '../../../protocol/selection/index.ts';
@@ -56,4 +57,4 @@ export function openReceipt({ mesh, name }: Agent, subject: string) {
   return { mesh, environment: environmentOf(name), subject: cutText(subject, subjectCharsMax) };
 }
 
-export const receiptOf = (work: unknown): unknown => Object(work).receipt ?? work;
+export const receiptOf = (work: unknown): unknown => fieldsOf(work).receipt ?? work;

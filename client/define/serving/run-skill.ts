@@ -12,6 +12,7 @@ import {
   writeChain,
 } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { outliveAccount } from '../../../protocol/models/thinking.ts';
 import { credentialSchema, decide, type Identity } from '../../../protocol/privacy/index.ts';
@@ -439,12 +440,12 @@ export const mayUse = (skill: SkillInit, caller: Identity) =>
 /** Only a declared class shows all its fields. Errors of libraries can hold secrets, such as the headers of a request. */
 function toReported({ errors = [] }: SkillInit, error: unknown): Error {
   const declared = errors.find((errorClass) => error instanceof errorClass);
-  const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = Object(error);
+  const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = fieldsOf(error);
   const message = maskSecrets(
-    error instanceof AmpError ? error.what : String(Object(error).message ?? error),
+    error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error),
   );
   if (declared !== undefined) return new ReportedError(declared.name, message, fields);
-  const { name = 'Error', constructor: own } = Object(error);
+  const { name = 'Error', constructor: own } = fieldsOf(error);
   const className = name === 'Error' && error instanceof Error ? own.name : String(name);
   const reported = Object.assign(new ReportedError(className, message, fields.data), { cause: error });
   return markOrigin(reported, originOf(error));

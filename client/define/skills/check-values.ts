@@ -1,5 +1,7 @@
 /** Checks a call's input and output against the caller's definition of the skill, and rebuilds its declared errors. */
+
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { CallRequest } from '../../calls/index.ts';
 import type { Route } from '../calling/call-route.ts';
 import type { CallOptions, CallOutput } from '../keyed/call-by-key.ts';
@@ -31,7 +33,7 @@ function toDeclaredError({ errors }: SkillInit, error: AmpError): Error {
   if (declared === undefined) return error;
 
   const rebuilt = Object.setPrototypeOf(new Error(String(reason), { cause: error }), declared.prototype);
-  for (const [key, value] of Object.entries({ ...Object(data), name: declared.name })) {
+  for (const [key, value] of Object.entries({ ...fieldsOf(data), name: declared.name })) {
     Object.defineProperty(rebuilt, key, {
       value,
       enumerable: key !== 'name',

@@ -1,6 +1,7 @@
 /** Makes a skill a tool of an LLM framework, without importing one. */
 import * as z from 'zod';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { fail } from '../agent/options.ts';
 import { type Caller, callSkill } from '../calling/call-skills.ts';
 import type { CallInit, FrameworkTool, SkillInit } from '../types.ts';
@@ -17,14 +18,14 @@ export function toFrameworkTool(
   skill: SkillInit,
   init: CallInit = {},
 ): FrameworkTool<undefined> {
-  if (!('handle' in Object(skill))) fail('`tool` takes a skill from defineSkill.');
+  if (!('handle' in fieldsOf(skill))) fail('`tool` takes a skill from defineSkill.');
   const inputSchema = skill.input ?? textInput;
   const { $schema: _, ...parameters } =
     toJsonSchema(inputSchema) ?? fail(`The input of ${skill.name} has no JSON Schema.`);
 
   async function execute(given: unknown): Promise<string> {
     const input =
-      skill.input === undefined ? Object(given).text : adapt(toJsonSchema(skill.input), given, false);
+      skill.input === undefined ? fieldsOf(given).text : adapt(toJsonSchema(skill.input), given, false);
     const items: unknown[] = [];
     const onItem = skill.stream ? (item: unknown) => items.push(item) : undefined;
     try {
@@ -37,9 +38,9 @@ export function toFrameworkTool(
       );
       return showOutput(skill.stream ? items : output);
     } catch (error) {
-      if (error instanceof AmpError && error.code !== 'AMP-1211') return `Error: ${error.what}`;
+      if (error instanceof AmpError && !isErrorNamed(error, 'closed')) return `Error: ${error.what}`;
       if (!skill.errors?.some((errorClass) => error instanceof errorClass)) throw error;
-      return `${error} ${showOutput({ ...Object(error) })}`;
+      return `${error} ${showOutput({ ...fieldsOf(error) })}`;
     }
   }
 

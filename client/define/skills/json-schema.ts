@@ -4,6 +4,7 @@
  * @see https://standardschema.dev/json-schema
  */
 import * as z from 'zod';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 
 export interface JsonSchema {
   readonly type?: unknown;
@@ -53,7 +54,7 @@ function override({
     throw new Error(`a ${type} has no form in JSON`);
   }
   if (type === 'bigint' || type === 'date') Object.assign(jsonSchema, natives[type]);
-  if (Object(_zod.bag).Class?.name === 'Uint8Array') Object.assign(jsonSchema, natives.bytes);
+  if (fieldsOf(fieldsOf(_zod.bag).Class).name === 'Uint8Array') Object.assign(jsonSchema, natives.bytes);
 }
 
 /** One level of a schema, in the terms that both libraries share. */
@@ -137,8 +138,8 @@ const valibotKinds: Record<string, string> = {
 };
 
 function readValibot(schema: object): Level {
-  const { type, pipe = [], wrapped, item, value, entries, options, literal } = Object(schema);
-  const step = (name: string) => pipe.find((action: { type: string }) => action.type === name);
+  const { type, pipe = [], wrapped, item, value, entries, options, literal } = schema as ValibotSchema;
+  const step = (name: string) => pipe.find((action) => action.type === name);
   return {
     kind: valibotKinds[type] ?? type,
     description: step('description')?.description,
@@ -148,4 +149,16 @@ function readValibot(schema: object): Level {
     fields: entries,
     options: type === 'literal' ? [literal] : options,
   };
+}
+
+/** The parts of a Valibot schema that describe its shape. */
+interface ValibotSchema {
+  readonly type: string;
+  readonly pipe?: readonly { readonly type: string; readonly description?: string }[];
+  readonly wrapped?: object;
+  readonly item?: object;
+  readonly value?: object;
+  readonly entries?: Readonly<Record<string, object>>;
+  readonly options?: readonly unknown[];
+  readonly literal?: unknown;
 }

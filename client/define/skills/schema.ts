@@ -5,6 +5,7 @@
  */
 
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { fromBase64 } from '../../calls/index.ts';
 import { reasonOf } from '../../connection/index.ts';
@@ -44,7 +45,7 @@ export function toJsonSchema(schema: Schema | undefined): JsonSchema | undefined
  */
 export function checkSchema(what: string, schema: unknown, hasNatives = false): void {
   if (schema === undefined) return;
-  if (typeof Object(schema)['~standard']?.validate !== 'function') {
+  if (typeof fieldsOf(fieldsOf(schema)['~standard']).validate !== 'function') {
     fail(`${what} must be a schema, such as z.object({ text: z.string() }).`);
   }
   let type: unknown;
@@ -68,7 +69,7 @@ export async function parse(what: string, schema: Schema | undefined, value: unk
   };
   const issues = [...listUnknown(toJsonSchema(schema), value), ...(validated.issues ?? [])];
   if (issues.length === 0 && 'value' in validated) return validated.value;
-  const pathOf = ({ path = [] }: Issue) => path.map((step) => String(Object(step).key ?? step)).join('.');
+  const pathOf = ({ path = [] }: Issue) => path.map((step) => String(fieldsOf(step).key ?? step)).join('.');
   const problems = issues
     .slice(0, 5)
     .map((issue) => [pathOf(issue), issue.message].filter(Boolean).join(': '));
@@ -88,7 +89,7 @@ function resolve(root: JsonSchema | undefined, schema: JsonSchema | undefined): 
     const target = schema.$ref
       .split('/')
       .slice(1)
-      .reduce((part, step) => Object(part)[step], root);
+      .reduce<unknown>((part, step) => fieldsOf(part)[step], root) as JsonSchema | undefined;
     return target?.$ref === undefined ? resolve(root, target) : undefined;
   }
   const branches = schema?.anyOf?.filter(({ type }) => type !== 'null');

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import type { RosterRecord } from '../../../protocol/consensus/roster.ts';
 import { votersMax } from '../../../protocol/decisions/index.ts';
+import { factsOf } from '../../../protocol/fields-of.ts';
 import { environmentOf } from '../../../protocol/identity/environment.ts';
 import { ratedVotersMax, recordNameForm } from '../../../protocol/selection/index.ts';
 import { type Agent, identityOf, listSilentMachines } from '../../connection/index.ts';
@@ -153,7 +154,7 @@ async function replaceAfter(caller: Caller, init: StartedVote, round: Round, res
   const isFirst = round.lost.size === 0;
   const [end] = await Promise.allSettled([result]);
   if (end.status === 'rejected') {
-    const absent: Did[] | undefined = Object(end.reason).facts?.absent;
+    const absent = factsOf(end.reason).absent as Did[] | undefined;
     return absent && replaceVoters(caller, round, isFirst ? absent : []);
   }
 

@@ -3,6 +3,7 @@
  * instance in its place. The other voters repeat their ballots, and only the last round counts.
  */
 import type { Did } from '../../../protocol/brand.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { type AttachedAgent, listServing, sleep, watchIfSlow } from '../../connection/index.ts';
 import { type Question, voteMark } from '../../decisions/index.ts';
 import { readSurely } from '../agent/reconnect.ts';
@@ -104,5 +105,5 @@ export class CastBallots<Choice> {
 
 function remember<Key, Value>(known: Map<Key, Value>, key: Key, value: Value): void {
   known.set(key, value);
-  if (known.size > rememberedMax) known.delete(known.keys().next().value!);
+  evictOldest(known, rememberedMax);
 }

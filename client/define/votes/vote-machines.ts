@@ -2,6 +2,7 @@
 import type { Did } from '../../../protocol/brand.ts';
 import { faultMax } from '../../../protocol/consensus/quorum.ts';
 import type { RosterRecord } from '../../../protocol/consensus/roster.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { type Agent, type AttachedAgent, listServing } from '../../connection/index.ts';
 import type { DecideRule } from '../../decisions/index.ts';
 import type { AgentRef, VoteResult } from '../types.ts';
@@ -32,7 +33,7 @@ export async function spreadVoters(
   const listed = await agent.listAgents(voters.map(({ did, identity = did }) => identity));
   const byIdentity = Map.groupBy(listed, ({ did, identity = did }) => identity);
   const named = new Set(
-    refs.map((ref) => (typeof ref === 'string' ? ref : (Object(ref).instanceOf ?? ref.did))),
+    refs.map((ref) => (typeof ref === 'string' ? ref : (fieldsOf(ref).instanceOf ?? ref.did))),
   );
   const choices = voters.map(({ did, identity = did }, position) => {
     const instances = byIdentity.get(identity) ?? [];

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import type { Column } from '../../../apps/documents/files/table/column.ts';
 import { readCorrections } from '../../../apps/documents/files/table/corrections.ts';
 import { readTable, type Table, type TableReading } from '../../../apps/documents/files/table/table.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { factOf, isTabular } from './judge.ts';
 import { plain } from './markdown.ts';
 import {
@@ -131,7 +132,7 @@ export function readOnce(file: GivenFile, question: string): TableReading {
   const reading = readings.get(key) ?? readTable(file, told);
   readings.delete(key);
   readings.set(key, reading);
-  if (readings.size > readingsMax) readings.delete(readings.keys().next().value!);
+  evictOldest(readings, readingsMax);
   return reading;
 }
 

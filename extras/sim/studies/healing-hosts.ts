@@ -2,11 +2,11 @@
 import {
   type Agent,
   type AgentDefinition,
-  AmpError,
   createAgentKey,
   type StartAgentsInit,
   startAgents,
 } from 'ampmesh/client';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import { scriptSources, sleep } from './healing-fleet.ts';
 
 /** A crashed host is offline after 5 s, and a deployment replaces it after 16 s. */
@@ -36,7 +36,7 @@ export async function startReplica(host: Agent, agents: readonly AgentDefinition
         onWarning: () => undefined,
       });
     } catch (error) {
-      if (!(error instanceof AmpError && error.code === 'AMP-2001')) throw error;
+      if (!isErrorNamed(error, 'no-majority')) throw error;
     }
   }
 }

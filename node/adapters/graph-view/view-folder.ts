@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { OpenBody, StoredView, ViewFolder } from '../../runtime/graph/index.ts';
 import { chainSchema, SqliteChains } from './sqlite-chains.ts';
 import { entitySchema, SqliteEntities } from './sqlite-entities.ts';
@@ -136,4 +137,4 @@ export function openViewFolder(folder: string, onFatal: (error: unknown) => void
   };
 }
 
-const isDamage = (error: unknown) => damageCodes.includes(Number(Object(error).errcode) & 0xff);
+const isDamage = (error: unknown) => damageCodes.includes(Number(fieldsOf(error).errcode) & 0xff);

@@ -3,11 +3,12 @@
  * packets. If it goes silent too, the path is *stalled*, and a relay is dialed first. A healthy mesh sends no echo.
  */
 import type { NodeId } from '../../../protocol/brand.ts';
+import { BoundedMap } from '../../../protocol/collections/bounded.ts';
 
 const rememberedMax = 1_024;
 
 export class StalledPaths {
-  readonly #states = new Map<NodeId, 'doubted' | 'stalled'>();
+  readonly #states = new BoundedMap<NodeId, 'doubted' | 'stalled'>(rememberedMax);
 
   needsProof(node: NodeId): boolean {
     return this.#states.has(node);
@@ -24,7 +25,6 @@ export class StalledPaths {
   /** @param wasProving whether the connection was waiting for its echo */
   noteSilence(node: NodeId, wasProving: boolean): void {
     if (wasProving || !this.#states.has(node)) this.#states.set(node, wasProving ? 'stalled' : 'doubted');
-    if (this.#states.size > rememberedMax) this.#states.delete(this.#states.keys().next().value!);
   }
 
   noteEcho(node: NodeId): void {

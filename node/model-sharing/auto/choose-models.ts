@@ -1,9 +1,9 @@
 /** Ranks the router's candidates by the node's selection rules and evidence. */
 
+import { BoundedCache } from '../../../protocol/collections/bounded-cache.ts';
 import type { AutoVariant } from '../../../protocol/models/shared-models.ts';
 import { judgedMin, type Selection, type VotePlan } from '../../../protocol/selection/index.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
-import { BoundedCache } from '../../adapters/bounded-cache.ts';
 import type { LearningService } from '../../runtime/reputation/index.ts';
 import type { RoutedModel } from './list-candidates.ts';
 

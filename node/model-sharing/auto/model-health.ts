@@ -1,5 +1,5 @@
 /** Remembers which models fail. A failure makes the router avoid a model for a while, and is no evidence on its accuracy. */
-import { BoundedCache } from '../../adapters/bounded-cache.ts';
+import { BoundedCache } from '../../../protocol/collections/bounded-cache.ts';
 import { restMsMax, shortLimitMs } from '../forwarded-reply.ts';
 
 /** A model that is down or overloaded is asked last for this long. The time doubles while it keeps failing. */

@@ -2,6 +2,8 @@
  * Cache of verified attachment records. The same record arrives with every batch and from many neighbours, so its
  * schema and signature are checked once and all copies share one object. Expiry and mesh id are checked on every use.
  */
+
+import { oldestKey } from '../../../protocol/collections/bounded.ts';
 import type { Attachment } from '../../../protocol/records.ts';
 
 /** Cache capacity; the oldest entry is evicted first. Heuristic: twice the agent count of a gossip-indexed mesh. */
@@ -31,7 +33,7 @@ export class AttachmentCache {
     Object.freeze(attachment.scopes);
     this.#bySignature.set(attachment.sig, Object.freeze(attachment));
     if (this.#bySignature.size > this.#attachmentsMax) {
-      this.#bySignature.delete(this.#bySignature.keys().next().value!);
+      this.#bySignature.delete(oldestKey(this.#bySignature));
     }
   }
 

@@ -1,6 +1,7 @@
 /** The message metadata that a node records for timelines and for the `why` command. */
 
 import { voteOnlyMark } from '../../../protocol/crowds.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { isDid } from '../../../protocol/identity/did.ts';
 import { readPooling } from '../../../protocol/job/pooling.ts';
 import { readRecordPart } from '../../../protocol/job/record.ts';
@@ -20,7 +21,7 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
   const isFormCheck =
     envelope.type === 'review' && envelope.verdict === 'accept' && envelope.ext?.judged !== true;
   // This is the sender's own statement, so a reader must show the sender too.
-  const postedFor: unknown = Object(envelope.ext?.for).agent;
+  const postedFor: unknown = fieldsOf(envelope.ext?.for).agent;
   return {
     type,
     message,

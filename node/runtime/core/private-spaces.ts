@@ -1,4 +1,6 @@
 /** Knows which messages may hold text of a private folder, so that the node's logs keep none of it. */
+
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { privateMark, readPrivateOwners } from '../../../protocol/privacy/index.ts';
 import type { Members } from '../../../protocol/records.ts';
 
@@ -36,7 +38,7 @@ export class PrivateSpaces {
 
   /** Drafts and subtasks are direct messages, so everything between two members of a private space counts. */
   covers({ space, from, to, ext }: Placed): boolean {
-    if (Object(ext)[privateMark] === true || this.#ids?.has(space) === true) return true;
+    if (fieldsOf(ext)[privateMark] === true || this.#ids?.has(space) === true) return true;
     const ofSender = this.#ofAgent?.get(from);
     const ofReceiver = this.#ofAgent?.get(to);
     return ofSender !== undefined && ofReceiver !== undefined && sharesItem(ofSender, ofReceiver);

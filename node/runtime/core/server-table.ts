@@ -1,4 +1,6 @@
 /** The serve-only machines that this node knows, and what it has asked of them. */
+
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { ServerGrant } from '../../../protocol/privacy/index.ts';
 
@@ -55,7 +57,7 @@ export class ServerTable {
     this.#expected ??= new Set();
     this.#expected.delete(key);
     this.#expected.add(key);
-    if (this.#expected.size > expectedMax) this.#expected.delete(this.#expected.values().next().value!);
+    evictOldest(this.#expected, expectedMax);
   }
 
   expects(node: string, kind: Expected, subject: string): boolean {

@@ -14,6 +14,7 @@ import {
   withdrawalAt,
 } from '../../../protocol/decisions/index.ts';
 import { accept, type Checked, type Refusal, refuse } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
 import type { Draft, EdgeMessageOf, Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import { answeredMark } from '../../../protocol/own-marks.ts';
@@ -224,7 +225,8 @@ export function createApprovalService(
 
   function isOpeningHeld(asker: LocalAgent, decision: string): boolean {
     return [...waiting.values()].some(
-      ({ from, answer, opinions }) => from === asker.did && !answer && Object(opinions).decision === decision,
+      ({ from, answer, opinions }) =>
+        from === asker.did && !answer && fieldsOf(opinions).decision === decision,
     );
   }
 

@@ -4,6 +4,7 @@
  */
 import { callMark } from '../../../protocol/calls/index.ts';
 import { voteTermsMark } from '../../../protocol/decisions/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
 /** Lists the entries of a space, the oldest first. */
@@ -20,7 +21,7 @@ export function findGate(
   // With this gate, calls travel as awards.
   if (envelope.type === 'award' && gates.has('call')) return 'call';
   // A coalition's part needs no invitation, so the gate that would hold one holds the part.
-  const isPart = envelope.type === 'award' && Object(envelope.ext?.[callMark]).coalition !== undefined;
+  const isPart = envelope.type === 'award' && fieldsOf(envelope.ext?.[callMark]).coalition !== undefined;
   if (isPart && gates.has('invite')) return 'invite';
   if (gates.has('invite') && skipsInvitations(envelope, listEntries)) return 'invite';
   // An auction's invitation to a seat awards the parts that it lists.
@@ -37,7 +38,7 @@ export function findGate(
  */
 export function skipsInvitations(envelope: Envelope, listEntries: ListEntries): boolean {
   if (envelope.type !== 'ballot' || envelope.space === undefined) return false;
-  const { isDirect, isSpaceKept } = Object(envelope.ext?.[voteTermsMark]);
+  const { isDirect, isSpaceKept } = fieldsOf(envelope.ext?.[voteTermsMark]);
   if (isDirect === true) return true;
   if (isSpaceKept !== true) return false;
 

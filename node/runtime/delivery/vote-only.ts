@@ -1,6 +1,8 @@
 /** Shortens a large space's ballots and outcomes for agents that have joined it only to vote. */
 import type { Did } from '../../../protocol/brand.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { smallSpaceMax, voteOnlyMark } from '../../../protocol/crowds.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
@@ -14,9 +16,7 @@ export function noteVoteOnly({ link }: LocalAgent, { space, ext }: Envelope): vo
   if (link === undefined || space === undefined || ext?.[voteOnlyMark] !== true) return;
   link.voteOnlySpaces ??= new Set();
   link.voteOnlySpaces.add(space);
-  if (link.voteOnlySpaces.size > spacesMax) {
-    link.voteOnlySpaces.delete(link.voteOnlySpaces.values().next().value!);
-  }
+  evictOldest(link.voteOnlySpaces, spacesMax);
 }
 
 export function isVoteOnly(agent: LocalAgent | undefined, space: string | undefined): boolean {
@@ -32,7 +32,7 @@ export function isLargeVote({ type }: Envelope, text: string): boolean {
 export function abridgeVote(envelope: Envelope, receiver: Did): string {
   if (envelope.type !== 'ballot') return JSON.stringify({ ...envelope, certificate: {} });
 
-  const { voters } = Object(envelope.record?.decision);
+  const { voters } = fieldsOf(envelope.record?.decision);
   const own = Array.isArray(voters) ? voters.filter((voter) => voter?.did === receiver) : [];
   return JSON.stringify({ ...envelope, record: envelope.record && { decision: { voters: own } } });
 }

@@ -1,6 +1,7 @@
 /** Logs new claims and attestations for the timeline. The events hold no text, so that erasing a claim leaves none. */
 import type { EntryChange } from '../../../crdt/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { PeerCore } from '../core/index.ts';
 
 /** An import must not push all other events out of the log. */
@@ -33,7 +34,7 @@ export function createClaimLog(core: PeerCore, isLogged: (author: Did) => boolea
 }
 
 function readEdit({ author, key, value }: EntryChange) {
-  const { type, target, stance } = Object(value);
+  const { type, target, stance } = fieldsOf(value);
   if (key.startsWith('e/')) {
     return type === 'hypothesis' || type === 'fact' ? { entity: `${author}/${key.slice(2)}` } : undefined;
   }

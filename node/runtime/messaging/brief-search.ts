@@ -11,6 +11,7 @@ import {
 } from '../../../discovery/query.ts';
 import { bidGuarantees } from '../../../protocol/auction/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { briefHitsMax, pageItemsMax } from '../../../protocol/crowds.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
@@ -111,7 +112,7 @@ export class BriefSearch {
 
     const search: SharedSearch = { waiting: [done] };
     this.#shared.set(key, search);
-    if (this.#shared.size > sharedMax) this.#shared.delete(this.#shared.keys().next().value!);
+    evictOldest(this.#shared, sharedMax);
 
     const wanted = { ...query, filter: { ...query.filter, without: [rival.from] }, limit: rivalsMax };
     capabilities.find(wanted, agent.did, undefined, (answer) => {

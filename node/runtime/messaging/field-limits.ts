@@ -2,6 +2,7 @@
 import { entityTextLengths } from '../../../crdt/index.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
+import { isCodeNamed } from '../../../protocol/errors.ts';
 import { describeLength } from '../../../protocol/json.ts';
 
 const lengthsByPath: Readonly<Record<string, number>> = {
@@ -17,7 +18,7 @@ const lengthsByPath: Readonly<Record<string, number>> = {
 /** @param text the refused message */
 export function withTrueLimit(refusal: Refusal, text: string): Refusal {
   const { code, path } = refusal;
-  if (code !== 'AMP-1002' || !Object.hasOwn(lengthsByPath, path)) return refusal;
+  if (!isCodeNamed(code, 'too-large') || !Object.hasOwn(lengthsByPath, path)) return refusal;
 
   const value: unknown = path.split('.').reduce((part, key) => part[key], JSON.parse(text));
   return typeof value === 'string'

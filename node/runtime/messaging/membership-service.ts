@@ -3,6 +3,7 @@
  * and `dissolve` closes the space. The owner's node writes each change as a new version of the membership record.
  */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { smallSpaceMax } from '../../../protocol/crowds.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -82,9 +83,7 @@ export class MembershipService {
     const invited = this.#core.store.get(invitesBucket, key);
     if (invited === undefined) {
       this.#earlyAccepts = (this.#earlyAccepts ?? new Map()).set(key, envelope);
-      if (this.#earlyAccepts.size > earlyAcceptsMax) {
-        this.#earlyAccepts.delete(this.#earlyAccepts.keys().next().value!);
-      }
+      evictOldest(this.#earlyAccepts, earlyAcceptsMax);
       return;
     }
     if (this.#parts.spaces.machine.isMember(space, envelope.from as Did)) return;

@@ -6,6 +6,7 @@ import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { headSchema, positionKind, type TopicHead } from '../../../protocol/delivery/topic-position.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
@@ -115,7 +116,7 @@ export class Subscriptions {
   }
 
   add(agent: Did, subscription: string, filter: unknown): Checked<string> {
-    if ('liveness' in Object(filter)) {
+    if ('liveness' in fieldsOf(filter)) {
       this.#liveness ??= new LivenessSubscriptions(this.#parts);
       return this.#liveness.add(agent, subscription, filter);
     }

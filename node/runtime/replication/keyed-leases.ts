@@ -4,8 +4,9 @@
  * another host sends heartbeats from a thread. The leader sees an ordinary `renew`, and refuses it after the call's
  * deadline or cancellation.
  */
+
 import { toHex } from '../../../protocol/bytes.ts';
-import type { ErrorCode } from '../../../protocol/errors.ts';
+import { type ErrorName, isCodeNamed } from '../../../protocol/errors.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { Clock, Rng } from '../../../protocol/ports.ts';
 import { isStateQueue, type QueueRequest } from '../../../protocol/queue/requests.ts';
@@ -32,7 +33,7 @@ interface Lease {
 /** Workers renew after a third of the lease, so the node sends nothing for one that is responsive. */
 const renewAfterShare = 0.4;
 /** The keepers have no majority or are busy, so the lease may still be valid. */
-const transientCodes: readonly ErrorCode[] = ['AMP-2001', 'AMP-2007'];
+const transient: readonly ErrorName[] = ['no-majority', 'keepers-busy'];
 /** Heuristic: far more than the agents of one host run at once. Further leases are renewed only by their workers. */
 const leasesMax = 100_000;
 
@@ -156,7 +157,7 @@ function listReports(request: QueueRequest): readonly Attempt[] | undefined {
 
 /** Whether the answer to the report at `index` ends its attempt. */
 function hasEnded(verb: QueueRequest['do'], { refusal, items }: RelayAnswer, index: number): boolean {
-  if (refusal !== undefined) return !transientCodes.includes(refusal.code);
+  if (refusal !== undefined) return !isCodeNamed(refusal.code, ...transient);
   return verb !== 'renew' || (items?.[index] as ReportAnswer | undefined)?.refused !== undefined;
 }
 

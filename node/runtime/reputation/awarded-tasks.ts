@@ -4,6 +4,7 @@
  */
 
 import type { Did } from '../../../protocol/brand.ts';
+import { BoundedMap, oldestKey } from '../../../protocol/collections/bounded.ts';
 import type { Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { Breakers } from '../../../protocol/work/index.ts';
@@ -66,7 +67,7 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
   const { core, isBroken, onAnswered, onEnded } = components;
   const tasks = new Map<string, OpenTask>();
   /** Confidence values of bids that are not awarded yet, by requester, task and bidder. */
-  const bids = new Map<string, number>();
+  const bids = new BoundedMap<string, number>(tasksMax);
   const breakers = new Breakers();
   let isSweeping = false;
 
@@ -82,7 +83,7 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
   function open(key: string, award: EnvelopeOf<'award'>, agent: Did): void {
     if ((tasks.get(key)?.fencing ?? -1) >= award.fencing) return;
     if (tasks.size >= tasksMax) {
-      tasks.delete(tasks.keys().next().value!);
+      tasks.delete(oldestKey(tasks));
       core.countIgnored('outcome', 'too-many-tasks');
     }
     const { content = '' } = award;
@@ -105,7 +106,6 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
     if (!('task' in envelope)) return;
     const key = keyOf(receiver, envelope.from, envelope.task);
     if (envelope.type === 'bid') {
-      if (bids.size >= tasksMax) bids.delete(bids.keys().next().value!);
       bids.set(key, envelope.confidence);
     }
     const task = tasks.get(key);

@@ -14,6 +14,7 @@ import { teamRecordBucket, teamRecordsFull } from '../../../discovery/learning/i
 import { outcomeBucket, reputationDefaults } from '../../../discovery/reputation/index.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
@@ -119,7 +120,7 @@ export class EvidenceSync implements TimerOwner {
 
     if (!isHeld) recent.delete(short);
     else if (!this.#isFetching) recent.set(short, this.#core.clock.nowMs());
-    if (recent.size > servedMax) recent.delete(recent.keys().next().value!);
+    evictOldest(recent, servedMax);
 
     const at = 2 * bucketOf(id);
     sums[at] = sums[at]! ^ Number.parseInt(short.slice(0, 6), 16);

@@ -3,6 +3,7 @@
  * report other work with `track_work`. The record is in memory, and a new agent on this node profits from it at once.
  */
 import type { Did } from '../../../protocol/brand.ts';
+import { BoundedMap, BoundedSet } from '../../../protocol/collections/bounded.ts';
 import {
   type Avoidance,
   type WorkEnd,
@@ -28,12 +29,12 @@ const lateMax = 1_024;
 export class HealthService {
   readonly #core: PeerCore;
   readonly #onChange: () => void;
-  readonly #kinds = new Map<string, WorkerHealth>();
+  readonly #kinds = new BoundedMap<string, WorkerHealth>(kindsMax);
   /** By requester and key. */
   readonly #open = new Map<Did, Map<string, { readonly kind: string; readonly worker: Did }>>();
   /** The kinds with open work or an avoided worker, and a summary of what agents were last notified of. */
   readonly #active = new Map<string, string>();
-  readonly #lateKeys = new Set<string>();
+  readonly #lateKeys = new BoundedSet<string>(lateMax);
   #isChecking = false;
 
   /** `onChange` is called when a worker is newly avoided, or no longer. */
@@ -50,7 +51,6 @@ export class HealthService {
     this.#open.set(work.requester, open.set(key, { kind, worker: work.worker }));
 
     if (!this.#kinds.has(kind)) {
-      if (this.#kinds.size >= kindsMax) this.#kinds.delete(this.#kinds.keys().next().value!);
       this.#kinds.set(kind, new WorkerHealth(kind.startsWith('[skill:')));
     }
     this.#kinds.get(kind)!.begin(work.worker, key, this.#core.clock.nowMs(), promisedMs);
@@ -114,7 +114,6 @@ export class HealthService {
     this.#check(work.kind);
 
     if (end === 'done') this.#lateKeys.add(key);
-    if (this.#lateKeys.size > lateMax) this.#lateKeys.delete(this.#lateKeys.values().next().value!);
   }
 
   #check(kind: string): void {

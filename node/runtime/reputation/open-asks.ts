@@ -4,6 +4,7 @@
  */
 
 import { toHex } from '../../../protocol/bytes.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import { askBytes, isMergeable } from '../../../protocol/job/equal-ask.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
@@ -49,7 +50,7 @@ export class OpenAsks {
       );
     keyOfAsk.set(envelope, key);
     this.#asks.set(id, { id, from, at, endsAt: Math.min(at, nowMs) + ttlMs, key });
-    if (this.#asks.size > asksMax) this.#asks.delete(this.#asks.keys().next().value!);
+    evictOldest(this.#asks, asksMax);
   }
 
   /** Lists the running requests with this key (SHA-256 in hex), earliest first. The order is the same on every node. */

@@ -4,6 +4,7 @@
  */
 
 import type { Did } from '../../../protocol/brand.ts';
+import { evictOldest, oldestKey } from '../../../protocol/collections/bounded.ts';
 import { CompactMap } from '../../../protocol/collections/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
@@ -29,13 +30,13 @@ export class OpenTasks {
 
   #open(agent: Did, envelope: Extract<Envelope, { type: 'award' }>, nowMs: number): Did {
     const tasks = this.#tasks.get(agent) ?? new Map<string, number>();
-    if (tasks.size >= tasksPerAgentMax) tasks.delete(tasks.keys().next().value!);
+    evictOldest(tasks, tasksPerAgentMax - 1);
     tasks.set(
       `${envelope.from} ${envelope.task}`,
       Math.min(envelope.deadlineAt ?? nowMs + openMsMax, nowMs + openMsMax),
     );
     if (!this.#tasks.has(agent) && this.#tasks.size >= agentsMax) {
-      this.#tasks.delete(this.#tasks.keys().next().value!);
+      this.#tasks.delete(oldestKey(this.#tasks));
     }
     this.#tasks.set(agent, tasks);
     return agent;

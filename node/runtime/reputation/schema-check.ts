@@ -7,6 +7,7 @@ import * as z from 'zod';
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { callMark } from '../../../protocol/calls/index.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { longReferenceOf } from '../../../protocol/long-content/index.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
 
@@ -24,7 +25,7 @@ const leftOut = new Set(['pattern', 'propertyNames', 'format']);
  */
 export function checkContent(schema: Schema, content: unknown): SchemaVerdict {
   // The value of a call is inside this text, and only agents read it.
-  if (typeof Object(content)[callMark] === 'string') return 'not-checkable';
+  if (typeof fieldsOf(content)[callMark] === 'string') return 'not-checkable';
   let reader: z.ZodType;
   try {
     reader = z.fromJSONSchema(simplify(schema) as never);

@@ -1,6 +1,7 @@
 /** Counts what each agent does in jobs, from which its roles are detected. */
 import { detectRoles, type ObservedConduct } from '../../../discovery/learning/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { BoundedMap } from '../../../protocol/collections/bounded.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { rescuersOf } from './team-record.ts';
 
@@ -13,7 +14,7 @@ type Mutable<T> = {
 };
 
 export function watchRoles() {
-  const behaviours = new Map<Did, Mutable<ObservedConduct>>();
+  const behaviours = new BoundedMap<Did, Mutable<ObservedConduct>>(behaviourMax);
 
   function noteBehaviours(view: JobView): void {
     const authors = new Map(view.contributions.map((contribution) => [contribution.id, contribution.author]));
@@ -47,7 +48,6 @@ export function watchRoles() {
     };
     behaviours.delete(agent);
     behaviours.set(agent, known);
-    if (behaviours.size > behaviourMax) behaviours.delete(behaviours.keys().next().value!);
     return known;
   }
 

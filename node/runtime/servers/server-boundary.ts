@@ -1,6 +1,7 @@
 /** Decides on every packet, publication and stream between this node and another, if one of the two is a server. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import { readUtf8 } from '../../../protocol/bytes.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { searchMark } from '../../../protocol/own-marks.ts';
 import { decide } from '../../../protocol/privacy/index.ts';
 import { isKeeperPacket, readKeeperPacket } from '../../../protocol/raft/index.ts';
@@ -111,7 +112,9 @@ export class ServerBoundary implements TransportGuard {
     }
 
     const isSearch =
-      message.type === 'question' && typeof message.id === 'string' && searchMark in Object(message.content);
+      message.type === 'question' &&
+      typeof message.id === 'string' &&
+      searchMark in fieldsOf(message.content);
     if (isSearch) servers.expect(other, 'answer', `${message.id} ${route}`);
     return isSearch;
   }

@@ -2,6 +2,7 @@
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { smallSpaceMax } from '../../../protocol/crowds.ts';
 import { voteTermsMark } from '../../../protocol/decisions/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { SpaceMachine } from '../../../protocol/space/space-machine.ts';
@@ -15,11 +16,11 @@ export function isInLargeVote(agent: LocalAgent | undefined, { space, members }:
 /** Whether this is the opening of a running vote whose voters this node does not know as members yet. */
 export function isAheadOfMembers(machine: SpaceMachine, envelope: Envelope, nowMs: number): boolean {
   if (envelope.type !== 'ballot' || envelope.deadlineAt <= nowMs) return false;
-  const { voters } = Object(envelope.record?.decision);
+  const { voters } = fieldsOf(envelope.record?.decision);
   if (!Array.isArray(voters)) return false;
 
-  const { invitedCount = 0 } = Object(envelope.ext?.[voteTermsMark]);
+  const { invitedCount = 0 } = fieldsOf(envelope.ext?.[voteTermsMark]);
   return voters
     .slice(0, voters.length - Number(invitedCount))
-    .some((voter) => !machine.isAuthor(envelope.space as SpaceId, Object(voter).did as Did));
+    .some((voter) => !machine.isAuthor(envelope.space as SpaceId, fieldsOf(voter).did as Did));
 }

@@ -1,4 +1,6 @@
 /** OpenAI's chat completions, with the text completions and embeddings that have the same usage and errors. */
+
+import { fieldsOf } from '../../fields-of.ts';
 import { maxTokensRefusal } from '../shared-models.ts';
 import {
   addCall,
@@ -162,8 +164,8 @@ function prepare(
 /** A stream states its usage only on request. Returns `undefined` if `fields` need no change for that. */
 export function askForUsage(fields: RequestFields): Required<PreparedRequest> | undefined {
   const { stream_options: given } = fields;
-  if (fields.stream !== true || Object(given).include_usage === true) return undefined;
-  fields.stream_options = { ...Object(given), include_usage: true };
+  if (fields.stream !== true || fieldsOf(given).include_usage === true) return undefined;
+  fields.stream_options = { ...fieldsOf(given), include_usage: true };
 
   return {
     isHidden: (event) => event.choices?.length === 0 && Boolean(event.usage) && !event.error,

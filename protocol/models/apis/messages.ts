@@ -1,4 +1,6 @@
 /** Anthropic's Messages API. */
+
+import { fieldsOf } from '../../fields-of.ts';
 import type { TokenCounts } from '../model-prices.ts';
 import {
   addCall,
@@ -46,13 +48,13 @@ export const messages: ModelApi = {
   readRequest(fields) {
     const all = listOf(fields.messages);
     const blocks = all.flatMap(({ content }) => listOf(content));
-    const container = Object(fields.container).id ?? fields.container;
+    const container = fieldsOf(fields.container).id ?? fields.container;
     return {
       ...readCommonFacts(fields),
       turns: all.map(readTurn),
       media: blocks.flatMap((block) => readMedia(block, nestingMax)),
-      task: [fields.system, fields.tools, Object(fields.output_config).format ?? fields.output_format],
-      storedId: textOf(Object(fields.thread).previous_message_id),
+      task: [fields.system, fields.tools, fieldsOf(fields.output_config).format ?? fields.output_format],
+      storedId: textOf(fieldsOf(fields.thread).previous_message_id),
       accountState: [...blocks.map(readAccountState), container].filter(isText),
       ...(Boolean(fields.fallbacks) && {
         forbidden: 'A shared model takes one "model", and no "fallbacks".',

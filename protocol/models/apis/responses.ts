@@ -1,4 +1,6 @@
 /** OpenAI's Responses API. */
+
+import { fieldsOf } from '../../fields-of.ts';
 import {
   addCall,
   isText,
@@ -34,7 +36,7 @@ export const responses: ModelApi = {
       media: items.flatMap((item) => listOf([item, item.content, item.output].flat()).flatMap(readMedia)),
       hasTools: common.hasTools || items.some(({ type }) => type === 'additional_tools'),
       task: [readSystemMessage(items) ?? fields.instructions, fields.tools, fields.text],
-      storedId: [fields.previous_response_id, Object(fields.conversation).id, fields.conversation].find(
+      storedId: [fields.previous_response_id, fieldsOf(fields.conversation).id, fields.conversation].find(
         isText,
       ),
       accountState: items.map(readAccountState).filter(isText),

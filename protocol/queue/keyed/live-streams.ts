@@ -2,6 +2,8 @@
  * Passes the items of running calls from workers to callers, and tells callers when a call waits. The items are only in
  * the leader's memory. A worker sends them again to a new leader, and the committed result has them all.
  */
+
+import { oldestKey } from '../../collections/bounded.ts';
 import { AnswerPage, type QueueCall } from '../queue-call.ts';
 import { type QueueWith, queueLimits } from '../requests.ts';
 import type { CallFollowed, StoredQuestion, TaskRecord } from '../task-record.ts';
@@ -50,7 +52,7 @@ export class LiveStreams {
     }
 
     this.notify(task);
-    while (this.#length > lengthMax) this.#drop(this.#streams.keys().next().value!);
+    while (this.#length > lengthMax) this.#drop(oldestKey(this.#streams));
     return stream.chunks.length;
   }
 

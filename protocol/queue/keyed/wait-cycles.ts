@@ -1,5 +1,6 @@
 /** Finds handlers that wait for each other's keys, and refuses one call of each cycle. */
 import { readKeyedHead } from '../../calls/index.ts';
+import { fieldsOf } from '../../fields-of.ts';
 import { MinHeap } from '../min-heap.ts';
 import { stateQueuePrefix } from '../requests.ts';
 import type { TaskRecord } from '../task-record.ts';
@@ -53,7 +54,7 @@ export class WaitCycles {
   /** Only a worker of a call can say that this call waits. */
   #findCaller(task: TaskRecord): TaskRecord | undefined {
     const input = this.#findQueue(task.queue)?.rows.readPayload(task.id, 'input');
-    const { queue, id } = Object(readKeyedHead(input?.value).calledBy);
+    const { queue, id } = fieldsOf(readKeyedHead(input?.value).calledBy) as { queue: string; id: string };
     const caller = this.#findQueue(queue)?.line.open.get(id);
     return [caller?.lease, ...(caller?.attempts ?? [])].some((attempt) => attempt?.worker === task.owner)
       ? caller

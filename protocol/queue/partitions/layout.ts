@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { hashShare } from '../../collections/hash-share.ts';
-import { type Refusal, refuse } from '../../errors.ts';
+import { isCodeNamed, type Refusal, refuse } from '../../errors.ts';
 import { queueLimits } from '../requests.ts';
 import type { TaskRecord } from '../task-record.ts';
 
@@ -61,7 +61,7 @@ export const moved = {
 } as const;
 
 export function isMoved(refusal: Refusal | undefined): boolean {
-  return refusal?.code === 'AMP-2007' && refusal.path === 'queue';
+  return isCodeNamed(refusal?.code, 'keepers-busy') && refusal?.path === 'queue';
 }
 
 /** Separates the parts of a cursor that pages through several partitions. */

@@ -1,6 +1,7 @@
 /** Claude Code, whose format several other assistants follow. @see https://code.claude.com/docs/en/hooks */
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { Adapter, HookOutput, MemoryFile } from './adapter.ts';
 
 export const asJson = (value: object): HookOutput => ({ stdout: JSON.stringify(value) });
@@ -24,7 +25,7 @@ export const claude = {
     if (isInterrupt === true) return undefined;
     if (event === 'failed') return { hasFailed: true, output: error.replace(/^Exit code \d+\n/, '') };
 
-    const { stdout = '', stderr = '' } = Object(response);
+    const { stdout = '', stderr = '' } = fieldsOf(response);
     return { hasFailed: false, output: `${stdout}\n${stderr}`.trim() };
   },
   asksPerson: ({ permission_mode: mode }) =>

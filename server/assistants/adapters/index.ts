@@ -1,5 +1,6 @@
 /** One adapter for each assistant that has hooks. `cli/mcp/assistant-settings.ts` has the names of their events. */
 import { join } from 'node:path';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { Adapter } from './adapter.ts';
 import { asJson, claude, listMarkdown } from './claude.ts';
 import { codex } from './codex.ts';
@@ -8,7 +9,7 @@ const gemini = {
   write: (event, message, input) =>
     event === 'before' ? asJson({ decision: 'deny', reason: message }) : claude.write(event, message, input),
   readResult(event, { tool_response: response, error }) {
-    const report = error ?? String(Object(response).llmContent);
+    const report = error ?? String(fieldsOf(response).llmContent);
     return {
       hasFailed: event === 'failed' || /^Exit Code: [1-9]/m.test(report),
       output:

@@ -1,6 +1,8 @@
 /** What the node remembers of each thread's latest turns, also after a restart. It stores no input and no output. */
+
 import { hash } from 'node:crypto';
 import type { AgentStore } from '../../../client/connection/index.ts';
+import { oldestKey } from '../../../protocol/collections/bounded.ts';
 
 export interface TurnRecord {
   /** The id of the user's message. */
@@ -65,7 +67,7 @@ export class TurnLog {
     this.#keys.add(key);
     if (this.#keys.size <= threadsMax) return;
 
-    const oldest = this.#keys.values().next().value!;
+    const oldest = oldestKey(this.#keys);
     this.#keys.delete(oldest);
     this.#store.save(bucket, oldest, null);
   }

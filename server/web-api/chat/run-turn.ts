@@ -13,7 +13,7 @@ import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
 import type { AskInit, JobResult } from '../../../apps/jobs/job/index.ts';
 import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
-import { AmpError } from '../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { applyEvent } from '../browser/chat-events.ts';
@@ -155,7 +155,11 @@ function describeFailure(peer: MeshPeer, error: unknown) {
 /** The advice in the error is for the command line. */
 function explain(peer: MeshPeer, error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
-  if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0 || error.facts.skills) {
+  if (
+    !isErrorNamed(error, 'nobody-offered') ||
+    (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) ||
+    error.facts.skills
+  ) {
     return error.what;
   }
 

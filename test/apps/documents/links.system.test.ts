@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { describeSearch, findLinks, findOwners } from '../../../apps/documents/client/index.ts';
 import { type Agent, searchDocuments } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { documentsCapability, noSummaryTag } from '../../../protocol/own-marks.ts';
 import { ampmesh, useIntegrationMesh } from '../../harness/integration-mesh.ts';
 import { until } from '../../harness/nodes.ts';
@@ -36,7 +37,7 @@ async function shareAsEarlierRelease(): Promise<void> {
   agent.announce({ ...documentsCapability, tags: [...documentsCapability.tags, noSummaryTag] });
   agent.on('message', async (message) => {
     if (message.type !== 'question') return;
-    const { text, limit } = Object(message.content)['amp/1/search'];
+    const { text, limit } = fieldsOf(message.content)['amp/1/search'] as { text: string; limit: number };
     earlierRequests.push(message.content);
     const all = ['a/old.txt', 'b/old.txt'].map((file) => ({
       file,

@@ -5,6 +5,7 @@ import type { DocumentSource } from '../../../apps/documents/client/index.ts';
 import { serveDocuments } from '../../../apps/documents/client/index.ts';
 import { splitNotes } from '../../../apps/llm/agent/team/paragraphs.ts';
 import { askOrRecall, connectAgent, createAgentKey, openMemory } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
 import { pass } from '../../harness/flow-world.ts';
@@ -255,7 +256,10 @@ test('folders that share only answers give claims, and a claim without its quota
     const said = repeat(call);
     if (call.kind !== 'facts') return said;
     return {
-      facts: [...Object(said).facts, { quotation: 'its disk is full', fact: 'The disk of wren is full.' }],
+      facts: [
+        ...(fieldsOf(said).facts as object[]),
+        { quotation: 'its disk is full', fact: 'The disk of wren is full.' },
+      ],
     };
   }
   return inTeamWorld({ roles, ...instant, reply }, async ({ ask, calls }) => {

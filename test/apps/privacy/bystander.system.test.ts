@@ -16,6 +16,7 @@ import {
   startAgents,
 } from '../../../client.ts';
 import { nothing } from '../../../protocol/budget/amount.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { nodesInProcess, until, untilKnown } from '../../harness/nodes.ts';
 import { openSharedVenv } from '../../python/venv.ts';
 
@@ -126,7 +127,7 @@ test('coalitions of defined agents leave no word, and their requester still find
   const own = await chair.agent.query('experience', 'Whether to dismiss OSPREY', { agents });
   const shared = await bob.agent.query('experience', '', { agents, skills: ['[skill:appraise]'] });
   expect([own.explain?.kind, shared.explain?.kind]).toEqual([goal, 'skills: appraise']);
-  expect(Object(own.items[0]).expectation.evidence).toBeGreaterThan(0.9);
+  expect(fieldsOf(fieldsOf(own.items[0]).expectation).evidence).toBeGreaterThan(0.9);
   expect(readFiles(0)).toMatch(marker);
 });
 
@@ -137,7 +138,7 @@ test('another token at the requester’s own node finds no goal', async () => {
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     body: JSON.stringify({ name: 'colleague', may: ['join'], expiresAt: Date.now() + 3_600_000 }),
   });
-  const nodes = [{ url, token: Object(await created.json()).token }];
+  const nodes = [{ url, token: String(fieldsOf(await created.json()).token) }];
   const connect = async () => ({ key: await createAgentKey(), nodes });
   running.push(...(await startAgents([defineAgent({ name: 'colleague' })], { connect })));
 

@@ -35,7 +35,10 @@ test('an upgraded node still counts a record with a goal, but neither shows it t
           agents: [worker.did],
           skills,
         });
-        return [explain?.kind, Math.round(Object(items[0]).expectation.evidence)];
+        return [
+          explain?.kind,
+          Math.round((items[0] as { expectation: { evidence: number } }).expectation.evidence),
+        ];
       }
 
       expect([0, 1].map(hasGoal)).toEqual([true, true]);

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { compileLogFormat } from '../../../apps/sources/kinds/log/requests/compile-format.ts';
 import { bitOf, fields } from '../../../apps/sources/kinds/log/requests/fields.ts';
 import { createRequestReader } from '../../../apps/sources/kinds/log/requests/request-reader.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { lacksData } from '../../../protocol/sources/index.ts';
 import { formatCount, judgeFormats } from './generated-formats.ts';
 import { makeFolder, openLocalShare } from './local-share.ts';
@@ -18,7 +19,7 @@ const project = (sent: Sent, columns: string) =>
   sent.map((record) =>
     columns
       .split(', ')
-      .map((name) => Object(record)[name])
+      .map((name) => fieldsOf(record)[name])
       .join('|'),
   );
 const seed = Number(process.env.AMPMESH_TEST_SEED ?? 1);

@@ -6,6 +6,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { join } from 'node:path';
 import pg from 'pg';
 import { onTestFinished } from 'vitest';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { startPostgres } from '../../apps/sources/postgres-server.ts';
 import { reservePort } from '../../harness/reserve-port.ts';
 
@@ -42,7 +43,7 @@ export async function startNginxShop(homes: readonly string[]) {
       response.end();
     } catch (error) {
       log('app.log', `ERROR ${error}`);
-      response.writeHead(Object(error).code === '55P03' ? 503 : 500).end();
+      response.writeHead(fieldsOf(error).code === '55P03' ? 503 : 500).end();
     }
   });
 
@@ -92,7 +93,7 @@ async function listen(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => server.close().closeAllConnections());
-  return `http://127.0.0.1:${Object(server.address()).port}`;
+  return `http://127.0.0.1:${fieldsOf(server.address()).port}`;
 }
 
 async function startNginx(home: string, upstream: string): Promise<string> {

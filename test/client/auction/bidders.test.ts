@@ -2,6 +2,7 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import * as z from 'zod';
 import { defineSkill } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { type TestMesh, testMesh } from '../../../testing/index.ts';
 import { form, frames, gpu, gpus, listWinners, render, secondsOf, train, work } from './studio.ts';
 
@@ -59,7 +60,7 @@ test.each(ways)(
           skills: [fetch.handle(() => 'here')],
           onBid({ input }) {
             seen.push(input);
-            return { confidence: 0.8, timeMs: 1_000 + 100 * Math.abs((Object(input).at ?? 0) - at) };
+            return { confidence: 0.8, timeMs: 1_000 + 100 * Math.abs(Number(fieldsOf(input).at ?? 0) - at) };
           },
         });
       await mesh.start(cart(0), cart(50), cart(100));

@@ -15,7 +15,7 @@ async function readEvidence({ agent }: Self, { did }: Self): Promise<number> {
     agents: [did],
     skills: ['[skill:render]'],
   });
-  return Math.round(Object(items[0]).expectation.evidence);
+  return Math.round((items[0] as { expectation: { evidence: number } }).expectation.evidence);
 }
 
 test.each(ways)(

@@ -2,6 +2,7 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import * as z from 'zod';
 import { defineSkill, type Self, type SkillWork } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { testMesh } from '../../../testing/index.ts';
 import { startBareWorker } from './bare-worker.ts';
 import { form, frames, gpu, listWinners, render, train, work } from './studio.ts';
@@ -21,7 +22,7 @@ test('a part keeps its id and label when it moves', () =>
           labels,
           fencing,
           name: caller.name,
-          coalition: Object(own).coalition,
+          coalition: fieldsOf(own).coalition,
         });
         if (self.name === 'broken') throw new Error('Out of memory');
         return 'done';

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import * as mini from 'zod/mini';
 import * as z3 from 'zod/v3';
 import { type AgentDefinition, connectAgent, defineAgent, defineSkill, listTools } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 
 const box = z.object({ value: z.unknown() });
 const echo = defineSkill({ name: 'echo', description: 'Repeats its input', input: box, output: box });
@@ -260,7 +261,7 @@ test('a stream whose worker replies with a list loses no item, and one with anot
     const spread = defineSkill({ name: 'spread', description: 'Lists items', input: box, stream: true });
     const capabilities = [{ text: spread.description, tags: ['skill:spread', 'amp/calls'] }];
     const worker = await connectAgent({ nodes: addresses, name: 'plain', capabilities });
-    worker.calls.serve('spread', ({ value }) => Object(value).value);
+    worker.calls.serve('spread', ({ value }) => fieldsOf(value).value);
     await sleep(3_000);
     expect(await Array.fromAsync(user.stream(spread, { value: ['a', 'b'] }))).toEqual(['a', 'b']);
     await expect(Array.fromAsync(user.stream(spread, { value: 'a' }))).rejects.toThrow('is no stream');

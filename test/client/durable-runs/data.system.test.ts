@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { QueueLink } from '../../../client/queue/index.ts';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { KeeperShown } from '../../../protocol/queue/task-record.ts';
 import { nodesInProcess, until } from '../../harness/nodes.ts';
 import { runCommand } from '../../node/permissions/scene.ts';
@@ -28,7 +29,7 @@ function findText(folder: string, text: string): string[] {
     try {
       return statSync(path).isFile() && readFileSync(path).includes(text);
     } catch (error) {
-      if (Object(error).code === 'ENOENT') return false;
+      if (fieldsOf(error).code === 'ENOENT') return false;
       throw error;
     }
   });

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { recordedMethods } from '../../../client/define/agent/recorded-methods.ts';
 import type { Self } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { TestMesh } from '../../../testing/index.ts';
 import { isLong, readFirstSeed } from '../../tiers.ts';
 import { testMesh } from './disk.ts';
@@ -43,7 +44,7 @@ function runSeed(seed: number, isDisturbed: boolean) {
   const scripts = {
     llm: ({ prompt }: { prompt: string }) => effect(prompt),
     onQuestion: ({ text }: { text: string }) => effect(text),
-    sources: { grep: (request: object) => effect(Object(request).text) },
+    sources: { grep: (request: object) => effect(String(fieldsOf(request).text)) },
   };
 
   return testMesh({ ...scripts, seed, nodes: isDisturbed ? 3 : 1 }, async (mesh) => {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, openMemory, startAgents } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { nodesInProcess } from '../../harness/nodes.ts';
 import { findFilesWith, runCommand } from './real-disks.ts';
 
@@ -86,7 +87,7 @@ test('no file holds an erased value that durable runs have set, read and returne
         }
         const belief = order === 'set' ? undefined : await self.graph.get('door', 'code');
         if (order === 'count') return `${belief!.agents.length} found`;
-        return order === 'set' ? marker : Object(belief!.value).word;
+        return order === 'set' ? marker : String(fieldsOf(belief!.value).word);
       }),
     ],
   });

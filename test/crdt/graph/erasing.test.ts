@@ -3,6 +3,7 @@ import { cpSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { textBucket } from '../../../crdt/texts/index.ts';
 import { encodePacket, readPacket } from '../../../node/runtime/core/packets.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { TestAgent } from '../../harness/sim-mesh.ts';
 import { commons, createDiskMesh, type DiskMeshInit } from './disk-mesh.ts';
 import { space } from './team.ts';
@@ -147,7 +148,7 @@ function withoutTexts(bytes: Uint8Array): Uint8Array {
   const read = readPacket(bytes);
   if (!read.ok || read.value.packet !== 'machine' || read.value.machine !== 'memory') return bytes;
 
-  const { texts: _texts, ...body } = Object(read.value.body);
+  const { texts: _texts, ...body } = fieldsOf(read.value.body);
   return encodePacket({ ...read.value, body });
 }
 

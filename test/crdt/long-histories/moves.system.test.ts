@@ -5,6 +5,7 @@ import { writerBucket } from '../../../crdt/replica/index.ts';
 import { erasureBucket } from '../../../crdt/texts/index.ts';
 import { describeDropped } from '../../../node/maintenance/graph-problems.ts';
 import { forkedFrameBucket } from '../../../node/runtime/graph/moves/dropped-writes.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { type AgingMesh, type AgingMeshInit, playMesh, sleep, thisRelease } from './aging-mesh.ts';
 import { importRelease } from './import-release.ts';
 import { allowJumps } from './jumping-clock.ts';
@@ -159,7 +160,7 @@ test('a fork sets frames aside and lists their claims, the writer carries on, an
       await graph.claim('Next');
       await sleep(3_000);
 
-      const listTexts = (node: number) => listDropped(mesh, node).map(({ value }) => Object(value).text);
+      const listTexts = (node: number) => listDropped(mesh, node).map(({ value }) => fieldsOf(value).text);
       expect(mesh.standing(1)).toEqual(['First', 'Next']);
       expect(mesh.rows(1, forkedFrameBucket)).toHaveLength(10);
       expect(listTexts(1).sort()).toEqual(Array.from({ length: 10 }, (_, at) => `Order ${at}`));

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { serveTraces, type TraceComponents } from '../../../node/runtime/graph/serve-traces.ts';
 import type { LocalAgent } from '../../../node/runtime/presence/index.ts';
 import { accept, refuse } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { createField, listRooms } from './field.ts';
 
@@ -105,7 +106,7 @@ test.each([
   const { subscribe, deposit, receive } = open();
   subscribe('');
   for (const location of listRooms(count)) deposit({ location, by: location });
-  const { event } = Object(receive()[0]);
+  const { event } = fieldsOf(receive()[0]) as { event: { traces: unknown[]; complete: boolean } };
   expect([event.traces.length, event.complete]).toEqual([1_000, complete]);
 });
 
@@ -113,7 +114,7 @@ test('pages hold 1,000 traces, and leave out those that the agent may not read',
   const { query, deposit, receive } = open();
   for (const location of [...listRooms(1_001), 'rooms/secret', 'yard']) deposit({ location, by: location });
   query('');
-  const { items, complete } = Object(receive(1_000)[0]);
+  const { items, complete } = fieldsOf(receive(1_000)[0]) as { items: unknown[]; complete: boolean };
   expect([items.length, complete]).toEqual([1_000, false]);
 
   query('rooms/1999');

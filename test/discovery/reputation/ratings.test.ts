@@ -1,6 +1,7 @@
 /** What `rate` and `record` refuse, show and prove. `test/client/scope/events/rate-rows.ts` has their effects in both languages. */
 import { expect, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { verifyCertificateFile } from '../../../server/verify-certificate.ts';
 import { testMesh } from '../../../testing/index.ts';
 import { onInnerMesh } from '../../client/auction/inner-mesh.ts';
@@ -81,7 +82,8 @@ test('the certificate proves the weights', () =>
     const { outcome, weights, certificate } = await user.decide({ ...poll, record: 'triage' });
     const verify = (text: string) => verifyCertificateFile(text, world.agentKeys);
     const text = JSON.stringify(certificate);
-    const proven = Object(verify(text)).value.vote.voters.map(({ weight }: { weight: number }) => weight);
+    const { vote } = fieldsOf(verify(text)).value as { vote: { voters: { weight: number }[] } };
+    const proven = vote.voters.map(({ weight }) => weight);
 
     expect(outcome).toBe('yes');
     expect(proven).toEqual(Object.values(weights!));

@@ -5,6 +5,7 @@ import { listBallots } from '../../../client/decisions/index.ts';
 import { describeOutcome } from '../../../node/runtime/decisions/describe-outcome.ts';
 import { electLeader, listCertifiedVoters, planTier, tally } from '../../../protocol/decisions/index.ts';
 import { isTallySettled } from '../../../protocol/decisions/settled.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { partial } from '../../harness/partial.ts';
 import { type Method, readBallots } from './paper-ballots.ts';
 
@@ -34,7 +35,7 @@ test.for<[Method, string, string]>([
   ['ranked', 'abc cab', 'a,c'],
   ['ranked', 'abc*4 bca*3 cab*2', 'a'],
 ])('under %s, the ballots %s give %s', ([method, text, expected]) => {
-  const { option, options, reason } = Object(count(text, method).outcome);
+  const { option, options, reason } = fieldsOf(count(text, method).outcome);
   expect(String(option ?? options ?? reason)).toBe(expected);
 });
 

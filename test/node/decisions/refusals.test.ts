@@ -10,6 +10,7 @@ import {
 import { decisionBucket } from '../../../node/runtime/decisions/index.ts';
 import { findCount, findKeyProof, voteTermsMark } from '../../../protocol/decisions/index.ts';
 import type { Checked } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { verifyCertificateFile } from '../../../server/verify-certificate.ts';
 import { inCommittee } from './committee.ts';
 
@@ -35,7 +36,7 @@ function holdVotes() {
         { record, from: chair.did, ext: { [voteTermsMark]: terms } },
         (did) => dids.includes(did),
       );
-    const opened: OpenedDecision = Object(open(opening)).value;
+    const opened = fieldsOf(open(opening)).value as OpenedDecision;
     const verify = (value: unknown, expected = dids) =>
       verifyCertificateFile(JSON.stringify(value), keys, expected);
 

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { answerBallotQuery } from '../../../node/runtime/decisions/direct-ballots.ts';
 import { closeDecision, type TieBreak, verifyBallotCertificate } from '../../../protocol/decisions/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { partial } from '../../harness/partial.ts';
 import { codeOf, decision, dids, keys, openVote, space, VoteNodes } from './vote-nodes.ts';
 
@@ -101,7 +102,7 @@ test('a direct vote omits invalid ballots, and gives a tie to the first option',
       spaces: { machine: { isMember: () => isMember } },
     };
     const answer = answerBallotQuery(partial(parts), nodes.agent(at), filter);
-    return Object(answer).value ?? codeOf(answer);
+    return fieldsOf(answer).value ?? codeOf(answer);
   }
   const voters = nodes.members.map((did) => ({ did, weight: 1 }));
   const open = {

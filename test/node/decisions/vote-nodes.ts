@@ -15,6 +15,7 @@ import {
   hashDecision,
 } from '../../../protocol/decisions/index.ts';
 import type { Checked } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 import { signObject } from '../../../protocol/signing/signing.ts';
@@ -92,7 +93,7 @@ export class VoteNodes {
   }
 
   get record(): DecisionRecord {
-    return Object(this.posted[0]).record.decision;
+    return fieldsOf(fieldsOf(this.posted[0]).record).decision as DecisionRecord;
   }
 
   /** The reason or the winner, or `open`. */

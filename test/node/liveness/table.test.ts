@@ -1,6 +1,7 @@
 /** Runs every public operation against every fault of one machine, in virtual time. */
 import { readFileSync } from 'node:fs';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { type TestMesh, testMesh } from '../../../testing/index.ts';
 import { isLong, readFirstSeed } from '../../tiers.ts';
 import { rows } from './fault-table.ts';
@@ -62,7 +63,7 @@ describe.each(Array.from({ length: isLong ? 3 : 1 }, (_, at) => readFirstSeed(1)
 
   test('every operation succeeds in a healthy mesh', async () => {
     const { ends } = await runHealthy();
-    expect(ends.filter(({ error, value }) => error || !value || Object(value).length === 0)).toEqual([]);
+    expect(ends.filter(({ error, value }) => error || !value || fieldsOf(value).length === 0)).toEqual([]);
   });
 
   test.each(cases)(

@@ -1,6 +1,7 @@
 /** `ampmesh:auto` on real nodes: what it forwards, to whom, and what it learns. */
 import OpenAI from 'openai';
 import { afterEach, beforeAll, expect, test } from 'vitest';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { until } from '../../harness/nodes.ts';
 import { type HeldCall, type HeldServer, useScene } from './scene.ts';
 
@@ -114,14 +115,14 @@ test('a stream arrives while the model still writes, and can be rated', async ()
   let id = '';
   for await (const chunk of stream) {
     if (text === '') allCalls()[0]!.finish('a');
-    id ||= Object(chunk).ampmesh.id;
+    id ||= (fieldsOf(chunk).ampmesh as { id: string }).id;
     text += chunk.choices[0]?.delta.content ?? '';
   }
   reset();
-  expect([text, Object.values(Object(await (await rate({ id, answer: 'tea' })).json()).scores)]).toEqual([
-    'Tea',
-    [1],
-  ]);
+  expect([
+    text,
+    Object.values(fieldsOf(await (await rate({ id, answer: 'tea' })).json()).scores as object),
+  ]).toEqual(['Tea', [1]]);
   await until(() => allCalls().length === 2);
 });
 

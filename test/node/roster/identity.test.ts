@@ -8,6 +8,7 @@ import {
   type Invitation,
   mergeInvitations,
 } from '../../../node/operator/invitations/invitation-record.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { nameMachines, selectMachines } from '../../../protocol/machines/index.ts';
 import { nameOfMachine } from '../../../server/service/supervisor.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
@@ -30,7 +31,7 @@ test('every printed name selects its machine, also after its namesake is gone', 
     name,
     did: `did:key:zdbp3GqY${at}`,
   }));
-  const find = (all: typeof nodes, name: string) => Object(findByNameOrDid(all, name, 'AMP-1220')).value;
+  const find = (all: typeof nodes, name: string) => fieldsOf(findByNameOrDid(all, name, 'AMP-1220')).value;
 
   for (const [did, printed] of nameMachines(new Map(nodes.map(({ did, name }) => [did, name])))) {
     expect(find(nodes, printed)).toBe(did);

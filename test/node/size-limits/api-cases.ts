@@ -1,4 +1,6 @@
 /** Generates the texts that are put into the agent API, as plain data that both clients replay. */
+
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
 import { drawLength, type TextKind, textKinds } from './texts.ts';
 
@@ -52,7 +54,7 @@ export interface ApiEnd {
 
 const places = Object.keys(apiPlaces) as ApiPlace[];
 const kinds = Object.keys(textKinds) as TextKind[];
-const limitOf = (place: ApiPlace): number | undefined => Object(apiPlaces[place]).lengthMax;
+const limitOf = (place: ApiPlace) => fieldsOf(apiPlaces[place]).lengthMax as number | undefined;
 
 /** Consecutive seeds go through all places. */
 export function drawApiCase(seed: number): ApiCase {

@@ -5,6 +5,7 @@ import { WebSocket } from 'ws';
 import { makeId } from '../../../client/make-id.ts';
 import type { Agent } from '../../../client.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { isEnvelopeType } from '../../../protocol/messages.ts';
 import { nodesInProcess, until } from '../../harness/nodes.ts';
@@ -78,7 +79,7 @@ async function connectSender() {
     await awaitReply((reply) => reply.type === 'pong' && reply.nonce === nonce);
     if (!isMessage) return replies.find(isError);
 
-    const answer = await awaitReply((reply) => isError(reply) || Object(reply).ids?.includes(id));
+    const answer = await awaitReply((reply) => isError(reply) || [fieldsOf(reply).ids].flat().includes(id));
     if (isError(answer)) return answer;
     if (given.to === undefined ? given.space === shown.space : given.to === shown.did) {
       await until(() => received.has(id));

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import OpenAI from 'openai';
 import { ask, composeAnswer } from '../../../client.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { openSharedVenv } from '../../python/venv.ts';
 import type { ChatScene } from '../../web/chat-scene.ts';
 
@@ -33,7 +34,7 @@ export function listStreamers({ node: { httpUrl, agentToken }, watcher, mesh }: 
         const piece = chunk.choices[0]!.delta.content;
         if (piece) onText();
         answer.text += piece ?? '';
-        answer.outcome ??= Object(chunk).outcome;
+        answer.outcome ??= fieldsOf(chunk).outcome;
       }
       return answer;
     },

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createMemoryStore } from '../../../client/connection/index.ts';
 import { askOrRecall, connectAgent, createAgentKey } from '../../../client.ts';
 import { commandFlags } from '../../../node/local/own-command.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { type ModelServer, startModelServer } from '../../harness/model-server.ts';
 import { citeAll, ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
 
@@ -140,7 +141,7 @@ test('after the retention period, many questions leave no more than a few do', a
   });
   machine.spawn(['service'], { stdio: 'ignore' });
   await untilRunning();
-  await machine.until((status) => Object(status).spaceCount < few, 1_800_000);
+  await machine.until((status) => Number(fieldsOf(status).spaceCount) < few, 1_800_000);
   await sleep(30_000);
   const after = await measure();
   console.log({ 'after 92 days and a restart': after });

@@ -1,4 +1,5 @@
 /** Turns the JSON Schema of a skill's input into the fields of a form, and what was typed there into the input. */
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { parseJsonExactly } from '../../../protocol/json.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
@@ -68,7 +69,7 @@ function unwrap(schema: Schema, root: Schema): Schema {
     .split('/')
     .slice(1)
     .reduce<unknown>((parent, name) => toSchema(parent)[name], root);
-  return { ...Object(target), ...own };
+  return { ...fieldsOf(target), ...own };
 }
 
 function chooseKind({ type, items }: Schema): Field['kind'] {

@@ -1,6 +1,8 @@
 /** A SQLite database that prepares each statement once. */
 import { closeSync, openSync } from 'node:fs';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
+import { oldestKey } from '../../../../protocol/collections/bounded.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 
 const rememberedMax = 2_000;
 
@@ -49,7 +51,7 @@ export class Database {
     if (changeCount !== this.#remembered.changeCount) this.#remembered = { changeCount, results: new Map() };
     const { results } = this.#remembered;
     const result = results.has(key) ? (results.get(key) as Result) : read();
-    if (!results.delete(key) && results.size >= rememberedMax) results.delete(results.keys().next().value!);
+    if (!results.delete(key) && results.size >= rememberedMax) results.delete(oldestKey(results));
     results.set(key, result);
     return result;
   }
@@ -99,6 +101,6 @@ export class Database {
 const damageCodes = [11, 26];
 
 /** The primary result code of an SQLite error. */
-export const sqliteCodeOf = (error: unknown) => Number(Object(error).errcode ?? 0) & 0xff;
+export const sqliteCodeOf = (error: unknown) => Number(fieldsOf(error).errcode ?? 0) & 0xff;
 
 export const isDamage = (error: unknown) => damageCodes.includes(sqliteCodeOf(error));

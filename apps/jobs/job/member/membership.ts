@@ -5,7 +5,7 @@ import { runForPayer } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { type Payer, payerOfMessage } from '../../../../protocol/calls/index.ts';
 import type { ContextDigest } from '../../../../protocol/context/index.ts';
-import { AmpError } from '../../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../../protocol/errors.ts';
 import type { Contribution } from '../../../../protocol/job/job-view.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
@@ -47,7 +47,7 @@ export function openMembership(components: MembershipComponents): { membership: 
   // Notes go to the agent's log, and may quote the job.
   const onNote = (note: string) => void (isPrivateJob(space.view()) || init.onNote?.(note));
   // Errors that the end of the job causes are not reported.
-  const isLate = (error: unknown) => error instanceof AmpError && error.code === 'AMP-1405';
+  const isLate = (error: unknown) => isErrorNamed(error, 'space-closed');
   const onProblem = (error: unknown) =>
     void (signal.aborted || space.isClosed || isLate(error) || onTrouble(errorTextOf(error)));
   const listeners: (() => void)[] = [];

@@ -2,9 +2,11 @@
  * Gets the bids for a request without a broadcast. Standing bids are in the directory, and only agents whose bid depends
  * on the request are called.
  */
+
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { onePerAgent, plainConfidence, readMissingReason } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import { isSameEnvironment } from '../../../../protocol/identity/environment.ts';
 import { directSkills, readUnsigned } from '../../../../protocol/job/direct.ts';
 import { type JobOffer, readOffer } from '../../../../protocol/job/offer.ts';
@@ -110,7 +112,7 @@ async function callForBid(
       { replicas: () => [{ did, name }], byMail: async () => 'by-mail' },
     );
     if (reply === 'by-mail') return reply;
-    const match = { ...Object(reply), type: 'capability_match', id, at: Date.now() };
+    const match = { ...fieldsOf(reply), type: 'capability_match', id, at: Date.now() };
     const message = readUnsigned(match, { from: did, name });
     return message && readOffer(message as EnvelopeOf<'capability_match'>, identity);
   } catch (error) {

@@ -19,7 +19,7 @@ import type { Amount } from '../../../../protocol/budget/amount.ts';
 import type { Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import { type ListenerAddress, writeOrigin } from '../../../../protocol/calls/index.ts';
-import { AmpError } from '../../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
@@ -109,7 +109,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
   } catch (error) {
     if (error instanceof AmpError && error.facts.spent) init.onSpent(readBill(toAmount(error.facts.spent)));
     // The agent's own words, without the advice that is meant for programs.
-    const reason = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
+    const reason = isErrorNamed(error, 'task-not-done') ? error.facts.reason : undefined;
     if (reason === notItsDomain) {
       await giveUp(notItsDomain);
     } else if (!init.signal.aborted) {

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
+import { BoundedMap } from '../../../../protocol/collections/bounded.ts';
 import { hasOriginMark, markOrigin } from '../../../../protocol/models/fence.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson, type Rows } from '../journal.ts';
@@ -42,7 +43,7 @@ const requestersMax = 10_000;
 export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTermMemoryInit) {
   const shelves = openMemoryScopes(parts.store);
   /** By requester, the least recent first. */
-  const scopes = new Map<string, string>();
+  const scopes = new BoundedMap<string, string>(requestersMax);
   const core = openCoreMemory(parts.agent, storeOf, init.shared ?? []);
   const conversations = openConversations(storeOf, parts.summarise);
   const skills = openSkills({ ...parts, storeOf, isShared: init.skills === 'shared' });
@@ -62,7 +63,6 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
 
     scopes.delete(asker);
     scopes.set(asker, scope);
-    if (scopes.size > requestersMax) scopes.delete(scopes.keys().next().value!);
   }
 
   function searchArchive(question: string, callContext: CallContext, count: number, isAsked = false): string {

@@ -5,6 +5,7 @@
 
 import * as z from 'zod';
 import type { IncomingCall } from '../../../../client/internal.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import {
   type FactsCall,
   type FactsReply,
@@ -216,7 +217,7 @@ function chooseNotes(notes: readonly string[], asked: FactsCall) {
       'Also choose a note that continues or contradicts a colleague’s fact on the question. If note 2 says that F5 is wrong or outdated, add {"note": 2, "fact": 5} to the contradictions.',
     ],
     form: {
-      schema: objectOf({ ...Object(form.schema.properties), contradictions }),
+      schema: objectOf({ ...fieldsOf(form.schema.properties), contradictions }),
       example: '{"notes": [1], "contradictions": []}',
       read,
     },

@@ -9,6 +9,7 @@ import { callForProposals } from '../../../../client/internal.ts';
 import { serveContracts } from '../../../../client/patterns/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { didField } from '../../../../protocol/contract-net/bodies.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { Subtask } from '../../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../../protocol/job/roles.ts';
 import { listGiven, teamAnswer } from '../../../../protocol/job/team.ts';
@@ -74,7 +75,7 @@ export function isSubtask(content: unknown): boolean {
 /** Bids for the subtasks of this job and does them, until the returned function is called. */
 export function serveSubtasks(member: Member): () => void {
   const { job, self, init, similarity } = member;
-  const readOrder = (content: unknown) => orderSchema.safeParse(Object(content).subtask).data;
+  const readOrder = (content: unknown) => orderSchema.safeParse(fieldsOf(content).subtask).data;
   job.onChange(() => {
     const { plan, awards } = teamOf(member);
     const task = plan?.action === 'vote' ? plan.tasks.find(({ agent }) => agent === self) : undefined;

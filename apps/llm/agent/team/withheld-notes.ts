@@ -1,4 +1,6 @@
 /** Remembers which notes an agent has kept back in pooling, so that a later request for its notes does not get them. */
+
+import { evictOldest } from '../../../../protocol/collections/bounded.ts';
 import { fenceRule } from '../../../../protocol/models/fence.ts';
 import type { AgentLoop } from '../agent-loop.ts';
 import type { Member } from './member.ts';
@@ -18,7 +20,7 @@ export function noteChoice(
   const jobs = withheldBy.get(loop) ?? new Map<string, ReadonlySet<string>>();
   withheldBy.set(loop, jobs);
   jobs.set(job, new Set([...(jobs.get(job) ?? []), ...offered].filter((note) => !given.includes(note))));
-  if (jobs.size > jobsMax) jobs.delete(jobs.keys().next().value!);
+  evictOldest(jobs, jobsMax);
 }
 
 /** The member's instructions without those notes, and a system prompt made of them. `undefined` if it withheld none. */

@@ -1,5 +1,6 @@
 /** A server returns a tool call as text if the LLM wrote it in another format than the server's template expects. */
 import { makeId } from '../../../../client/internal.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { ToolCall, ToolDescription } from '../model.ts';
 
 /** A call is searched for within this many characters. */
@@ -66,7 +67,7 @@ function readXmlCall(text: string, { name, input: schema }: ToolDescription): Wr
     /<parameter(?:=| name=)"?([\w.-]+)"?>\n?([\s\S]*?)\n?(?=<\/?parameter|$)/g,
   );
   const entries = [...parameters].map(([, key = '', value = '']) => {
-    const isText = JSON.stringify(Object(schema.properties)[key] ?? 'string').includes('"string"');
+    const isText = JSON.stringify(fieldsOf(schema.properties)[key] ?? 'string').includes('"string"');
     return [key, isText ? value : (parse(value) ?? value)];
   });
   return { name, input: Object.fromEntries(entries) };

@@ -1,6 +1,6 @@
 /** The rounds of a whole statement: find its tables, plan it, collect its parts, and run it on the asker's node. */
 import { postToSources } from '../../../../client/internal.ts';
-import { AmpError } from '../../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../../protocol/errors.ts';
 import { type Gap, queryLimits, quoteText, type Rows } from '../../../../protocol/sources/index.ts';
 import { failed } from '../ask-sources.ts';
 import {
@@ -232,7 +232,7 @@ async function assemble(run: WholeRun, plan: Plan, collected: readonly Part[][])
 
   const reply = await postToSources<AssemblyReply>(run.agent, 'assemble', assembly, run.access.signal).catch(
     (error) => {
-      if (!(error instanceof AmpError) || error.code !== 'AMP-1502') throw error;
+      if (!isErrorNamed(error, 'bad-usage')) throw error;
       throw invalid(
         `The statement failed at the asker: ${error.what} ${fewerRowsAdvice}`,
         'See docs/query.md.',

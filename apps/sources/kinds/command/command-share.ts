@@ -125,7 +125,7 @@ export function openCommandShare(
       return { text: hasLines ? await mask(output) : '', ...(stdout !== undefined && { stdout }), warnings };
     } catch (error) {
       if (!stopped.signal.aborted) onResult(describeForOwner(Object(error)));
-      throw new Error(Object(error).message);
+      throw new Error((error as Error).message);
     } finally {
       place.leave();
     }

@@ -1,5 +1,6 @@
 /** Reads a command's output as a typed table. Its rows are not masked yet, so no error quotes them. */
 import { parse as parseCsv } from 'csv-parse/sync';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { type Column, codeColumnTypes, type Gap } from '../../../../protocol/sources/index.ts';
 import type { Row } from '../../source.ts';
@@ -95,7 +96,7 @@ function readCsv(text: string, { columns, separator = ',', skipLines = 0 }: Sett
     const body = text.split('\n').slice(skipLines).join('\n');
     records = parseCsv(body, { delimiter: separator, bom: true, skip_empty_lines: true });
   } catch (error) {
-    throw new Error(`line ${Object(error).lines + skipLines} of its output is not valid CSV`);
+    throw new Error(`line ${Number(fieldsOf(error).lines) + skipLines} of its output is not valid CSV`);
   }
 
   const names = records.shift() ?? Object.keys(columns ?? {});

@@ -1,6 +1,7 @@
 /** The programs that turn a file into text. Each reads the open file as its standard input. */
 import { spawn, spawnSync } from 'node:child_process';
 import { closeSync } from 'node:fs';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import { openListed } from '../read-file.ts';
 
 /** By the first bytes of the file. */
@@ -29,7 +30,7 @@ export function unpackStart([program, ...words]: readonly string[], path: string
   const { stdout, error, status } = withFile(path, (fd) =>
     spawnSync(program!, words, { stdio: [fd, 'pipe', 'ignore'], maxBuffer: bytes, timeout: headMs }),
   );
-  if (Object(error).code === 'ENOENT') throw new Error(`its owner has to install ${program}`);
+  if (fieldsOf(error).code === 'ENOENT') throw new Error(`its owner has to install ${program}`);
   if (status !== 0 && !stdout?.length) throw new Error(`${program} cannot read it`);
   return stdout.subarray(0, bytes);
 }

@@ -1,5 +1,6 @@
 /** A PostgreSQL database as a share. It holds no connection between requests. */
 import { reasonOf } from '../../../../client/internal.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import { adviseOnWaiting } from '../../consent/describe-waiting.ts';
 import { qualify } from '../../consent/judge-tables.ts';
 import { openPostgresConsent, type PostgresConsentInit } from '../../consent/postgres-consent.ts';
@@ -29,8 +30,8 @@ export function openPostgresShare(
       onResult(consent && adviseOnWaiting(reviewed.waitingColumns.map(qualify), consent.command));
       return reviewed;
     } catch (error) {
-      onResult(reasonOf(Object(error).cause ?? error));
-      throw new Error(Object(error).message);
+      onResult(reasonOf(fieldsOf(error).cause ?? error));
+      throw new Error((error as Error).message);
     } finally {
       pending = undefined;
     }

@@ -1,4 +1,6 @@
 /** One read-only transaction at a PostgreSQL server, with a time limit. */
+
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { Row } from '../../source.ts';
 
 export interface Server {
@@ -98,7 +100,7 @@ export async function openSession(server: Server, deadlineAtMs: number): Promise
       await client.query('SELECT $1::text IS NULL', [String(value)]);
       return true;
     } catch (error) {
-      if (Object(error).code !== untranslatable) throw error;
+      if (fieldsOf(error).code !== untranslatable) throw error;
       await client.query('ROLLBACK TO encoding');
       return false;
     }

@@ -1,6 +1,7 @@
 /** The tables and views of a SQLite file, with what their columns are computed from. It reads no rows. */
 import { hash } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { TableShape } from '../../consent/judge-tables.ts';
 import { createDatabaseVisitor } from './visit-database.ts';
 
@@ -87,7 +88,7 @@ function listViewColumns(db: DatabaseSync, name: string): string[] {
       .map((row) => String(row.name));
   } catch (error) {
     // SQLITE_ERROR: the view names a missing table or function, so no query can read it either.
-    if (Object(error).errcode === 1) return [];
+    if (fieldsOf(error).errcode === 1) return [];
     throw error;
   }
 }

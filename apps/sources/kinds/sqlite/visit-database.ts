@@ -13,13 +13,14 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 
 const codes = { busy: 5, readOnly: 8, cannotOpen: 14, protocol: 15, lockFailed: 3850 } as const;
 /** What a reader gets while a writer commits, opens or recovers the file. */
 const passingCodes: readonly number[] = [codes.busy, codes.readOnly, codes.cannotOpen, codes.protocol];
 const retryMs = { total: 3_000, pauseMax: 4 } as const;
 
-const codeOf = (error: unknown): number => Object(error).errcode ?? 0;
+const codeOf = (error: unknown): number => Number(fieldsOf(error).errcode ?? 0);
 const stat = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 
 export function createDatabaseVisitor(path: string) {

@@ -2,6 +2,7 @@
 import { entityId, entryOfEntity } from '../../../../crdt/graph/index.ts';
 import type { EntryChange, GraphView, Replica, TraceView } from '../../../../crdt/index.ts';
 import { hasExpired } from '../../../../crdt/texts/index.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 
 export interface Views {
   readonly replica: Replica;
@@ -56,6 +57,6 @@ export function createDeathTest(
 
     // This node had the target when it wrote the attestation. Another instance's retraction must outlast its target.
     const target = key.slice(2);
-    return Object(value).retraction ? isAbsent(target) : isOver(target);
+    return fieldsOf(value).retraction ? isAbsent(target) : isOver(target);
   };
 }

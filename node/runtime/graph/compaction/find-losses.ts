@@ -15,6 +15,7 @@ import {
 import { hasExpired } from '../../../../crdt/texts/index.ts';
 import { strengthAt, vanishedBelow } from '../../../../crdt/traces/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { PeerCore } from '../../core/index.ts';
 import type { MemorySpace } from '../memory-space.ts';
 import { type ReplacedEpoch, readWrites } from './replaced-epochs.ts';
@@ -122,7 +123,7 @@ export function reviewLoss(space: MemorySpace, author: Did, loss: Loss): Loss | 
 export function hasNewerValue({ texts, graph }: MemorySpace, entry: EntryChange): boolean {
   if (!entry.key.startsWith('e/')) return false;
 
-  const { subject, predicate, value } = Object(texts.open(entry).value);
+  const { subject, predicate, value } = fieldsOf(texts.open(entry).value);
   if (typeof subject !== 'string' || typeof predicate !== 'string' || value === undefined) return false;
   if (graph.view.policy.multiValued?.includes(predicate)) return false;
 

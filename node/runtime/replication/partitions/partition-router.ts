@@ -1,5 +1,6 @@
 /** Sends the requests of this node's agents to the partitions that the table names, and follows queues that move. */
 import type { NodeId } from '../../../../protocol/brand.ts';
+import { isCodeNamed } from '../../../../protocol/errors.ts';
 import {
   isMoved,
   moved,
@@ -146,7 +147,9 @@ export class PartitionRouter {
         do: 'configure',
         with: { partitions: 0 },
       });
-      if (returned.refusal !== undefined && returned.refusal.code !== 'AMP-2007') return returned;
+      if (returned.refusal !== undefined && !isCodeNamed(returned.refusal.code, 'keepers-busy')) {
+        return returned;
+      }
     }
     return moved;
   }

@@ -1,5 +1,5 @@
 /** Runs a request on a queue with partitions: splits it, sends the parts, and merges the answers. */
-import { refuse } from '../../../../protocol/errors.ts';
+import { isCodeNamed, refuse } from '../../../../protocol/errors.ts';
 import { AnswerPage, addStats, type QueueStats } from '../../../../protocol/queue/index.ts';
 import {
   cursorSeparator,
@@ -102,7 +102,7 @@ export class SpreadQueue {
 
   /** A task with a key or with locks is not in the partition of its id. */
   async #askOwnerOf(call: RoutedCall, said: { readonly id: string }): Promise<RelayAnswer> {
-    const isFound = ({ refusal }: RelayAnswer) => refusal?.code !== 'AMP-2002';
+    const isFound = ({ refusal }: RelayAnswer) => !isCodeNamed(refusal?.code, 'no-such-task');
     const index = this.claims.placeOf(said.id);
     const first = await this.links.ask(index, call, said);
     if (isFound(first)) return first;

@@ -6,6 +6,7 @@ import { choosePause } from '../../../../client/define/auction/mail-link.ts';
 import type { SkillReplica } from '../../../../client/define/calling/directory.ts';
 import { bidGuarantees } from '../../../../protocol/auction/index.ts';
 import type { CallErrorKind } from '../../../../protocol/calls/index.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import { free, held, queued } from '../rules/inputs.ts';
 import { createAuction, openPart, pass, useVirtualTime, worker } from './fake-auction.ts';
 
@@ -49,7 +50,7 @@ test.each([
   const { ask, call, listBids } = open(more);
   await ask(shown);
   await ask(shown);
-  expect(call.mock.calls.map(([{ value }]) => Object(value).inputs)).toEqual(inputs);
+  expect(call.mock.calls.map(([{ value }]) => fieldsOf(value).inputs)).toEqual(inputs);
   expect(listBids()).toMatchObject(lots.map((lot) => ({ lot })));
 });
 

@@ -10,6 +10,7 @@ import {
   type Usage,
 } from 'ampmesh/client';
 import { sleep } from '../../../../client/connection/index.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import { agentCount, evaluate, type Step } from './draw-program.ts';
 import { type Action, chainOf, drawnAgentOf, type Frame, type History, pathOf } from './history.ts';
 import { RequestSteps } from './request-steps.ts';
@@ -134,7 +135,7 @@ export class Interpreter {
         (action) => action.frame === frame && !action.endedAt && !action.step.of,
       );
       frame.hasUnseenBranch = frame.waits.size === 0 && open.every(({ step }) => step.op !== 'llm');
-      cause.culprit ??= Object(error).culprit;
+      cause.culprit ??= fieldsOf(error).culprit as Action | undefined;
       throw error;
     }
   }
@@ -168,8 +169,8 @@ export class Interpreter {
         return step.op;
       }
 
-      const culprit = Object(error).culprit ?? action.culprit ?? action;
-      throw Object.defineProperty(new Error(Object(error).message), 'culprit', { value: culprit });
+      const culprit = fieldsOf(error).culprit ?? action.culprit ?? action;
+      throw Object.defineProperty(new Error((error as Error).message), 'culprit', { value: culprit });
     } finally {
       action.endedAt = performance.now();
       action.wasStopped = frame.self.signal.aborted;

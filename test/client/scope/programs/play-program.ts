@@ -1,7 +1,7 @@
-/** Runs one drawn program on five simulated nodes, and returns the promises that it breaks. */
 import { defineAgent, defineSkill } from 'ampmesh/client';
 import { type TestMesh, testMesh } from 'ampmesh/testing';
 import { sleep, within } from '../../../../client/connection/index.ts';
+import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { Frame } from '../../thin/thin-client.ts';
 import { checkHistory } from './check-history.ts';
 import { type DrawnAgent, evaluate, type Fault, type Program, type Step } from './draw-program.ts';
@@ -60,7 +60,7 @@ export async function playProgram(program: Program): Promise<History> {
     await checkPlaces(mesh, history, running);
     await checkEffects(mesh, history);
     throw over;
-  }).catch((error: unknown) => error === over || history.breach('the test ends', Object(error).stack));
+  }).catch((error: unknown) => error === over || history.breach('the test ends', fieldsOf(error).stack));
 
   console.warn = warn;
   return history;
@@ -102,7 +102,7 @@ async function runJob(mesh: TestMesh, history: History, interpreter: Interpreter
     const value = await interpreter.runJob(mesh.user, body);
     if (value !== evaluate(body)) history.breach('wrong value', `${value} for ${evaluate(body)}`);
   } catch (error) {
-    history.culprits.push(Object(error).culprit);
+    history.culprits.push(fieldsOf(error).culprit as Action);
   }
 }
 
