@@ -6,7 +6,7 @@ import { openSqliteStore } from '../node/adapters/sqlite-store.ts';
 import { toNodeVariables } from '../server/service/node-settings.ts';
 import { resolveSettings } from '../server/settings.ts';
 import { makeFolder } from '../test/apps/sources/local-share.ts';
-import { migrateNodeRows } from './node-rows.ts';
+import { migrateNodeRows } from './node/node-rows.ts';
 
 test('the rows of earlier releases are rewritten once, and current rows stay', () => {
   const store = openSqliteStore({ file: join(makeFolder(), 'node.sqlite') });

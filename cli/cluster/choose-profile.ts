@@ -2,7 +2,7 @@
 
 import { isAbsolute } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { findEarlierProfile } from '../../migrations/cluster-profile.ts';
+import { findEarlierProfile } from '../../migrations/cli/cluster-profile.ts';
 import { emptyProfile, type Profile, readProfile } from '../../server/service/profile/read-profile.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { findJobCluster } from '../../migrations/slurm-job.ts';
+import { findJobCluster } from '../../migrations/cli/slurm-job.ts';
 import { machineName, sharedFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';

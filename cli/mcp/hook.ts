@@ -52,7 +52,7 @@ export async function runHook(event: 'start' | 'end', flags: HookFlags): Promise
 
   const isOpencode = flags.format === 'text' && input.session_id?.startsWith('ses_') === true;
   if (isOpencode && input.keeps_mode !== true) {
-    const { updateOpencodePlugin } = await import('../../migrations/opencode-plugin.ts');
+    const { updateOpencodePlugin } = await import('../../migrations/cli/opencode-plugin.ts');
     const advice = updateOpencodePlugin();
     // Any output at the end of a turn would make the running plugin continue the session in Build mode.
     if (event === 'end') return;

@@ -1,6 +1,6 @@
 /** Assembles what decides on a node's files, and what transfers them. */
 
-import { guardStoredFiles } from '../../migrations/stored-files.ts';
+import { guardStoredFiles } from '../../migrations/node/stored-files.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';

@@ -1,6 +1,6 @@
 /** Frees the files of replaced states, and removes erased keys from this node's log and database. */
 
-import { isEarlierStateFile } from '../../migrations/state-files.ts';
+import { isEarlierStateFile } from '../../migrations/node/state-files.ts';
 import { singleUseMark } from '../../protocol/calls/index.ts';
 import type { Clock } from '../../protocol/ports.ts';
 import { erasureKey, keeperBuckets, scrubbedKey } from '../../protocol/raft/index.ts';

@@ -1,7 +1,7 @@
 /** Maintenance of the knowledge graph's stored rows. */
 
 import { frameBucket, newerFormatOf, readRow, writerBucket } from '../../crdt/replica/index.ts';
-import { newerFormat } from '../../migrations/store-formats.ts';
+import { newerFormat } from '../../migrations/node/store-formats.ts';
 import type { Keys, Store, StoredRow } from '../../protocol/ports.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
 

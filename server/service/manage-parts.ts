@@ -17,7 +17,7 @@ import {
   openPrivatePlaces,
 } from '../../apps/documents/host/private-places.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
-import { writeOutGrants } from '../../migrations/service-grants.ts';
+import { writeOutGrants } from '../../migrations/server/service-grants.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';

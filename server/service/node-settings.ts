@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { removedSettings } from '../../migrations/removed-settings.ts';
+import { removedSettings } from '../../migrations/server/removed-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { resolveSettings, type SettingName, settingNames, settings, toVariable } from '../settings.ts';

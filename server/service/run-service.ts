@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { rmSync, unwatchFile, watchFile } from 'node:fs';
 import { createServer } from 'node:net';
 import { describeFailure } from '../../apps/host/backoff.ts';
-import { writeOutGrants } from '../../migrations/service-grants.ts';
+import { writeOutGrants } from '../../migrations/server/service-grants.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { unlessDiskFull } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { reasonOf } from '../../../client/internal.ts';
 import { quantizeDense } from '../../../discovery/internal.ts';
-import { importEarlierIndex, isStillValid } from '../../../migrations/documents-index.ts';
+import { importEarlierIndex, isStillValid } from '../../../migrations/apps/documents-index.ts';
 import { folderOfAgents } from '../../host/agent-home.ts';
 import { readNamedPaths } from '../../masking/withheld.ts';
 import {

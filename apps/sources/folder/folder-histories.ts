@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { laterHistory } from '../../../migrations/share-consent.ts';
+import { laterHistory } from '../../../migrations/apps/share-consent.ts';
 import { countOf } from '../../../protocol/formatting/count-of.ts';
 import type { Listing } from '../../documents/host/list-folder.ts';
 import {

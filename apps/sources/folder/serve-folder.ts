@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { reasonOf } from '../../../client/internal.ts';
-import { openRule } from '../../../migrations/folder-audience.ts';
-import { inferFormats } from '../../../migrations/share-consent.ts';
+import { openRule } from '../../../migrations/apps/folder-audience.ts';
+import { inferFormats } from '../../../migrations/apps/share-consent.ts';
 import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { embedderFeature } from '../../../protocol/own-marks.ts';

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, onTestFinished, test } from 'vitest';
-import { findDatabaseLeftovers } from '../../../migrations/database-leftovers.ts';
+import { findDatabaseLeftovers } from '../../../migrations/apps/database-leftovers.ts';
 import { until } from '../../harness/nodes.ts';
 import { isLong } from '../../tiers.ts';
 import { writeFiles } from '../documents/owners.ts';

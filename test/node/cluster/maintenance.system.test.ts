@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readBackupList, restoreBackup } from '../../../cli/backup/backup-folder.ts';
 import { createNodeLog } from '../../../cli/terminal/log.ts';
 import { type MessageId, openMemory } from '../../../client.ts';
-import { migrateStore } from '../../../migrations/store-formats.ts';
+import { migrateStore } from '../../../migrations/node/store-formats.ts';
 import { publishLocalNode } from '../../../node/local/local-nodes.ts';
 import { createSimDisk } from '../../../sim/shell/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../../harness/nodes.ts';

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { laterHistory, selectFirstFormat } from '../../../../migrations/share-consent.ts';
+import { laterHistory, selectFirstFormat } from '../../../../migrations/apps/share-consent.ts';
 import { type Gap, hasWhole } from '../../../../protocol/sources/index.ts';
 import { openExit, type SendingShare } from '../../../masking/exit.ts';
 import { toWaitingGaps } from '../../consent/describe-waiting.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { hostFolder } from '../node/local/home-folder.ts';
+import { hostFolder } from '../../node/local/home-folder.ts';
 
 export function findDefaultData(home: string | undefined): string {
   const usual = join(homedir(), '.ampmesh', 'node');

@@ -1,5 +1,5 @@
 /** Release 0.6.0 kept no list of the files of state queues, so the sweep recognises them by their content. */
-import type { BlobStore } from '../node/blobs/blob-store.ts';
+import type { BlobStore } from '../../node/blobs/blob-store.ts';
 
 /** Such a file is a JSON string that holds a JSON object. */
 const start = '"{\\"';

@@ -1,10 +1,10 @@
 /** Up to release 0.12.0, a node kept no record of its files. This migration guards those of its stored jobs and deployments. */
 
-import { fileUsesBucket } from '../node/blobs/file-uses.ts';
-import type { Store } from '../protocol/ports.ts';
-import { rowPrefixes } from '../protocol/queue/queue-rows.ts';
-import { deploymentsQueue } from '../protocol/queue/requests.ts';
-import { fileRowPrefix, keeperBuckets, keyBeyond } from '../protocol/raft/index.ts';
+import { fileUsesBucket } from '../../node/blobs/file-uses.ts';
+import type { Store } from '../../protocol/ports.ts';
+import { rowPrefixes } from '../../protocol/queue/queue-rows.ts';
+import { deploymentsQueue } from '../../protocol/queue/requests.ts';
+import { fileRowPrefix, keeperBuckets, keyBeyond } from '../../protocol/raft/index.ts';
 
 const done = { bucket: 'file-uses-format', key: 'version', value: '1' };
 

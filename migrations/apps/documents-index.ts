@@ -1,8 +1,8 @@
 /** Keeps an index that an earlier release wrote searchable while its files are read again. */
 import { existsSync, rmSync } from 'node:fs';
-import type { ListedFile } from '../apps/documents/host/list-folder.ts';
-import type { PassageIndex } from '../apps/documents/host/passage-index.ts';
-import { Database, isDamage, sqliteCodeOf } from '../apps/documents/host/search/database.ts';
+import type { ListedFile } from '../../apps/documents/host/list-folder.ts';
+import type { PassageIndex } from '../../apps/documents/host/passage-index.ts';
+import { Database, isDamage, sqliteCodeOf } from '../../apps/documents/host/search/database.ts';
 
 interface EarlierRow {
   readonly file: string;

@@ -1,8 +1,8 @@
 /** Replaces the opencode plugin of release 0.6.0 and earlier, which continued every session in Build mode. */
 import { homedir } from 'node:os';
-import { readEditable } from '../cli/edit-file.ts';
-import { assistantSettings, locateSettings } from '../cli/mcp/assistant-settings.ts';
-import { isAsInstalled, planHookChange } from '../cli/mcp/settings-change.ts';
+import { readEditable } from '../../cli/edit-file.ts';
+import { assistantSettings, locateSettings } from '../../cli/mcp/assistant-settings.ts';
+import { isAsInstalled, planHookChange } from '../../cli/mcp/settings-change.ts';
 
 const reinstall = 'Tell your user to run "ampmesh mcp install opencode" and to restart opencode.';
 

@@ -3,30 +3,30 @@
  * hosted. This migration writes that into the state file, so that the part keeps it.
  */
 import { existsSync } from 'node:fs';
-import { folderOfAgent } from '../apps/host/agent-home.ts';
-import { readAudienceFile } from '../apps/masking/stored-rule.ts';
-import { homeFolder } from '../node/local/home-folder.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import { readAudienceFile } from '../../apps/masking/stored-rule.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
 import {
   type InheritedGrants,
   inheritedGrantsFile,
   writeInheritedGrants,
-} from '../server/service/inherited-grants.ts';
-import { describeEntry, isShare } from '../server/service/part-kinds.ts';
+} from '../../server/service/inherited-grants.ts';
+import { describeEntry, isShare } from '../../server/service/part-kinds.ts';
 import {
   isSecret,
   listGrantedSecrets,
   listSecrets,
   stateKeyVariable,
-} from '../server/service/part-secrets.ts';
-import { isFromProfile } from '../server/service/profile/applied-profiles.ts';
-import { serviceFile } from '../server/service/service-client.ts';
+} from '../../server/service/part-secrets.ts';
+import { isFromProfile } from '../../server/service/profile/applied-profiles.ts';
+import { serviceFile } from '../../server/service/service-client.ts';
 import {
   editServiceFile,
   type PartEntry,
   readServiceVariables,
   resolveStatePath,
   setPartFields,
-} from '../server/service/service-file.ts';
+} from '../../server/service/service-file.ts';
 
 /** A file that no service has run, such as one from cloud-init, gets today's defaults. @throws AmpError AMP-1501 */
 export async function writeOutGrants(): Promise<void> {
@@ -35,7 +35,7 @@ export async function writeOutGrants(): Promise<void> {
   if (!hasRun) return writeInheritedGrants(new Map());
 
   // The supervisor stays small without this module.
-  const { isHostedModel } = await import('../apps/llm/agent/confine.ts');
+  const { isHostedModel } = await import('../../apps/llm/agent/confine.ts');
   const wasHosted = (entry: PartEntry) => isHostedEntry(entry, (endpoint) => isHostedModel({ endpoint }));
   const grants = new Map<string, InheritedGrants>();
   await editServiceFile((document, { parts }) => {

@@ -3,8 +3,8 @@
  * release that changes a format adds a migration here. An older release then refuses the store and names the bucket,
  * instead of misreading it.
  */
-import { AmpError } from '../protocol/errors.ts';
-import type { Store, StoredRow, StoreValue } from '../protocol/ports.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Store, StoredRow, StoreValue } from '../../protocol/ports.ts';
 
 const formatsBucket = 'formats';
 

@@ -1,7 +1,7 @@
 /** Finds the `-wal` and `-shm` files that release 0.7.0 has left beside other users' SQLite databases. */
 import { existsSync, lstatSync } from 'node:fs';
-import { listFolder } from '../apps/documents/host/list-folder.ts';
-import { listPaths, readRegistry } from '../apps/masking/registry.ts';
+import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import { listPaths, readRegistry } from '../../apps/masking/registry.ts';
 
 const listedFilesMax = 50_000;
 

@@ -1,8 +1,8 @@
 /** Rewrites the rows of a node's store that earlier releases wrote. A store without such rows gets no write. */
-import { publicKeyOfInvitation } from '../node/adapters/invitation-protocol.ts';
-import { nodeBucket } from '../node/node-identity.ts';
-import { withdrawalAt } from '../protocol/decisions/index.ts';
-import type { Store, StoredRow, Write } from '../protocol/ports.ts';
+import { publicKeyOfInvitation } from '../../node/adapters/invitation-protocol.ts';
+import { nodeBucket } from '../../node/node-identity.ts';
+import { withdrawalAt } from '../../protocol/decisions/index.ts';
+import type { Store, StoredRow, Write } from '../../protocol/ports.ts';
 
 /** Returns the row's new value, `null` to delete it, or `undefined` if it is current. */
 type Step = (row: StoredRow, store: Store) => string | null | undefined;

@@ -1,7 +1,7 @@
 /** Gives a share of release 0.8.0 or earlier its stored consent, so that an upgrade shares nothing new. */
 
-import { formatLevels } from '../apps/sources/consent/formats.ts';
-import type { Commit } from '../apps/sources/kinds/git/read-history.ts';
+import { formatLevels } from '../../apps/sources/consent/formats.ts';
+import type { Commit } from '../../apps/sources/kinds/git/read-history.ts';
 
 /** Only a setting that 0.8.0 introduced shows that a share was added with it. */
 export function inferFormats(settings: { readonly include?: readonly string[] | undefined }): number {

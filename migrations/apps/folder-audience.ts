@@ -1,11 +1,11 @@
 /** Opens a folder's rule. Release 0.3.0 wrote no audience file, so its audience is recovered from the node's record. */
 
-import { hasAnnounced } from '../apps/documents/host/announce-summary.ts';
-import { hasAudienceFile, openAudienceFile } from '../apps/documents/host/audience-file.ts';
-import type { AgentSeat } from '../apps/host/agent-kind.ts';
-import { reasonOf } from '../client/internal.ts';
-import { documentsCapability } from '../protocol/own-marks.ts';
-import type { AudienceRule } from '../protocol/privacy/index.ts';
+import { hasAnnounced } from '../../apps/documents/host/announce-summary.ts';
+import { hasAudienceFile, openAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import type { AgentSeat } from '../../apps/host/agent-kind.ts';
+import { reasonOf } from '../../client/internal.ts';
+import { documentsCapability } from '../../protocol/own-marks.ts';
+import type { AudienceRule } from '../../protocol/privacy/index.ts';
 
 /** As many owners as a search lists. */
 const recordsMax = 1_000;
