@@ -36,7 +36,8 @@ export function explainRun(id: string, flags: Flags, unknown: AmpError): Promise
   return withRuns(flags, async (runs, agent, init) => {
     const run = await runs.show(id).catch(unlessMissing);
     if (run !== undefined) {
-      return flags.json === true ? print(json(detailsOf(run))) : printRun(runs, run, flags);
+      if (flags.json !== true) return printRun(runs, run, flags);
+      return print(json({ ...detailsOf(run), bill: await runs.bill(run.id) }));
     }
 
     const queues = /^[\w.:-]{1,128}$/.test(id)

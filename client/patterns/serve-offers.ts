@@ -15,6 +15,9 @@ export type Refusal = { readonly refuse: string };
 /** A bid, a reason why not, or silence. */
 export type OfferAnswer = BidOffer | Refusal | undefined;
 
+/** An award with the call for bids that it follows. It is stored in this form, so a restart loses neither. */
+export type AwardWithCall = DeliveredOf<'award'> & { readonly storedCall?: Cfp | undefined };
+
 export interface OffersInit {
   /** @param call has the `context` of its message */
   considerCall(call: Cfp & Pick<Delivered, 'context'>, from: Did): OfferAnswer | Promise<OfferAnswer>;
@@ -51,7 +54,7 @@ export function serveOffers(agent: Agent, init: OffersInit) {
   }
 
   async function answerHandoff(handoff: DeliveredOf<'handoff'>): Promise<void> {
-    const award = toAward(handoff);
+    const award = addCall(toAward(handoff));
     const fault = findPathFault(readCallFacts(award).path as Did[], agent.did);
     const answer = fault ? { refuse: fault } : await refuseIfThrown(() => init.considerHandoff(handoff));
     if (answer === undefined) return;
@@ -70,7 +73,9 @@ export function serveOffers(agent: Agent, init: OffersInit) {
 
   /** The call that an award follows, if this service has bid for it. */
   const findCall = (award: DeliveredOf<'award'>) => calls.get(keyOfAwardedCall(award));
-  return { stop, findCall };
+
+  const addCall = (award: DeliveredOf<'award'>): AwardWithCall => ({ ...award, storedCall: findCall(award) });
+  return { stop, findCall, addCall };
 }
 
 async function refuseIfThrown<Answer>(consider: () => Answer): Promise<Awaited<Answer> | Refusal> {
