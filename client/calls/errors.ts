@@ -10,6 +10,7 @@ import {
   taskRefusal,
 } from '../../protocol/calls/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
 
 /** The end of one attempt at one worker. With `error`, the payload is the error's data. */
 export interface Outcome extends CallPayload {
@@ -61,7 +62,7 @@ const messageCharsMax = 2_000;
 
 export function describeError(error: unknown): CallError {
   // The caller adds its own code and advice.
-  const text = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
+  const text = error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error);
   const message = text.slice(0, messageCharsMax).toWellFormed().replace(/\.$/, '');
   if (error instanceof UserRefusal) return { kind: error.kind, message, name: UserRefusal.name };
   if (error instanceof CallRefusal) return { kind: error.kind, message };
@@ -70,7 +71,7 @@ export function describeError(error: unknown): CallError {
   return {
     kind: 'failed',
     message,
-    name: String(Object(error).name ?? 'Error').slice(0, 200),
+    name: String(fieldsOf(error).name ?? 'Error').slice(0, 200),
     ...(origin && { origin }),
     ...(cause && { cause }),
   };

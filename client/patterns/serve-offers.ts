@@ -3,6 +3,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { fitsCeiling } from '../../protocol/budget/amount.ts';
 import { callMark, payerOfMessage } from '../../protocol/calls/index.ts';
+import { evictOldest } from '../../protocol/collections/bounded.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import { findPathFault } from '../../protocol/handoff/index.ts';
 import { readWork, toBudget, toSpending, writeBid } from '../../protocol/work/index.ts';
@@ -13,6 +14,9 @@ import { bidsMax, keyOfAwardedCall, keyOfCall, overBudget, readCallFacts } from 
 export type Refusal = { readonly refuse: string };
 /** A bid, a reason why not, or silence. */
 export type OfferAnswer = BidOffer | Refusal | undefined;
+
+/** An award with the call for bids that it follows. It is stored in this form, so a restart loses neither. */
+export type AwardWithCall = DeliveredOf<'award'> & { readonly storedCall?: Cfp | undefined };
 
 export interface OffersInit {
   /** @param call has the `context` of its message */
@@ -31,7 +35,7 @@ export function serveOffers(agent: Agent, init: OffersInit) {
     const key = keyOfCall(to, task);
     if (calls.has(key) || call.deadlineAt <= Date.now()) return;
     calls.set(key, undefined);
-    if (calls.size > bidsMax) calls.delete(calls.keys().next().value!);
+    evictOldest(calls, bidsMax);
 
     const answer = await refuseIfThrown(() =>
       runForPayer(payerOfMessage({ ext }), () =>
@@ -50,7 +54,7 @@ export function serveOffers(agent: Agent, init: OffersInit) {
   }
 
   async function answerHandoff(handoff: DeliveredOf<'handoff'>): Promise<void> {
-    const award = toAward(handoff);
+    const award = addCall(toAward(handoff));
     const fault = findPathFault(readCallFacts(award).path as Did[], agent.did);
     const answer = fault ? { refuse: fault } : await refuseIfThrown(() => init.considerHandoff(handoff));
     if (answer === undefined) return;
@@ -69,7 +73,9 @@ export function serveOffers(agent: Agent, init: OffersInit) {
 
   /** The call that an award follows, if this service has bid for it. */
   const findCall = (award: DeliveredOf<'award'>) => calls.get(keyOfAwardedCall(award));
-  return { stop, findCall };
+
+  const addCall = (award: DeliveredOf<'award'>): AwardWithCall => ({ ...award, storedCall: findCall(award) });
+  return { stop, findCall, addCall };
 }
 
 async function refuseIfThrown<Answer>(consider: () => Answer): Promise<Awaited<Answer> | Refusal> {

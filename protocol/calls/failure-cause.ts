@@ -42,7 +42,7 @@ export function causeOf(error: unknown): FailureCause | undefined {
 }
 
 function readFacts(error: AmpError): FailureCause | undefined {
-  const isOfMesh = meshErrors.some((name) => isErrorNamed(error, name));
+  const isOfMesh = isErrorNamed(error, ...meshErrors);
   return readCause(error.facts.cause) ?? (isOfMesh ? { fault: 'mesh' } : undefined);
 }
 

@@ -5,20 +5,11 @@ import type { Did } from '../../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../../protocol/budget/amount.ts';
 import { markOrigin, originOf, outliveAccount, toScopeTerms } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 
 import { credentialSchema, decide, type Identity } from '../../../protocol/privacy/index.ts';
-import {
-  acceptConsent,
-  CallRefusal,
-  type IncomingCall,
-  Limiter,
-  type Place,
-  ReportedError,
-  startSpan,
-  type TextConsent,
-  traceIdOf,
-} from '../../calls/index.ts';
+import { acceptConsent, CallRefusal, type IncomingCall, Limiter, type Place, ReportedError, startSpan, type TextConsent, traceIdOf } from '../../calls/index.ts';
 import { identify } from '../../connection/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
 import type { Work } from '../../patterns/index.ts';
@@ -429,14 +420,14 @@ export const mayUse = (skill: SkillInit, caller: Identity) =>
 /** Only a declared class shows all its fields. Errors of libraries can hold secrets, such as the headers of a request. */
 function toReported({ errors = [] }: SkillInit, error: unknown): Error {
   const declared = errors.find((errorClass) => error instanceof errorClass);
-  const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = Object(error);
+  const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = fieldsOf(error);
   const message = maskSecrets(
-    error instanceof AmpError ? error.what : String(Object(error).message ?? error),
+    error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error),
   );
   if (declared !== undefined) {
     return markCause(new ReportedError(declared.name, message, fields), causeOf(error));
   }
-  const { name = 'Error', constructor: own } = Object(error);
+  const { name = 'Error', constructor: own } = fieldsOf(error);
   const className = name === 'Error' && error instanceof Error ? own.name : String(name);
   const reported = Object.assign(new ReportedError(className, message, fields.data), { cause: error });
   return markOrigin(reported, originOf(error));

@@ -1,32 +1,10 @@
 /** OpenAI's chat completions, with the text completions and embeddings that have the same usage and errors. */
 import { withServiceTier } from './common-fields.ts';
+
+import { fieldsOf } from '../../fields-of.ts';
 import { maxTokensRefusal } from '../shared-models.ts';
-import {
-  addCall,
-  isText,
-  limitAnswer,
-  listOf,
-  readCommonFacts,
-  readCost,
-  readSystemMessage,
-  readText,
-  textOf,
-  toCallPart,
-  toPrompt,
-  toResultPart,
-  toTextParts,
-} from './common-fields.ts';
-import type {
-  Completion,
-  Json,
-  Media,
-  ModelApi,
-  PreparedRequest,
-  PromptMessage,
-  RequestFields,
-  Turn,
-  UpstreamOptions,
-} from './model-api.ts';
+import { addCall, isText, limitAnswer, listOf, readCommonFacts, readCost, readSystemMessage, readText, textOf, toCallPart, toPrompt, toResultPart, toTextParts } from './common-fields.ts';
+import type { Completion, Json, Media, ModelApi, PreparedRequest, PromptMessage, RequestFields, Turn, UpstreamOptions } from './model-api.ts';
 import { openAi, readFault, readUsage } from './openai.ts';
 
 export const chatCompletions: ModelApi = {
@@ -163,8 +141,8 @@ function prepare(
 /** A stream states its usage only on request. Returns `undefined` if `fields` need no change for that. */
 export function askForUsage(fields: RequestFields): Required<PreparedRequest> | undefined {
   const { stream_options: given } = fields;
-  if (fields.stream !== true || Object(given).include_usage === true) return undefined;
-  fields.stream_options = { ...Object(given), include_usage: true };
+  if (fields.stream !== true || fieldsOf(given).include_usage === true) return undefined;
+  fields.stream_options = { ...fieldsOf(given), include_usage: true };
 
   return {
     isHidden: (event) => event.choices?.length === 0 && Boolean(event.usage) && !event.error,

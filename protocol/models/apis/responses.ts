@@ -1,20 +1,8 @@
 /** OpenAI's Responses API. */
 import { withServiceTier } from './common-fields.ts';
-import {
-  addCall,
-  isText,
-  limitAnswer,
-  listOf,
-  readCommonFacts,
-  readCost,
-  readSystemMessage,
-  readText,
-  textOf,
-  toCallPart,
-  toPrompt,
-  toResultPart,
-  toTextParts,
-} from './common-fields.ts';
+
+import { fieldsOf } from '../../fields-of.ts';
+import { addCall, isText, limitAnswer, listOf, readCommonFacts, readCost, readSystemMessage, readText, textOf, toCallPart, toPrompt, toResultPart, toTextParts } from './common-fields.ts';
 import type { Completion, Json, Media, ModelApi, PromptMessage, RequestFields, Turn } from './model-api.ts';
 import { openAi, readFault, readUsage } from './openai.ts';
 
@@ -35,7 +23,7 @@ export const responses: ModelApi = {
       media: items.flatMap((item) => listOf([item, item.content, item.output].flat()).flatMap(readMedia)),
       hasTools: common.hasTools || items.some(({ type }) => type === 'additional_tools'),
       task: [readSystemMessage(items) ?? fields.instructions, fields.tools, fields.text],
-      storedId: [fields.previous_response_id, Object(fields.conversation).id, fields.conversation].find(
+      storedId: [fields.previous_response_id, fieldsOf(fields.conversation).id, fields.conversation].find(
         isText,
       ),
       accountState: items.map(readAccountState).filter(isText),

@@ -4,14 +4,7 @@
  */
 
 import { type Agent, watchLiveness } from '../../../../client/connection/index.ts';
-import {
-  makeId,
-  notItsDomain,
-  onceGone,
-  readRequesterIdentity,
-  sendAward,
-  waitFor,
-} from '../../../../client/internal.ts';
+import { makeId, notItsDomain, onceGone, readRequesterIdentity, sendAward, waitFor } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -20,6 +13,7 @@ import type { Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import type { ListenerAddress } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
+import { isErrorNamed } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
@@ -109,7 +103,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
   } catch (error) {
     if (error instanceof AmpError && error.facts.spent) init.onSpent(readBill(toAmount(error.facts.spent)));
     // The agent's own words, without the advice that is meant for programs.
-    const reason = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
+    const reason = isErrorNamed(error, 'task-not-done') ? error.facts.reason : undefined;
     if (reason === notItsDomain) {
       await giveUp(notItsDomain);
     } else if (!init.signal.aborted) {
