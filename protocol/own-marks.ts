@@ -119,3 +119,8 @@ export const isAutoscalerName = (name: string | undefined) => name?.startsWith(a
 
 /** Under `ext` of a result: its task was delivered again, so an earlier process of the worker may have begun it. */
 export const resumedMark = 'amp/resumed';
+
+/** Whether the message was published on a topic, whose delivery is best effort. */
+export function isOnTopic({ ext }: { readonly ext?: object | undefined }): boolean {
+  return ext !== undefined && topicMark in ext;
+}

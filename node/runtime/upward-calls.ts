@@ -8,7 +8,7 @@ import type { AgentStanding } from '../../discovery/search.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Draft } from '../../protocol/messages.ts';
-import { topicMark } from '../../protocol/own-marks.ts';
+import { isOnTopic } from '../../protocol/own-marks.ts';
 import type { Members } from '../../protocol/records.ts';
 import { mendTexts } from '../../protocol/text/mend-texts.ts';
 import type { EventListener, MeshEvent, SealedEnvelope } from './core/index.ts';
@@ -106,9 +106,12 @@ export class UpwardCalls
   onEnvelope(message: SealedEnvelope): void {
     const { envelope, text } = message;
     const { core, messaging } = this.#modules;
-    const add = () => core.replay.add(`${envelope.from} ${envelope.id}`, text, envelope.at);
-    // The subscribers of a topic get its message at once, so no delivery waits for its fingerprint.
-    const verdict = envelope.ext?.[topicMark] === undefined ? add() : core.turn.unhurried(add);
+    const verdict = core.replay.add(
+      `${envelope.from} ${envelope.id}`,
+      text,
+      envelope.at,
+      isOnTopic(envelope),
+    );
     if (verdict === 'new') messaging.agents.onPublished(message);
     else core.countIgnored('gossip', verdict);
   }

@@ -107,15 +107,20 @@ describe('gossip-streams.ts', () => {
   });
 });
 
-test('lazy-gossip.ts: a lazy message is offered, and fetched instead of forwarded', async () => {
+test.each([
+  { kind: 'a lazy heartbeat', beaconTopic: topic, isWellConnected: false, forwardCount: 0 },
+  { kind: 'a message that its publisher has sent to all', isWellConnected: true, forwardCount: 0 },
+  { kind: 'a message of a publisher with other neighbours', isWellConnected: false, forwardCount: 1 },
+])('lazy-gossip.ts: $kind is forwarded $forwardCount times, and still arrives', async (row) => {
   const { a, b: relay } = await connectStockNodes();
   const far = await startStockNode();
   // The ends would find each other through the DHT.
   for (const { dht } of [a, far]) dht.onPeerConnect = async () => undefined;
   gossipLazily(relay.pubsub, {
-    isLazy: () => true,
+    beaconTopic: row.beaconTopic,
+    isLazy: () => row.beaconTopic !== undefined,
     isLazyMessage: () => false,
-    wellConnected: () => new Set(),
+    wellConnected: () => new Set(row.isWellConnected ? [a.id] : []),
     drawLot: () => 0,
   });
   await far.libp2p.dial(relay.libp2p.getMultiaddrs());
@@ -125,8 +130,9 @@ test('lazy-gossip.ts: a lazy message is offered, and fetched instead of forwarde
   const heard = listen(far);
 
   await a.pubsub.publish(topic, Uint8Array.of(1));
-  await until('it has arrived, and was offered', () => heard.length > 0 && offers.mock.calls.length > 0);
-  expect(select.mock.results.map(({ value }) => value.size)).toEqual([0]);
+  await until('it has arrived', () => heard.length > 0);
+  if (row.forwardCount === 0) await until('it was offered', () => offers.mock.calls.length > 0);
+  expect(select.mock.results.map(({ value }) => value.size)).toEqual([row.forwardCount]);
 });
 
 describe('kad-routing.ts', () => {

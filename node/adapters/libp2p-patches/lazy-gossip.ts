@@ -5,8 +5,12 @@
  *
  * In a larger mesh only the heartbeats on that topic are lazy. A node advertises them once a second to the peers to
  * which it would have forwarded each of them.
+ *
+ * On other topics a message is lazy if it came straight from a publisher that is connected to all of this node's
+ * neighbours. They have it already, and one that has lost it asks for it after the next gossipsub heartbeat.
  * @see Leitão, Pereira and Rodrigues 2007, "Epidemic Broadcast Trees"
  */
+import { base58btc } from 'multiformats/bases/base58';
 
 /** Internals of the gossipsub class that its public interface omits. */
 interface GossipForwarding {
@@ -14,7 +18,8 @@ interface GossipForwarding {
   readonly mesh: ReadonlyMap<string, ReadonlySet<string>>;
   forwardMessage(
     id: string,
-    message: { readonly topic: string; readonly data?: Uint8Array },
+    message: { readonly topic: string; readonly data?: Uint8Array; readonly from?: Uint8Array },
+    source?: string,
     ...rest: unknown[]
   ): void;
   selectPeersToForward(topic: string, ...rest: unknown[]): Set<string>;
@@ -23,6 +28,8 @@ interface GossipForwarding {
 }
 
 export interface LazyGossipComponents {
+  /** A late heartbeat makes a node suspect, so only the next two functions make this topic lazy. */
+  readonly beaconTopic: string | undefined;
   /** Whether all messages on the topic are lazy. */
   readonly isLazy: (topic: string) => boolean;
   /** Whether this message is lazy, on a topic whose other messages are not. */
@@ -34,7 +41,7 @@ export interface LazyGossipComponents {
 
 export function gossipLazily(
   pubsub: unknown,
-  { isLazy, isLazyMessage, wellConnected, drawLot }: LazyGossipComponents,
+  { beaconTopic, isLazy, isLazyMessage, wellConnected, drawLot }: LazyGossipComponents,
 ): void {
   const inside = pubsub as GossipForwarding;
   const select = inside.selectPeersToForward.bind(inside);
@@ -42,11 +49,21 @@ export function gossipLazily(
   let isHeldBack = false;
   /** Topics with messages that were not forwarded since the last gossipsub heartbeat. */
   const heldBack = new Set<string>();
-  inside.forwardMessage = (id, message, ...rest) => {
-    const { topic, data } = message;
-    isHeldBack = isLazy(topic) || (data !== undefined && isLazyMessage(topic, data));
+
+  function hasReachedAll(publisher: Uint8Array | undefined, source: string | undefined): boolean {
+    return (
+      publisher !== undefined && source === base58btc.baseEncode(publisher) && wellConnected().has(source)
+    );
+  }
+
+  inside.forwardMessage = (id, message, source, ...rest) => {
+    const { topic, data, from } = message;
+    isHeldBack =
+      topic === beaconTopic
+        ? isLazy(topic) || (data !== undefined && isLazyMessage(topic, data))
+        : hasReachedAll(from, source);
     if (isHeldBack) heldBack.add(topic);
-    forward(id, message, ...rest);
+    forward(id, message, source, ...rest);
   };
   inside.selectPeersToForward = (topic, ...rest) => (isHeldBack ? new Set() : select(topic, ...rest));
   const emit = inside.doEmitGossip.bind(inside);

@@ -4,6 +4,7 @@
  */
 
 import type { Envelope } from '../../../protocol/messages.ts';
+import { isOnTopic } from '../../../protocol/own-marks.ts';
 import type { Clock, Store } from '../../../protocol/ports.ts';
 import { describeMessage } from './describe-message.ts';
 import type { MeshEvent } from './events.ts';
@@ -40,6 +41,7 @@ export class MessageTrail {
   #droppedSeq = 0;
   #seq = 0;
   #gathered: MeshEvent[] = [];
+  #isInNextCommit = false;
   #lastSeen = '';
   #watching: Set<TrailListener> | undefined;
 
@@ -72,7 +74,13 @@ export class MessageTrail {
 
   #gather(envelope: Envelope, more: { readonly way: string; readonly recorded?: readonly string[] }): void {
     if (this.#init.messagesMax === 0) return;
-    if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#write());
+    if (isOnTopic(envelope)) {
+      this.#parts.turn.beforeLaterCommit(this.#write);
+    } else if (!this.#isInNextCommit) {
+      this.#isInNextCommit = true;
+      this.#parts.turn.beforeCommit(this.#write);
+    }
+
     this.#seq += 1;
     const facts = this.#parts.privateSpaces.redact(describeMessage(envelope), envelope);
     this.#gathered.push({
@@ -93,13 +101,16 @@ export class MessageTrail {
     return () => this.#watching?.delete(listener);
   }
 
-  #write(): void {
+  readonly #write = (): void => {
+    this.#isInNextCommit = false;
+    if (this.#gathered.length === 0) return;
+
     const key = `${padded(this.#gathered[0]!.seq)}-${padded(this.#seq)}`;
     this.#parts.turn.persist(trailBucket, key, JSON.stringify(this.#gathered));
     this.#gathered = [];
     // The new row is not committed yet, so it is never found as the oldest.
     while (this.#seq - this.#droppedSeq > this.#init.messagesMax && this.#findOldest()) this.#dropOldest();
-  }
+  };
 
   /** Deletes the messages that are older. */
   dropBefore(beforeMs: number): void {

@@ -24,16 +24,17 @@ test('unhurried fingerprints share one later commit, and do not delay that of an
   const open = () => new ReplayService({ clock, store, turn } as unknown as EventLogComponents);
   const replay = open();
   const add = (id: string, to = replay) => to.add(id, 'text', Date.now());
+  const addBestEffort = (id: string) => replay.add(id, 'text', Date.now(), true);
 
   for (const id of ['a', 'b']) {
-    turn.unhurried(() => add(id));
+    addBestEffort(id);
     vi.advanceTimersByTime(100);
   }
   expect(commits).toHaveLength(0);
   vi.advanceTimersByTime(400);
   expect(commits).toHaveLength(1);
 
-  turn.unhurried(() => add('c'));
+  addBestEffort('c');
   add('d');
   vi.advanceTimersByTime(1);
   const restarted = open();

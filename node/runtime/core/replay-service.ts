@@ -22,6 +22,7 @@ export class ReplayService {
   readonly #parts: EventLogComponents;
   readonly #window = new ReplayWindow({ windowMs });
   #gathered = '';
+  #isInNextCommit = false;
   #rowCount = 0;
   /** The row currently being appended to. */
   #row = { key: '', openedAtMs: Number.NEGATIVE_INFINITY, prints: '' };
@@ -39,7 +40,10 @@ export class ReplayService {
     }
   }
 
-  #gather(): void {
+  readonly #gather = (): void => {
+    this.#isInNextCommit = false;
+    if (this.#gathered === '') return;
+
     const nowMs = this.#parts.clock.nowMs();
     const { openedAtMs, prints } = this.#row;
     if (prints.length + this.#gathered.length > rowLengthMax || nowMs - openedAtMs > rowSpanMs) {
@@ -48,7 +52,7 @@ export class ReplayService {
     this.#row.prints += this.#gathered;
     this.#gathered = '';
     this.#parts.turn.persist(seenBucket, this.#row.key, this.#row.prints);
-  }
+  };
 
   #openRow(nowMs: number): void {
     const key = `${String(nowMs).padStart(14, '0')}-${String(this.#rowCount++ % 1_000_000).padStart(6, '0')}`;
@@ -58,12 +62,13 @@ export class ReplayService {
   /**
    * Records a message key (author, id and optionally receiver). `content` distinguishes a duplicate from a different
    * message that reuses the id.
+   * @param isBestEffort a crash may lose the record, so it needs no commit of its own
    */
-  add(key: string, content: string, messageAtMs: number): ReplayVerdict {
+  add(key: string, content: string, messageAtMs: number, isBestEffort = false): ReplayVerdict {
     // The text ends with the signature, which changes whenever the content does.
     const mark = content.slice(-90);
     const verdict = this.#window.add(key, mark, messageAtMs, this.#parts.clock.nowMs());
-    if (verdict === 'new') this.#persist(this.#window.printOf(key, mark));
+    if (verdict === 'new') this.#persist(this.#window.printOf(key, mark), isBestEffort);
     return verdict;
   }
 
@@ -72,10 +77,14 @@ export class ReplayService {
     if (this.#window.has(key)) this.#persist(this.#window.forget(key, this.#parts.clock.nowMs()));
   }
 
-  #persist(print: string): void {
-    if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#gather());
-    else this.#parts.turn.schedule();
+  #persist(print: string, mayWait = false): void {
+    const { turn } = this.#parts;
     this.#gathered += print;
+    if (mayWait) return turn.beforeLaterCommit(this.#gather);
+
+    if (this.#isInNextCommit) turn.schedule();
+    else turn.beforeCommit(this.#gather);
+    this.#isInNextCommit = true;
   }
 
   /** Rows that are older than twice the deduplication window are not needed. */
