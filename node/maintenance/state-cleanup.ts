@@ -10,7 +10,7 @@ import { forgetDeletedBlobs } from '../quotas/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { fileGraceMs } from '../runtime/replication/index.ts';
 
-interface StateCleanupParts {
+export interface StateCleanupParts {
   readonly clock: Clock;
   readonly store: SqliteStore;
   readonly peer: MeshPeer;
@@ -23,6 +23,8 @@ interface StateCleanupParts {
 const lookMs = 2_000;
 /** Rewriting the database blocks the node, so it may take only this share of the time. */
 const scrubShare = 0.05;
+/** An entry stays in the log for this long, and at most twice as long. A keeper that was away longer gets a snapshot. */
+const loggedMs = 3_600_000;
 const otherFilesMax = 100_000;
 
 export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace }: StateCleanupParts) {
@@ -34,6 +36,8 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
   let due: { readonly erasure: string; readonly index: number } | undefined;
   let sweepAtMs = clock.nowMs() + fileGraceMs;
   let sweptAtCount = 0;
+  /** The entries up to `index` are deleted at `atMs`. */
+  let expiry = { index: 0, atMs: 0 };
 
   files.onReleased = (sha256) => {
     try {
@@ -91,6 +95,12 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
     peer.events.note({ kind: 'upkeep', chore: 'erasure' });
   }
 
+  /** The log has copies of values whose rows have expired. In a quiet mesh, no newer entries would replace them. */
+  function expireEntries(folded: number): void {
+    if (expiry.index > 0) keeping.made!.trimLog(expiry.index);
+    expiry = { index: folded, atMs: clock.nowMs() + loggedMs };
+  }
+
   function look(): void {
     if (keeping.made?.isStopped !== false) return;
     if (clock.nowMs() >= sweepAtMs) sweep();
@@ -99,6 +109,7 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
     const { disk } = keeping.made.machine;
     if (disk.state.copiedTo) return;
     if (due !== undefined) scrub(due);
+    if (clock.nowMs() >= expiry.atMs) expireEntries(disk.folded);
 
     const erasure = disk.getRow(erasureKey) ?? '0';
     const isScrubbed = erasure === (store.get(keeperBuckets.state, scrubbedKey) ?? '0');

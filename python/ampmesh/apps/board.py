@@ -100,7 +100,7 @@ class Board:
         task = {"id": id, "label": " ".join(text.split())[:100], "stage": "work", "tries": TRIES}
         await self._ensure_branch()
         terms = {name: items for name, items in lists.items() if items}
-        await self._queue._call("add", {"tasks": [{**task, **terms, **await self._queue._pack(text)}]})
+        await self._queue._call("add", {"tasks": [{**task, **terms, **await self._queue._pack(text, beside=terms)}]})
         return id
 
     async def tasks(self) -> list[BoardTask]:

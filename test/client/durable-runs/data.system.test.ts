@@ -58,7 +58,10 @@ describe.each(await listStores())('in %s', (kind) => {
   });
 
   test('replaced versions are freed', async () => {
-    for (let turn = 0; turn < 4; turn++) await agent.call(write, 'SECRET-ada'.repeat(1_500), { key: 'ada' });
+    // The inputs and the first version travel inline, and the later versions as files.
+    for (const count of [2_000, 5_000, 5_000, 5_000]) {
+      await agent.call(write, 'SECRET-ada'.repeat(count), { key: 'ada' });
+    }
     await expect.poll(() => globSync(join(mesh.folder, 'n[0-2]/blobs/*')), polling).toHaveLength(3);
   });
 
@@ -77,13 +80,13 @@ describe.each(await listStores())('in %s', (kind) => {
 
   test('the owner lists, shows and exports keys, and another agent cannot', async () => {
     await agent.call(write, 'KEPT', { key: 'bob/é' });
-    expect((await run('queue', 'keys', 'diary', '--operator')).text).toMatch(/ada\W+60\d{3}\W+bob\/é/);
+    expect((await run('queue', 'keys', 'diary', '--operator')).text).toMatch(/ada\W+170\d{3}\W+bob\/é/);
     expect((await run('queue', 'keys', 'diary', 'bob/é', '--operator')).text).toContain(
       '{"text":"KEPT","id":1152921504606846976}',
     );
 
     const lines = (await run('queue', 'export', 'diary', '--operator')).text.trim().split('\n');
-    expect(lines.map((line) => JSON.parse(line).state.text.length)).toEqual([60_000, 4]);
+    expect(lines.map((line) => JSON.parse(line).state.text.length)).toEqual([170_000, 4]);
 
     const link = new QueueLink(agent.agent, '@state.diary');
     for (const verb of ['keys', 'erase'] as const) {

@@ -47,6 +47,25 @@ export function testQueueContract(kind: WorkStoreKind): void {
     await serving.stop();
   });
 
+  test('values of up to 60 KiB need no file, and longer ones and long lists beside them still fit', async () => {
+    const fitting = ['x'.repeat(61_000), '语'.repeat(20_000), '"'.repeat(30_000), Array(9_000).fill(1)];
+    const serving = worker.queue('sizes').serve(({ value }) => value, { concurrency: 16 });
+    const queue = asker.queue('sizes');
+    const echo = (values: unknown[], keys?: string[]) =>
+      Promise.all(values.map(async (value) => queue.result(await queue.add(value, keys && { keys }))));
+    const uploads = [asker, worker].map(({ blobs }) => vi.spyOn(blobs, 'put'));
+
+    const burst = [...fitting, ...fitting, ...fitting];
+    expect(await echo(burst)).toEqual(burst);
+    expect(uploads.flatMap(({ mock }) => mock.calls)).toEqual([]);
+
+    const beyond = ['x'.repeat(62_000), '语'.repeat(21_000), Array(9_995).fill(1)];
+    expect(await echo(beyond)).toEqual(beyond);
+    const keys = Array.from({ length: 90 }, (_, at) => `${at}`.padEnd(500, 'k'));
+    expect(await echo(fitting, keys)).toEqual(fitting);
+    await serving.stop();
+  });
+
   test('a wrong task is refused by name, and those beside it go through', async () => {
     const queue = asker.queue('wrong');
     const wrong = queue.add(1, { priority: 0.5 });

@@ -16,8 +16,8 @@ RECORDS_MAX = 20_000
 # Inner records, such as finished parts, count separately. The keepers delete them when their step has succeeded.
 INNER_RECORDS_MAX = 20_000
 NOTE_CHARS_MAX = 300
-# A message has 256 KiB.
-BATCH_CHARS_MAX = 128 * 1024
+# A message has 256 KiB, and its last record can take 180 KiB with escapes.
+BATCH_CHARS_MAX = 64 * 1024
 BATCH_MAX = 500
 UNDO_WANTED = "undo"
 UNDO_BEGUN = "halted"

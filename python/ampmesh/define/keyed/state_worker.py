@@ -109,7 +109,7 @@ class StateWorker:
 
         fields = await attempt.queue._pack(reply)
         for state in changed:
-            fields["keyState"] = {} if state is None else await attempt.queue._pack(state)
+            fields["keyState"] = {} if state is None else await attempt.queue._pack(state, beside=fields)
         return fields
 
     async def _take(self, attempt: Attempt, failed: str | None) -> list[Any]:
