@@ -1,62 +1,92 @@
 /**
  * Decides which long payloads of one agent travel in messages. Messages share one queue to each node, so a burst of them
- * would hold up all other work on a slow line. The rest travel as values, which are paced but cost two more round trips.
+ * would hold up all other work on a slow line. The node, which knows its lines, gives the agent room and reports each
+ * arrival. A payload waits for room while the line keeps up. Otherwise it travels as a blob, which is paced but costs
+ * two more round trips.
  * `python/ampmesh/connection/inline_budget.py` does the same.
  */
-import { callLimits } from '../../protocol/calls/index.ts';
+import { type Arrivals, callLimits } from '../../protocol/calls/index.ts';
 
-/** One second of 2 Mbit/s. It is more than one message holds, so a single call keeps its one round trip. */
-const underWayBytesMin = 256 * 1024;
-/** A payload whose arrival nobody confirms is taken to cross a line of 1 Mbit/s. */
+/** A line is slow while a payload is under way for longer. The smallest room takes this long at 8 Mbit/s. */
+const slowMs = 250;
+/** Even on a quick line, no payload waits longer. */
+const waitMsMax = 2_000;
+/** A payload whose arrival the node does not report is taken to cross a line of 1 Mbit/s. */
 const assumedBytesPerMs = 125;
-/** A line that has moved so much within this time can take as much again. */
-const recentMs = 1_000;
-
-export interface Passage {
-  /** Whether the payload should travel as a value, although a message could hold it. */
-  readonly isPaced: boolean;
-  /** Call it when the receiver is known to have the payload. */
-  noteArrival(): void;
-}
+/** How long the room of a report holds. */
+const roomMs = 1_000;
 
 interface UnderWay {
   readonly bytes: number;
+  readonly sentAtMs: number;
   readonly untilMs: number;
 }
 
+interface Waiting {
+  readonly bytes: number;
+  readonly untilMs: number;
+  decide(isInline: boolean): void;
+}
+
 export class InlineBudget {
-  readonly #underWay = new Set<UnderWay>();
+  readonly #underWay: UnderWay[] = [];
   #underWayBytes = 0;
-  #moved = { bytes: 0, atMs: 0 };
+  readonly #waiting: Waiting[] = [];
+  #room = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
-  admit(bytes: number): Passage {
-    const sentAtMs = performance.now();
-    for (const way of this.#underWay) if (way.untilMs <= sentAtMs) this.#release(way);
+  /**
+   * Resolves with whether the payload may travel in a message.
+   * @param leftMs the time until its call's deadline. It does not wait if that could take half of it.
+   */
+  admit(bytes: number, leftMs: number): Promise<boolean> {
+    const nowMs = performance.now();
+    if (leftMs < 2 * waitMsMax) return Promise.resolve(this.#takeRoom(bytes, nowMs));
 
-    const fitsMessage = bytes <= callLimits.inlineBytesMax;
-    const totalBytes = this.#underWayBytes + bytes;
-    const isPaced = fitsMessage && totalBytes > Math.max(underWayBytesMin, this.#readMovedBytes(sentAtMs));
-    const own = { bytes, untilMs: sentAtMs + totalBytes / assumedBytesPerMs };
-    if (fitsMessage && !isPaced) {
-      this.#underWay.add(own);
-      this.#underWayBytes = totalBytes;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    this.#waiting.push({ bytes, untilMs: nowMs + waitMsMax, decide: resolve });
+    this.#review();
+    return promise;
+  }
+
+  noteArrivals({ count, roomBytes }: Arrivals): void {
+    this.#release(count);
+    this.#room = { bytes: roomBytes, untilMs: performance.now() + roomMs };
+    this.#review();
+  }
+
+  #review(): void {
+    const nowMs = performance.now();
+    clearTimeout(this.#timer);
+
+    while (this.#waiting.length > 0) {
+      const { bytes, untilMs, decide } = this.#waiting[0]!;
+      const hasRoom = this.#takeRoom(bytes, nowMs);
+      const waitMs = Math.min(untilMs, this.#underWay[0]!.sentAtMs + slowMs) - nowMs;
+      if (!hasRoom && waitMs > 0) {
+        this.#timer = setTimeout(() => this.#review(), Math.ceil(waitMs));
+        return;
+      }
+
+      this.#waiting.shift();
+      decide(hasRoom);
     }
-
-    return {
-      isPaced,
-      noteArrival: () => {
-        const atMs = performance.now();
-        this.#release(own);
-        if (atMs - sentAtMs <= recentMs) this.#moved = { bytes: this.#readMovedBytes(atMs) + bytes, atMs };
-      },
-    };
   }
 
-  #release(way: UnderWay): void {
-    if (this.#underWay.delete(way)) this.#underWayBytes -= way.bytes;
+  /** A payload on its own always has room. */
+  #takeRoom(bytes: number, nowMs: number): boolean {
+    while (this.#underWay.length > 0 && this.#underWay[0]!.untilMs <= nowMs) this.#release(1);
+
+    const roomBytes = nowMs < this.#room.untilMs ? this.#room.bytes : callLimits.roomBytesMin;
+    const totalBytes = this.#underWayBytes + bytes;
+    if (this.#underWay.length > 0 && totalBytes > roomBytes) return false;
+
+    this.#underWay.push({ bytes, sentAtMs: nowMs, untilMs: nowMs + totalBytes / assumedBytesPerMs });
+    this.#underWayBytes = totalBytes;
+    return true;
   }
 
-  #readMovedBytes(atMs: number): number {
-    return this.#moved.bytes * Math.exp((this.#moved.atMs - atMs) / recentMs);
+  #release(count: number): void {
+    for (const { bytes } of this.#underWay.splice(0, count)) this.#underWayBytes -= bytes;
   }
 }

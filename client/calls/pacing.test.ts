@@ -1,36 +1,65 @@
 /** `python/tests/test_pacing.py` replays the same cases. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { InlineBudget, type Passage } from './inline-budget.ts';
-import { StreamWindow } from './stream-window.ts';
+import { InlineBudget } from './inline-budget.ts';
+import { StreamAcks, StreamWindow } from './stream-window.ts';
 
 interface Cases {
-  /** A step sends so many bytes, or confirms the payload with that number. */
-  budget: Record<string, { at: number; send?: number; isPaced?: boolean; arrive?: number }[]>;
+  /** After a step, each payload travels in a message (`m`) or as a blob (`b`), or it waits (`?`). */
+  budget: Record<
+    string,
+    { at: number; send?: number[]; leftMs?: number; arrived?: number; room: number; decided: string }[]
+  >;
+  /** Items arrive in groups, each when the reader has taken the previous one. */
+  acks: Record<string, { arrived: number[]; itemMs: number; acks: number[] }>;
   /** After a step's acknowledgements, the window takes `sent` more items. */
-  window: Record<string, { chars: number; steps: { at: number; taken?: number[]; sent: number }[] }>;
+  window: Record<
+    string,
+    { chars: number; followsReader?: boolean; steps: { at: number; taken?: number[]; sent: number }[] }
+  >;
 }
 
 const cases: Cases = JSON.parse(
   readFileSync(new URL('../../python/tests/pacing.json', import.meta.url), 'utf8'),
 );
 
-test.each(Object.entries(cases.budget))('%s', (_, steps) => {
-  const now = vi.spyOn(performance, 'now');
-  onTestFinished(() => now.mockRestore());
+test.each(Object.entries(cases.budget))('%s', async (_, steps) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const startMs = performance.now();
   const budget = new InlineBudget();
-  const passages: Passage[] = [];
+  const decisions: string[] = [];
 
-  for (const { at, send, arrive } of steps) {
-    now.mockReturnValue(at);
-    if (send === undefined) passages[arrive!]!.noteArrival();
-    else passages.push(budget.admit(send));
+  for (const { at, send = [], leftMs = 60_000, arrived, room, decided } of steps) {
+    await vi.advanceTimersByTimeAsync(startMs + at - performance.now());
+    if (arrived !== undefined) budget.noteArrivals({ count: arrived, roomBytes: room });
+    for (const bytes of send) {
+      const index = decisions.push('?') - 1;
+      void budget.admit(bytes, leftMs).then((isInline) => decisions.splice(index, 1, isInline ? 'm' : 'b'));
+    }
+
+    await vi.advanceTimersByTimeAsync(0);
+    expect(decisions.join('')).toBe(decided);
   }
-  expect(passages.map(({ isPaced }) => isPaced)).toEqual(steps.flatMap(({ isPaced }) => isPaced ?? []));
 });
 
-test.each(Object.entries(cases.window))('%s', (_, { chars, steps }) => {
-  const window = new StreamWindow(16);
+test.each(Object.entries(cases.acks))('%s', (_, { arrived, itemMs, acks }) => {
+  const reader = new StreamAcks();
+  const sent: number[] = [];
+  let takenCount = 0;
+
+  for (const count of arrived) {
+    for (let waitingCount = count - 1; waitingCount >= 0; waitingCount--) {
+      reader.noteOffered(takenCount * itemMs);
+      takenCount += 1;
+      if (reader.noteTaken(waitingCount, takenCount * itemMs)) sent.push(takenCount);
+    }
+  }
+  expect(sent).toEqual(acks);
+});
+
+test.each(Object.entries(cases.window))('%s', (_, { chars, followsReader = false, steps }) => {
+  const window = new StreamWindow(16, followsReader);
   for (const { at, taken = [], sent } of steps) {
     for (const count of taken) window.noteTaken(count, at);
 

@@ -1,6 +1,7 @@
 /**
  * How many items of a stream may be unacknowledged. The window widens while the reader keeps up over a long line, to
- * about twice what the line holds. Any other reader keeps the window that it has asked for.
+ * about twice what the line holds, and while the reader takes whole windows without a pause. Any other reader keeps the
+ * window that it has asked for.
  * `python/ampmesh/calls/stream_window.py` does the same.
  */
 import { callLimits } from '../../protocol/calls/index.ts';
@@ -10,9 +11,36 @@ const farMs = 50;
 const itemsMax = 1_024;
 /** Long items keep the usual window, so that a stream cannot fill the queue of its node. */
 const charsMax = 1024 * 1024;
+/** A reader acknowledges at least this many items at once. */
+const itemsPerAck = callLimits.window / 2;
+/** A reader that needs longer for the usual window waits for something, or has work of its own. */
+const quickMs = 10;
+
+/** The reader's end: decides when to acknowledge. A quick reader does so once for all items that have arrived. */
+export class StreamAcks {
+  #count = 0;
+  #sinceMs: number | undefined;
+
+  /** Call it before the reader gets an item. */
+  noteOffered(atMs: number): void {
+    this.#sinceMs ??= atMs;
+  }
+
+  /** Returns whether to acknowledge now. `waitingCount` further items have arrived. */
+  noteTaken(waitingCount: number, atMs: number): boolean {
+    this.#count += 1;
+    const isQuick = atMs - (this.#sinceMs ?? atMs) < quickMs;
+    if (this.#count < itemsPerAck || (isQuick && waitingCount > 0)) return false;
+
+    this.#count = 0;
+    this.#sinceMs = undefined;
+    return true;
+  }
+}
 
 export class StreamWindow {
   readonly #usual: number;
+  readonly #followsReader: boolean;
   #wide = 0;
   #unacknowledged: { readonly atMs: number; readonly charCount: number }[] = [];
   #charCount = 0;
@@ -21,7 +49,9 @@ export class StreamWindow {
   /** The shortest time from an item to its acknowledgement. */
   #roundTripMs = Number.POSITIVE_INFINITY;
 
-  constructor(usual: number) {
+  /** @param followsReader the reader acknowledges like {@link StreamAcks} */
+  constructor(usual: number, followsReader: boolean) {
+    this.#followsReader = followsReader;
     this.#usual = usual;
   }
 
@@ -45,7 +75,9 @@ export class StreamWindow {
     ];
 
     // One acknowledgement says nothing about the reader's speed.
-    const recentCount = this.#recent.reduce((sum, sample) => sum + sample.count, -callLimits.window / 2);
-    this.#wide = this.#roundTripMs < farMs ? 0 : Math.min(itemsMax, 4 * recentCount);
+    const recentCount = this.#recent.reduce((sum, sample) => sum + sample.count, -itemsPerAck);
+    const forLine = this.#roundTripMs < farMs ? 0 : 4 * recentCount;
+    const forReader = this.#followsReader && count >= this.#usual ? 4 * count : 0;
+    this.#wide = Math.min(itemsMax, Math.max(forLine, forReader));
   }
 }

@@ -1,4 +1,7 @@
 /** Transfers the large values of direct calls. A node holds them only in memory, so the sender can upload them again. */
+
+import { utf8 } from '../../protocol/bytes.ts';
+import type { Arrivals } from '../../protocol/calls/index.ts';
 import { limits } from '../../protocol/limits.ts';
 import { type CallValues, delayMsMax, InlineBudget } from '../calls/index.ts';
 import type { BlobTransfers } from './blobs.ts';
@@ -20,7 +23,7 @@ export function openCallValues(
   transfers: BlobTransfers,
   whileConnected: <Result>(work: () => Promise<Result>) => Promise<Result>,
   mayLoseNode: boolean,
-): CallValues & { restore(): Promise<void>; close(): void } {
+): CallValues & { noteArrivals(arrivals: Arrivals): void; restore(): Promise<void>; close(): void } {
   /** Each with the timer of its call's deadline. */
   const sent = new Map<SentValue, ReturnType<typeof setTimeout>>();
   let sentBytes = 0;
@@ -45,24 +48,26 @@ export function openCallValues(
     for (const oldest of sent.keys()) if (sentBytes > sentBytesMax) forget(oldest);
   }
 
-  async function keep(bytes: Uint8Array, endsAt: number, suffix = ''): Promise<string> {
+  async function keep(bytes: Uint8Array, endsAt: number): Promise<string> {
     const sha256 = await transfers.identify('The value', bytes);
-    await whileConnected(() => transfers.upload(sha256, `${queryOf(endsAt)}${suffix}`, bytes));
+    await whileConnected(() => transfers.upload(sha256, queryOf(endsAt), bytes));
     if (mayLoseNode && !isClosed) retain({ sha256, bytes, endsAt });
     return sha256;
   }
 
   return {
     until: (endsAt) => ({ keep: (bytes) => keep(bytes, endsAt) }),
-    admit: (bytes) =>
-      performance.now() - burstsRefusedAtMs > burstPauseMs ? budget.admit(bytes) : undefined,
-    inBurst: (endsAt) => ({
-      keep: (bytes) =>
-        keep(bytes, endsAt, '&burst').catch((error: unknown) => {
-          burstsRefusedAtMs = performance.now();
-          throw error;
-        }),
-    }),
+    async pace(json, endsAt) {
+      const mayUpload = performance.now() - burstsRefusedAtMs > burstPauseMs;
+      if (!mayUpload || (await budget.admit(json.length, endsAt - Date.now()))) return undefined;
+
+      // A node without room for values still passes messages.
+      return keep(utf8(json), endsAt).catch(() => {
+        burstsRefusedAtMs = performance.now();
+        return undefined;
+      });
+    },
+    noteArrivals: (arrivals) => budget.noteArrivals(arrivals),
     fetch: (sha256, from) =>
       transfers.download(sha256, `?from=${encodeURIComponent(from)}&value`, valueTriesMax),
     forget(sha256) {

@@ -1,5 +1,6 @@
 """The cases of `client/calls/pacing.test.ts`, and the quick path of plain models."""
 
+import asyncio
 import json
 import math
 import time
@@ -12,9 +13,9 @@ import pytest
 from pydantic import BaseModel, Field, SecretStr, computed_field
 
 from ampmesh import AmpError
-from ampmesh.calls.stream_window import StreamWindow
+from ampmesh.calls.stream_window import StreamAcks, StreamWindow
 from ampmesh.calls.values import encode
-from ampmesh.connection.inline_budget import InlineBudget, Passage
+from ampmesh.connection.inline_budget import InlineBudget
 from ampmesh.define import models
 
 CASES = json.loads(Path(__file__).with_name("pacing.json").read_text())
@@ -22,20 +23,44 @@ CASES = json.loads(Path(__file__).with_name("pacing.json").read_text())
 
 @pytest.mark.parametrize("name", CASES["budget"])
 def test_the_budget_of_long_messages(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    budget = InlineBudget()
-    passages: list[Passage] = []
-    for step in CASES["budget"][name]:
-        monkeypatch.setattr(time, "monotonic", lambda at=step["at"]: at / 1000)
-        if "send" in step:
-            passages.append(budget.admit(step["send"]))
-            assert passages[-1].is_paced == step["isPaced"]
-        else:
-            budget.note_arrival(passages[step["arrive"]])
+    async def pass_turns() -> None:
+        for _ in range(3):
+            await asyncio.sleep(0)
+
+    async def replay() -> None:
+        budget = InlineBudget()
+        payloads: list[asyncio.Task[bool]] = []
+        for step in CASES["budget"][name]:
+            monkeypatch.setattr(time, "monotonic", lambda at=step["at"]: at / 1000)
+            await pass_turns()
+            if "arrived" in step:
+                budget.note_arrivals(step["arrived"], step["room"])
+            left_seconds = step.get("leftMs", 60_000) / 1000
+            payloads += [asyncio.create_task(budget.admit(size, left_seconds)) for size in step.get("send", [])]
+
+            await pass_turns()
+            assert "".join("bm"[task.result()] if task.done() else "?" for task in payloads) == step["decided"]
+
+    asyncio.run(replay())
+
+
+@pytest.mark.parametrize("name", CASES["acks"])
+def test_the_acknowledgements_of_a_stream(name: str) -> None:
+    case = CASES["acks"][name]
+    reader = StreamAcks()
+    sent = []
+    waiting_counts = [waiting for count in case["arrived"] for waiting in reversed(range(count))]
+    for index, waiting_count in enumerate(waiting_counts):
+        reader.note_offered(index * case["itemMs"] / 1000)
+        if reader.note_taken(waiting_count, (index + 1) * case["itemMs"] / 1000):
+            sent.append(index + 1)
+    assert sent == case["acks"]
 
 
 @pytest.mark.parametrize("name", CASES["window"])
 def test_the_window_of_a_stream(name: str) -> None:
-    case, window = CASES["window"][name], StreamWindow(16)
+    case = CASES["window"][name]
+    window = StreamWindow(16, case.get("followsReader", False))
     for step in case["steps"]:
         for count in step.get("taken", []):
             window.note_taken(count, step["at"] / 1000)

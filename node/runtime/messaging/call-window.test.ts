@@ -10,17 +10,22 @@ const fittingCount = 16;
 function open() {
   const passed: CallFrame[] = [];
   const marks: number[] = [];
-  const window = new CallWindow({ pass: ({ frame }) => passed.push(frame), mark: (at) => marks.push(at) });
+  const reports: [sender: string, roomBytes: number][] = [];
+  const window = new CallWindow({
+    pass: ({ frame }) => passed.push(frame),
+    mark: (at) => marks.push(at),
+    report: (...report) => reports.push(report),
+  });
 
-  function send(frame: CallFrame, chars = 100, atMs = 0): boolean {
-    window.send({ from: 'caller' as Did, frame, text: 'x'.repeat(chars) }, atMs);
+  function send(frame: CallFrame, chars = 100, atMs = 0, from = 'caller'): boolean {
+    window.send({ from: from as Did, frame, text: 'x'.repeat(chars) }, atMs);
     return passed.at(-1) === frame;
   }
 
   function burst(count: number, atMs = 0): void {
     for (let at = 0; at < count; at++) send(call(`long.${at}`), longChars, atMs);
   }
-  return { window, passed, marks, send, burst };
+  return { window, passed, marks, reports, send, burst };
 }
 
 const call = (id: string): CallFrame => ({ type: 'call', id, to: 'worker', skill: 'echo', timeoutMs: 1 });
@@ -94,4 +99,33 @@ test('at most 8 MiB wait', () => {
   const { passed, burst } = open();
   burst(fittingCount + 1_025);
   expect(passed).toHaveLength(fittingCount + 1_025);
+});
+
+test('each frame above 16 KiB is reported when it has arrived, and its senders share the room', () => {
+  const { window, marks, reports, send } = open();
+  send(call('short'), 10_000, 0, 'ada');
+  send(call('a'), 17_000, 0, 'ada');
+  send(call('b'), 17_000, 0, 'bo');
+  expect(reports).toEqual([]);
+
+  for (const mark of marks) window.confirm(mark, 1);
+  expect(reports).toEqual([
+    ['ada', 128 * 1024],
+    ['bo', 256 * 1024],
+  ]);
+});
+
+test.each([
+  { line: 'slow', everyMs: 400, roomBytesMin: 256 * 1024, roomBytesMax: 256 * 1024 },
+  { line: 'fast', everyMs: 1, roomBytesMin: 2_000_000, roomBytesMax: 8 * 1024 * 1024 },
+])('the room follows what a $line line has moved', ({ everyMs, roomBytesMin, roomBytesMax }) => {
+  const { window, marks, reports, send } = open();
+  for (let at = 0; at < 500; at++) {
+    send(call(`long.${at}`), 100_000, at * everyMs);
+    window.confirm(marks.at(-1)!, at * everyMs + 1);
+  }
+
+  const [, roomBytes] = reports.at(-1)!;
+  expect(roomBytes).toBeGreaterThanOrEqual(roomBytesMin);
+  expect(roomBytes).toBeLessThanOrEqual(roomBytesMax);
 });

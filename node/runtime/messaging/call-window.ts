@@ -3,7 +3,7 @@
  * window of them is under way, and the others wait here until that node has confirmed earlier ones.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import { type CallFrame, isBurstCall } from '../../../protocol/calls/index.ts';
+import { type CallFrame, callLimits, isBurstCall } from '../../../protocol/calls/index.ts';
 
 /** A shorter frame takes no room, and waits only for frames that it must follow. */
 const longCharsMin = 2 * 1024;
@@ -15,6 +15,8 @@ const queueMs = 500;
 const markChars = windowCharsMin / 4;
 /** As much as the transport queues for one node. Beyond it, all frames are passed on. */
 const heldCharsMax = 8 * 1024 * 1024;
+/** The senders' room covers two round trips, and this much for the nodes' own work. */
+const roomMs = 50;
 /** A mark or its confirmation can be lost. Without any progress in this time, the window counts as empty. */
 export const confirmationMsMax = 2_000;
 
@@ -28,6 +30,8 @@ export interface WindowOutput {
   pass(frame: OutgoingFrame): void;
   /** Asks the node to confirm this number once it has the frames before it. */
   mark(sentChars: number): void;
+  /** A frame that `isPaced` has arrived. `roomBytes` is its sender's share of the line. */
+  report(sender: Did, roomBytes: number): void;
 }
 
 export class CallWindow {
@@ -39,8 +43,10 @@ export class CallWindow {
   #sentChars = 0;
   #markedChars = 0;
   #confirmedChars = 0;
-  /** The times of the open marks. */
-  readonly #marks = new Map<number, number>();
+  /** The open marks. One that follows a paced frame names its sender. */
+  readonly #marks = new Map<number, { readonly atMs: number; readonly sender: Did | undefined }>();
+  /** The number of paced frames of each sender that are held or under way. */
+  readonly #pacedCounts = new Map<Did, number>();
   #roundTripMs = confirmationMsMax;
   #moved = { chars: 0, atMs: 0 };
   #progressAtMs = 0;
@@ -55,6 +61,8 @@ export class CallWindow {
   }
 
   send(frame: OutgoingFrame, atMs: number): void {
+    if (isPaced(frame)) addCount(this.#pacedCounts, frame.from, 1);
+
     const mustWait = isLong(frame) && (this.#held.size > 0 || this.#isFull(atMs));
     if (!mustWait && !this.#mustFollow(frame)) return this.#pass(frame, atMs);
 
@@ -64,12 +72,25 @@ export class CallWindow {
   }
 
   confirm(chars: number, atMs: number): void {
-    const markedAtMs = this.#marks.get(chars);
+    const markedAtMs = this.#marks.get(chars)?.atMs;
     if (markedAtMs === undefined) return;
 
     this.#roundTripMs = Math.min(this.#roundTripMs, Math.max(0, atMs - markedAtMs));
     this.#moved = { chars: this.#readMovedChars(atMs) + chars - this.#confirmedChars, atMs };
+
+    const roomBytes = this.#shareRoom();
+    for (const [mark, { sender }] of this.#marks) {
+      if (mark > chars) break;
+      if (sender !== undefined) this.#output.report(sender, roomBytes);
+    }
     this.#free(chars, atMs);
+  }
+
+  /** Together, the senders get enough room to fill the line, and no more than this window can hold. */
+  #shareRoom(): number {
+    const charsPerMs = this.#moved.chars / (queueMs + this.#roundTripMs);
+    const lineChars = Math.max(callLimits.roomBytesMin, charsPerMs * (2 * this.#roundTripMs + roomMs));
+    return Math.floor(Math.min(heldCharsMax, lineChars) / Math.max(1, this.#pacedCounts.size));
   }
 
   expire(atMs: number): void {
@@ -101,7 +122,11 @@ export class CallWindow {
   #free(chars: number, atMs: number): void {
     this.#confirmedChars = chars;
     this.#progressAtMs = atMs;
-    for (const mark of this.#marks.keys()) if (mark <= chars) this.#marks.delete(mark);
+    for (const [mark, { sender }] of this.#marks) {
+      if (mark > chars) break;
+      this.#marks.delete(mark);
+      if (sender !== undefined) addCount(this.#pacedCounts, sender, -1);
+    }
 
     for (const frame of this.#held) {
       if (isLong(frame) && this.#isFull(atMs)) return;
@@ -121,21 +146,29 @@ export class CallWindow {
 
     this.#sentChars += frame.text.length;
     this.#progressAtMs = atMs;
-    if (this.#sentChars - this.#markedChars < markChars) return;
+    const sender = isPaced(frame) ? frame.from : undefined;
+    if (sender === undefined && this.#sentChars - this.#markedChars < markChars) return;
 
     this.#markedChars = this.#sentChars;
-    this.#marks.set(this.#sentChars, atMs);
+    this.#marks.set(this.#sentChars, { atMs, sender });
     this.#output.mark(this.#sentChars);
   }
 
   #count(frame: OutgoingFrame, change: 1 | -1): void {
     this.#heldChars += change * frame.text.length;
-    for (const key of listKeys(frame)) {
-      const count = (this.#heldCounts.get(key) ?? 0) + change;
-      if (count === 0) this.#heldCounts.delete(key);
-      else this.#heldCounts.set(key, count);
-    }
+    for (const key of listKeys(frame)) addCount(this.#heldCounts, key, change);
   }
+}
+
+function addCount<Key>(counts: Map<Key, number>, key: Key, change: 1 | -1): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
+}
+
+/** Whether the frame's sender waits for the report that it has arrived. */
+export function isPaced({ text }: Pick<OutgoingFrame, 'text'>): boolean {
+  return text.length > callLimits.pacedBytesMin;
 }
 
 export function isLong({ text }: Pick<OutgoingFrame, 'text'>): boolean {

@@ -6,12 +6,37 @@ from collections import deque
 FAR_SECONDS = 0.05
 ITEMS_MAX = 1024
 CHARS_MAX = 1024 * 1024
-# A reader acknowledges this many items at once.
+# A reader acknowledges at least this many items at once.
 ITEMS_PER_ACK = 8
+QUICK_SECONDS = 0.01
+
+
+class StreamAcks:
+    """The reader's end: decides when to acknowledge. A quick reader does so once for all items that have arrived."""
+
+    def __init__(self) -> None:
+        self._count = 0
+        self._since: float | None = None
+
+    def note_offered(self, at: float) -> None:
+        if self._since is None:
+            self._since = at
+
+    def note_taken(self, waiting_count: int, at: float) -> bool:
+        """Returns whether to acknowledge now."""
+        self._count += 1
+        is_quick = self._since is None or at - self._since < QUICK_SECONDS
+        if self._count < ITEMS_PER_ACK or (is_quick and waiting_count > 0):
+            return False
+
+        self._count = 0
+        self._since = None
+        return True
 
 
 class StreamWindow:
-    def __init__(self, usual: int) -> None:
+    def __init__(self, usual: int, follows_reader: bool) -> None:
+        self._follows_reader = follows_reader
         self._usual = usual
         self._wide = 0
         self._unacknowledged: deque[tuple[float, int]] = deque()
@@ -38,4 +63,6 @@ class StreamWindow:
 
         # One acknowledgement says nothing about the reader's speed.
         recent_count = sum(one for _, one in self._recent) - ITEMS_PER_ACK
-        self._wide = 0 if self._round_trip < FAR_SECONDS else min(ITEMS_MAX, 4 * recent_count)
+        for_line = 0 if self._round_trip < FAR_SECONDS else 4 * recent_count
+        for_reader = 4 * count if self._follows_reader and count >= self._usual else 0
+        self._wide = min(ITEMS_MAX, max(for_line, for_reader))

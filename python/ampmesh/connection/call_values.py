@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from ..protocol.wire import AmpError
-from .inline_budget import InlineBudget, Passage
+from .inline_budget import InlineBudget
 from .node import Node
 
 SENT_BYTES_MAX = 64 * 1024 * 1024
@@ -43,23 +43,23 @@ class CallValues:
         self._sent: dict[_Sent, asyncio.TimerHandle] = {}
         self._sent_bytes = 0
 
-    def admit(self, size: int) -> Passage | None:
-        """For a long payload. Returns nothing if the node cannot pace it."""
-        may_pace = time.monotonic() - self._bursts_refused_at > BURST_PAUSE_SECONDS
-        return self.budget.admit(size) if may_pace else None
+    async def pace(self, text: str, ends_at: float) -> str | None:
+        """Waits for the turn of a long payload. Returns its blob, or nothing if it should travel in its message."""
+        may_upload = time.monotonic() - self._bursts_refused_at > BURST_PAUSE_SECONDS
+        if not may_upload or await self.budget.admit(len(text), ends_at - time.monotonic()):
+            return None
 
-    async def keep_in_burst(self, data: bytes, ends_at: float) -> str | None:
-        """Like `keep`. A node without room for values takes the payload only in a message."""
         try:
-            return await self.keep(data, ends_at, "&burst")
+            return await self.keep(text.encode(), ends_at)
         except AmpError:
+            # A node without room for values still passes messages.
             self._bursts_refused_at = time.monotonic()
             return None
 
-    async def keep(self, data: bytes, ends_at: float, suffix: str = "") -> str:
+    async def keep(self, data: bytes, ends_at: float) -> str:
         """Uploads a value for one read, and returns its SHA-256. `ends_at` is its call's monotonic deadline."""
         value = _Sent(hashlib.sha256(data).hexdigest(), data, ends_at)
-        await self._upload(value, suffix)
+        await self._upload(value)
 
         self._sent[value] = asyncio.get_running_loop().call_later(ends_at - time.monotonic(), self._drop, value)
         self._sent_bytes += len(data)
@@ -92,9 +92,9 @@ class CallValues:
         self._sent.pop(value).cancel()
         self._sent_bytes -= len(value.data)
 
-    async def _upload(self, value: _Sent, suffix: str = "") -> None:
+    async def _upload(self, value: _Sent) -> None:
         life_ms = math.ceil(min(LIFE_MS_MAX, max(0, 1000 * (value.ends_at - time.monotonic()))))
-        await self._request("PUT", f"/blobs/{value.sha256}?value={life_ms}{suffix}", value.data)
+        await self._request("PUT", f"/blobs/{value.sha256}?value={life_ms}", value.data)
 
     async def _request(
         self, method: str, path: str, body: bytes | None = None, threads: ThreadPoolExecutor | None = None

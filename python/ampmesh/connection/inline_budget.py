@@ -1,55 +1,87 @@
 """Decides which long payloads of one agent travel in messages. `client/calls/inline-budget.ts` explains the rule."""
 
+import asyncio
 import math
 import time
+from collections import deque
 from dataclasses import dataclass
 
 # A larger payload travels as a blob, since a message has 256 KiB.
 INLINE_BYTES_MAX = 192 * 1024
-# In a burst, a larger payload travels as a blob too.
+# On a slow line, a larger payload of a burst is a blob too.
 PACED_BYTES_MIN = 16 * 1024
-UNDER_WAY_BYTES_MIN = 256 * 1024
+ROOM_BYTES_MIN = 256 * 1024
+SLOW_SECONDS = 0.25
+WAIT_SECONDS_MAX = 2
 ASSUMED_BYTES_PER_SECOND = 125_000
-RECENT_SECONDS = 1
+ROOM_SECONDS = 1
 
 
-@dataclass(eq=False)
-class Passage:
+@dataclass(frozen=True)
+class _UnderWay:
     size: int
     sent_at: float
     until: float
-    is_paced: bool
-    """Whether the payload should travel as a value, although a message could hold it."""
+
+
+@dataclass(frozen=True)
+class _Waiting:
+    size: int
+    until: float
+    is_inline: asyncio.Future[bool]
 
 
 class InlineBudget:
     def __init__(self) -> None:
-        self._under_way: set[Passage] = set()
-        self._moved_bytes = 0.0
-        self._moved_at = -math.inf
+        self._under_way: deque[_UnderWay] = deque()
+        self._waiting: deque[_Waiting] = deque()
+        self._room_bytes = 0
+        self._room_until = -math.inf
+        self._timer: asyncio.TimerHandle | None = None
 
-    def admit(self, size: int) -> Passage:
+    async def admit(self, size: int, left_seconds: float) -> bool:
+        """Whether the payload may travel in a message. It does not wait if that could take half its call's time."""
         now = time.monotonic()
-        self._under_way = {one for one in self._under_way if one.until > now}
+        if left_seconds < 2 * WAIT_SECONDS_MAX:
+            return self._take_room(size, now)
 
-        fits_message = size <= INLINE_BYTES_MAX
-        total = size + sum(one.size for one in self._under_way)
-        is_paced = fits_message and total > max(UNDER_WAY_BYTES_MIN, self._read_moved_bytes(now))
-        passage = Passage(size, now, now + total / ASSUMED_BYTES_PER_SECOND, is_paced)
-        if fits_message and not is_paced:
-            self._under_way.add(passage)
-        return passage
+        waiting = _Waiting(size, now + WAIT_SECONDS_MAX, asyncio.get_running_loop().create_future())
+        self._waiting.append(waiting)
+        self._review()
+        return await waiting.is_inline
 
-    def note_arrival(self, passage: Passage | None) -> None:
-        """Call it when the receiver is known to have the payload."""
-        if passage is None:
-            return
+    def note_arrivals(self, count: int, room_bytes: int) -> None:
+        for _ in range(min(count, len(self._under_way))):
+            self._under_way.popleft()
+        self._room_bytes = room_bytes
+        self._room_until = time.monotonic() + ROOM_SECONDS
+        self._review()
 
+    def _review(self) -> None:
         now = time.monotonic()
-        self._under_way.discard(passage)
-        if now - passage.sent_at <= RECENT_SECONDS:
-            self._moved_bytes = self._read_moved_bytes(now) + passage.size
-            self._moved_at = now
+        if self._timer is not None:
+            self._timer.cancel()
 
-    def _read_moved_bytes(self, now: float) -> float:
-        return self._moved_bytes * math.exp((self._moved_at - now) / RECENT_SECONDS)
+        while self._waiting:
+            first = self._waiting[0]
+            if not first.is_inline.cancelled():
+                has_room = self._take_room(first.size, now)
+                seconds = min(first.until, self._under_way[0].sent_at + SLOW_SECONDS) - now
+                if not has_room and seconds > 0:
+                    self._timer = asyncio.get_running_loop().call_later(max(0.001, seconds), self._review)
+                    return
+                first.is_inline.set_result(has_room)
+            self._waiting.popleft()
+
+    def _take_room(self, size: int, now: float) -> bool:
+        """A payload on its own always has room."""
+        while self._under_way and self._under_way[0].until <= now:
+            self._under_way.popleft()
+
+        room_bytes = self._room_bytes if now < self._room_until else ROOM_BYTES_MIN
+        total = size + sum(payload.size for payload in self._under_way)
+        if self._under_way and total > room_bytes:
+            return False
+
+        self._under_way.append(_UnderWay(size, now, now + total / ASSUMED_BYTES_PER_SECOND))
+        return True
