@@ -3,7 +3,13 @@
 import { shape as coalitionShape } from '../auction/form-coalition.ts';
 import { callShape } from '../calling/call-skills.ts';
 import { mapShape } from '../calling/map-skill.ts';
-import { claimOptions, depositOptions, queryShape, topicShape } from '../graph/shared-state.ts';
+import {
+  beliefWaitShape,
+  claimOptions,
+  depositOptions,
+  queryShape,
+  topicShape,
+} from '../graph/shared-state.ts';
 import { offerShape } from '../handlers/serve-handlers.ts';
 import { llmShape, spendShape } from '../llm/open-llm.ts';
 import { skillShape } from '../skills/define-skill.ts';
@@ -25,7 +31,7 @@ export const optionShapes = {
   llm: llmShape,
   spend: spendShape,
   claim: claimOptions,
-  belief: topicShape,
+  belief: { ...topicShape, ...beliefWaitShape },
   query: queryShape,
   deposit: depositOptions.shape,
 };

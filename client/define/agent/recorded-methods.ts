@@ -87,6 +87,8 @@ export const recordedMethods: Declarations<Self> = {
       claim: {},
       set: {},
       get: {
+        input: (subject, predicate, options) =>
+          describeArguments(subject, predicate, ...(options?.waitFor ? [options.waitFor] : [])),
         summarize: (belief) => (belief ? `${JSON.stringify(belief.value)} (${belief.status})` : 'no value'),
       },
       relate: {},

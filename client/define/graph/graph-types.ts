@@ -45,6 +45,12 @@ export interface Belief extends HeldValue {
   readonly rivals: readonly HeldValue[];
 }
 
+export interface BeliefWait {
+  readonly waitFor: 'value' | 'fact';
+  /** @default 60,000 */
+  readonly timeoutMs?: number | undefined;
+}
+
 export interface BeliefChange {
   readonly subject: string;
   /** Missing if no claim is left. */
@@ -76,8 +82,17 @@ export interface Graph {
       readonly expiresInMs?: number;
     },
   ): Promise<string>;
+  /**
+   * Waits until there is a belief, or until it is a fact.
+   * @throws AmpError AMP-1505 after `timeoutMs`
+   */
+  get(subject: string, predicate: string, options: BeliefWait): Promise<Belief>;
   /** The value that most agents hold since the last change by `set`, or `undefined` if nobody claims one. */
-  get(subject: string, predicate: string): Promise<Belief | undefined>;
+  get(
+    subject: string,
+    predicate: string,
+    options?: { readonly [Key in keyof BeliefWait]?: BeliefWait[Key] | undefined },
+  ): Promise<Belief | undefined>;
   /** Links two claims. `kind` may be your own, such as `depends-on`. Resolves with the relation's id, which `retract` takes. */
   relate(kind: string, from: string, to: string): Promise<string>;
   /** Supports or disputes the claim of another agent. */

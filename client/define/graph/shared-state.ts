@@ -7,16 +7,21 @@ import type { AmpError } from '../../../protocol/errors.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { mendTexts } from '../../../protocol/text/mend-texts.ts';
+import { delayMsMax } from '../../calls/index.ts';
 import { type Agent, senseTraces, sleep } from '../../connection/index.ts';
 import { type Known, openMemory, ownEntriesOf, setWriteWarner, toListed } from '../../graph/index.ts';
+import { signalIn } from '../../scope/index.ts';
 import { fitMin } from '../../work/index.ts';
 import type { NoteActivity } from '../agent/activity.ts';
 import { checkOptions, fail } from '../agent/options.ts';
 import { readSurely, whenUp } from '../agent/reconnect.ts';
 import { describeNextEvent, noteClaimChain } from '../events/chains.ts';
 import { readScope, type Scope } from '../handlers/handler-scope.ts';
+import { waitIn } from '../handlers/wait-in.ts';
 import { claimStatuses, type Graph, type GraphClaim, type Self, type Traces } from '../types.ts';
+import { awaitBelief } from './await-belief.ts';
 import { planReport, readBelief } from './beliefs.ts';
+import type { BeliefWait } from './graph-types.ts';
 import {
   isOwnClaim,
   OwnClaims,
@@ -62,6 +67,10 @@ const locationShape = { location: traceLocation };
 const prefixShape = { prefix: traceLocation };
 /** The limits of crdt/graph/graph-entry.ts. */
 export const topicShape = { subject: z.string().min(1).max(256), predicate: z.string().min(1).max(128) };
+export const beliefWaitShape = {
+  waitFor: z.enum(['value', 'fact']).optional(),
+  timeoutMs: z.int().positive().max(delayMsMax).optional(),
+};
 const reportTextMax = 1_000;
 export const claimOptions = {
   subject: text,
@@ -130,6 +139,32 @@ export function openGraph(
   if (!firstNodes.has(agent)) firstNodes.set(agent, agent.node);
   setWriteWarner(agent, hint);
   const hasMoved = () => agent.node !== firstNodes.get(agent);
+
+  async function get(subject: string, predicate: string, options: Partial<BeliefWait> = {}) {
+    const topic = { subject, predicate };
+    checkOptions('graph.get', topic, topicShape);
+    checkOptions('graph.get', options, beliefWaitShape);
+    const { waitFor, timeoutMs } = options;
+    if (waitFor === undefined && timeoutMs !== undefined) {
+      fail('graph.get: `timeoutMs` needs `waitFor`.', 'memory');
+    }
+
+    const running = readScope(scope);
+    const counted = await (waitFor === undefined
+      ? readBelief(agent, signal, topic)
+      : waitIn(running, 'work', () =>
+          awaitBelief(agent, signalIn(running, signal), topic, { waitFor, timeoutMs }),
+        ));
+    if (counted === undefined) return undefined;
+
+    const [first, ...rivals] = [counted, ...counted.rivals].map(
+      ({ value, status, agents, against, at, claim }) => {
+        noteIfExpiring(agent, claim);
+        return { value, status, agents, against, at, claim: toClaim(claim) };
+      },
+    );
+    return { ...first!, rivals };
+  }
 
   async function explainDiscount(id: string): Promise<void> {
     await sleep(supportMs, signal);
@@ -204,19 +239,7 @@ export function openGraph(
       );
       return checkAfterMove(id);
     },
-    async get(subject, predicate) {
-      checkOptions('graph.get', { subject, predicate }, topicShape);
-      const counted = await readBelief(agent, signal, { subject, predicate });
-      if (counted === undefined) return undefined;
-
-      const [first, ...rivals] = [counted, ...counted.rivals].map(
-        ({ value, status, agents, against, at, claim }) => {
-          noteIfExpiring(agent, claim);
-          return { value, status, agents, against, at, claim: toClaim(claim) };
-        },
-      );
-      return { ...first!, rivals };
-    },
+    get: get as Graph['get'],
     async relate(kind, from, to) {
       checkOptions('graph.relate', { kind }, { kind: z.string() });
       return memory.relate(kind, idOf(from), idOf(to));

@@ -43,7 +43,12 @@ test.each<Row>([
   ['approval', { question: 'a', options: ['b', 'c'] }, ['a', { options: ['b', 'c'] }]],
   ['graph.claim', { text: 'a', ...topic, value: 1 }, ['a', { ...topic, value: 1 }]],
   ['graph.set', { ...topic, value: null, expiresInMs: 5_000 }, ['db', 'state', null, { expiresInMs: 5_000 }]],
-  ['graph.get', topic, ['db', 'state']],
+  ['graph.get', topic, ['db', 'state', {}]],
+  [
+    'graph.get',
+    { ...topic, waitFor: 'fact', timeoutMs: 9 },
+    ['db', 'state', { waitFor: 'fact', timeoutMs: 9 }],
+  ],
   ['graph.relate', { kind: 'supports', from: 'a', to: 'b' }, ['supports', 'a', 'b']],
   ['graph.attest', { id: 'a', stance: 'dispute' }, ['a', 'dispute']],
   ['graph.retract', { id: 'a' }, ['a']],
