@@ -74,3 +74,10 @@ export function readCpuMs(pids: readonly number[], { withChildren = false } = {}
       .reduce((total, ticks) => total + Number(ticks) * tickMs, sum);
   }, 0);
 }
+
+/** All that the processes have written to sockets and files. It is 0 except on Linux. */
+export function readWrittenBytes(pids: readonly number[]): number {
+  if (process.platform !== 'linux') return 0;
+  const readOne = (pid: number) => Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
+  return pids.reduce((sum, pid) => sum + readOne(pid), 0);
+}

@@ -29,7 +29,7 @@ export async function joinNats({ isWorker, nodes: [server] }: PartyInit): Promis
       await callAll();
       await Promise.all(listWords(count).map(() => call(0)));
     },
-    vote: callAll,
+    vote: (bytes) => callAll(bytes),
     publish(bytes) {
       nats.publish('news', JSON.stringify(makeText(bytes)));
       return nats.flush();

@@ -1,13 +1,13 @@
 /** What `bench operations` asks of its parties, and what they share. */
 import type { NodeAddress } from '../../../client.ts';
 
-export type Way = 'typescript' | 'python' | 'thin' | 'http' | 'nats';
+export type Way = 'typescript' | 'python' | 'thin' | 'http' | 'nats' | 'jetstream';
 
 export interface PartyInit {
   readonly way: Way;
   /** One process has all workers, and another the requester. */
   readonly isWorker: boolean;
-  /** The requester's node, and then one for each worker. For NATS, the server. */
+  /** The requester's node, and then one for each worker. For NATS, the servers. */
   readonly nodes: readonly NodeAddress[];
 }
 
@@ -27,7 +27,12 @@ export interface Order {
 }
 
 /** Each one throws for a wrong result. */
-export type Operations = Partial<Record<Order['operation'], (size: number) => Promise<unknown>>>;
+export type Operations = Partial<
+  Record<Order['operation'], (size: number, lane: number) => Promise<unknown>>
+>;
+
+/** The operations that run at once in a busy round, each in a lane of its own. */
+export const busyLaneCount = 64;
 
 const prose = 'The pump in the north field was checked, and its valve is dry. ';
 let count = 0;

@@ -11,7 +11,7 @@ import {
   type NodeAddress,
   startAgents,
 } from '../../../client.ts';
-import { listWords, makeText, nameIn, type Operations, type PartyInit } from './orders.ts';
+import { busyLaneCount, listWords, makeText, nameIn, type Operations, type PartyInit } from './orders.ts';
 
 const named = nameIn('typescript');
 const describe = (name: string) => ({ name: named(name), description: `Does ${name} in TypeScript` });
@@ -40,7 +40,8 @@ export async function joinWithTypeScript({
   return {
     call: async (bytes) => equal(await self.call(size, makeText(bytes)), `${bytes}`),
     stream: async (count) => equal((await Array.fromAsync(self.stream(words, `${count}`))).length, count),
-    keyed: async (bytes) => equal(await self.call(tally, makeText(bytes), { key: 'k' }), `${bytes}`),
+    keyed: async (bytes, lane) =>
+      equal(await self.call(tally, makeText(bytes), { key: `k${lane}` }), `${bytes}`),
     async coalition(count) {
       const parts = Object.fromEntries(listWords(count).map((_, at) => [`p${at}`, part.with(makeText())]));
       equal((await self.formCoalition({ goal: 'Check the pumps', parts })).results.p0, '60');
@@ -52,7 +53,7 @@ export async function joinWithTypeScript({
       ),
     publish: (bytes) => self.publish(news, makeText(bytes)),
     claim: (bytes) => self.graph.claim(makeText(bytes)),
-    set: (bytes) => self.graph.set(named('pump'), 'state', makeText(bytes)),
+    set: (bytes, lane) => self.graph.set(named(`pump ${lane}`), 'state', makeText(bytes)),
     queue: async (bytes) => equal(await queue.result(await queue.add(makeText(bytes))), `${bytes}`),
   };
 }
@@ -72,12 +73,14 @@ async function startWorkers(nodes: readonly NodeAddress[]): Promise<Operations> 
   for (const [at, node] of nodes.entries()) {
     const { agent } = await start(node, {
       name: named(at),
+      concurrency: busyLaneCount,
       skills: [part.handle(measure), ...(at === 0 ? ofFirst : [])],
       topics: [news.handle(measure)],
       onBid: () => 0.9 - at / 5,
       onBallot: () => 'yes',
     });
-    if (at === 0) agent.queue<string>(named('tasks')).serve(({ value }) => measure(value));
+    if (at > 0) continue;
+    agent.queue<string>(named('tasks')).serve(({ value }) => measure(value), { concurrency: busyLaneCount });
   }
   return {};
 }
