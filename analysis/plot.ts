@@ -31,7 +31,7 @@ export interface PlotLine {
   readonly samples?: readonly PlotPoint[];
   /** Single runs, drawn as thin curves. */
   readonly traces?: readonly (readonly PlotPoint[])[];
-  /** A fitted line, drawn dashed in place of the line through the points. */
+  /** A fitted or predicted line, drawn dashed in place of the line through the points. */
   readonly fit?: readonly PlotPoint[];
 }
 
@@ -52,6 +52,8 @@ export interface PlotInit {
   readonly isLinear?: boolean;
   /** The points are not joined. */
   readonly isScatter?: boolean;
+  /** What the legend calls the dashed lines. */
+  readonly fitName?: string | undefined;
 }
 
 /** Plot widths for desktop and phone. The font size is the same in both. */
@@ -73,6 +75,7 @@ const bandsMax = 3;
 const logRatioMin = 30;
 /** The least share of a plot's width between its first and last point. */
 const axisShare = 0.62;
+const dashes = 'stroke-dasharray="6 4"';
 const legendSizes = { char: 6.6, row: 18, key: 44, margin: 12 };
 
 /** Returns a complete SVG document. More than seven lines are split into panels with equal axes. */
@@ -143,6 +146,7 @@ function placeZero(init: PlotInit): { readonly init: PlotInit; readonly zeroAt?:
     ...line,
     points: move(line.points),
     samples: move(line.samples),
+    ...(line.fit && { fit: move(line.fit) }),
   }));
   return { init: { ...init, lines }, zeroAt };
 }
@@ -219,8 +223,7 @@ function drawLine(
         `<circle cx="${n(scale.x(x) + shift + (isSpread ? 16 : 0) * (((i * 0.618) % 1) - 0.5))}" cy="${n(scale.y(y))}" r="2" fill="${colour}" opacity="0.35"/>`,
     ),
   ].join('\n');
-  const path =
-    fit === undefined ? join(points, stroke) : join(fit, `stroke="${colour}" stroke-dasharray="6 4"`);
+  const path = fit === undefined ? join(points, stroke) : join(fit, `stroke="${colour}" ${dashes}`);
   if (isCurve(line) && lines.length <= bandsMax) {
     const upper = points.map(({ x, y, high = y }) => at(x, clip(high)));
     const lower = points.map(({ x, y, low = y }) => at(x, clip(low))).reverse();
@@ -256,12 +259,16 @@ function drawClipMark(at: string, colour: string): string {
   return `<path class="clipped" d="M${at}m0-14v14m-4-5l4 5l4-5" fill="none" stroke="${colour}"/>`;
 }
 
+function drawDashes(at: string, colour: string): string {
+  return `<path class="dashed" d="M${at}m-12-7h24" stroke="${colour}" ${dashes}/>`;
+}
+
 /** Uses as many columns as the longest name allows, and wraps names that do not fit. */
-function drawLegend({ lines, isLogLog }: PlotInit, width: number): { svg: string; height: number } {
+function drawLegend({ lines, isLogLog, fitName }: PlotInit, width: number): { svg: string; height: number } {
   const { char, row, key, margin } = legendSizes;
   const available = width - 2 * margin;
   const names =
-    lines.length < 2 && lines[0]?.fit === undefined
+    lines.length < 2 && (lines[0]?.fit === undefined || fitName !== undefined)
       ? []
       : lines.map(({ name }) => wrapText(name, Math.floor((available - key) / char)));
   const entryHeight = row * Math.max(0, ...names.map(({ length }) => length));
@@ -270,14 +277,17 @@ function drawLegend({ lines, isLogLog }: PlotInit, width: number): { svg: string
   const hasMarkers = !lines.every(isCurve) || lines.length > bandsMax;
   const entries = names.map((name, i) => {
     const { stroke, mark } = styleOf(i);
+    const isJoined = fitName === undefined || lines[i]!.fit === undefined || !hasMarkers;
     const x = margin + ((i % columnCount) * available) / columnCount;
     const y = chartHeight + 8 + Math.floor(i / columnCount) * entryHeight;
     const texts = name.map((words, at) => drawText(x + 30, y + 4 + 14 * at, words));
-    return `<path d="M${n(x)},${y}h24" ${stroke}/>${hasMarkers ? mark(`${n(x + 12)},${y}`) : ''}${texts.join('')}`;
+    const sample = isJoined ? `<path d="M${n(x)},${y}h24" ${stroke}/>` : '';
+    return `${sample}${hasMarkers ? mark(`${n(x + 12)},${y}`) : ''}${texts.join('')}`;
   });
   const height = Math.ceil(names.length / columnCount) * entryHeight;
   const points = lines.flatMap((line) => line.points);
   const keys = [
+    { isUsed: fitName !== undefined, draw: drawDashes, text: fitName ?? '' },
     {
       isUsed: points.some(({ isCensored }) => isCensored),
       draw: drawArrow,

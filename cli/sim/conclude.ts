@@ -11,12 +11,14 @@ import { describeUsage, findUsage } from '../../sim/scenario/llm-responses.ts';
 import { listModes } from '../../sim/scenario/methods.ts';
 import type { OpenedResults } from '../../sim/scenario/results-folder.ts';
 import type { RunTask } from '../../sim/scenario/run-task.ts';
-import { figureOf, findMeasured, isKnown } from '../../sim/scenario/samples.ts';
+import { figureOf, findOwnMetrics, isKnown } from '../../sim/scenario/samples.ts';
 import { thresholdsAt } from '../../sim/scenario/scenario-file.ts';
 import {
+  describeCutOff,
   describePoint,
   describeSight,
   describeThreshold,
+  isCutOff,
   type Summary,
   withReleasedNames,
 } from '../../sim/scenario/summary.ts';
@@ -86,9 +88,15 @@ export function nameFailed({ record, runs, failed }: OpenedResults): void {
   }
   if (failed.length > shownMax) note(`and ${failed.length - shownMax} more.`);
   const count = failed.length === 1 ? 'One run' : `${failed.length} runs`;
-  note(
-    `${count} failed. The results of ${countOf(runs.length, 'finished run')} are kept. Repeat the command to retry the others.`,
-  );
+  const advice = failed.some(({ task }) => mayAskLlm(task))
+    ? 'If an LLM server or `callsMax` was the cause, repeat the command. An error in the code repeats with its seed.'
+    : 'The same seed fails again, so correct the cause first. The command after "again" shows the run.';
+  note(`${count} failed. The results of ${countOf(runs.length, 'finished run')} are kept. ${advice}`);
+}
+
+/** Nothing else that a run depends on changes by itself. */
+function mayAskLlm({ settings }: RunTask): boolean {
+  return 'languageModels' in settings || 'cases' in settings;
 }
 
 function renderSummary(
@@ -119,7 +127,8 @@ function renderSummary(
   const modes = listModes(runs).join(' and ');
   const verdicts = summary.thresholds.map((threshold) => {
     const verdict = `${threshold.ok ? 'met   ' : 'FAILED'} ${describeThreshold(threshold)} at ${describePoint(threshold.point)}`;
-    return `${verdict}: ${short(threshold.value)} (${describeSight(threshold)} is detectable with 80 % power)`;
+    const remark = describeCutOff(threshold) ?? `${describeSight(threshold)} is detectable with 80 % power`;
+    return `${verdict}: ${short(threshold.value)} (${remark})`;
   });
   return [
     summary.question,
@@ -135,11 +144,13 @@ function findMisses({
   record,
   runs,
 }: OpenedResults): readonly { readonly task: RunTask; readonly what: string }[] {
-  const measured = findMeasured(runs);
+  const ownMetrics = findOwnMetrics(runs);
   return runs.flatMap((run) =>
     thresholdsAt(record.about, run.task.point).flatMap((threshold) => {
       const { task } = run;
-      const value = figureOf(run, threshold.metric, measured) ?? Number.NaN;
+      if (isCutOff(run, threshold)) return [{ task, what: `the run with seed ${task.seed} was cut off` }];
+
+      const value = figureOf(run, threshold.metric, ownMetrics) ?? Number.NaN;
       const { atLeast = Number.NEGATIVE_INFINITY, atMost = Number.POSITIVE_INFINITY } = threshold;
       if (value >= atLeast && value <= atMost) return [];
       return [{ task, what: `${threshold.metric} is ${short(value)} with seed ${task.seed}` }];

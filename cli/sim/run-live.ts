@@ -15,7 +15,7 @@ import { contrastRuns, pairsMin, testContrasts } from '../../sim/scenario/compar
 import { readAliased } from '../../sim/scenario/deprecated-names.ts';
 import { type FinishedRun, planRuns, type RunTask } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
-import { type DescribedFigure, findMeasured } from '../../sim/scenario/samples.ts';
+import { type DescribedFigure, findOwnMetrics } from '../../sim/scenario/samples.ts';
 import { resolveScenario, type ScenarioFile, type Threshold } from '../../sim/scenario/scenario-file.ts';
 import { describePoint, describeThreshold, summarise } from '../../sim/scenario/summary.ts';
 import { type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
@@ -82,9 +82,9 @@ async function runBoth(
   noteProgress('the same, simulated');
   const runs = await runTasks(planRuns(file, grid, seeds), { callModel });
   const simulated = runs.map(({ result }) => result.metrics);
-  const measured = findMeasured(runs);
+  const ownMetrics = findOwnMetrics(runs);
   const isCounted = (metric: string) =>
-    !measured.has(metric) &&
+    ownMetrics.get(metric) !== 'measure' &&
     (live.some((run) => metric in run) || readAliased(peersModel.metrics, metric) === undefined);
   // What no agent counted in a run is 0; what none measured is missing, as are figures of the model and the observer.
   const zeros = Object.fromEntries(file.metrics.filter(isCounted).map((metric) => [metric, 0]));

@@ -67,6 +67,17 @@ export const peersModel: ScenarioModel = {
   run: (settings, seed, program) => runInMode(settings as PeersScenario, seed, program),
 };
 
+/** The counts from which the metrics of the standard workload follow. A user's agents may make none of them. */
+const workloadCounts = {
+  broadcastsHeard: ['broadcasts'],
+  discoveriesAnsweredShare: ['discoveries'],
+  claimsWrittenShare: ['claims', 'deposits'],
+  decisionsAlikeShare: ['votes'],
+  jobsClosed: ['jobsClosed'],
+  answers: ['answers'],
+  score: ['score'],
+};
+
 /** Runs the scenario once, in the mode that it names. */
 export function runInMode(
   scenario: PeersScenario,
@@ -344,7 +355,12 @@ function summarise(
   const { accepted, handed } = ledger.totals();
   const { counters } = world.gossip.network;
   const indexNote = noteIndex(scenario);
+  const hasOwnCode = (scenario.behaviour ?? scenario.program ?? scenario.agents) !== undefined;
+  const unrecorded = Object.entries(workloadCounts)
+    .filter(([, counts]) => hasOwnCode && !counts.some((name) => world.figures.has(name)))
+    .map(([metric]) => metric);
   return {
+    ...(unrecorded.length > 0 && { unrecorded }),
     metrics: {
       // Digests cover this name, so `deliveredShare` is stored under its released name.
       handedShare: accepted === 0 ? 1 : handed / accepted,

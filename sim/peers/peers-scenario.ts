@@ -99,11 +99,11 @@ export const knownPaths = [
 export const peersKeys: Readonly<Record<string, Field>> = {
   peers: {
     ...optional(integer(1, 1_000_000)),
-    note: 'the number of nodes, with one agent each; required unless the topology is an edge list',
+    note: 'the number of nodes, each with one agent of a `behaviour`; an edge list or `kinds` can give it instead',
   },
   mode: {
     ...optional({ type: 'text', oneOf: ['full', 'light', 'stepped'] }),
-    note: '`full` runs the real node runtime; `light` runs a behaviour without nodes, for large swarms; `stepped` runs a stepped model without delays',
+    note: '`full`, the default, runs the real node runtime; `light` runs a behaviour without nodes, for large swarms; `stepped` runs a stepped model without delays, and is its default',
   },
   until: {
     ...optional({
@@ -116,7 +116,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
         },
       ],
     }),
-    note: 'a condition that ends the run early: a name that the observer passes to `timeUntil`, or a bound such as `{ metric: reached, atLeast: 100 }`',
+    note: 'a condition that ends the run early: `finishedMs` for the end of every `onStart`, a name that the observer passes to `timeUntil`, or a bound such as `{ metric: reached, atLeast: 100 }`, which adds the metric `untilMs`',
   },
   network: networkField,
   connections: {
@@ -140,7 +140,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   },
   program: {
     ...optional(text),
-    note: 'instead of a behaviour: a file whose default export starts ordinary agents of `ampmesh/client`',
+    note: 'instead of a behaviour: a TypeScript or Python file of defined agents, which are spread over the nodes',
   },
   ...teamKeys,
   ...rulesKeys,
@@ -174,10 +174,13 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     }),
     note: 'overrides for the standard workload; each rate applies to the whole mesh',
   },
-  phases: optional({
-    type: 'map',
-    keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
-  }),
+  phases: {
+    ...optional({
+      type: 'map',
+      keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
+    }),
+    note: 'agents join during `bootMs`, plots cover `runMs`, and the final metrics are read after `settleMs`',
+  },
   faults: {
     ...optional({
       type: 'list',
@@ -185,7 +188,10 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     }),
     note: 'the faults of machines and of the network, each with an optional start and end time',
   },
-  churn: { ...churnField, note: 'nodes that crash and then restart with their stored data' },
+  churn: {
+    ...churnField,
+    note: 'a `share` of the nodes is up for `session` and down for `absence`; the agents of a `program` survive, and move to other nodes',
+  },
   movesPerSecond: { ...rate, note: 'how many times per second an agent moves to another node' },
   undeliverablePerSecond: {
     ...rate,

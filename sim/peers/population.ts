@@ -34,7 +34,7 @@ const settings: Shape = { type: 'table', of: { type: 'either', of: [number(), te
 
 export const settingsField: Field = {
   ...optional(settings),
-  note: 'overrides for the `settings` that the behaviour exports',
+  note: 'overrides for the `settings` that the agents’ code exports; parameters reach the code only this way',
 };
 
 export const populationField: Field = {

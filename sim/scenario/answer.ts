@@ -13,7 +13,7 @@ import {
   type DescribedFigure,
   describeSample,
   figureOf,
-  findMeasured,
+  findOwnMetrics,
   isKnown,
   observationsOf,
   typeOf,
@@ -40,8 +40,8 @@ export function answerStudyQuestion(about: ScenarioAbout, all: readonly Finished
   const metric = about.metrics[0] ?? '';
   const unit = unitOf(all, metric);
   const runs = observationsOf(all, metric, unit);
-  const measured = findMeasured(runs);
-  const read = (run: FinishedRun) => figureOf(run, metric, measured);
+  const ownMetrics = findOwnMetrics(runs);
+  const read = (run: FinishedRun) => figureOf(run, metric, ownMetrics);
   const values = runs.flatMap((run) => read(run) ?? []);
   if (!isKnown(runs, metric)) return '';
   const meaning = about.meanings[metric];

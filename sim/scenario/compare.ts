@@ -22,7 +22,7 @@ import {
   cellsOf,
   countCensored,
   figureOf,
-  findMeasured,
+  findOwnMetrics,
   groupByPoint,
   isKnown,
   observationsOf,
@@ -108,7 +108,7 @@ export function contrastRuns(
       `The experiments have no metric ${unknown}. ${suggestKey(unknown, [...known])}`,
     );
   }
-  const measured = findMeasured([...left, ...right]);
+  const ownMetrics = findOwnMetrics([...left, ...right]);
   return metrics.flatMap((metric) => {
     const pairedBy = [left, right].some((runs) => unitOf(runs, metric) === 'seed') ? 'seed' : 'question';
     const observe = (runs: readonly FinishedRun[]) => observationsOf(runs, metric, pairedBy);
@@ -117,7 +117,7 @@ export function contrastRuns(
       if (pairs.some(([a, b]) => questionOf(a) !== questionOf(b))) {
         throw new AmpError('AMP-1903', 'The experiments did not ask the same questions in the same order.');
       }
-      const read = (run: FinishedRun) => figureOf(run, metric, measured);
+      const read = (run: FinishedRun) => figureOf(run, metric, ownMetrics);
       const values = pairs.flatMap(([a, b]) => {
         const left = read(a);
         const right = read(b);

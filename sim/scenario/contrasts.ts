@@ -11,7 +11,7 @@ import {
   cellsOf,
   countCensored,
   figureOf,
-  findMeasured,
+  findOwnMetrics,
   groupByPoint,
   observationsOf,
   unitOf,
@@ -75,7 +75,7 @@ export function findInteractions(runs: readonly FinishedRun[], metric: string): 
 
 /** A difference of differences: the effect of `step` at two levels of another factor, on average over any further ones. */
 function contrastEffects(runs: readonly FinishedRun[], metric: string, step: Step, other: Step): Contrast {
-  const measured = findMeasured(runs);
+  const ownMetrics = findOwnMetrics(runs);
   const isAt = ({ task }: FinishedRun, { factor, from, to }: Step) =>
     [from, to].includes(task.point[factor] ?? null);
   const pairedBy = unitOf(runs, metric);
@@ -86,7 +86,7 @@ function contrastEffects(runs: readonly FinishedRun[], metric: string, step: Ste
     ({ length }) => length === pointCount,
   );
   const mean = (some: readonly FinishedRun[]) =>
-    meanOf(some.map((run) => figureOf(run, metric, measured) ?? Number.NaN));
+    meanOf(some.map((run) => figureOf(run, metric, ownMetrics) ?? Number.NaN));
   const effect = (some: readonly FinishedRun[]) =>
     mean(runsAt(some, step.factor, step.to)) - mean(runsAt(some, step.factor, step.from));
   const effectCells = (some: readonly FinishedRun[]) =>

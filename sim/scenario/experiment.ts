@@ -14,7 +14,7 @@ import { findUsage } from './llm-responses.ts';
 import { listSettings } from './methods.ts';
 import { chooseRecorded, type FormatFilm, formatRecordings } from './recordings.ts';
 import { formatReport } from './report.ts';
-import { describeExperiment, type OpenedResults, writeRecord } from './results-folder.ts';
+import { collectResults, describeExperiment, type OpenedResults, writeRecord } from './results-folder.ts';
 import { RunStore } from './run-store.ts';
 import { type FailedRun, type FinishedRun, planRuns } from './run-task.ts';
 import { type RunnerInit, runTasks } from './runner.ts';
@@ -84,7 +84,11 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     store: new RunStore(folder),
     failed: (run) => failed.push(run),
   });
-  const results = { record, runs, failed: failed.sort((a, b) => a.task.index - b.task.index) };
+  const results = collectResults(
+    record,
+    runs,
+    failed.sort((a, b) => a.task.index - b.task.index),
+  );
   if (runs.length === 0 || runs.length + failed.length < tasks.length) {
     return { results, newCallIds, summary: undefined };
   }

@@ -31,7 +31,7 @@ export const networkField: Field = {
     },
   },
   defaults: { latency: { kind: 'uniform', minMs: 10, maxMs: 150 } },
-  note: 'the links between peers (default: 10 to 150 ms, no loss)',
+  note: 'the links between peers (default: 10 to 150 ms, no loss); lost packets are sent again',
 };
 
 export const faultTimes = { fromMs: optional(number(0)), untilMs: optional(number(0)) };

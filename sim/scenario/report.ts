@@ -17,6 +17,7 @@ import type { FinishedRun } from './run-task.ts';
 import { groupByPoint, isKnown } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import {
+  describeCutOff,
   describePoint,
   describeSight,
   describeThreshold,
@@ -148,12 +149,12 @@ function formatThresholds(summary: Summary): string {
       same.reduce((worst, result) => (sightOf(result) > sightOf(worst) ? result : worst)),
     );
     return [
-      ...failed.map(({ point, value }) => [
+      ...failed.map((result) => [
         name,
-        describePoint(point),
-        showNumber(value),
+        describePoint(result.point),
+        showNumber(result.value),
         '<strong>fail</strong>',
-        sight,
+        describeCutOff(result) ?? sight,
       ]),
       ...(met.length === 0 ? [] : [[name, where, range, 'pass', sight]]),
     ];

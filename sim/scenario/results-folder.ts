@@ -2,6 +2,7 @@
  * The description stored in an experiment's folder. It suffices to report, merge and compare results even if the
  * scenario file has changed or is gone.
  */
+
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readProjectVersion } from '../../node/package-info.ts';
@@ -9,6 +10,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { openScenario } from './built-in.ts';
 import { RunStore, resultFormat } from './run-store.ts';
 import { type FailedRun, type FinishedRun, keyOf, planRuns, type RunTask } from './run-task.ts';
+import { describeOwnMetrics } from './samples.ts';
 import { resolveScenario, type ScenarioAbout, type ScenarioFile } from './scenario-file.ts';
 import type { Summary } from './summary.ts';
 import { expandGrid, parseSeeds } from './sweep.ts';
@@ -51,12 +53,21 @@ export function describeExperiment(
 ): ExperimentRecord {
   const { name, question, source, model, parameters, thresholds, metrics, meanings, labels, types, plots } =
     file;
+  const { unusedParameters, hasDefaultMetrics, builtInMeanings } = file;
   const about = { name, question, source, model: { name: model.name }, meanings, labels, types, plots };
   return {
     format: resultFormat,
     ...how,
     version: readProjectVersion(),
-    about: { ...about, parameters, unusedParameters: file.unusedParameters, thresholds, metrics },
+    about: {
+      ...about,
+      parameters,
+      unusedParameters,
+      thresholds,
+      metrics,
+      hasDefaultMetrics,
+      builtInMeanings,
+    },
     settings: resolveDefaults(file, tasks),
     runs: tasks.map(({ key }) => key),
   };
@@ -114,7 +125,15 @@ export function openResults(folder: string): OpenedResults {
     const todo = failed.length === 0 ? undefined : 'Fix the error, and run the experiment again.';
     throw new AmpError('AMP-1903', what, { missing, failed: failed.length }, undefined, todo);
   }
-  return { record: whole, runs, failed };
+  return collectResults(whole, runs, failed);
+}
+
+export function collectResults(
+  record: ExperimentRecord,
+  runs: readonly FinishedRun[],
+  failed: readonly FailedRun[],
+): OpenedResults {
+  return { record: { ...record, about: describeOwnMetrics(record.about, runs) }, runs, failed };
 }
 
 /**

@@ -1,4 +1,7 @@
 /** A worker thread that executes runs one at a time and is terminated if an agent hangs. */
+import { getCompileCacheDir } from 'node:module';
+import { dirname } from 'node:path';
+import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import { createPulse, findHang } from '../behaviour/index.ts';
 import type { SimModelService } from '../llm/index.ts';
@@ -90,11 +93,21 @@ export class RunThread {
     this.#pulse = createPulse();
     const file = import.meta.url.endsWith('.ts') ? './run-worker.ts' : './run-worker.js';
     const line = this.#service?.openLine();
+    // The command starts with a node's small young generation, and that flag overrides `resourceLimits`. If V8 ignores
+    // this change, runs are only slower.
+    setFlagsFromString('--max-semi-space-size=64 --min-semi-space-size=32');
     return new Worker(new URL(file, import.meta.url), {
+      env: { ...process.env, ...inheritCompileCache() },
       workerData: { ...this.#pulse, ...(line === undefined ? {} : { line }) },
       transferList: line === undefined ? [] : [line.port],
     });
   }
+}
+
+/** A thread uses the compile cache only if its environment names the folder above that of this Node.js version. */
+function inheritCompileCache(): NodeJS.ProcessEnv {
+  const folder = getCompileCacheDir();
+  return folder === undefined ? {} : { NODE_COMPILE_CACHE: dirname(folder) };
 }
 
 function describeLoss(error: Error): string {

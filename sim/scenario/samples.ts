@@ -67,9 +67,9 @@ export function cellsOf(observations: readonly FinishedRun[], metric: string): r
 
 /** Returns a function that gives a metric's values in a subset of the runs. */
 export function sampleReader(runs: readonly FinishedRun[], metric: string, unit = unitOf(runs, metric)) {
-  const measured = findMeasured(runs);
+  const ownMetrics = findOwnMetrics(runs);
   return (some: readonly FinishedRun[]): readonly number[] =>
-    observationsOf(some, metric, unit).flatMap((run) => figureOf(run, metric, measured) ?? []);
+    observationsOf(some, metric, unit).flatMap((run) => figureOf(run, metric, ownMetrics) ?? []);
 }
 
 /**
@@ -129,21 +129,44 @@ export function describeSample(
   };
 }
 
-/** The metrics that agents measure, in any of the runs. */
-export function findMeasured(runs: readonly FinishedRun[]): ReadonlySet<string> {
-  const figures = runs.flatMap(({ result }) => Object.entries(result.agentFigures ?? {}));
-  return new Set(figures.flatMap(([name, { kind }]) => (kind === 'measure' ? [name] : [])));
+/** The kind of each metric that the agents have recorded in any of the runs. */
+export type OwnMetrics = ReadonlyMap<string, AgentFigure['kind']>;
+
+export function findOwnMetrics(runs: readonly FinishedRun[]): OwnMetrics {
+  const own = new Map<string, AgentFigure['kind']>();
+  for (const [name, { kind }] of runs.flatMap(({ result }) => Object.entries(result.agentFigures ?? {}))) {
+    if (own.get(name) !== 'measure') own.set(name, kind);
+  }
+  return own;
 }
 
 /** A run's value of a metric. A count that no agent incremented is 0; a measurement that none took is `undefined`. */
-export function figureOf(
-  { result }: FinishedRun,
-  metric: string,
-  measured: ReadonlySet<string>,
-): number | undefined {
-  if (result.agentFigures === undefined) return readAliased(result.metrics, metric);
-  const value = metric === 'deliveredShare' ? readAliased(result.metrics, metric) : result.metrics[metric];
-  return measured.has(metric) ? value : (value ?? 0);
+export function figureOf(run: FinishedRun, metric: string, own: OwnMetrics): number | undefined {
+  const value = readRecorded(run, metric, own);
+  const { agentFigures, unrecorded } = run.result;
+  if (value !== undefined || agentFigures === undefined) return value;
+
+  const isCount = own.has(metric) ? own.get(metric) === 'count' : !unrecorded?.includes(metric);
+  return isCount ? 0 : undefined;
+}
+
+/** If agents use the name of a built-in metric in any run, the built-in one stands in for it in none. */
+export function readRecorded({ result }: FinishedRun, metric: string, own?: OwnMetrics): number | undefined {
+  const { metrics, agentFigures, unrecorded } = result;
+  if (agentFigures === undefined) return readAliased(metrics, metric);
+
+  const isShadowed = own?.has(metric) && !Object.hasOwn(agentFigures, metric);
+  if (isShadowed || unrecorded?.includes(metric)) return undefined;
+  return metric === 'deliveredShare' ? readAliased(metrics, metric) : metrics[metric];
+}
+
+/** Removes the built-in description from each metric whose name the agents use for their own. */
+export function describeOwnMetrics(about: ScenarioAbout, runs: readonly FinishedRun[]): ScenarioAbout {
+  const own = findOwnMetrics(runs);
+  const kept = Object.entries(about.meanings).filter(
+    ([name]) => !own.has(name) || !about.builtInMeanings?.includes(name),
+  );
+  return { ...about, meanings: Object.fromEntries(kept) };
 }
 
 export function countCensored(runs: readonly FinishedRun[], metric: string): number {
@@ -151,7 +174,7 @@ export function countCensored(runs: readonly FinishedRun[], metric: string): num
 }
 
 export function isKnown(runs: readonly FinishedRun[], metric: string): boolean {
-  return runs.some((run) => figureOf(run, metric, new Set([metric])) !== undefined);
+  return runs.some((run) => readRecorded(run, metric) !== undefined);
 }
 
 export function groupByPoint(runs: readonly FinishedRun[]): readonly (readonly FinishedRun[])[] {

@@ -2,8 +2,10 @@
  * Loads and validates a scenario file, with the files that it extends and its parameters. Every error names the file,
  * line and column, and suggests a fix.
  */
+
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
+import { commonKeys } from './common-keys.ts';
 import { addReleasedNames, readAliased, resolveKeys, resolveName, resolveTree } from './deprecated-names.ts';
 import {
   type Located,
@@ -18,7 +20,7 @@ import {
   toPlain,
 } from './located.ts';
 import type { Fail, ScenarioModel } from './model.ts';
-import { checkShape, type Field, integer, number, optional, required, type Shape, text } from './shape.ts';
+import { checkShape, type Field, text } from './shape.ts';
 import { type Point, parseValues } from './sweep.ts';
 
 /** The scenario metadata stored with results, so that they can be read without the scenario file. */
@@ -34,10 +36,14 @@ export interface ScenarioAbout {
   readonly unusedParameters?: readonly string[] | undefined;
   readonly thresholds: readonly Threshold[];
   readonly metrics: readonly string[];
+  /** Set if the scenario lists no metrics, and so has those of its model. */
+  readonly hasDefaultMetrics?: boolean | undefined;
   /** Axis titles for parameters, with units. Older results have none. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Each metric's description and unit. */
   readonly meanings: Readonly<Record<string, string>>;
+  /** The metrics whose description comes from the model, and not from the scenario. */
+  readonly builtInMeanings?: readonly string[] | undefined;
   /** The types that the scenario declares. The types of other metrics are inferred. */
   readonly types?: Readonly<Record<string, MetricType>> | undefined;
   readonly plots?: readonly PlotRequest[] | undefined;
@@ -54,6 +60,8 @@ export interface PlotRequest {
   readonly y: string;
   /** `log-log` also fits a power law. */
   readonly scale?: 'linear' | 'log-log';
+  /** A metric that holds the predicted value of `y`. It is drawn dashed, in place of the line through the means. */
+  readonly theory?: string;
 }
 
 /** A scenario before parameter substitution. This is enough to list it and to expand its grid. */
@@ -84,69 +92,6 @@ export interface LoadInit {
 
 /** The maximum length of a chain of `extends`. */
 const extendsDepthMax = 10;
-
-const scalarShape: Shape = { type: 'either', of: [number(), text, { type: 'boolean' }] };
-
-const commonKeys: Readonly<Record<string, Field>> = {
-  name: required({ type: 'text', pattern: /^[a-z0-9][a-z0-9-]{0,63}$/, example: 'gossip-propagation' }),
-  question: required(text),
-  extends: optional(text),
-  /** Where a replicated result comes from. */
-  source: optional(text),
-  model: required(text),
-  parameters: optional({ type: 'table', of: scalarShape }),
-  sweep: optional({ type: 'table', of: { type: 'either', of: [{ type: 'list', of: scalarShape }, text] } }),
-  /** Display names of parameters: `{ loss: share of packets lost }`. */
-  labels: optional({ type: 'table', of: text }),
-  seeds: optional({ type: 'either', of: [text, integer(0)] }),
-  /** A list of metric names, or a map from names to descriptions. */
-  metrics: optional({
-    type: 'either',
-    of: [
-      { type: 'list', of: text },
-      {
-        type: 'table',
-        of: {
-          type: 'either',
-          of: [
-            text,
-            {
-              type: 'map',
-              keys: {
-                type: required({ type: 'text', oneOf: ['binary', 'share', 'number'] }),
-                label: optional(text),
-              },
-            },
-          ],
-        },
-      },
-    ],
-  }),
-  plots: optional({
-    type: 'list',
-    of: {
-      type: 'map',
-      keys: {
-        x: optional(text),
-        y: required(text),
-        scale: optional({ type: 'text', oneOf: ['linear', 'log-log'] }),
-      },
-    },
-  }),
-  thresholds: optional({
-    type: 'list',
-    of: {
-      type: 'map',
-      keys: {
-        metric: required(text),
-        statistic: optional({ type: 'text', oneOf: ['mean', 'min', 'max', 'median'] }),
-        atLeast: optional(number()),
-        atMost: optional(number()),
-        where: optional({ type: 'table', of: scalarShape }),
-      },
-    },
-  }),
-};
 
 /**
  * Read a scenario and whatever it extends, and check it with its default parameters.
@@ -186,6 +131,8 @@ export function loadScenario(path: string, init: LoadInit): ScenarioFile {
     sweep: Object.fromEntries(Object.entries(sweep).map(([key, values]) => [key, parseValues(values)])),
     seeds: String(plainOf('seeds') ?? '1..5'),
     metrics: named !== undefined && isList(named) ? named : Object.keys(named ?? extra ?? model.metrics),
+    hasDefaultMetrics: named === undefined,
+    builtInMeanings: Object.keys(model.metrics).filter((name) => !Object.hasOwn(own, name)),
     meanings: { ...addReleasedNames(model.metrics), ...extra, ...own },
     ...(types.length > 0 && { types: Object.fromEntries(types) }),
     plots: plainOf('plots') as readonly PlotRequest[] | undefined,
@@ -363,6 +310,16 @@ function checkNames(file: ScenarioFile, metrics: readonly string[], hasOwnMetric
     [...file.metrics, ...Object.keys(file.parameters), ...('peers' in file.model.keys ? ['peers'] : [])],
     'parameter or metric',
   );
+  const theories = plots.map(({ y, theory }) => theory ?? y);
+  if (!hasOwnMetrics) checkAll('plots', theories, metrics, 'metric');
+  if (plots.some(({ x, theory }) => x === undefined && theory !== undefined)) {
+    const { at } = file.tree.entries.get('plots')!.node;
+    throw scenarioError(
+      at,
+      'a plot with `theory` has no `x`',
+      'Name the parameter that the theory depends on.',
+    );
+  }
   const wanted = file.thresholds.map((threshold) => threshold.metric);
   if (!hasOwnMetrics) checkAll('thresholds', wanted, metrics, 'metric');
   const thresholds = file.tree.entries.get('thresholds')?.node;

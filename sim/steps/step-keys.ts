@@ -48,34 +48,58 @@ const kindsMax = 256;
 const wrap = optional({ type: 'boolean' });
 
 export const stepKeys: Readonly<Record<string, Field>> = {
-  steps: { ...optional(integer(1, 10_000_000)), note: 'the length of a run of a stepped model' },
-  activation: optional({ type: 'text', oneOf: ['random', 'simultaneous', 'sequential'] }),
-  kinds: optional({ type: 'table', of: integer(0, 1_000_000) }),
-  stages: optional({
-    type: 'list',
-    of: { type: 'text', pattern: /^[\w-]+(\.\w+)?$/, example: 'sheep.move' },
-  }),
-  rows: optional({
-    type: 'map',
-    keys: { every: optional(integer(1)), columns: optional({ type: 'list', of: text }) },
-  }),
-  stepMs: optional(integer(1, 3_600_000)),
-  space: optional({
-    type: 'cases',
-    cases: {
-      grid: {
-        width: required(integer(1, cellsMax)),
-        height: required(integer(1, cellsMax)),
-        wrap,
-        neighbourhood: optional({ type: 'text', oneOf: ['moore', 'von-neumann'] }),
+  steps: {
+    ...optional(integer(1, 10_000_000)),
+    note: 'instead of `phases`: the length of a run of a stepped model',
+  },
+  activation: {
+    ...optional({ type: 'text', oneOf: ['random', 'simultaneous', 'sequential'] }),
+    note: 'the order of turns within a step',
+  },
+  kinds: {
+    ...optional({ type: 'table', of: integer(0, 1_000_000) }),
+    note: 'instead of `peers`: the number of agents of each kind, such as `{ sheep: 90, wolf: 10 }`',
+  },
+  stages: {
+    ...optional({
+      type: 'list',
+      of: { type: 'text', pattern: /^[\w-]+(\.\w+)?$/, example: 'sheep.move' },
+    }),
+    note: 'the parts of a step, each with its own turns',
+  },
+  rows: {
+    ...optional({
+      type: 'map',
+      keys: { every: optional(integer(1)), columns: optional({ type: 'list', of: text }) },
+    }),
+    note: 'writes `agents.csv`, with properties or metrics of each agent',
+  },
+  stepMs: {
+    ...optional(integer(1, 3_600_000)),
+    note: 'the virtual duration of a step in the light and the full mode; the default is 1,000',
+  },
+  space: {
+    ...optional({
+      type: 'cases',
+      cases: {
+        grid: {
+          width: required(integer(1, cellsMax)),
+          height: required(integer(1, cellsMax)),
+          wrap,
+          neighbourhood: optional({ type: 'text', oneOf: ['moore', 'von-neumann'] }),
+        },
+        continuous: { width: required(number(1, 1e9)), height: required(number(1, 1e9)), wrap },
       },
-      continuous: { width: required(number(1, 1e9)), height: required(number(1, 1e9)), wrap },
-    },
-  }),
-  fields: optional({
-    type: 'table',
-    of: { type: 'map', keys: { decay: optional(share), diffusion: optional(share) } },
-  }),
+    }),
+    note: 'a grid or a continuous space in which the agents have positions',
+  },
+  fields: {
+    ...optional({
+      type: 'table',
+      of: { type: 'map', keys: { decay: optional(share), diffusion: optional(share) } },
+    }),
+    note: 'named numbers in each cell of the space, which can spread and decay',
+  },
 };
 
 /** Keys of the `peers` model that have no meaning in a stepped model. */
