@@ -10,6 +10,7 @@
  */
 
 export { type LlmSettings, openLlm } from '../apps/llm/agent-file/open-llm.ts';
+export { type BatchScores, judgeBatches, type ScoreBatchesInit, scoreBatches } from '../apps/scores/index.ts';
 export { attachmentReader } from '../apps/sources/attachment-reader.ts';
 export type { CertifiedVoter } from '../protocol/decisions/index.ts';
 export type { NodeSettings } from './settings.ts';

@@ -5,8 +5,11 @@
  *   for await (const { input, place } of readInputs('tickets.parquet', skill, { onNote })) use(input);
  *   await writeResults('teams.xlsx', runs.results(id));
  */
+
+export { convertCell } from './convert-cell.ts';
 export type { DataFormat } from './dataset.ts';
 export { formatOf, openDataset } from './open-dataset.ts';
-export { checkValue, isRecord, openFields } from './open-fields.ts';
+export { isRecord } from './open-fields.ts';
 export { type ReadInput, type ReadInputsInit, readInputs } from './read-inputs.ts';
+export { readRecords } from './read-records.ts';
 export { checkResultsFile, writeResults } from './write-results.ts';

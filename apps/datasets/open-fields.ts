@@ -14,6 +14,7 @@ export function openFields({ name: file, columns }: Dataset) {
 
   /** Marks a table's column as used. Returns `false` if there is none. */
   function use(name: string, path: readonly string[] = [], fullName = name): boolean {
+    if (places.has(fullName)) return true;
     const [at, second] = findColumns(columns ?? [], name);
     if (second !== undefined) refuse(`${file} has several columns "${name}".`);
     if (at === undefined) return false;
@@ -32,7 +33,7 @@ export function openFields({ name: file, columns }: Dataset) {
       return lookUp(value, isWhole ? [name] : [first, ...path]);
     }
 
-    if (!places.has(name) && !use(name) && !use(first, path, name)) {
+    if (!use(name) && !use(first, path, name)) {
       refuse(`${file} has no column "${name}".`, `Its columns are: ${columns.join(', ')}.`);
     }
     const place = places.get(name)!;

@@ -4,6 +4,7 @@ import {
   checkOptions,
   fetchRunUsage,
   isPassing,
+  openUntypedCaller,
   QueueLink,
   type SkillContract,
   sleep,
@@ -55,6 +56,8 @@ export interface Runs {
   results(batch: string, init?: ListInputsInit): AsyncIterable<BatchInput>;
   /** @internal The stored reply of a durable call, once it has ended. */
   readReply(call: string): Promise<string>;
+  /** @internal */
+  findSkill(name: string): Promise<SkillContract>;
   compare(first: string, second: string): Promise<BatchComparison>;
   /** A batch keeps its results, a workflow and a durable call undo their steps, and a schedule is removed. Resolves with the run as it was. */
   cancel(run: string): Promise<RunSummary>;
@@ -159,6 +162,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
       const run = await finder.show(said, ['call']);
       return (await queueOf(run).result(run.id)) as string;
     },
+    findSkill: (name) => openUntypedCaller(agent, { hint: () => undefined }).find(name),
     compare: (first, second) => compareBatches(results(first), results(second)),
 
     async cancel(said) {

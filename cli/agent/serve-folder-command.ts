@@ -55,10 +55,10 @@ async function serveFolder(folder: string, flags: ServeFlags): Promise<void> {
 
 async function startProposals(folder: string, flags: ServeFlags) {
   const { proposeSpecialists } = await import('../specialists/propose-specialists.ts');
-  const { readCases } = await import('../eval/cases.ts');
+  const { readCases } = await import('../../apps/scores/index.ts');
   const { readSpanMs } = await import('../jobs/as-person.ts');
 
-  const cases = flags.cases === undefined ? [] : readCases(flags.cases);
+  const cases = flags.cases === undefined ? [] : await readCases(flags.cases, note);
   const unusedMs = Math.max(1_000, readSpanMs('--unused', flags.unused)!);
   return proposeSpecialists({ folder, nodes: findNodes(flags, 'agent'), cases, unusedMs, note });
 }

@@ -1,19 +1,20 @@
 /** `ampmesh eval`: compares one LLM call, a vote and a team on questions with known answers. */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { resolveModel, toDirectChoice } from '../../apps/llm/agent-file/local-model.ts';
 import { listModels, readAgentFile, readModelKey } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
+import { readCases } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
-import { listOwnerFolders, readCases } from '../eval/cases.ts';
 import { openRecording } from '../eval/recorded-model.ts';
 import { plotEval, runEval, type StrategySummary, summariseEval } from '../eval/run-eval.ts';
+import { tabulateScores } from '../eval/score-table.ts';
 import { exitCodes } from '../terminal/exit.ts';
-import { json, note, print, table } from '../terminal/screen.ts';
+import { json, note, print } from '../terminal/screen.ts';
 
 interface EvalFlags {
   readonly model?: string;
@@ -41,7 +42,7 @@ export function addEvalCommand(program: Command): void {
   ampmesh eval ./hotpot --agent writer.yaml --limit 20 --record calls.jsonl
 
 CASES is a YAML list of { ask, expect, avoid, answers, facts, attach }, a JSON Lines file of { question, answers, sources },
-or a folder with questions.jsonl. An answer is right when its first 300 characters contain what is expected.
+a folder with questions.jsonl, or a table with the columns text and label. A reply is right if its final answer is.
 Strategies: one (a plain call), facts (a plain call with all facts), vote:N (N agents vote), team:N (N agents; each fact
 is known to one of them), owners (an agent for each folder beside the cases), owner:N (only the N-th).
 Each strategy is compared with the first one.
@@ -81,12 +82,11 @@ async function evaluate(path: string, flags: EvalFlags): Promise<void> {
   if (!Number.isInteger(limit) || limit < 1) {
     throw new AmpError('AMP-1502', '--limit must be a whole number above zero.');
   }
-  const cases = readCases(path)
-    .slice(0, limit)
-    .map((example) => ({
-      ...example,
-      ask: flags.append === undefined ? example.ask : `${example.ask} ${flags.append}`,
-    }));
+  const cases = (await readCases(path, note)).slice(0, limit).map((example) => ({
+    ...example,
+    ask: flags.append === undefined ? example.ask : `${example.ask} ${flags.append}`,
+  }));
+  if (cases.length === 0) throw new AmpError('AMP-1502', `${path} has no cases.`);
   const strategies =
     flags.strategy ?? (cases.some(({ facts }) => facts.length > 0) ? 'facts,one,team' : 'one,team');
   const choice = await chooseModel(flags);
@@ -141,31 +141,22 @@ async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) 
 }
 
 function tabulate(summaries: readonly StrategySummary[]) {
-  const percent = (share: number) => Math.round(share * 100);
-  const rows = summaries.map((summary, at) => [
-    summary.strategy,
-    `${summary.right}/${summary.questions}`,
-    `${percent(summary.accuracy)} % (${percent(summary.interval.low)} to ${percent(summary.interval.high)})`,
-    at === 0
-      ? ''
-      : `${percent(summary.difference.mean)} (${percent(summary.difference.low)} to ${percent(summary.difference.high)})`,
-    summary.tokens.toFixed(0),
-    `${summary.calls.toFixed(1)} (${summary.callsMax})`,
-    `${(summary.latencyMs / 1_000).toFixed(1)} s`,
-    String(summary.notComplete),
-  ]);
-  const paired = `points vs ${summaries[0]!.strategy}`;
-  return table(
-    [
-      'strategy',
-      'right',
-      'accuracy (95 % interval)',
-      paired,
-      'tokens',
-      'calls (most)',
-      'median time',
-      'not complete',
-    ],
-    rows,
+  return tabulateScores('strategy', summaries, ({ tokens, calls, callsMax, latencyMs, notComplete }) => ({
+    tokens: tokens.toFixed(0),
+    'calls (most)': `${calls.toFixed(1)} (${callsMax})`,
+    'median time': `${(latencyMs / 1_000).toFixed(1)} s`,
+    'not complete': notComplete,
+  }));
+}
+
+/** The folders `owner-*` beside the cases, in the order of their numbers. Without any, every folder there counts. */
+function listOwnerFolders(path: string): readonly string[] {
+  const folder = statSync(path).isDirectory() ? path : dirname(path);
+  const all = readdirSync(folder, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && !/^(\.|ampmesh-eval$)/.test(entry.name),
   );
+  const owners = all.filter(({ name }) => name.startsWith('owner-'));
+  return (owners.length > 0 ? owners : all)
+    .map(({ name }) => resolve(folder, name))
+    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }

@@ -4,22 +4,19 @@ import type { Command } from 'commander';
 import { rateAnswer, readAgentKey } from '../../client.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { countOf } from '../../protocol/formatting/count-of.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import { nameRatedAgent } from '../../protocol/selection/describe-records.ts';
 import type { SkillRecord } from '../../protocol/selection/index.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { addFeedback } from '../answer-cache/own-feedback.ts';
-import { type AgentFlags, asAgent, findMembers } from '../connect/as-agent.ts';
+import { type AgentFlags, asAgent } from '../connect/as-agent.ts';
 import { findNodes } from '../connect/find-nodes.ts';
 import { callAsOperator } from '../connect/operator-calls.ts';
-import { readCases } from '../eval/cases.ts';
-import { judgeTrial, scoreCase } from '../eval/trial.ts';
-import type { TrialFlags } from '../eval/trial-of-all.ts';
+import type { TrialFlags } from '../eval/run-trial.ts';
 import { addNodeFlags } from '../flags/node-flags.ts';
 import { splitLabels } from '../labels/split-labels.ts';
-import { json, note, print } from '../terminal/screen.ts';
+import { json, print } from '../terminal/screen.ts';
 
 export function addRateCommands(program: Command): void {
   addNodeFlags(
@@ -72,7 +69,7 @@ cases.yaml is a list; a good answer contains the words in "expect" and none of t
     )
     .requiredOption(
       '--cases <file>',
-      'the questions and their right answers, as YAML, JSON Lines, or CSV with the columns "text" and "label"',
+      'the questions and their right answers, as YAML, JSON Lines, or a table with the columns "text" and "label"',
     )
     .option(
       '--learn',
@@ -89,14 +86,13 @@ cases.yaml is a list; a good answer contains the words in "expect" and none of t
       splitLabels,
     )
     .action(async (first: string | undefined, second: string | undefined, flags: TrialFlags) => {
-      if (first === undefined) return (await import('../eval/trial-of-all.ts')).runTrialOfAll(flags);
-      if (second === undefined || (flags.agent ?? flags.question ?? flags.options) !== undefined) {
+      if (first !== undefined && (second === undefined || second === first || flags.agent !== undefined)) {
         throw new AmpError(
           'AMP-1502',
-          'Name two agents to compare, without --agent, --question or --options. To score any number of agents, name none, or use --agent.',
+          'Name two agents to compare, or none. For any other number, use --agent.',
         );
       }
-      return runTrial(first, second, flags);
+      return (await import('../eval/run-trial.ts')).runTrial(second ? [first!, second] : [], flags);
     });
 }
 
@@ -187,50 +183,4 @@ async function rate(given: string | undefined, flags: RateFlags): Promise<void> 
       );
     }
   });
-}
-
-async function runTrial(
-  first: string,
-  second: string,
-  flags: AgentFlags & { readonly cases: string },
-): Promise<void> {
-  const cases = readCases(flags.cases);
-  const names = [first, second] as const;
-  const pairs: [number, number][] = [];
-  let failureCount = 0;
-  await asAgent(flags, undefined, async (agent) => {
-    const sides = await Promise.all(names.map((name) => findMembers(agent, [name])));
-    for (const example of cases) {
-      const score = (side: 0 | 1) =>
-        scoreCase(agent, sides[side]!, example, (problem) => {
-          failureCount += 1;
-          note(`${names[side]}: ${problem}`);
-        });
-      const pair = await Promise.all([score(0), score(1)]);
-      pairs.push(pair);
-      note(
-        `${pairs.length}/${cases.length}  ${first} ${pair[0].toFixed(2)}  ${second} ${pair[1].toFixed(2)}  ${example.ask.slice(0, 80)}`,
-      );
-    }
-  });
-  if (failureCount === 2 * cases.length) {
-    throw new AmpError(
-      'AMP-1407',
-      `Neither ${first} nor ${second} answered a case, so nothing was compared.`,
-    );
-  }
-  const { better, ...figures } = judgeTrial(pairs);
-  if (flags.json === true) {
-    return print(
-      json({ agents: names, scores: pairs, ...figures, better: better === undefined ? null : names[better] }),
-    );
-  }
-  const { means, wins, interval } = figures;
-  print(
-    `Mean score: ${first} ${means[0].toFixed(2)}, ${second} ${means[1].toFixed(2)}.`,
-    `The scores differ in ${wins[0] + wins[1]} of ${countOf(cases.length, 'case')}; ${second} wins ${wins[1]} of these (95 % interval: ${Math.round(interval.low * 100)} to ${Math.round(interval.high * 100)} %).`,
-    better === undefined
-      ? 'No clear difference. A verdict needs at least six cases in which the scores differ.'
-      : `${names[better]} is better.`,
-  );
 }

@@ -1,5 +1,5 @@
 /** `ampmesh run`: stored work of every kind. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { addNodeFlags } from '../flags/node-flags.ts';
 
 const load = () => import('../runs/run-commands.ts');
@@ -9,6 +9,7 @@ const examples = `Examples:
   ampmesh run show night                    its progress, failures and bill
   ampmesh run show night --input 137        one input's result, steps and bill
   ampmesh run show night night-staging      the changed outputs, and both bills
+  ampmesh run show old new --expect label   which batch is right more often
   ampmesh run retry night --budget cost=40
   ampmesh run result night --out results.csv
 
@@ -30,10 +31,24 @@ export function addRunCommand(program: Command): void {
   add('list', 'list the runs of the last seven days, and the schedules of batches').action(async (flags) =>
     (await load()).listRuns(flags),
   );
-  add('show <run> [other]', 'show the steps, failures and bill of a run, or compare two batches')
+  add('show <run...>', 'show the steps, failures and bill of a run, or compare and score batches')
     .option('--input <number>', 'show this input of a batch. The first is 1')
     .option('--full', 'do not shorten results, and list every changed output')
-    .action(async (run, other, flags) => (await load()).showRun(run, other, flags));
+    .optionsGroup('Scores:')
+    .addOption(
+      new Option('--expect <column>', 'the kept column that has the right answers').conflicts('input'),
+    )
+    .option('--field <name>', 'the field of the output to score (default: that of --expect, or the only one)')
+    .option('--by <column>', 'the kept column that identifies a case (default: equal inputs are one case)')
+    .option('--min <share>', 'exit with 99 if the accuracy of the last batch is lower, such as 0.8')
+    .addOption(
+      new Option('--judge <skill>', 'let this skill score each result, in a new batch').conflicts('input'),
+    )
+    .option('--budget <limits>', 'for the batch of the judge, such as cost=2')
+    .addOption(
+      new Option('--verdicts <run>', 'use an earlier batch of a judge').conflicts(['judge', 'input']),
+    )
+    .action(async (runs, flags) => (await load()).showRun(runs, flags));
   add('follow <run>', 'show the progress of a run until it ends')
     .option(...out)
     .action(async (run, flags) => (await load()).followRun(run, flags));

@@ -1,9 +1,8 @@
 /** Runs every case through every strategy, and compares each strategy with the first, paired by question. */
 
-import { type EvalCase, isRight, scoreReply } from '../../analysis/cases.ts';
-import { comparePairs, wilsonInterval } from '../../analysis/intervals.ts';
 import { drawPlot } from '../../analysis/plot.ts';
-import { meanOf, quantileOf } from '../../analysis/statistics.ts';
+import { meanOf, medianOf } from '../../analysis/statistics.ts';
+import { compareScores, type EvalCase, isRight } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Recording } from './recorded-model.ts';
 import { type ModelFor, readStrategy } from './strategies.ts';
@@ -44,26 +43,24 @@ export async function runEval({
   for (const [strategy, start] of strategies.map((name) => [name, readStrategy(name, owners)] as const)) {
     const running = await start(modelFor);
     try {
-      for (const [at, one] of cases.entries()) {
+      for (const [at, evalCase] of cases.entries()) {
         const before = { ...used, atMs: Date.now() };
-        const { text, end = 'complete' } = await running.answer(one).catch((error: unknown) => {
+        const { text, end } = await running.answer(evalCase).catch((error: unknown) => {
           if (!(error instanceof AmpError)) throw error;
           return { text: '', end: error.message };
         });
         if (used.unrecorded > 0) {
           throw new AmpError(
             'AMP-1502',
-            `The recording lacks a call for "${one.ask}" (${strategy}). Add it with --record.`,
+            `The recording lacks a call for "${evalCase.ask}" (${strategy}). Add it with --record.`,
           );
         }
-        // A vote delivers its winning reply as it is, with the final answer last.
-        const isVotedRight = strategy.startsWith('vote') && scoreReply(one, text) === 1;
         answers.push({
           strategy,
-          question: one.ask,
+          question: evalCase.ask,
           answer: text,
           end,
-          isRight: text !== '' && (isVotedRight || isRight(one, text)),
+          isRight: end !== 'cut off' && isRight(evalCase, text),
           calls: used.calls - before.calls,
           tokens: used.tokens - before.tokens,
           latencyMs: Date.now() - before.atMs + used.replayedMs - before.replayedMs,
@@ -79,39 +76,29 @@ export async function runEval({
 
 export type StrategySummary = ReturnType<typeof summariseEval>[number];
 
-/** Intervals are 95 %: Wilson's for an accuracy, Student's for a paired difference. */
 export function summariseEval(answers: readonly EvalAnswer[]) {
   const groups = [...Map.groupBy(answers, ({ strategy }) => strategy)];
-  const baseline = groups[0]![1];
-  return groups.map(([strategy, own]) => {
-    const right = own.filter((answer) => answer.isRight).length;
-    const { difference, interval } = comparePairs(
-      own.map((answer, at) => [Number(baseline[at]!.isRight), Number(answer.isRight)]),
-    );
-    const tokens = meanOf(own.map((answer) => answer.tokens));
-    return {
-      strategy,
-      questions: own.length,
-      right,
-      accuracy: right / own.length,
-      interval: wilsonInterval(right / own.length, own.length),
-      difference: { mean: difference, low: Math.max(-1, interval.low), high: Math.min(1, interval.high) },
-      notComplete: own.filter(({ end }) => end !== 'complete').length,
-      tokens,
-      calls: meanOf(own.map((answer) => answer.calls)),
-      callsMax: Math.max(...own.map((answer) => answer.calls)),
-      latencyMs: quantileOf(
-        own.map((answer) => answer.latencyMs).sort((a, b) => a - b),
-        0.5,
-      ),
-    };
-  });
+  const accuracies = compareScores(
+    groups.map(([, own]) => new Map(own.map((answer, at) => [at, Number(answer.isRight)]))),
+  );
+  return groups.map(([name, own], at) => ({
+    name,
+    strategy: name,
+    questions: own.length,
+    right: own.filter((answer) => answer.isRight).length,
+    ...accuracies[at]!,
+    notComplete: own.filter(({ end }) => end !== 'complete').length,
+    tokens: meanOf(own.map(({ tokens }) => tokens)),
+    calls: meanOf(own.map(({ calls }) => calls)),
+    callsMax: Math.max(...own.map(({ calls }) => calls)),
+    latencyMs: medianOf(own.map(({ latencyMs }) => latencyMs)),
+  }));
 }
 
 export function plotEval(summaries: readonly StrategySummary[]): string {
-  const lines = summaries.map(({ strategy, tokens, accuracy, interval }) => ({
-    name: strategy,
-    points: [{ x: tokens, y: accuracy, ...interval }],
+  const lines = summaries.map(({ name, tokens, accuracy, interval }) => ({
+    name,
+    points: [{ x: tokens, y: accuracy!, ...interval }],
   }));
   return drawPlot({
     title: 'Accuracy and cost of each strategy',

@@ -3,27 +3,20 @@
 import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import type { EvalCase } from '../../analysis/cases.ts';
-import { mediaTypeOfName, upload } from '../../apps/documents/files/attachments.ts';
+import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { describeUnread, type ModelOption, readAttachment } from '../../apps/llm/agent/index.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import { attachmentReader } from '../../apps/sources/attachment-reader.ts';
 import { type Knowledge, serveFolder } from '../../apps/sources/folder/serve-folder.ts';
-import {
-  type AskInit,
-  ask,
-  composeAnswer,
-  createMemoryStore,
-  type ModelAgentInit,
-  serveModel,
-} from '../../client.ts';
+import { type AskInit, createMemoryStore, type ModelAgentInit, serveModel } from '../../client.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { readAttachFlag } from '../ask/attach.ts';
 import { note } from '../terminal/screen.ts';
 import { startOwnNode } from './own-node.ts';
+import { askCase, readReply } from './try-agents.ts';
 
 export interface Strategy {
-  answer(evalCase: EvalCase): Promise<{ readonly text: string; readonly end?: string }>;
+  answer(evalCase: EvalCase): Promise<{ readonly text: string; readonly end: string }>;
   stop(): Promise<void>;
 }
 
@@ -84,7 +77,12 @@ function callPlainly(model: ModelOption, hasFacts: boolean): Strategy {
     async answer({ ask: question, facts, attach }) {
       const files = await Promise.all(attach.map(quoteFile));
       const prompt = [...(hasFacts ? facts : []), ...files, question].join('\n\n');
-      return model.call({ system: '', prompt, signal: new AbortController().signal });
+      const { text, isCutOff } = await model.call({
+        system: '',
+        prompt,
+        signal: new AbortController().signal,
+      });
+      return { text, end: isCutOff ? 'cut off' : 'complete' };
     },
     stop: async () => undefined,
   };
@@ -167,12 +165,8 @@ export async function startTeam(
   return {
     async answer(evalCase) {
       await staff(rolesFor(evalCase));
-      const attached = await readAttachFlag(evalCase.attach);
-      const files = await Promise.all(attached.map((file) => upload(asker, file)));
-      const result = await ask(asker, { query: evalCase.ask, files, ...options, firstOfferMs: 30_000 });
-      // Without the list of sources and the dissent, which may contain the expected words by themselves.
-      const parts = composeAnswer(result).parts.filter(({ isInAnswer }) => isInAnswer);
-      return { text: parts.map(({ text }) => text).join('\n\n'), end: result.end };
+      const result = await askCase(asker, evalCase, { ...options, firstOfferMs: 30_000 });
+      return { text: readReply(result), end: result.end };
     },
     async stop() {
       await staff([]);

@@ -1,5 +1,5 @@
 /** The end of a trial: whether its agents should vote, or the best one should answer alone. */
-import type { EvalCase } from '../../analysis/cases.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import {
   groupAnswers,
   identifyTask,
@@ -10,7 +10,7 @@ import {
 import type { AgentScore } from './try-agents.ts';
 
 export interface TriedCase {
-  readonly one: EvalCase;
+  readonly evalCase: EvalCase;
   readonly scores: readonly AgentScore[];
 }
 
@@ -20,11 +20,16 @@ export function judgeTrialVote(tried: readonly TriedCase[]): VoteVerdict | undef
   const members = [...Map.groupBy(replies, ({ name }) => name)]
     .filter(([, own]) => 2 * own.length > tried.length)
     .map(([name, own]) => ({ name, price: own[0]!.price ?? 0 }));
-  const tasks = new Set(tried.map(({ one }) => identifyTask({ text: one.ask, options: one.options })));
-  const labels = tasks.size === 1 && tried[0]!.one.options ? sortLabels(tried[0]!.one.options) : undefined;
-  const judged = tried.map(({ one, scores }) => {
+  const tasks = new Set(tried.map(({ evalCase: { ask, options } }) => identifyTask({ text: ask, options })));
+  const options = tried[0]?.evalCase.options;
+  const labels = tasks.size === 1 && options ? sortLabels(options) : undefined;
+  const judged = tried.map(({ evalCase, scores }) => {
     const own = members.map(({ name }) => scores.find((score) => score.name === name));
-    const groups = groupAnswers({ text: one.ask, options: one.options }, own, (score) => score?.reply ?? '');
+    const groups = groupAnswers(
+      { text: evalCase.ask, options: evalCase.options },
+      own,
+      (score) => score?.reply ?? '',
+    );
     const answers = own.map((score) => {
       const at = groups.findIndex((group) => group.replies.includes(score));
       return at < 0 ? -1 : (labels?.indexOf(groups[at]!.label) ?? at);

@@ -2,13 +2,13 @@
 import { rmSync } from 'node:fs';
 import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
 import { readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { readCases } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import type { Feedback } from '../answer-cache/own-feedback.ts';
 import type { NodeChoice } from '../connect/find-nodes.ts';
 import { readEditable, replaceFile } from '../edit-file.ts';
-import { readCases } from '../eval/cases.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { block, command, json, note, print, progress } from '../terminal/screen.ts';
@@ -45,7 +45,7 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
   const saved = readForEditing(path);
   const knowledge = findKnowledge(path, file);
   const proposerFile = flags.proposer === undefined ? file : readAgentFile(flags.proposer);
-  const cases = readCases(flags.cases);
+  const cases = await readCases(flags.cases, note);
   const split = splitCases(cases);
   const feedback = flags.feedback ? await collectFeedback(file.name, split, flags) : [];
   const sizes = {

@@ -1,6 +1,5 @@
 /** Runs the agent of a file on a node of its own, with any version of its instructions, and counts what the LLMs cost. */
 import { dirname, resolve } from 'node:path';
-import type { EvalCase } from '../../analysis/cases.ts';
 import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
 import { errorTextOf } from '../../apps/jobs/job/index.ts';
 import { countTokens, type Model, type ModelOption, priceOfCall } from '../../apps/llm/agent/index.ts';
@@ -8,6 +7,7 @@ import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
 import { resolveModel, toDirectChoice } from '../../apps/llm/agent-file/local-model.ts';
 import { openChoice } from '../../apps/llm/agent-file/open-llm.ts';
 import { listModels, openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import { checkFolder, type Knowledge } from '../../apps/sources/folder/serve-folder.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openRecording } from '../eval/recorded-model.ts';

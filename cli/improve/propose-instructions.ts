@@ -1,6 +1,5 @@
 /** Has an LLM read an agent's mistakes and its users' feedback, and write new instructions. */
 import { basename } from 'node:path';
-import { type EvalCase, scoredChars } from '../../analysis/cases.ts';
 import { errorTextOf, withRetries } from '../../apps/jobs/job/index.ts';
 import {
   type Block,
@@ -9,6 +8,7 @@ import {
   type ModelOption,
   readWindow,
 } from '../../apps/llm/agent/index.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import { fenceRule, revealHidden } from '../../protocol/models/fence.ts';
 import type { Feedback } from '../answer-cache/own-feedback.ts';
 import type { Attempt, Reply } from './search-instructions.ts';
@@ -48,7 +48,7 @@ function describeTask({ can, instructions, attempts, feedback }: ProposalTask): 
   return [
     `The agent's job: ${can}`,
     `Its current instructions:\n<instructions>\n${instructions}\n</instructions>`,
-    `It answered these cases. A check looks for whole words, in upper or lower case. Required words must be in the first ${scoredChars} characters of the answer.`,
+    'It answered these cases. A check looks for whole words, in upper or lower case. The final answer is the last line.',
     ...attempts.flatMap(({ case: one, text, result }, at) => [
       `## Case ${at + 1}: ${result}`,
       ...(one.facts.length > 0
@@ -75,7 +75,7 @@ function describeQuestion({ ask, attach }: EvalCase): string {
 function describeChecks({ expect, answers, avoid }: EvalCase): string {
   const checks = {
     'Must contain all of': expect,
-    'Must contain one of': answers,
+    'The final answer must be one of': answers,
     'Must contain none of': avoid,
   };
   return Object.entries(checks)

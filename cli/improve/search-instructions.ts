@@ -2,11 +2,10 @@
  * Searches for better instructions by reflective prompt evolution, and judges the winner on unseen cases.
  * @see Agrawal et al. 2025, "GEPA", arXiv:2507.19457. Here the Pareto front takes turns, and candidates are not merged.
  */
-import { type EvalCase, isRight } from '../../analysis/cases.ts';
-import { comparePairs } from '../../analysis/intervals.ts';
+
 import { sum } from '../../analysis/statistics.ts';
+import { compareScorePairs, type EvalCase, isRight } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { judgeTrial } from '../eval/trial.ts';
 import type { CaseSplit } from './split-cases.ts';
 
 /** A text from an LLM, or why there is none. */
@@ -180,19 +179,16 @@ function toPairs(before: readonly Attempt[], after: readonly Attempt[]) {
   });
 }
 
-/** A gain is reliable if it passes the rule of `ampmesh trial`, and the interval of `ampmesh eval` is above zero. */
 function judgeWinner(before: readonly Attempt[], after: readonly Attempt[]) {
-  const pairs = toPairs(before, after);
-  const { difference, interval } = comparePairs(pairs);
-  const { wins, better } = judgeTrial(pairs);
+  const { count, wins, losses, isClear, ...gain } = compareScorePairs(toPairs(before, after));
   return {
-    isReliable: better === 1 && interval.low > 0,
-    cases: pairs.length,
+    isReliable: isClear && gain.mean > 0,
+    cases: count,
     rightBefore: countRight(before),
     rightAfter: countRight(after),
-    repaired: wins[1],
-    broken: wins[0],
-    gain: { mean: difference, low: Math.max(-1, interval.low), high: Math.min(1, interval.high) },
+    repaired: wins,
+    broken: losses,
+    gain,
   };
 }
 

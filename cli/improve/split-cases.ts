@@ -1,6 +1,6 @@
 /** Divides cases into the parts for proposing, choosing and judging instructions. */
 import { hash } from 'node:crypto';
-import type { EvalCase } from '../../analysis/cases.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface CaseSplit {

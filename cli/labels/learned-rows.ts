@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { EvalCase } from '../../analysis/cases.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import { labelsFile } from '../../protocol/job/labels.ts';
 
 /** A spreadsheet may change the line breaks inside a cell. */

@@ -38,13 +38,13 @@ test.each(['many.txt', 'many.csv'])('%s with millions of lines is refused', asyn
   await expect(list(name, 'a\n'.repeat(10_000_000))).rejects.toThrow('at most 20,000');
 });
 
-test('a column that a person added follows its row, and so does the correction of a file', () => {
+test('a column that a person added follows its row, and so does the correction of a file', async () => {
   writeFileSync(join(folder, 'job.json'), '{}');
   writeFileSync(
     join(folder, 'labels.csv'),
     'item,text,label,checked,voted,question,owner\nline 1,slow,bug,,bug,Kind?,Ann\na.txt,add it,feature,,bug,Kind?,Bo\n',
   );
-  const edits = readEdits(folder, { text: 'Kind?' });
+  const edits = await readEdits(folder, { text: 'Kind?' });
   expect(
     edits.appendColumns([
       ['item', 'text'],

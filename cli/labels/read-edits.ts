@@ -1,25 +1,26 @@
 /** What a person has corrected, checked or added in the previous `labels.csv`. A new run keeps it. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readCases } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readCsvField } from '../../protocol/formatting/csv.ts';
 import { type LabelledItem, labelColumns, labelsFile } from '../../protocol/job/labels.ts';
 import type { Asked } from '../../protocol/selection/index.ts';
+import { note } from '../terminal/screen.ts';
 import type { Unit } from './list-units.ts';
-import { readLabelCases } from './read-corrections.ts';
 import { readRows } from './read-rows.ts';
 
 /** A spreadsheet may change the line breaks inside a cell. */
 const keyOf = (text: string) => text.replaceAll(/\s+/g, ' ').trim();
 
-export type Edits = ReturnType<typeof readEdits>;
+export type Edits = Awaited<ReturnType<typeof readEdits>>;
 
 /** @throws AmpError AMP-1502 if the edited file has a mistake */
-export function readEdits(out: string, { text: question, options }: Asked) {
+export async function readEdits(out: string, { text: question, options }: Asked) {
   const {
     cases,
     rows: [names = [], ...rows],
-  } = readPrevious(out);
+  } = await readPrevious(out);
   const labels = new Map(cases.map(({ ask, answers }) => [keyOf(ask), answers[0]!]));
   const given = { confidence: 1, isTied: false, isChecked: true, votes: [], missing: [] } as const;
 
@@ -63,11 +64,11 @@ export function readEdits(out: string, { text: question, options }: Asked) {
   };
 }
 
-function readPrevious(out: string) {
+async function readPrevious(out: string) {
   const path = join(out, labelsFile);
   if (!existsSync(path) || !existsSync(join(out, 'job.json'))) return { cases: [], rows: [] };
   try {
-    return { cases: readLabelCases(path, {}).cases, rows: readRows(path, readFileSync(path)) };
+    return { cases: await readCases(path, note), rows: readRows(path, readFileSync(path)) };
   } catch (error) {
     if (!(error instanceof AmpError)) throw error;
     throw new AmpError(

@@ -54,7 +54,7 @@ export async function runLabels(
   if (resumedCount > 0) {
     tell(`Continuing: ${resumedCount} of ${units.length} are done already. --fresh starts again.`);
   }
-  const edits = init.isFresh ? undefined : readEdits(out, { text: intent, options });
+  const edits = init.isFresh ? undefined : await readEdits(out, { text: intent, options });
   const checked = edits?.findChecked(units);
   if (checked?.size) tell(`Keeping ${countOf(checked.size, 'label')} that you have corrected or checked.`);
   const findDone = (unit: Unit) => checked?.get(unit) ?? progress.find(unit);

@@ -20,6 +20,7 @@ import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
 import { printRun, printSteps, withRuns } from './explain-run.ts';
 import { concludeBatch, deliverResults, followBatch, loadDatasets, type ShownBatch } from './follow-batch.ts';
 import { printComparison, printInput } from './show-batch.ts';
+import type { ScoreFlags } from './show-scores.ts';
 
 interface RunFlags extends PersonFlags, Readonly<Partial<Record<'out' | 'input' | 'budget', string>>> {
   readonly full?: boolean;
@@ -74,10 +75,25 @@ export async function listRuns(flags: RunFlags): Promise<void> {
   });
 }
 
-export function showRun(said: string, other: string | undefined, flags: RunFlags): Promise<void> {
+export async function showRun(
+  [said = '', ...others]: readonly string[],
+  flags: RunFlags & ScoreFlags,
+): Promise<void> {
+  const { expect, judge, verdicts, min, field, by, budget } = flags;
   const number = readWhole('--input', flags.input);
-  if (number !== undefined && other !== undefined) throw new AmpError('AMP-1502', '--input takes one batch.');
+  const isScored = (expect ?? judge ?? verdicts) !== undefined;
+  const refuse = (what: string) => new AmpError('AMP-1502', what);
+  if (number !== undefined && others.length > 0) throw refuse('--input takes one batch.');
+  if (budget !== undefined && judge === undefined) throw refuse('--budget needs --judge.');
+  if (!isScored && (min ?? field ?? by ?? others[1]) !== undefined) {
+    throw refuse('--min, --field, --by and a third batch need --expect or --judge.');
+  }
 
+  if (isScored) {
+    const { showScores } = await import('./show-scores.ts');
+    return withRuns(flags, (runs) => showScores(runs, [said, ...others], flags));
+  }
+  const [other] = others;
   return withRun(
     said,
     flags,

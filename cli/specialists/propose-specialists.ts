@@ -1,9 +1,9 @@
 /** `agent serve --propose`: drafts an agent for each subject with many unmet requests, and lets the operator decide. */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { EvalCase } from '../../analysis/cases.ts';
 import { proposerName } from '../../apps/jobs/cache/report-request.ts';
 import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
+import type { EvalCase } from '../../apps/scores/index.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/connection/index.ts';
 import { askPerson, connectAgent, createAgentKey } from '../../client.ts';
 import { createWordSimilarity, followAddress, type NodeAccess } from '../../node/internal.ts';

@@ -31,6 +31,8 @@ export const integrationRoutes = {
   'GET /skills/:name/calls/:id': { ...ask, integration: 'skills' },
   'DELETE /skills/:name/calls/:id': { ...ask, integration: 'skills' },
   'POST /skills/:name/batches': { ...ask, integration: 'skills' },
+  'POST /skills/:name/verdicts': { ...ask, integration: 'skills' },
+  'GET /scores': { ...ask, integration: 'skills' },
   'GET /runs': { ...ask, integration: 'skills' },
   'GET /runs/:run': { ...ask, integration: 'skills' },
   'GET /runs/:run/results': { ...ask, integration: 'skills' },

@@ -50,6 +50,7 @@ export const pageRoutes = {
   'GET /page/lessons': ask,
   'GET /page/boards': ask,
   'GET /page/boards/:name': ask,
+  'GET /page/scores': ask,
   'GET /page/runs': ask,
   'GET /page/runs/:id': ask,
   'GET /page/runs/:id/inputs': ask,

@@ -71,7 +71,8 @@ const descriptions: Descriptions = {
     'A list of MCP servers and other agents whose [tools](../agents.md#tools-mcp) this agent uses. You can also give the path of an `.mcp.json` file.',
   sharedTools:
     'If `false`, the agent does not use the [tools that the mesh shares](../sharing.md) with everybody.',
-  'tools.mcp': 'The URL of an MCP server, or the command that starts the server.',
+  'tools.mcp':
+    'The URL of an MCP server, or the command that starts the server. Quotation marks group its words, and a backslash escapes only those.',
   'tools.agent':
     'The name or id (DID) of another agent that shares its tools. Use this field instead of `tools.mcp`.',
   'tools.key':

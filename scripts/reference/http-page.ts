@@ -69,6 +69,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /skills/:name/calls/:id': 'Follow a call with a key to its end.',
   'DELETE /skills/:name/calls/:id': 'Cancel a call with a key.',
   'POST /skills/:name/batches': 'Start a [batch](runs.md#http).',
+  'POST /skills/:name/verdicts': 'Start a batch in which the skill judges the results of others.',
+  'GET /scores': 'Compare the [accuracy](runs.md#scores) of batches.',
   'GET /runs': "List the token's batches, durable calls, workflow runs and jobs.",
   'GET /runs/:run': 'Show a run, or wait for its end.',
   'GET /runs/:run/results': "Read a batch's inputs with their results, as JSON Lines or CSV.",

@@ -1,4 +1,4 @@
-/** `/runs` and `POST /skills/NAME/batches`. The runs of a token belong to a key that is derived from it. */
+/** `/runs`, `/scores`, and the routes that start a batch. The runs of a token belong to a key that is derived from it. */
 import { pipeline } from 'node:stream/promises';
 import type { Request, Response } from 'express';
 import * as z from 'zod';
@@ -14,6 +14,7 @@ import {
 import { checkOptions } from '../../client/define/index.ts';
 import { parseEnvironment } from '../../protocol/identity/environment.ts';
 import { readInput } from './read-request.ts';
+import { readScores, runsShape } from './scores.ts';
 
 interface Exchange {
   readonly request: Request;
@@ -42,10 +43,18 @@ const queryShape = {
     .optional(),
 };
 const startShape = { inputs: z.array(z.unknown()), ...batchShape };
+const judgeShape = {
+  runs: runsShape,
+  expect: z.string().optional(),
+  field: z.string().optional(),
+  budget: batchShape.budget,
+};
 const batchLimit = { bytesMax: batchLimits.bytesMax / 4, todo: 'Split the inputs.' };
 
 /** @throws AmpError AMP-1502 */
-export function readRunQuery({ query }: Request) {
+export function readRunQuery({ query: given, route }: Request) {
+  // The scores have a query of their own.
+  const query = route.path === '/scores' ? { environment: given.environment } : given;
   checkOptions('The query', query, queryShape);
   const read = z.object(queryShape).parse(query);
   return { ...read, environment: parseEnvironment(read.environment) };
@@ -64,6 +73,16 @@ export async function serveRuns(runs: Runs, query: RunQuery, exchange: Exchange)
       const id = await runs.startBatch(name, inputs, init as never);
       return response.status(202).location(`/runs/${id}`).json({ id });
     }
+    case '/skills/:name/verdicts': {
+      const body = await readInput(request, response, true);
+      checkOptions('The body', body, judgeShape);
+      const { runs: batches, ...init } = z.object(judgeShape).parse(body);
+      const { judgeBatches } = await import('../../apps/scores/index.ts');
+      const id = await judgeBatches(runs, batches, name, init as never);
+      return response.status(202).location(`/runs/${id}`).json({ id });
+    }
+    case '/scores':
+      return response.json(await readScores(runs, request.query));
     case '/runs':
       return response.json({ runs: await runs.list() });
     case '/runs/:run/results':

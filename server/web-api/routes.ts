@@ -15,6 +15,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
+import { readScores } from '../skills/scores.ts';
 import { listFolderAccess, refuseForeignToken, showAccessOverview } from './access.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts';
@@ -126,6 +127,7 @@ export function openPageIntegration(
     'GET /page/swarms': listSearches,
     'GET /page/swarms/:id': (viewer, { params, query }) =>
       showSwarm(viewer, String(params.id), query.attempt),
+    'GET /page/scores': async (viewer, { query }) => readScores(await runsOf(observability, viewer), query),
     'GET /page/runs': (viewer) => listRuns(observability, viewer),
     // The bill is read apart, because it waits for every node that serves a model.
     'GET /page/runs/:id': async (viewer, { params, query }) =>

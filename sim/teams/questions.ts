@@ -1,5 +1,5 @@
 /** The stream of questions that the simulated user asks. It is the same for every seed, so answers can be paired. */
-import { type EvalCase, parseCases } from '../../analysis/cases.ts';
+import { type EvalCase, parseCases } from '../../apps/scores/cases.ts';
 import { RandomStream } from '../clock/random.ts';
 import { type ReadFile, subjects, type TeamScenario } from './team-keys.ts';
 

@@ -1,5 +1,5 @@
 /** What a member replies without an LLM: a synthetic answer, a recorded one or a lie. */
-import { scoreReply } from '../../analysis/cases.ts';
+import { scoreReply } from '../../apps/scores/score-reply.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
 import { RandomStream } from '../clock/random.ts';

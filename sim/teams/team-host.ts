@@ -1,9 +1,9 @@
 /** The simulator's side of a team run: it records LLM and tool calls, scores the answers and counts messages. */
 import { hash } from 'node:crypto';
 import { basename } from 'node:path';
-import { isRight, scoreReply } from '../../analysis/cases.ts';
 import type { RecordedAnswer } from '../../analysis/recording.ts';
 import { listModels } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { isRight, scoreReply } from '../../apps/scores/score-reply.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';

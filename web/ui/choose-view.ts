@@ -16,6 +16,7 @@ import { JobPage } from './job/job-page.ts';
 import { JobsView } from './jobs-view.ts';
 import { MemoryPage } from './memory-view.ts';
 import { OverviewPage } from './overview/overview-page.ts';
+import { ComparePage } from './runs/compare-page.ts';
 import { RunList } from './runs/run-list.ts';
 import { RunPage } from './runs/run-page.ts';
 import { SharedView } from './shared-view.ts';
@@ -43,6 +44,7 @@ const sections: Readonly<Record<string, Section>> = {
   now: { right: 'none', draw: ({ now }) => h(OverviewPage, { now }) },
   runs: { draw: drawRuns },
   // Users have links to these two.
+  compare: { under: 'runs', draw: ({ now, query }) => h(ComparePage, { now, query }) },
   flows: { under: 'runs', draw: drawRuns },
   calls: { under: 'runs', draw: drawRuns },
   jobs: { under: 'runs', draw: ({ now, id }) => (id ? h(JobPage, { now, id }) : h(JobsView, { now })) },

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { EvalCase } from '../../../analysis/cases.ts';
+import type { EvalCase } from '../../../apps/scores/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { createRandom } from '../../../sim/clock/random.ts';
 

@@ -1,8 +1,10 @@
 /** A real node whose LLM agents replay recorded replies. */
-import type { EvalCase } from '../../../analysis/cases.ts';
+
 import type { ModelRequest } from '../../../apps/llm/agent/index.ts';
+import type { EvalCase } from '../../../apps/scores/index.ts';
+import { scoreReply } from '../../../apps/scores/index.ts';
 import { startOwnNode } from '../../../cli/eval/own-node.ts';
-import { scoreReply, tryAgents } from '../../../cli/eval/try-agents.ts';
+import { tryAgents } from '../../../cli/eval/try-agents.ts';
 import { labelUnits } from '../../../cli/labels/label-units.ts';
 import { type AskInit, ask, composeAnswer, rateAnswer, reportTeam, serveModel } from '../../../client.ts';
 import type { LearningRules } from '../../../node/runtime/reputation/index.ts';

@@ -2,10 +2,9 @@
  * Measures selection and votes on recorded replies of real LLMs, through real jobs on a real node. The rules were tuned
  * on the even-numbered questions with the pools `small` and `uneven`. This benchmark uses only the odd-numbered ones.
  */
-import type { EvalCase } from '../../../analysis/cases.ts';
 import { describe, wilsonInterval } from '../../../analysis/intervals.ts';
 import { meanOf } from '../../../analysis/statistics.ts';
-import { scoreReply } from '../../../cli/eval/try-agents.ts';
+import { type EvalCase, scoreReply } from '../../../apps/scores/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { createRandom } from '../../../sim/clock/random.ts';
 import { atLeast, atMost, type BenchPart, type BenchReport, describeMachine, round } from '../report.ts';

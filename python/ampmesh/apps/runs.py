@@ -89,6 +89,32 @@ class Runs:
                 return
             query["after"] = page[-1]["number"]
 
+    async def judge(
+        self,
+        batches: Sequence[str],
+        skill: str,
+        *,
+        expect: str | None = None,
+        field: str | None = None,
+        budget: Budget | None = None,
+    ) -> str:
+        """Start a batch in which the skill judges the results. Once it has ended, `score` takes its id as `verdicts`."""
+        body = {"runs": [*batches], "expect": expect, "field": field, "budget": budget}
+        return str(json.loads(await self._send("POST", f"/skills/{quote(skill, safe='')}/verdicts", body))["id"])
+
+    async def score(
+        self,
+        batches: Sequence[str],
+        *,
+        expect: str | None = None,
+        field: str | None = None,
+        by: str | None = None,
+        verdicts: str | None = None,
+    ) -> dict[str, Any]:
+        """Each batch's accuracy and its difference from the first, and the first 100 cases in which they differ."""
+        query = {"runs": ",".join(batches), "expect": expect, "field": field, "by": by, "verdicts": verdicts}
+        return dict(json.loads(await self._send("GET", "/scores", query=query)))
+
     async def cancel(self, run: str) -> None:
         """A batch keeps its results."""
         await self._send("POST", f"{_path_of(run)}/cancel", {})

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { askVia } from '../../../apps/jobs/ask/index.ts';
 import { recallAnswer } from '../../../apps/jobs/cache/index.ts';
 import { memberWay } from '../../../apps/launch/adapters/member-flags.ts';
-import { judgeTrial } from '../../../cli/eval/trial.ts';
 import { serveWork } from '../../../client/patterns/index.ts';
 import { offerForAsks } from '../../../client/work/index.ts';
 import {
@@ -204,10 +203,23 @@ test('a trial gives both agents the same job, and no verdict on few cases', asyn
   const cases = join(mesh.folder, 'cases.yaml');
   writeFileSync(cases, '\uFEFF- ask: Tune my piano\r\n  expect: master\r\n', 'utf16le');
   const { text } = await run('trial', 'boaster', 'master', '--cases', cases);
-  expect(text).toMatch(/boaster 0.00, master 1.00[\s\S]*No clear difference/);
-  const judge = (first: number, second: number) =>
-    judgeTrial([...Array(first).fill([1, 0]), ...Array(second).fill([0, 1])]).better;
-  expect([judge(0, 5), judge(0, 6), judge(7, 13), judge(15, 5)]).toEqual([undefined, 1, undefined, 0]);
+  expect(text).toMatch(/boaster\W+1\W+0 %[\s\S]*master\W+1\W+100 %.*not clear[\s\S]*Nothing was recorded/);
+});
+
+test('a trial of two agents records ratings only with --learn', async () => {
+  const { did } = await startExpert('weaver', 'Weaves carpets on a loom');
+  await startExpert('dyer', 'Dyes wool for carpets');
+  const query = 'How are carpets woven?';
+  const cases = join(mesh.folder, 'carpets.csv');
+  writeFileSync(cases, `question,answer\n${query},silk\n`);
+  async function expectAfter(...flags: string[]): Promise<number> {
+    await run('trial', 'weaver', 'dyer', '--cases', cases, ...flags);
+    const { items } = await ann.query('experience', query, { agents: [did] });
+    return (items[0] as { expectation: { mean: number } }).expectation.mean;
+  }
+
+  expect(await expectAfter()).toBeGreaterThanOrEqual(0.5);
+  expect(await expectAfter('--learn')).toBeLessThan(0.5);
 });
 
 test('rating a detached job affects its agent, and the rating key is not shown', async () => {

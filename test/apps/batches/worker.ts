@@ -38,6 +38,14 @@ const review = defineSkill({
   return `${results.first.label} ${++state.count}`;
 });
 
+const judge = defineSkill({
+  name: 'judge',
+  description: 'Judges a label',
+  input: z.object({ output: z.string(), expected: z.string() }),
+  output: z.object({ score: z.boolean(), reason: z.string() }),
+  readOnly: true,
+}).handle(({ output, expected }) => ({ score: output.startsWith(expected), reason: 'Its start decides.' }));
+
 const payroll = defineSkill({ name: 'payroll', description: 'Names its caller', audience: ['ada'] }).handle(
   (_text, _self, { caller }) => caller.person ?? '',
 );
@@ -51,6 +59,6 @@ const ledger = defineSkill({
 await startAgents([
   defineAgent({ name: 'accountant', skills: [payroll, ledger] }),
   defineAgent({ name: 'clerk', skills: [pay, labelling] }),
-  defineAgent({ name: 'reviewer', skills: [review] }),
+  defineAgent({ name: 'reviewer', skills: [review, judge] }),
 ]);
 console.log('ready');

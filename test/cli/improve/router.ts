@@ -1,5 +1,5 @@
 /** An agent that routes tickets, with a planted flaw, and scripted LLMs that know only what their prompts say. */
-import type { EvalCase } from '../../../analysis/cases.ts';
+import type { EvalCase } from '../../../apps/scores/index.ts';
 import { readQuoted } from '../../harness/plausible-model.ts';
 
 const teams = { invoice: 'Finance', password: 'Helpdesk', parcel: 'Logistics', pallet: 'Logistics' };

@@ -57,7 +57,7 @@ export function RunList({ now, query }: { readonly now: ShownNow; readonly query
   });
 
   return [
-    pageHead('Runs', { tools: filterBox }),
+    pageHead('Runs', { tools: [pageLink('compare', 'Compare batches'), filterBox] }),
     runTabs(view, runs),
     runs === undefined ? loading(error) : failure(error),
     runs &&

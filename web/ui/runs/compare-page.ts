@@ -1,0 +1,127 @@
+/** Scores batches against their right answers, and shows the cases in which they differ. */
+import type { BatchInput } from '../../../apps/runs/index.ts';
+import type { BatchScores } from '../../../apps/scores/index.ts';
+import { describeAccuracy, describeDifference } from '../../../protocol/formatting/scores.ts';
+import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
+import { counted, durationText, numberText, shortly } from '../parts/format.ts';
+import { useNode } from '../parts/node-data.ts';
+import { pageHead } from '../parts/page-parts.ts';
+import {
+  badge,
+  card,
+  checkable,
+  div,
+  labelled,
+  loading,
+  pageLink,
+  para,
+  rowsTable,
+  small,
+  tag,
+} from '../parts/tags.ts';
+import { amountText, runPlace, titleOf, useRuns } from './run-parts.ts';
+
+type Scores = BatchScores & { readonly rowCount: number };
+
+const textOf = (value: unknown) =>
+  shortly(typeof value === 'string' ? value : JSON.stringify(value ?? ''), 300);
+
+const wideTable = (...table: Parameters<typeof rowsTable>) =>
+  div({ class: 'scroll', tabIndex: 0 }, rowsTable(...table));
+
+export function ComparePage({ now, query }: { readonly now: ShownNow; readonly query: URLSearchParams }) {
+  const chosen = query.get('runs')?.split(',') ?? [];
+  const { value: runs = [] } = useRuns(now);
+  const { value: first } = useNode<BatchInput>(chosen[0] && `page/${runPlace(chosen[0])}/inputs/1`, {
+    pace: 'stream',
+  });
+  const isReady = chosen.length > 0 && (query.has('expect') || query.has('verdicts'));
+  const { value: scores, error } = useNode<Scores>(isReady ? `page/scores?${query}` : undefined, {
+    pace: 'stream',
+  });
+
+  function choose(name: string, value: string): void {
+    const next = new URLSearchParams(query);
+    if (value === '') next.delete(name);
+    else next.set(name, value);
+    location.replace(`#/compare?${next}`);
+  }
+  const bind = (name: string) => ({
+    value: query.get(name) ?? '',
+    onChange: ({ target }: Event) => choose(name, (target as HTMLInputElement).value),
+  });
+
+  const boxes = runs
+    .filter(({ kind, endedAt }) => kind === 'batch' && endedAt !== undefined)
+    .map((run) => {
+      const others = chosen.filter((id) => id !== run.id);
+      const checked = chosen.includes(run.id);
+      const onChange = () => choose('runs', (checked ? others : [...others, run.id]).join());
+      return checkable(titleOf(run), { type: 'checkbox', checked, onChange });
+    });
+  const columns = ['', ...Object.keys(first?.kept ?? {})].map((value) => tag('option')({ value }, value));
+
+  return [
+    pageHead('Compare batches', { parent: ['runs', 'Runs'] }),
+    card(
+      'Batches',
+      para(
+        'quiet',
+        'Choose the baseline first. A batch has the right answers if it was started with --keep COLUMN.',
+      ),
+      div('row', boxes),
+      div(
+        'row fields',
+        tag('label')('grow', small('Column with the right answers'), tag('select')(bind('expect'), columns)),
+        labelled('Field of the output (optional)', bind('field')),
+        labelled('Column that identifies a case (optional)', bind('by')),
+        labelled('Batch of a judge (optional)', bind('verdicts')),
+      ),
+    ),
+    isReady && (scores && !error ? drawScores(scores) : loading(error)),
+  ];
+}
+
+function drawScores({ batches, labels, rows, rowCount }: Scores) {
+  const figures = batches.map((batch) => [
+    pageLink(runPlace(batch.id), batch.name),
+    [
+      numberText(batch.count),
+      batch.skippedCount > 0 && small(`${batch.skippedCount} without an answer are left out`),
+    ],
+    describeAccuracy(batch),
+    [describeDifference(batch), batch.difference && small(`on ${counted(batch.difference.count, 'case')}`)],
+    numberText(batch.failedCount),
+    durationText(batch.medianMs),
+    amountText(batch.bill),
+  ]);
+  const cases = rows.map(({ input, expected, results }) => [
+    textOf(input),
+    textOf(expected),
+    ...results.map(
+      (result) =>
+        result && [
+          badge(result.score === 1 ? 'good' : 'fault', describeAccuracy({ accuracy: result.score })),
+          ' ',
+          textOf(result.output ?? result.error),
+        ],
+    ),
+  ]);
+
+  return [
+    card(
+      'Accuracy',
+      wideTable(
+        ['Batch', 'Cases', 'Right (95 % interval)', 'Points vs first', 'Failed', 'Median time', 'Cost'],
+        figures,
+      ),
+      labels && para('quiet', `A text must end with a line that is one of: ${textOf(labels.join(', '))}`),
+    ),
+    card(
+      `${counted(rowCount, 'case')} with ${batches.length > 1 ? 'different scores' : 'a wrong result'}`,
+      rowCount > 0 && wideTable(['Input', 'Expected', ...batches.map(({ name }) => name)], cases),
+      rowCount > rows.length &&
+        para('quiet', `These are the first ${rows.length}. "ampmesh run show --full" lists all.`),
+    ),
+  ];
+}
