@@ -1,6 +1,5 @@
 /** `ampmesh trial`: gives the same jobs to two agents, such as two versions of one file, and compares their answers. */
 
-import { checkAnswer, type EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { upload } from '../../apps/documents/files/attachments.ts';
