@@ -32,6 +32,7 @@ export const longFiles = [
 
 /** They take about three seconds or more, and run in the system tier, where they still share processes. */
 export const slowFiles = [
+  'test/testing/shared-models.test.ts',
   'test/client/requests/shared-queues.test.ts',
   'test/crdt/graph/own-graph.test.ts',
   'apps/deploy/bundle/bundle.test.ts',

@@ -30,6 +30,7 @@ import {
   packetFaultCases,
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
+import { type ModelServerGroup, modelServersField } from '../services/scenario-services.ts';
 import {
   checkSteps,
   countFirstAgents,
@@ -69,6 +70,7 @@ export type PeersScenario = TeamScenario &
     readonly population?: Population;
     readonly topology?: TopologySettings;
     readonly languageModels?: Readonly<Record<string, SimModelSettings>>;
+    readonly modelServers?: readonly ModelServerGroup[];
     readonly answers?: string;
     readonly workload?: Partial<WorkloadSettings>;
     readonly phases: { readonly bootMs: number; readonly runMs: number; readonly settleMs: number };
@@ -152,6 +154,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     ...optional(modelsShape),
     note: 'the LLMs that agents can call, such as `{ small: { url: http://127.0.0.1:11434/v1, name: qwen3 } }`',
   },
+  modelServers: modelServersField,
   answers: {
     ...optional(text),
     note: 'the file that records the LLM responses (default: next to the behaviour, such as `my-swarm.answers.jsonl`)',
@@ -274,6 +277,16 @@ function countPeers({ peers, topology, kinds }: Partial<PeersScenario>, fail: Fa
   return { peers: tryEdgeList(() => countNodes(topology.path!, (path) => readFileSync(path)), fail) };
 }
 
+function checkModelServers({ modelServers, program, peers }: PeersScenario, fail: Fail): void {
+  if (modelServers === undefined) return;
+  if (program === undefined || program.endsWith('.py')) {
+    fail('modelServers', '`modelServers` needs a `program` in TypeScript', 'Use `languageModels` instead.');
+  }
+  if (modelServers.some(({ node = 0 }) => node >= peers)) {
+    fail('modelServers', '`modelServers` names a node that does not exist', `Use 0 to ${peers - 1}.`);
+  }
+}
+
 /** Rejects contradictory settings and behaviours that cannot be loaded. */
 export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) => {
   checkFaults(settings, fail);
@@ -281,6 +294,7 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   checkMode(scenario, fail);
   checkMachineFaults(scenario, fail);
   checkTopology(scenario, fail);
+  checkModelServers(scenario, fail);
   loadScenarioRules(scenario);
   if (Object.keys(teamKeys).some((key) => key in settings)) return checkTeam(scenario, fail);
   const { program, behaviour = program, until } = scenario;

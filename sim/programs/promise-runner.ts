@@ -21,9 +21,9 @@ export class PromiseRunner {
   readonly Promise: PromiseConstructor;
   /** Wraps a function in the module's realm, so that as a promise handler it runs in the module's microtask queue. */
   readonly adopt: <Call extends (...given: never[]) => unknown>(call: Call) => Call;
-  readonly #module: FreshModule;
+  readonly #module: Pick<FreshModule, 'global' | 'perform'>;
 
-  constructor(module: FreshModule) {
+  constructor(module: Pick<FreshModule, 'global' | 'perform'>) {
     this.#module = module;
     this.Promise = module.global.Promise;
     this.adopt = makeWrapper.runInContext(module.global);

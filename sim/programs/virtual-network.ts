@@ -124,7 +124,7 @@ export function createVirtualNetwork(parts: VirtualNetworkComponents) {
   }
 
   function fetch(address: string | URL | Request, init: FetchInit = {}) {
-    const url = new URL(address instanceof Request ? address.url : address);
+    const url = new URL(typeof address === 'object' && 'url' in address ? address.url : address);
     const isModelRoute = modelRoutes.test(url.pathname) || !url.host.startsWith('n');
     if (isModelRoute && http?.hosts.has(url.host)) {
       const send = http.send.bind(http, loop.current);

@@ -11,7 +11,18 @@ import { resolveScenario, type ScenarioFile } from './scenario-file.ts';
 import { expandGrid } from './sweep.ts';
 
 /** The source folders whose code runs in a simulation. */
-const folders = ['protocol', 'analysis', 'crdt', 'discovery', 'node/runtime', 'sim', 'extras/sim/models'];
+const folders = [
+  'protocol',
+  'analysis',
+  'crdt',
+  'discovery',
+  'client',
+  'node',
+  'apps',
+  'server',
+  'sim',
+  'extras/sim/models',
+];
 /** Read once, because a process keeps running the code that it has loaded. */
 let sourcesHash: string | undefined;
 

@@ -19,9 +19,8 @@ import { createPost } from './virtual-post.ts';
 import { createTunnelNetwork } from './virtual-tunnels.ts';
 
 export interface NodeModels {
-  readonly serve: ServeHttp;
   /** Starts the agent that shares a server. It keeps its key and its store when the node restarts. */
-  share(name: string, settings: ModelShareSettings): Promise<void>;
+  share(name: string, settings: ModelShareSettings): void;
   stop(): Promise<void>;
 }
 
@@ -50,7 +49,7 @@ export function createModelMesh(links: NodeLinks, { meshId, nameOf }: ModelMeshI
     createModelShareKind(name, settings, noSecrets).serve(seat);
   }
 
-  return async function openModels(life: NodeLife): Promise<NodeModels> {
+  async function openSharing(life: NodeLife) {
     const { peer, keys, store } = life;
     const scheduler = createModelService(
       { registry: new Registry(), note: (event) => peer.events.noteUnhurried(event) },
@@ -82,10 +81,18 @@ export function createModelMesh(links: NodeLinks, { meshId, nameOf }: ModelMeshI
       receive: (agent, message) => life.run(() => models.receive(agent, message)),
       gone: (agent) => life.run(() => models.gone(agent)),
     });
+    return models;
+  }
+
+  return function openModels(life: NodeLife, listen: (serve: ServeHttp) => void): NodeModels {
+    const opening = openSharing(life).then((models) => {
+      listen(serveModelRoutes(models));
+      return models;
+    });
+
     return {
-      serve: serveModelRoutes(models),
-      share: (name, settings) => share(life, name, settings),
-      stop: models.stop,
+      share: (name, settings) => void opening.then(() => share(life, name, settings)),
+      stop: async () => (await opening).stop(),
     };
   };
 }

@@ -9,6 +9,7 @@ import { noMachine } from '../machines/index.ts';
 import type { PausableProcess } from '../machines/pausable-process.ts';
 import { isHosted, ModelServer, type SimulatedModelInit } from '../model-servers/index.ts';
 import type { NodeHooks, PeerWorld } from '../peers/peer-world.ts';
+import type { ServeHttp } from './http-exchange.ts';
 import { type HttpHost, HttpNetwork } from './http-network.ts';
 import type { createModelMesh, NodeModels } from './model-code.ts';
 import type { NodeLife, NodeLinks } from './node-life.ts';
@@ -33,7 +34,7 @@ interface Life extends NodeLife {
   readonly process: PausableProcess | undefined;
   runners?: NodeRunners;
   isWorkNoted?: boolean;
-  models?: Promise<NodeModels>;
+  models?: NodeModels;
   host?: HttpHost;
 }
 
@@ -148,7 +149,7 @@ export class NodeServices implements NodeHooks {
     this.#checkLinks?.();
   }
 
-  /** Stops a node as SIGTERM does, and then calls `onEnd`, which must end its process. */
+  /** Stops a node as SIGTERM does. `onEnd` must end its process. It awaits, so a scenario cannot call it. */
   stop(index: number, steps: { closeSockets(): void; onEnd(): void }): void {
     const life = this.#running.get(index)!;
 
@@ -156,7 +157,7 @@ export class NodeServices implements NodeHooks {
       await runners.drain();
       steps.closeSockets();
       if (life.host !== undefined) this.http.reset(life.host);
-      await (await life.models)?.stop();
+      await life.models?.stop();
       life.peer.stop();
       steps.onEnd();
     });
@@ -227,7 +228,7 @@ export class NodeServices implements NodeHooks {
   }
 
   #startShare(life: Life, { name, settings }: Share): void {
-    life.run(async () => (await life.models!).share(name, settings));
+    life.run(() => life.models!.share(name, settings));
   }
 
   #serveModels(life: Life): void {
@@ -238,17 +239,20 @@ export class NodeServices implements NodeHooks {
       return index < 0 ? undefined : `n${index}`;
     };
 
-    life.run(async () => {
-      this.#openModels ??= code().createModelMesh(this.#createLinks(), { meshId: world.mesh, nameOf });
-      life.models = this.#openModels(life);
+    const listen = (serve: ServeHttp) => {
       life.host = {
         program: life.program,
-        serve: (await life.models).serve,
+        serve,
         get isListening() {
           return !life.isOver;
         },
       };
       this.http.hosts.set(`n${life.index}.invalid`, life.host);
+    };
+
+    life.run(() => {
+      this.#openModels ??= code().createModelMesh(this.#createLinks(), { meshId: world.mesh, nameOf });
+      life.models = this.#openModels(life, listen);
     });
   }
 

@@ -42,6 +42,7 @@ export async function simulateAgents(
     starting: listNames(own.filter((definition) => definition.onStart)),
   });
 
+  const callsSharedModels = context.hasModelServers === true && script === undefined;
   await startAgents(own, {
     nodes,
     stateKey: stateKey && (await stateKey),
@@ -52,7 +53,7 @@ export async function simulateAgents(
     count: context.count,
     sample: context.sample,
     sources: {},
-    llm: (request) => (script ?? openRecordedLlm(context))(request),
+    llm: callsSharedModels ? undefined : (request) => (script ?? openRecordedLlm(context))(request),
     beforeStart: () => sleep(warmUpMs),
     onStartEnded: (name) => noteAgents?.({ kind: 'finished', name }),
     onLog: (name, text) => log?.(name, text),
