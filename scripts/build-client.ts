@@ -19,6 +19,7 @@ import { join, posix } from 'node:path';
 import { build } from 'esbuild';
 import { packTarball } from '../cli/agent/dev/archives.ts';
 import { readPackageInfo } from '../node/package-info.ts';
+import { withoutUnusedLibraries } from '../sim/services/bundle-services.ts';
 import { describeBundle } from './describe-bundle.ts';
 import { entryPoints } from './entry-points.ts';
 
@@ -55,7 +56,10 @@ async function bundleCode(): Promise<void> {
     // Node.js prints the whole line in which an uncaught error was made.
     lineLimit: 160,
     legalComments: 'none',
-    external: shared,
+    external: [...shared, ...withoutUnusedLibraries.external],
+    alias: withoutUnusedLibraries.alias,
+    // The test mesh has a CommonJS library, which asks for Node's modules. An import would not load in a browser.
+    banner: { js: 'const require = globalThis.process?.getBuiltinModule;' },
     logLevel: 'error',
   });
   const used = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));

@@ -11,8 +11,11 @@ const entry = `
 exports.runners = () => require('./runner-code.ts');
 exports.models = () => require('./model-code.ts');`;
 
-/** Modules that the services import, but never use in a simulation. Express is replaced. */
-const external = ['express', 'undici', 'ai', '@ai-sdk/*', '@huggingface/*', '@pydantic/*', 'jsonc-parser'];
+/** Options of esbuild that leave out the large libraries which the services can load, but never do in a simulation. */
+export const withoutUnusedLibraries = {
+  external: ['undici', 'ai', '@ai-sdk/*', '@huggingface/*', '@pydantic/*'],
+  alias: { express: fileURLToPath(new URL('./express-stand-in.ts', import.meta.url)) },
+};
 
 export function bundleServices(): string {
   if (import.meta.url.endsWith('.js')) {
@@ -31,7 +34,9 @@ export function bundleServices(): string {
     legalComments: 'none',
     write: false,
     logLevel: 'error',
-    external,
+    // The default file of jsonc-parser loads its parts in a way that no bundler follows.
+    mainFields: ['module', 'main'],
+    ...withoutUnusedLibraries,
   });
   return outputFiles[0]!.text;
 }

@@ -16,8 +16,6 @@ import { createAbortSignal, createDate, createTimers, delay } from '../programs/
 import { bundleServices } from './bundle-services.ts';
 import type { NodeServices, ServiceCode } from './node-services.ts';
 
-type Done = (error?: unknown) => void;
-
 const loadReal = createRequire(import.meta.url);
 let bundle: string | undefined;
 
@@ -82,7 +80,5 @@ function listReplacedModules(loop: Loop): Readonly<Record<string, object>> {
   return {
     'node:timers/promises': { setTimeout: sleep, setImmediate: (value: unknown) => sleep(1, value) },
     'node:util': { ...util, promisify },
-    // A simulated request has its body already.
-    express: { raw: () => (_request: unknown, _response: unknown, next: Done) => next() },
   };
 }
