@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
-# Serves SmolLM2-Instruct with Ollama on loopback, for tests and benchmarks. The model is named "smollm2".
+# Serves SmolLM2-Instruct on loopback, for tests and benchmarks. The model is named "smollm2".
 #
-#   scripts/serve-test-model.sh PORT [135M|360M|1.7B]     the OpenAI API is at http://127.0.0.1:PORT/v1
-#   scripts/serve-test-model.sh prepare [SIZE]            only download and convert
+#   scripts/serve-test-model.sh PORT [135M|360M|1.7B] [ollama|llama.cpp]   the OpenAI API is at http://127.0.0.1:PORT/v1
+#   scripts/serve-test-model.sh prepare [SIZE] [SERVER]                    only download and convert
 #
-# The first run needs micromamba. It installs Ollama from conda-forge and downloads the model from Hugging Face.
+# The first run needs micromamba. It installs the servers from conda-forge, and downloads the model from Hugging Face.
+# Ollama converts the model, also for llama.cpp.
 set -euo pipefail
-port=${1:?usage: serve-test-model.sh PORT|prepare [135M|360M|1.7B]}
+port=${1:?usage: serve-test-model.sh PORT|prepare [135M|360M|1.7B] [ollama|llama.cpp]}
 size=${2:-360M}
+kind=${3:-ollama}
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ampmesh-test-models
 ollama=$cache/ollama/bin/ollama
+llama=$cache/llama.cpp/bin/llama-server
 export OLLAMA_MODELS=$cache/$size/ollama OLLAMA_NO_CLOUD=1
 
 import_model() (
@@ -32,4 +35,11 @@ import_model() (
 mkdir -p "$cache/$size"
 [ -x "$ollama" ] || micromamba create -y -q -p "$cache/ollama" -c conda-forge 'ollama=*=cpu*' >&2
 compgen -G "$OLLAMA_MODELS/manifests/*/library/smollm2/latest" >/dev/null || import_model
-[ "$port" = prepare ] || OLLAMA_HOST=127.0.0.1:$port exec "$ollama" serve
+[ "$kind" = ollama ] || [ -x "$llama" ] || micromamba create -y -q -p "$cache/llama.cpp" -c conda-forge 'llama.cpp=*=cpu*' >&2
+[ "$port" != prepare ] || exit 0
+[ "$kind" != ollama ] || OLLAMA_HOST=127.0.0.1:$port exec "$ollama" serve
+
+digest=$(cat "$OLLAMA_MODELS"/manifests/*/library/smollm2/latest |
+  node -p 'JSON.parse(fs.readFileSync(0)).layers.find(({ mediaType }) => mediaType.endsWith(".model")).digest')
+exec "$llama" --model "$OLLAMA_MODELS/blobs/${digest/:/-}" --alias smollm2 --host 127.0.0.1 --port "$port" \
+  --threads 1 --parallel 1 --ctx-size 1024 --temp 0 --metrics

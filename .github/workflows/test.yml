@@ -43,6 +43,10 @@ jobs:
         run: chown -R root:root . "$HOME"
       - name: Install what a development machine already has
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-pip python3-setuptools python3-wheel
+      # It gets the real LLM server.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
       - run: .ci/run ${{ matrix.part }}
 
   downloads:

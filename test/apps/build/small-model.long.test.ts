@@ -1,16 +1,17 @@
 /**
- * A real LLM writes ten small functions with given tests. `AMPMESH_TEST_CODER` is an agent file with that LLM. How many
+ * A real LLM writes ten small functions with given tests. `AMPMESH_TEST_LLM` names it. How many
  * land is printed. The test asserts that the report tells the truth about each.
  */
+
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { BuildReport } from '../../../apps/build/team/index.ts';
 import { ampmesh, useIntegrationMesh } from '../../harness/integration-mesh.ts';
+import { namedLlm } from '../../harness/real-llm.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
 
-const coder = process.env.AMPMESH_TEST_CODER;
 const { mesh, launch } = useIntegrationMesh();
 
 /** What each function does, and calls with their results. */
@@ -32,7 +33,7 @@ const functions: Record<string, readonly [text: string, ...cases: string[]]> = {
 };
 const entries = Object.entries(functions);
 
-test.runIf(coder)('only functions that pass their tests land', { timeout: 3 * 3_600_000 }, async () => {
+test.runIf(namedLlm)('only functions that pass their tests land', { timeout: 3 * 3_600_000 }, async () => {
   await mesh.start();
   const tests = entries.map(([name, [, ...cases]]) => [
     `test_${name}.py`,
@@ -48,7 +49,9 @@ test.runIf(coder)('only functions that pass their tests land', { timeout: 3 * 3_
   const plan = join(mesh.folder, 'plan.yaml');
   writeFileSync(plan, JSON.stringify({ tasks }));
   const protect = tests.flatMap(([name]) => ['--protect', name!]);
-  const flags = ['--agent', coder!, '--plan', plan, ...protect, '--workers', '1', '--replans', '0'];
+  const coder = join(mesh.folder, 'coder.yaml');
+  writeFileSync(coder, JSON.stringify({ can: 'Writes code', model: { ...namedLlm, silence: 900 } }));
+  const flags = ['--agent', coder, '--plan', plan, ...protect, '--workers', '1', '--replans', '0'];
   const command = [...ampmesh, 'build', 'ten Python functions', ...flags, '--yes', '--json'];
   const { child, ended } = launch(['sh', '-c', 'cd "$0" && exec "$@"', repository, ...command]);
   child.stderr.pipe(process.stderr);

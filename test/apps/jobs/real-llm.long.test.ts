@@ -4,7 +4,7 @@ import { ask, composeAnswer } from '../../../client.ts';
 import { hasRealLlm, startRealLlm } from '../../harness/real-llm.ts';
 import { openWorkshop } from '../llm/workshop.ts';
 
-test.runIf(hasRealLlm)(
+test.runIf(hasRealLlm())(
   'a real LLM answers alone in two calls, and combines what two agents know',
   { timeout: 600_000 },
   async () => {

@@ -1,9 +1,11 @@
-/** `self.llm` on a real Ollama at `THINKING_MODEL_URL`, whose model is `smollm2` with a window of 4,096 tokens at most. */
+/** `self.llm` on a real Ollama at `AMPMESH_TEST_LLM`, whose model has a window of 4,096 tokens at most. */
+
 import { beforeAll, describe, expect, test } from 'vitest';
+import { namedLlm } from '../../harness/real-llm.ts';
 import { useScene } from '../../node/model-sharing/scene.ts';
 import { type Askers, startAskers } from './askers.ts';
 
-const url = process.env.THINKING_MODEL_URL;
+const url = namedLlm?.url;
 const scene = useScene();
 let askers: Askers;
 
@@ -11,8 +13,8 @@ describe.skipIf(url === undefined).for(['ts', 'py'])('%s', (name) => {
   beforeAll(async () => {
     if (askers !== undefined) return;
     await scene.start(1, []);
-    scene.share(0, 'ollama', { url: url! });
-    await scene.untilListed('smollm2:latest', 1);
+    scene.share(0, 'ollama', { url: url!, only: [namedLlm!.name] });
+    await scene.untilListed(namedLlm!.name.includes(':') ? namedLlm!.name : `${namedLlm!.name}:latest`, 1);
     askers = await startAskers(scene);
   }, 300_000);
 

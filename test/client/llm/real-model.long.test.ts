@@ -1,12 +1,14 @@
-/** A real LLM bids, works, checks claims and votes, with no timeout set. `THINKING_MODEL_URL` names its server. */
+/** A real LLM bids, works, checks claims and votes, with no timeout set. `AMPMESH_TEST_LLM` names it. */
+
 import { expect, test } from 'vitest';
 import { defineAgent } from '../../../client.ts';
+import { namedLlm } from '../../harness/real-llm.ts';
 import { useScene } from '../../node/model-sharing/scene.ts';
 import { startRecordingProxy } from './recording-proxy.ts';
 import { timed } from './slow-llm.ts';
 import { capital, startOn, startTrio, vote } from './trio.ts';
 
-const { THINKING_MODEL_URL: url, THINKING_MODEL: model = 'smollm3' } = process.env;
+const { url, name: model = '' } = namedLlm ?? {};
 const scene = useScene();
 const report = (figures: object) => process.stdout.write(`${JSON.stringify(figures)}\n`);
 

@@ -1,7 +1,8 @@
 /**
  * The travel desk of `examples/desk` in Chromium, with AG-UI's own client and the four real frameworks. It needs PyPI, or
- * an interpreter with the example's requirements in `DESK_PYTHON`. With `DESK_MODEL_URL`, one turn uses that real LLM.
+ * an interpreter with the example's requirements in `DESK_PYTHON`. With `AMPMESH_TEST_LLM`, one turn uses that real LLM.
  */
+
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -12,6 +13,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ampmesh, fromRoot } from '../../harness/integration-mesh.ts';
 import { until } from '../../harness/nodes.ts';
+import { namedLlm } from '../../harness/real-llm.ts';
 import { reservePort } from '../../harness/reserve-port.ts';
 import { installWheel } from '../../python/venv.ts';
 import { launchBrowser } from '../../web/browser.ts';
@@ -21,7 +23,7 @@ import { type Asked, createProvider, type Move } from './scripted-provider.ts';
 const nodes = useRealNodes();
 const { scene } = nodes;
 const desk = fromRoot('examples/desk');
-const { DESK_PYTHON, DESK_MODEL_URL, DESK_SCREENSHOTS } = process.env;
+const { DESK_PYTHON, DESK_SCREENSHOTS } = process.env;
 
 /** A whole turn takes nine calls. Like a real model, it varies its words. */
 function script({ system, text, results }: Asked): Move {
@@ -123,7 +125,7 @@ afterAll(async () => {
 
 async function openDesk(user: string, width = 1280): Promise<Page> {
   const page = await (await browser.newContext({ viewport: { width, height: 720 } })).newPage();
-  page.setDefaultTimeout(DESK_MODEL_URL ? 1_200_000 : 180_000);
+  page.setDefaultTimeout(namedLlm ? 1_200_000 : 180_000);
   await page.goto(`${webUrl}/?user=${user}`);
   return page;
 }
@@ -245,8 +247,8 @@ test.each([
   await Promise.all(files.map(kill));
 });
 
-test.runIf(DESK_MODEL_URL)('a real LLM serves a turn', { timeout: 3_000_000 }, async () => {
-  scene.share(0, 'real', { url: DESK_MODEL_URL! });
+test.runIf(namedLlm)('a real LLM serves a turn', { timeout: 3_000_000 }, async () => {
+  scene.share(0, 'real', { url: namedLlm!.url, only: [namedLlm!.name] });
   await until(async () => (await scene.modelsAt(0)).length > 1);
   const MODEL = (await scene.modelsAt(0)).find(({ name }) => name !== 'scripted')!.name;
   await Promise.all(

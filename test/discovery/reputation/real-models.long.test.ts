@@ -1,20 +1,24 @@
 /**
  * Runs `examples/checked-pool` from the installed wheel, with two real LLMs on three real nodes, and prints every answer.
- * `SMALL_MODEL_URL` and `LARGE_MODEL_URL` name two servers of `scripts/serve-test-model.sh`.
+ * `AMPMESH_TEST_LLM` names the larger one, and the smaller is SmolLM2-135M.
  */
+
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { fromRoot } from '../../harness/integration-mesh.ts';
 import { nodesAsProcesses, until } from '../../harness/nodes.ts';
+import { hasOwnLlm, namedLlm, startOwnLlm } from '../../harness/real-llm.ts';
 import { openSharedVenv } from '../../python/venv.ts';
 
-const { SMALL_MODEL_URL: smallUrl, LARGE_MODEL_URL: largeUrl } = process.env;
+const hasModels = namedLlm !== undefined && hasOwnLlm({ size: '135M' });
 const mesh = nodesAsProcesses();
 afterAll(() => mesh.stop());
 
-test.runIf(smallUrl && largeUrl)('two real models do 40 tasks alone and as a checked pool', async () => {
+test.runIf(hasModels)('two real models do 40 tasks alone and as a checked pool', async () => {
   const { python } = await openSharedVenv();
+  const small = await startOwnLlm({ size: '135M' });
+  onTestFinished(small.stop);
   await mesh.startSome(3);
 
   function start(node: number, ...words: string[]) {
@@ -34,8 +38,8 @@ test.runIf(smallUrl && largeUrl)('two real models do 40 tasks alone and as a che
     return child;
   }
 
-  start(1, 'worker.py', 'small', smallUrl!, 'smollm2', '1');
-  start(2, 'worker.py', 'large', largeUrl!, 'smollm2', '3');
+  start(1, 'worker.py', 'small', small.url, small.name, '1');
+  start(2, 'worker.py', 'large', namedLlm!.url, namedLlm!.name, '3');
   const observer = await mesh.attach(0, 'observer');
   await until(
     async () => (await observer.discover('Writes a sentence with given words'))[0]!.hits.length >= 2,

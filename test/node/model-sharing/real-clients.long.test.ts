@@ -11,12 +11,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildCommand } from '../../../scripts/build-command.ts';
 import { writeFiles } from '../../apps/documents/owners.ts';
 import { until } from '../../harness/nodes.ts';
-import { hasRealLlm } from '../../harness/real-llm.ts';
+import { hasOwnLlm } from '../../harness/real-llm.ts';
 import { Machine } from '../cluster/hosts/machine.ts';
 import { type Lan, publicIp4, setAddress, TestNetwork, whyNoHosts } from '../cluster/hosts/network.ts';
 import { ollama, ollamaEnv, prepareOllama } from './real-ollama.ts';
 
-describe.skipIf(whyNoHosts() !== undefined || !hasRealLlm)(
+describe.skipIf(whyNoHosts() !== undefined || !hasOwnLlm())(
   'a real Ollama behind a relay',
   { timeout: 900_000 },
   () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ampmesh, isLong, useIntegrationMesh } from '../../harness/integration-mesh.ts';
 import { startModelServer } from '../../harness/model-server.ts';
-import { hasRealLlm, startRealLlm } from '../../harness/real-llm.ts';
+import { hasOwnLlm, startOwnLlm } from '../../harness/real-llm.ts';
 
 const { mesh, launch, atEnd } = useIntegrationMesh();
 
@@ -23,8 +23,8 @@ test('a model without tool calls fails only a file that needs tools', async () =
   expect([code, findings[3].advice]).toEqual([1, expect.stringContaining('`mesh`')]);
 });
 
-test.runIf(isLong && hasRealLlm)('it reports the limits of a real Ollama', async () => {
-  const { url, name, stop } = await startRealLlm();
+test.runIf(isLong && hasOwnLlm())('it reports the limits of a real Ollama', async () => {
+  const { url, name, stop } = await startOwnLlm();
   atEnd(stop);
   expect(await check({ model: { url, name, temperature: 0, maxTokens: 80, window: 100_000 } })).toMatchObject(
     {

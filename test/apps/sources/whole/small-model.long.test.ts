@@ -1,10 +1,12 @@
 /** A real small LLM answers through `ask`. `AMPMESH_TEST_LLM` has its server's URL and its name, separated by a space. */
+
 import { expect, onTestFinished, test } from 'vitest';
+import { namedLlm } from '../../../harness/real-llm.ts';
 import { makeFolder } from '../local-share.ts';
 import { openOracle } from './one-database.ts';
 import { createMachines, questions, startQuestionMesh } from './question-mesh.ts';
 
-const [url, name] = process.env.AMPMESH_TEST_LLM?.split(' ') ?? [];
+const { url, name } = namedLlm ?? {};
 
 test.skipIf(url === undefined)(
   'it gets at least half of the questions right',
