@@ -34,6 +34,7 @@ export function addCallCommand(parent: Command): void {
       '--timeout <time>',
       'deadline for a skill (default: 60s, or 10m with --each, not counting long waits)',
     )
+    .option('--agent <name>', 'the agent that takes the call (default: any that has the skill)')
     .option('--environment <name>', 'environment of the skill, such as staging')
     .option('--user <id>', 'the end user, for a skill with usersFrom')
     .option('--show-texts', 'let OpenTelemetry spans hold the inputs, prompts and outputs of this call')
@@ -69,6 +70,9 @@ export function addCallCommand(parent: Command): void {
           'AMP-1502',
           `--${flag} ${each === undefined ? 'needs' : 'cannot be combined with'} --each.`,
         );
+      }
+      if (flags.agent !== undefined && (each ?? flags.key) !== undefined) {
+        throw new AmpError('AMP-1502', '--agent cannot be combined with --each or --key.');
       }
       if (each === undefined) return callOnce(id, text, flags);
 

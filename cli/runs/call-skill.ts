@@ -22,6 +22,7 @@ export interface SkillFlags
     Readonly<
       Partial<Record<'key' | 'delay' | 'timeout' | 'idempotencyKey' | 'environment' | 'user', string>>
     > {
+  readonly agent?: string;
   readonly answer?: readonly string[];
   readonly detach?: boolean;
   readonly showTexts?: boolean;
@@ -34,7 +35,7 @@ export async function callSkill(
   flags: SkillFlags,
   signal: AbortSignal,
 ): Promise<void> {
-  const [name = '', worker] = id.split('/').reverse();
+  const [name = '', worker = flags.agent] = id.split('/').reverse();
   const [workerName, workerEnvironment] = worker?.split('~') ?? [];
   const given = {
     key: flags.key,

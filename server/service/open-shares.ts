@@ -69,7 +69,8 @@ export async function refuseUndecidedShare(name: string, entry: PartEntry): Prom
   throw new AmpError('AMP-1501', `${why}, so say who may read ${name}. ${todo}`);
 }
 
-async function explainNeedForAudience(node?: NodeAccess): Promise<string | undefined> {
+/** Returns `undefined` if a share may be open without its owner saying so. */
+export async function explainNeedForAudience(node?: NodeAccess): Promise<string | undefined> {
   const asked = node ?? (await findServiceNode());
   const isKnown = asked && (await hasPeople(asked).catch(() => undefined));
   if (isKnown === false) return undefined;

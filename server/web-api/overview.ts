@@ -229,6 +229,7 @@ export function openNow(
             text,
           },
     );
+    const { calls = [], questions = [] } = person?.listOpen() ?? {};
     return {
       nowMs,
       node: nameOfNode(observability, viewer, peer.self),
@@ -243,7 +244,9 @@ export function openNow(
       },
       attention: attention.sort((a, b) => Number(b.level === 'fault') - Number(a.level === 'fault')),
       nodes,
-      waitingCount: approvals.length + (person?.inbox().length ?? 0),
+      calls,
+      questions,
+      waitingCount: approvals.length + questions.length + (person?.inbox().length ?? 0),
       approvals: approvals.reverse().slice(0, shownMax.approvals),
       inbox: person?.inbox().slice(0, shownMax.inbox) ?? [],
       jobs: [...new Set([...running, ...known])]

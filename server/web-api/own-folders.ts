@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, listParts, removePart } from '../service/index.ts';
+import { explainNeedForAudience } from '../service/open-shares.ts';
 import { previewFolder, type SharePreview } from '../service/preview-folder.ts';
 import { askService } from '../service/service-client.ts';
 import type { PageViewer } from './person.ts';
@@ -32,7 +33,8 @@ async function findRefusal({ access }: PageViewer, agentUrl: string): Promise<st
 export async function listOwnFolders(viewer: PageViewer, agentUrl: string) {
   const refusal = await findRefusal(viewer, agentUrl);
   const parts = refusal === undefined ? await listParts() : undefined;
-  return { refusal, folders: parts?.filter(({ kind }) => kind === 'folder') ?? [] };
+  const needsAudience = refusal === undefined && (await explainNeedForAudience()) !== undefined;
+  return { refusal, needsAudience, folders: parts?.filter(({ kind }) => kind === 'folder') ?? [] };
 }
 
 export async function changeOwnFolders(

@@ -9,9 +9,9 @@ import { jobMessage } from '../../protocol/job/messages.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { deriveKey } from '../callers/token-key.ts';
-import type { InboxItem } from './browser/api-types.ts';
+import type { InboxItem, ShownNow } from './browser/api-types.ts';
 import { openChats } from './chat/chats.ts';
-import { openSkillCalls } from './skill-calls.ts';
+import { openSkillCalls, type SkillCalls } from './skill-calls.ts';
 
 export interface PageViewer extends Viewer {
   readonly name: string;
@@ -59,6 +59,19 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
   const chats = openChats(peer, store, delegate, asks);
   const ownerKey = async () => deriveKey((await caller.findNodes(true))[0]!.token);
   const calls = openSkillCalls(delegate, ownerKey);
+  /** By environment. An agent calls only within its own, so the others belong to further agents of this person. */
+  const callsIn = new Map<string, SkillCalls>([['', calls]]);
+
+  function listOpen(): Pick<ShownNow, 'calls' | 'questions'> {
+    const running = [...callsIn].flatMap(([environment, own]) =>
+      own.listRunning().map((call) => ({ ...call, environment })),
+    );
+    const asked = running.flatMap(({ questions = [] }) => questions.map(({ id, text }) => ({ id, text })));
+    return {
+      calls: running.map(({ id, skill, environment }) => ({ id, skill, environment })),
+      questions: [...asked, ...chats.listQuestions().map(({ id, text, chat }) => ({ id, text, chat }))],
+    };
+  }
 
   function receive(message: Delivered): void {
     const { id, from: to, space, thread } = message;
@@ -154,6 +167,8 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     asks,
     chats,
     calls,
+    callsIn,
+    listOpen,
     /** Owns the person's runs, as it does those that their token starts over HTTP. */
     ownerKey,
     promised,

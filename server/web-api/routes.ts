@@ -73,9 +73,11 @@ export function openPageIntegration(
   atEnd(folder.close);
 
   /** An agent calls only within its environment, so the person has one in each. */
-  async function callsOf({ name }: PageViewer, { query, res }: Request) {
+  async function callsOf({ name, person }: PageViewer, { query, res }: Request) {
     const environment = parseEnvironment(String(query.environment ?? ''));
-    return (await personOf(res!, environment ? qualify('agent', 'page-caller', environment) : name)).calls;
+    const { calls } = await personOf(res!, environment ? qualify('agent', 'page-caller', environment) : name);
+    person?.callsIn.set(environment, calls);
+    return calls;
   }
 
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {

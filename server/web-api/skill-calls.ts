@@ -32,9 +32,11 @@ interface OpenCall {
 }
 
 /** The node holds their outputs in memory. */
-const keptMax = { calls: 8, items: 1_000 } as const;
+const keptMax = { running: 64, ended: 8, items: 1_000 } as const;
 /** A quick call has ended before the page first asks for it. */
 const firstWaitMs = 250;
+
+export type SkillCalls = ReturnType<typeof openSkillCalls>;
 
 export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<AgentKey>) {
   const calls = new Map<string, OpenCall>();
@@ -57,12 +59,16 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
   }
 
   function makeRoom(): void {
-    if (calls.size < keptMax.calls) return;
-    const ended = calls.values().find((call) => !isRunning(call));
-    if (ended === undefined) {
-      throw new AmpError('AMP-1203', `You have ${keptMax.calls} running calls. Wait for one, or stop it.`);
+    const { running = [], ended = [] } = Object.groupBy(calls.values(), (call) =>
+      isRunning(call) ? 'running' : 'ended',
+    );
+    if (running.length >= keptMax.running) {
+      throw new AmpError(
+        'AMP-1203',
+        `You have ${keptMax.running} running calls. Answer or stop one in the Inbox.`,
+      );
     }
-    calls.delete(ended.shown.id);
+    for (const { shown } of ended.slice(0, 1 - keptMax.ended)) calls.delete(shown.id);
   }
 
   async function start({ act: _, skill: name, input, ...options }: SkillCallAct & { act: 'call' }) {
@@ -76,7 +82,7 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
     };
     const { onQuestion, reply } = openQuestions(update);
     const call: OpenCall = {
-      shown: { id, state: 'running', atMs: Date.now(), runs: [], items: [], itemCount: 0 },
+      shown: { id, skill: name, state: 'running', atMs: Date.now(), runs: [], items: [], itemCount: 0 },
       stop: new AbortController(),
       reply,
     };
@@ -123,6 +129,7 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
       const call = find(wanted.call);
       return wanted.act === 'stop' ? call.stop.abort() : call.reply(wanted.question, wanted.text);
     },
+    listRunning: () => [...calls.values()].filter(isRunning).map(({ shown }) => shown),
     isBusy: () => calls.values().some(isRunning),
   };
 }

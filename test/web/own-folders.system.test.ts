@@ -31,7 +31,7 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   expect(await call(owner, { add, share: 'files' })).toMatchObject({ name: 'Notes', state: 'running' });
   expect((await call(owner)).folders).toMatchObject([{ target: add }]);
   await call(owner, { remove: 'Notes' });
-  expect(await call(owner)).toEqual({ folders: [] });
+  expect(await call(owner)).toEqual({ folders: [], needsAudience: false });
   if (!hasChromium) return;
 
   machine.write('Notes/users.csv', 'name,password\nada,tulip42x\n');
@@ -47,7 +47,7 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   expect(preview).toContain('password (masked)');
   expect(preview).not.toContain('tulip42x');
   expect(await inspectThemes(page, 'explore-preview')).toEqual([]);
-  expect(await call(owner)).toEqual({ folders: [] });
+  expect(await call(owner)).toEqual({ folders: [], needsAudience: false });
 
   await call(owner, { add, share: 'files', mask: ['users.name'] });
   machine.write('Notes/users.csv', 'login,password\nada,tulip42x\n');

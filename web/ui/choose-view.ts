@@ -1,10 +1,12 @@
 /** The web UI's addresses: which view each shows, and the permission that it needs. */
+
 import { type ComponentChildren, h } from 'preact';
 import type { Right } from '../../node/permissions/index.ts';
 import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import { AccessView } from './access-view.ts';
 import { AgentList } from './agents/agent-list.ts';
 import { AgentPage } from './agents/agent-page.ts';
+import { OpenCalls } from './agents/open-calls.ts';
 import { AssistantsView } from './assistants-view.ts';
 import { BoardView } from './board-view.ts';
 import { ChatView, NewChat } from './chat/chat-view.ts';
@@ -63,7 +65,7 @@ const sections: Readonly<Record<string, Section>> = {
   chat: { draw: ({ now, id }) => (id ? h(ChatView, { now, id }) : h(NewChat, { now })) },
   search: { draw: ({ now, query }) => h(ExplorePage, { query, me: now.me.did }) },
   shared: { draw: ({ now }) => h(SharedView, { now }) },
-  inbox: { right: 'none', draw: ({ now }) => h(InboxView, { now }) },
+  inbox: { right: 'none', draw: ({ now }) => h(InboxView, { now }, h(OpenCalls, { now })) },
   assistants: { draw: () => h(AssistantsView, {}) },
   access: { right: 'operate', draw: () => h(AccessView, {}) },
 };

@@ -1,4 +1,4 @@
-/** The inbox: approvals, ballots and offered work that wait for this person. */
+/** The inbox: approvals, questions, ballots and offered work that wait for this person. */
 import { type ComponentChildren, h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
@@ -48,14 +48,17 @@ const permission = () =>
   isSecureContext && 'Notification' in globalThis ? Notification.permission : 'impossible';
 
 export function InboxView({
-  now: { approvals, inbox, answered, waitingCount, me, node },
+  now: { approvals, inbox, calls, questions, answered, waitingCount, me, node },
+  children,
 }: {
   readonly now: ShownNow;
+  /** The person's own calls. */
+  readonly children?: ComponentChildren;
 }) {
   const [allowed, setAllowed] = useState(permission);
   const nameOf = useNames(me.may.includes('ask'));
   const lasting = useLasting(approvals);
-  const hiddenCount = waitingCount - approvals.length - inbox.length;
+  const hiddenCount = waitingCount - approvals.length - questions.length - inbox.length;
   const told = {
     default: button(
       'Notify me in this browser',
@@ -74,7 +77,8 @@ export function InboxView({
         lasting.map(({ item: approval, isEnded }) =>
           h(ApprovalCard, { key: approval.id, approval, isEnded, nameOf }),
         ),
-        waitingCount === 0 &&
+        children,
+        waitingCount + calls.length === 0 &&
           card(
             'Your inbox is empty',
             para(
@@ -270,7 +274,11 @@ export function useNotifications(now: ShownNow | undefined): void {
     if (now === undefined) return;
     const title = `${now.waitingCount > 0 ? `(${now.waitingCount}) ` : ''}${now.node} · ampmesh`;
     if (document.title !== title) document.title = title;
-    const all = [...now.approvals.map(({ id, question }) => ({ id, text: question })), ...now.inbox];
+    const all = [
+      ...now.approvals.map(({ id, question }) => ({ id, text: question })),
+      ...now.questions,
+      ...now.inbox,
+    ];
     const fresh = all.find(({ id }) => known.current?.has(id) === false);
     known.current = new Set(all.map(({ id }) => id));
     if (fresh === undefined || permission() !== 'granted' || document.hasFocus()) return;

@@ -82,7 +82,11 @@ export function OwnFoldersCard() {
             question: `Stop sharing ${name}?`,
             onConfirm: () => postToNode('page/own-folders', { remove: name }),
           },
-          para('', `Nobody can then search ${target}, or open its citations. Its files stay where they are.`),
+          para('', `Nobody can then search ${target}, or open its files. The files stay where they are.`),
+          para(
+            '',
+            'If it is private, earlier answers from it are erased within a minute. If it is open, they keep the passages that they cite.',
+          ),
         ),
       ),
       warning && para('quiet', warning.text),
@@ -102,7 +106,12 @@ export function OwnFoldersCard() {
       },
       labelled('Path of a folder', { name: 'path', required: true, placeholder: '~/Documents' }),
       labelled('Only with these people or groups (optional)', { name: 'with', placeholder: 'dana, finance' }),
-      checkable('Or open it to everybody in the mesh', { name: 'open', type: 'checkbox' }),
+      value.needsAudience
+        ? checkable('Or open it to everybody in the mesh', { name: 'open', type: 'checkbox' })
+        : para(
+            'quiet',
+            'This mesh has no people yet. Without names, the folder is open to the whole mesh and its hosted models.',
+          ),
       checkable('Readers may open the original files', { name: 'files', type: 'checkbox' }),
       folded(
         'Choose tables and columns',

@@ -25,7 +25,7 @@ const anyObjectIf = (isTyped: boolean): JsonSchema | undefined => (isTyped ? { t
 export function listFormTags(skill: SkillInit, hasSchemas: boolean): readonly string[] {
   const options = (['stream', 'live', 'readOnly', 'input', 'output'] as const).filter((name) => skill[name]);
   const tag = `${formTag}${options.map((name) => name[0]).join('')}:${skill.state?.name ?? ''}`;
-  return skill.stream || skill.state || !hasSchemas ? [tag] : [];
+  return skill.stream || skill.state || skill.readOnly || !hasSchemas ? [tag] : [];
 }
 
 /** Whether the record of a skill says that its input has a schema. */

@@ -13,6 +13,7 @@ import type { GossipIndexInput } from '../../../discovery/gossip/gossip-index-io
 import { type IndexMessage, type IndexMessageOf, shortIdLength } from '../../../discovery/index-messages.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { epochTag, readEpoch } from '../../../protocol/privacy/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent, LocalAgents } from '../presence/index.ts';
 
@@ -50,6 +51,16 @@ export class Withdrawals {
   withdraw(agent: LocalAgent, record: CapabilityRecord, reason?: 'absent'): void {
     // Other nodes could not verify a withdrawal that outlives the agent's attachment.
     this.#announce(agent, record, reason && { tags: [absentTag], expiresAt: record.expiresAt });
+  }
+
+  /** For a private folder that is no longer shared. The withdrawal raises its epoch, so that nodes erase its jobs. */
+  withdrawPrivate(agent: LocalAgent, record: CapabilityRecord): void {
+    const epoch = readEpoch(record.tags);
+    if (epoch === undefined || record.withdrawn === true) return;
+
+    const nowMs = this.#core.clock.nowMs();
+    const tags = [`${epochTag}${Math.max(epoch + 1, nowMs)}`];
+    this.#announce(agent, record, { tags, expiresAt: nowMs + discoveryLimits.recordLifetimeMs });
   }
 
   retire(agent: LocalAgent, record: CapabilityRecord, lifeMs = retiredMs): void {

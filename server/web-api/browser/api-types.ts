@@ -29,6 +29,10 @@ export interface ShownNow {
   /** The most pressing first. */
   readonly attention: readonly Attention[];
   readonly nodes: readonly ShownNode[];
+  /** The person's running calls from forms. */
+  readonly calls: readonly { readonly id: string; readonly skill: string; readonly environment: string }[];
+  /** What skills ask the person, in those calls or in a `chat`. */
+  readonly questions: readonly { readonly id: string; readonly text: string; readonly chat?: string }[];
   /** The total number of waiting items. `approvals` and `inbox` hold only the oldest. */
   readonly waitingCount: number;
   readonly approvals: readonly PendingApproval[];
@@ -156,6 +160,7 @@ export interface FailingSkill {
 /** A call from a skill's form. */
 export interface SkillCall extends Dialogue {
   readonly id: string;
+  readonly skill: string;
   readonly state: 'running' | 'done' | 'failed' | 'stopped';
   readonly atMs: number;
   readonly tookMs?: number;

@@ -16,11 +16,14 @@ import { longReferenceOf, unpackLong } from '../../../protocol/long-content/inde
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { ChatHead, ChatTurn } from '../browser/chat-types.ts';
 import { describeAnswer, type KeptAnswer } from './describe-answer.ts';
+import { findQuoted } from './find-quoted.ts';
 
 export interface KeptTurn extends ChatTurn {
   readonly answer?: KeptAnswer | undefined;
   /** For private passages that no LLM may read: the reason, which their job does not record. */
   readonly reasons?: readonly string[] | undefined;
+  /** Of a private answer. It also rests on the offers, which the job does not record. */
+  readonly verdict?: Pick<KeptAnswer, 'outcome' | 'lacks'> | undefined;
 }
 
 export type ChatStore = ReturnType<typeof openChatStore>;
@@ -67,12 +70,12 @@ export function openChatStore(store: AgentStore) {
 }
 
 /** Gives a stored private turn its answer and steps again, if this node still has its job. */
-export async function restoreTurn(peer: MeshPeer, { blobs }: Agent, turn: KeptTurn): Promise<KeptTurn> {
+export async function restoreTurn(peer: MeshPeer, agent: Agent, turn: KeptTurn): Promise<KeptTurn> {
   if (turn.isPrivate !== true || turn.state !== 'done') return turn;
   const unpack = (entry: Envelope) =>
     unpackLong(
       { ...(entry as JsonObject), from: entry.from },
-      { fetch: (sha256, from) => blobs.get({ sha256 }, from) },
+      { fetch: (sha256, from) => agent.blobs.get({ sha256 }, from) },
     );
   const stored = peer.spaces.envelopes(turn.space as SpaceId);
   const entries = (await Promise.all(
@@ -81,16 +84,15 @@ export async function restoreTurn(peer: MeshPeer, { blobs }: Agent, turn: KeptTu
   const view = viewJob(entries.sort(compareEntries));
   if (view.goalId === undefined) return { ...turn, state: 'erased' };
   const { over } = judgeJob(view, { deadlineAtMs: 0 }, Date.now());
-  const answer = describeAnswer(peer, {
-    ...over!,
-    view,
-    contributions: listCurrent(view),
-    offers: [],
-    names: new Map(),
-  });
+  const facts = { ...over!, view, contributions: listCurrent(view), offers: [], names: new Map() };
+  // The answer is worth showing without its cards, as when the folder's machine is offline.
+  const quoted = await findQuoted(agent, turn, facts).catch(() => []);
+  const answer = describeAnswer(peer, facts, quoted);
+
+  const { reasons, verdict = reasons?.length ? ({ outcome: 'partial' } as const) : undefined } = turn;
   return {
     ...turn,
     steps: entries.flatMap((entry) => describeActivity(entry, view) ?? []),
-    answer: turn.reasons?.length ? { ...answer, outcome: 'partial', open: turn.reasons } : answer,
+    answer: { ...answer, ...verdict, open: reasons ?? answer.open },
   };
 }

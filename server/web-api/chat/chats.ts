@@ -241,6 +241,10 @@ export function openChats(
     find: store.find,
     listTurns,
     running: (id: string) => running.get(id),
+    listQuestions: () =>
+      [...running].flatMap(([id, run]) =>
+        (run.current().questions ?? []).map((question) => ({ ...question, chat: id })),
+      ),
     /** Private answers are not stored, so only their questions are searched. */
     list(sought: string): readonly ChatHead[] {
       const has = (text = '') => text.toLowerCase().includes(sought.toLowerCase());

@@ -1,16 +1,9 @@
 /** Runs the job of one question on the node, so that it continues while no browser is open. */
 import { EventEmitter } from 'node:events';
-import {
-  citePassage,
-  notFound,
-  passagesPart,
-  quotePassage,
-  searchDocuments,
-  toEvidence,
-} from '../../../apps/documents/client/index.ts';
+import { notFound } from '../../../apps/documents/client/index.ts';
 import { describeRuns } from '../../../apps/jobs/answer/index.ts';
 import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
-import type { AskInit, JobResult } from '../../../apps/jobs/job/index.ts';
+import type { AskInit } from '../../../apps/jobs/job/index.ts';
 import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -23,6 +16,7 @@ import { type OpenQuestions, openQuestions } from '../open-questions.ts';
 import { type BuildTurnInit, runBuildTurn } from './build-turn.ts';
 import type { KeptTurn } from './chat-store.ts';
 import { describeAnswer } from './describe-answer.ts';
+import { findQuoted } from './find-quoted.ts';
 
 export interface RunningTurn {
   current(): KeptTurn;
@@ -109,7 +103,8 @@ export function runTurn(
     const answer = describeAnswer(peer, result, await findQuoted(agent, turn, result));
     if (answer.text === '') throw new Error(`The agents gave no answer. ${answer.open.join(' ')}`);
     const reasons = !result.view.team?.bids.length && ended.isPrivate ? answer.open : undefined;
-    return { ...ended, state: 'done', draft: undefined, answer, reasons };
+    const verdict = ended.isPrivate ? { outcome: answer.outcome, lacks: answer.lacks } : undefined;
+    return { ...ended, state: 'done', draft: undefined, answer, reasons, verdict };
   }
 
   const ended = run()
@@ -126,26 +121,6 @@ export function runTurn(
       durationMs: Date.now() - first.at,
     }));
   return { current: () => turn, events, stop, reply, ended };
-}
-
-/** Without an LLM, owners answer with quoted passages. Their places are looked up, so that the user can open them. */
-async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contributions, view }: JobResult) {
-  const quoted = contributions
-    .filter(({ meets }) => meets[0]?.startsWith(passagesPart))
-    .map(({ content }) => content);
-  if (quoted.length === 0) return [];
-  const { passages } = await searchDocuments(agent, question.slice(0, 2_000), {
-    owners: folders,
-    limit: 50,
-    all: true,
-    skipsRecords: true,
-  });
-  const facts = view.team?.facts ?? [];
-  const others = passages
-    .filter(({ text }) => !facts.some((fact) => fact.text === text))
-    .filter((passage) => quoted.join().includes(quotePassage(passage.text, citePassage(passage))))
-    .map(toEvidence);
-  return [...facts, ...others];
 }
 
 function describeFailure(peer: MeshPeer, error: unknown) {

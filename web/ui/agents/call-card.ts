@@ -122,7 +122,6 @@ function CallForm({
     h3('', 'The same call as code'),
     buttonTabs('Language', Object.keys(snippetWriters) as Language[], language, setLanguage),
     drawSnippet(),
-    to && language === 'Command' && small('The command may reach any agent that has this skill.'),
   ];
 }
 

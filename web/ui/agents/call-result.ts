@@ -16,6 +16,7 @@ interface ResultProps {
   readonly now: ShownNow;
   readonly id: string;
   readonly environment: string;
+  readonly label?: string;
 }
 
 const states = {
@@ -27,7 +28,7 @@ const states = {
 
 const stateBadge = ({ state }: Pick<SkillCall, 'state'>) => badge(states[state][0], states[state][1]);
 
-export function CallResult({ now, id, environment }: ResultProps) {
+export function CallResult({ now, id, environment, label = 'The latest call' }: ResultProps) {
   const { value: call, error } = useNode<SkillCall>(`page/skill-calls/${id}?environment=${environment}`, {
     pace: (shown) => (shown === undefined || shown.state === 'running' ? 'live' : 'slow'),
   });
@@ -39,7 +40,7 @@ export function CallResult({ now, id, environment }: ResultProps) {
   const act = (wanted: object) =>
     postToNode(`page/skill-calls?environment=${environment}`, { call: id, ...wanted });
   return div(
-    { class: 'call-result', role: 'group', 'aria-label': 'The latest call' },
+    { class: 'call-result', role: 'group', 'aria-label': label },
     div(
       'row',
       span({ role: 'status' }, stateBadge(call)),

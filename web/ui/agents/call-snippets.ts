@@ -20,9 +20,15 @@ const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word
 const listGiven = (options: object) =>
   Object.entries(options).filter(([, value]) => value !== undefined && value !== '');
 
-function writeCommand({ skill, input, isText, environment, key, user, timeoutMs }: WrittenCall): string {
+function writeCommand({ skill, input, isText, environment, to, key, user, timeoutMs }: WrittenCall): string {
   const text = isText ? String(input) : JSON.stringify(input);
-  const options = listGiven({ key, user, environment, timeout: timeoutMs && `${timeoutMs / 1_000}s` });
+  const options = listGiven({
+    agent: to,
+    key,
+    user,
+    environment,
+    timeout: timeoutMs && `${timeoutMs / 1_000}s`,
+  });
   const flags = options.map(([name, value]) => `--${name}=${quote(value)}`);
   return ['ampmesh call', skill, ...flags, ...(text.startsWith('-') ? ['--'] : []), quote(text)].join(' ');
 }

@@ -12,10 +12,10 @@ export interface Notice extends Attention {
   readonly error?: string | undefined;
 }
 
-export function listWaiting({ approvals, inbox, waitingCount }: ShownNow): Notice[] {
+export function listWaiting({ approvals, inbox, questions, waitingCount }: ShownNow): Notice[] {
   if (waitingCount === 0) return [];
-  const what = `${counted(waitingCount, inbox.length === 0 ? 'approval' : 'request')} waiting for you`;
-  const todo = shortly(approvals[0]?.question ?? inbox[0]?.text ?? '', 200);
+  const what = `${counted(waitingCount, inbox.length + questions.length === 0 ? 'approval' : 'request')} waiting for you`;
+  const todo = shortly(approvals[0]?.question ?? questions[0]?.text ?? inbox[0]?.text ?? '', 200);
   return [{ level: 'warning', what, todo, to: 'inbox' }];
 }
 

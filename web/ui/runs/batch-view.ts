@@ -195,11 +195,14 @@ function drawRetry(run: BatchDetail) {
       run: run.id,
       budget: Object.fromEntries(kinds.map((kind) => [kind, numberIn(fields, kind)])),
     });
-  /** The total at the cost of the finished inputs, and a tenth more. */
+  /** Once the budget is spent: the total at the cost of the finished inputs, and a tenth more. */
   function suggest(kind: (typeof kinds)[number]): number {
+    if (pause?.cause !== 'budget') return budget[kind]!;
+
     const total = (1.1 * (bill?.[kind] ?? 0) * count) / Math.max(1, counts.done) + (forfeited?.[kind] ?? 0);
     return Math.max(budget[kind]!, kind === 'cost' ? Number(total.toPrecision(3)) : Math.ceil(total));
   }
+  const limits = kinds.map((kind) => `${kind}=${budget[kind]}`).join(', ');
   const words = counts.waiting > 0 ? 'Resume' : 'Retry the failures';
 
   return h(
@@ -209,7 +212,7 @@ function drawRetry(run: BatchDetail) {
     counts.unknown > 0 &&
       para('', `${counted(counts.unknown, 'input')} may have run already, and would then run twice.`),
     pause?.cause === 'budget' &&
-      para('', 'Its budget is spent. The suggested total is an estimate for all inputs.'),
+      para('', `Its budget (${limits}) is spent. The suggested total is an estimate for all inputs.`),
     kinds.map((kind) =>
       labelled(budgetLabels[kind], {
         name: kind,
