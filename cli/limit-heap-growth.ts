@@ -4,8 +4,8 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-/** Heuristic: about three times the live heap of a busy node. Below it, V8 decides. */
-const largeHeapBytes = 128e6;
+/** Heuristic: more than the garbage of a node that relays long prompts. Below it, V8 decides. */
+const largeHeapBytes = 512e6;
 const growthPercent = 25;
 /** Polling is cheaper than observing collections, which are also reported for the young generation. */
 const checkMs = 1_000;

@@ -1,139 +1,224 @@
 /**
- * The budget that the accounts of a batch's inputs share. Each LLM call in flight counts as its grant, or without one as
- * the largest call so far, and each running input as the dearest one. So a batch usually pauses between inputs, and wastes none.
+ * A batch's budget, of which each running input leases a part. Leases are generous while together they hold at most a tenth
+ * of what is left, so an input rarely asks again. After that, each LLM call leases only what it needs, in order of arrival.
+ * An input starts only if each running one can be as dear as the dearest. So a batch usually pauses between inputs.
  */
-import { type Account, type AccountPool, GrantWaiters } from '../../client/internal.ts';
-import { type Room, smallestCall } from '../../protocol/budget/grants.ts';
-import { addSpending, findRemainder, type Spending } from '../../protocol/budget/spending.ts';
-import type { SizeKind, Spent } from '../../protocol/models/thinking.ts';
+import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import type { Lease, LeaseRequest, TabReport } from '../../protocol/calls/index.ts';
+import { nothingSpent, type SizeKind, type Spent } from '../../protocol/models/thinking.ts';
 
-type OpenAccount = Pick<Account, 'spent' | 'callingCount' | 'granted'>;
+/** The lease of one running input. Only the budget changes it. */
+export interface Holding {
+  ceiling: Spent;
+  gone: Spent;
+}
+
+interface Waiter {
+  readonly holding: Holding;
+  readonly needs: Spending;
+  answer(lease: Lease | 'held'): void;
+}
 
 const kinds = ['calls', 'tokens', 'cost'] as const;
-/** A crash forfeits at most one such share, beside the calls in flight. */
-const shareCount = 50;
+/** Of what is left. A lost worker forfeits its leases, and a grant is far larger than most calls. */
+const leasedShare = { generous: 0.1, max: 0.5 };
+/** A worker then asks again, with what it uses by that time. */
+const heldMs = 5_000;
+/** Until an input has succeeded, nobody knows what one needs. So their number only doubles in this time. */
+const doublingMs = 5_000;
 /** Costs are sums of floats. */
 const rounding = 1e-9;
 
-const mapKinds = (to: (kind: keyof Spent) => number) =>
-  Object.fromEntries(kinds.map((kind) => [kind, to(kind)])) as Spent;
+const mapKinds = (to: (kind: keyof Spent) => number): Spent => ({
+  calls: to('calls'),
+  tokens: to('tokens'),
+  cost: to('cost'),
+});
 
-export const maxSpent = (a: Spent, b: Spending): Spent => mapKinds((kind) => Math.max(a[kind], b[kind] ?? 0));
-
-export class BatchBudget implements AccountPool {
-  readonly open = new Set<OpenAccount>();
-  readonly waiters = new GrantWaiters();
+export class BatchBudget {
   readonly isLimited: boolean;
-  spent: Spent;
   /** A limited kind that a model has not stated. No further call starts. */
   unstated: SizeKind | undefined;
   readonly #limit: Spending;
-  #ceiling: Spent;
-  #largestCall: Spent | undefined;
-  #dearestInput: Spent | undefined;
-  #storing: Promise<void> | undefined;
+  readonly #limited: readonly (keyof Spent)[];
+  readonly #waiters = new Set<Waiter>();
+  /** With what the running inputs have reported. */
+  #gone: Spent;
+  /** The part of that which the running inputs have used, and what their leases hold beyond it. */
+  #goneOfOpen = nothingSpent;
+  #held = nothingSpent;
+  #openCount = 0;
+  #firstStartAt: number | undefined;
+  #hasSucceeded = false;
+  #dearestInput = nothingSpent;
+  #largestNeed: Spending = {};
+  #callSize: Spending | undefined;
 
-  constructor(limit: Spending, spent: Spent) {
-    this.isLimited = kinds.some((kind) => limit[kind] !== undefined);
-    this.spent = spent;
+  constructor(limit: Spending, gone: Spending) {
     this.#limit = limit;
-    this.#ceiling = spent;
+    this.#limited = kinds.filter((kind) => limit[kind] !== undefined);
+    this.#gone = mapKinds((kind) => gone[kind] ?? 0);
+    this.isLimited = this.#limited.length > 0;
+  }
+
+  /** Whether LLM calls wait for the leases of others. */
+  get isTight(): boolean {
+    return this.#waiters.size > 0;
   }
 
   /** Counts what an input has needed to succeed, or to reach a long wait. */
-  noteInput(bill: Spent): void {
-    this.#dearestInput = maxSpent(this.#dearestInput ?? bill, bill);
-    if (bill.calls > 0) this.#largestCall ??= mapKinds((kind) => bill[kind] / bill.calls);
+  noteInput(used: Spending): void {
+    const { calls = 0, tokens = 0, cost = 0 } = used;
+    this.#hasSucceeded = true;
+    this.#dearestInput = maxSpending(this.#dearestInput, used) as Spent;
+    if (calls > 0 && tokens > 0) this.#callSize ??= { tokens: tokens / calls, cost: cost / calls };
   }
 
-  /** Until one input has succeeded, they run one at a time. */
   mayStartInput(): boolean {
-    const dearest = this.#dearestInput;
     if (!this.isLimited) return true;
-    if (this.unstated !== undefined) return false;
-    if (dearest === undefined) return this.open.size === 0 && this.#fits(this.#findHeld(1));
+    if (this.unstated !== undefined || this.isTight) return false;
 
-    // An account's `spent` counts its calls in flight, but not their size.
-    const known = { ...this.spent, calls: this.#findHeld(0).calls };
-    const findRest = (kind: keyof Spent) =>
-      this.open.values().reduce((sum, { spent }) => sum + Math.max(0, dearest[kind] - spent[kind]), 0);
-    return this.#fits(mapKinds((kind) => known[kind] + findRest(kind) + dearest[kind]));
+    const ageMs = Date.now() - (this.#firstStartAt ?? Date.now());
+    if (!this.#hasSucceeded && this.#openCount >= 2 ** Math.floor(ageMs / doublingMs)) return false;
+
+    return this.#limited.every((kind) => {
+      const ofEnded = this.#gone[kind] - this.#goneOfOpen[kind];
+      const expected = ofEnded + (this.#openCount + 1) * this.#dearestInput[kind];
+      return expected <= this.#limit[kind]! + rounding && this.#findRest(kind) > rounding;
+    });
   }
 
-  /** A crash forfeits the grants, which are far larger than most calls. So calls that run together hold at most half of the rest. */
-  get room(): Room {
-    const isHeld = this.#callingCount > 0;
-    const held = this.#findHeld(0);
-    const rest = findRemainder(this.#limit, this.spent);
-    const spared = (kind: keyof Spent) => (isHeld && kind !== 'calls' ? (rest[kind] ?? 0) / 2 : 0);
-    return {
-      free: findRemainder(
-        this.#limit,
-        mapKinds((kind) => held[kind] + spared(kind)),
-      ),
-      isHeld,
-    };
+  /** @param adopted the lease of an earlier runner. The budget has counted its `gone` already. */
+  open(adopted?: { readonly ceiling: Spending; readonly gone: Spending }): Holding {
+    const gone = mapKinds((kind) => adopted?.gone[kind] ?? 0);
+    const holding = { gone, ceiling: gone };
+    this.#openCount += 1;
+    this.#firstStartAt ??= Date.now();
+    this.#goneOfOpen = addSpending(this.#goneOfOpen, gone) as Spent;
+
+    if (adopted !== undefined) this.#set(holding, adopted.ceiling);
+    return holding;
   }
 
-  judge(takesGrant: boolean): 'open' | 'wait' | 'used-up' {
-    if (this.unstated !== undefined) return 'used-up';
-    if (takesGrant && this.#findHeld(1).calls <= (this.#limit.calls ?? Infinity)) return 'open';
-
-    const isSized = this.#largestCall !== undefined || (this.#limit.tokens ?? this.#limit.cost) === undefined;
-    const isAlone = this.#callingCount === 0;
-    if (this.#fits(this.#findHeld(1))) return isSized || isAlone ? 'open' : 'wait';
-    return isAlone ? 'used-up' : 'wait';
+  /** Gives an input as much as any has needed, if that is spare. Otherwise it asks before its first LLM call. */
+  offer(holding: Holding): void {
+    const isSpare = this.isLimited && this.#hasRoom(holding, this.#largestNeed, leasedShare.generous);
+    if (isSpare) this.#set(holding, this.#largestNeed);
   }
 
-  charge(added: Spending): void {
-    const { calls = 0, tokens } = added;
-    // A call that was cancelled states no size.
-    const assumed = tokens === undefined && calls > 0 ? this.#largestCall : undefined;
-    this.spent = addSpending(
-      this.spent,
-      assumed ? mapKinds((kind) => calls * assumed[kind]) : added,
-    ) as Spent;
-    if (calls === 0 || tokens === undefined) return;
-
-    const call = mapKinds((kind) => (added[kind] ?? 0) / calls);
-    this.#largestCall = maxSpent(this.#largestCall ?? call, call);
+  describe(holding: Holding): Lease | undefined {
+    return this.isLimited ? this.#describe(holding, false) : undefined;
   }
 
-  noteOutage(): void {}
-
-  noteUnstated(kind: SizeKind): void {
-    if (this.#limit[kind] !== undefined) this.unstated = kind;
-  }
-
-  /** Resolves when the keepers know of at least what the admitted calls will spend. */
-  secure(store: (ceiling: Spent) => Promise<void>): Promise<void> | undefined {
-    const held = this.#findHeld(0);
-    if (kinds.some((kind) => this.#limit[kind] !== undefined && held[kind] > this.#ceiling[kind])) {
-      this.#ceiling = mapKinds((kind) => {
-        const share = (this.#limit[kind] ?? 0) / shareCount;
-        return held[kind] + (kind === 'cost' ? share : Math.floor(share));
-      });
-      this.#storing = store(this.#ceiling);
+  /** Resolves with `held` if other inputs hold for too long what it needs. */
+  async lease(
+    holding: Holding,
+    { uses, needs, report }: Omit<LeaseRequest, 'name'>,
+  ): Promise<Lease | 'held'> {
+    this.note(holding, report);
+    this.#set(holding, uses);
+    if (needs === undefined) {
+      this.#serveWaiters();
+      return this.#describe(holding, true);
     }
-    return this.#storing;
+
+    const { promise, resolve } = Promise.withResolvers<Lease | 'held'>();
+    const waiter = { holding, needs, answer: resolve };
+    this.#waiters.add(waiter);
+    this.#serveWaiters();
+    if (!this.#waiters.has(waiter)) return promise;
+
+    const timer = setTimeout(() => this.#waiters.delete(waiter) && resolve('held'), heldMs);
+    return promise.finally(() => clearTimeout(timer));
   }
 
-  get #callingCount(): number {
-    return this.open.values().reduce((sum, { callingCount }) => sum + callingCount, 0);
+  note(holding: Holding, { gone = {}, callSize, unstated = [] }: TabReport): void {
+    this.unstated ??= unstated.find((kind) => this.#limited.includes(kind));
+    if (callSize !== undefined) this.#callSize = maxSpending(this.#callSize ?? {}, callSize);
+
+    this.#set(holding, holding.ceiling, maxSpending(holding.gone, gone));
+    if (!this.#hasSucceeded) this.#dearestInput = maxSpending(this.#dearestInput, gone) as Spent;
   }
 
-  /** What is spent once the calls in flight, and so many more, have ended. */
-  #findHeld(moreCount: number): Spent {
-    const granted = [...this.open].map(({ granted }) => granted);
-    const grants = granted
-      .map(({ count, sum }): Spending => ({ ...sum, calls: count }))
-      .reduce(addSpending, {});
-    const otherCount = this.#callingCount + moreCount - (grants.calls ?? 0);
-    const call = this.#largestCall ?? smallestCall;
-    return mapKinds((kind) => this.spent[kind] + (grants[kind] ?? 0) + otherCount * call[kind]);
+  /** Returns what the input has used. If it has not said so, that is its whole lease. */
+  close(holding: Holding, hasReported: boolean): Spent {
+    const gone = hasReported ? holding.gone : holding.ceiling;
+    this.#set(holding, gone, gone);
+    this.#goneOfOpen = mapKinds((kind) => this.#goneOfOpen[kind] - gone[kind]);
+    this.#openCount -= 1;
+
+    for (const waiter of this.#waiters) {
+      if (waiter.holding === holding && this.#waiters.delete(waiter)) waiter.answer('held');
+    }
+    this.#serveWaiters();
+    return gone;
   }
 
-  #fits(amount: Spent): boolean {
-    return kinds.every((kind) => amount[kind] <= (this.#limit[kind] ?? Infinity) + rounding);
+  #serveWaiters(): void {
+    for (const waiter of this.#waiters) {
+      const lease = this.#grant(waiter);
+      if (lease === undefined) return;
+
+      this.#waiters.delete(waiter);
+      waiter.answer(lease);
+    }
+  }
+
+  #grant({ holding, needs }: Waiter): Lease | undefined {
+    if (this.unstated !== undefined) return this.#describe(holding, true);
+
+    const doubled = mapKinds((kind) => 2 * (needs[kind] ?? 0));
+    const generous = maxSpending(this.#largestNeed, doubled);
+    if (this.#hasRoom(holding, generous, leasedShare.generous)) {
+      this.#largestNeed = generous;
+      this.#set(holding, generous);
+      return this.#describe(holding, false);
+    }
+
+    // A call that does not fit waits for the running ones. Then it gets what is left, and runs alone.
+    const isHeld = this.#limited.some((kind) => this.#findHeldByOthers(holding, kind) > rounding);
+    if (isHeld && !this.#hasRoom(holding, needs, leasedShare.max)) return undefined;
+
+    const findMost = (kind: keyof Spent) => holding.gone[kind] + this.#findRest(kind);
+    const ceiling = mapKinds((kind) => Math.min(needs[kind] ?? 0, findMost(kind)));
+    this.#set(holding, maxSpending(holding.ceiling, ceiling));
+    return this.#describe(holding, true);
+  }
+
+  #hasRoom(holding: Holding, ceiling: Spending, share: number): boolean {
+    return this.#limited.every((kind) => {
+      const held = this.#findHeldByOthers(holding, kind) + (ceiling[kind] ?? 0) - holding.gone[kind];
+      // The number of calls is exact, so it needs no reserve.
+      const usable = kind === 'calls' && share === leasedShare.max ? 1 : share;
+      return held <= usable * this.#findRest(kind) + rounding;
+    });
+  }
+
+  #findRest(kind: keyof Spent): number {
+    return Math.max(0, (this.#limit[kind] ?? Infinity) - this.#gone[kind]);
+  }
+
+  #findHeldByOthers({ ceiling, gone }: Holding, kind: keyof Spent): number {
+    return this.#held[kind] - (ceiling[kind] - gone[kind]);
+  }
+
+  /** Keeps the sums. A lease holds nothing of a kind without a limit. */
+  #set(holding: Holding, ceiling: Spending, gone: Spending = holding.gone): void {
+    const before = { ...holding };
+    holding.gone = mapKinds((kind) => gone[kind] ?? 0);
+    holding.ceiling = mapKinds((kind) =>
+      Math.max(holding.gone[kind], this.#limit[kind] === undefined ? 0 : (ceiling[kind] ?? 0)),
+    );
+
+    const added = findExcess(holding.gone, before.gone);
+    const heldOf = (state: Holding, kind: keyof Spent) => state.ceiling[kind] - state.gone[kind];
+    this.#gone = addSpending(this.#gone, added) as Spent;
+    this.#goneOfOpen = addSpending(this.#goneOfOpen, added) as Spent;
+    this.#held = mapKinds((kind) => this.#held[kind] + heldOf(holding, kind) - heldOf(before, kind));
+  }
+
+  #describe({ ceiling }: Holding, isTight: boolean): Lease {
+    const limited = this.#limited.map((kind) => [kind, ceiling[kind]]);
+    return { ceiling: Object.fromEntries(limited), callSize: this.#callSize, isTight };
   }
 }

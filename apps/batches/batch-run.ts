@@ -1,29 +1,22 @@
-/** One attempt at a batch: calls the waiting inputs until none is left, or until a fault pauses it. */
-import { Account, runEach, sleep } from '../../client/internal.ts';
-import { addBills, type Bill, shortenBill } from '../../protocol/models/bill.ts';
-import { nothingSpent, type Spent } from '../../protocol/models/thinking.ts';
-import type { BatchBudget } from './batch-budget.ts';
-import type { BatchTally } from './batch-tally.ts';
-import { type BatchCaller, callInput } from './call-input.ts';
-import { judgeFailure } from './judge-failure.ts';
-import type { BatchPause, InputRecord, StoredInput } from './stored-batch.ts';
+/** One attempt at a batch: adopts the running calls, and calls the waiting inputs until none is left or a fault pauses it. */
+import { type ServiceWatch, type SkillContract, sleep } from '../../client/internal.ts';
+import { type LeaseAnswer, leaseRequestForm, leaseSkill } from '../../protocol/calls/index.ts';
+import type { BatchWindow } from './batch-window.ts';
+import { InputOrder, type NextInput } from './input-order.ts';
+import { InputTry, type TryEnd, type TryParts } from './input-try.ts';
+import { type Halt, judgeFailure } from './judge-failure.ts';
+import type { BatchPause, BatchProgress, InputRecord, StoredInput } from './stored-batch.ts';
+import { WorkerSync } from './worker-sync.ts';
 
-export type Halt = Omit<BatchPause, 'count'>;
-
-export interface BatchRunInit extends BatchCaller {
-  /** Aborts if this runner has lost the batch, or the owner cancels it. */
-  readonly signal: AbortSignal;
-  readonly round: number;
-  readonly tally: BatchTally;
-  readonly budget: BatchBudget;
-  /** The batch has paused for a fault that may last, so one input runs alone until one succeeds. */
-  readonly isProbing: boolean;
-  readonly lost: AbortSignal;
+export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
+  /** A halt instead, if no input may start. */
+  readonly skill: SkillContract | Halt;
+  readonly window: BatchWindow;
+  /** The pause that this attempt follows. */
+  readonly lastPause: BatchPause | undefined;
   /** Whether a newer note of the owner ends this attempt. */
   isOutdated(): boolean;
   readInput(number: number): Promise<StoredInput>;
-  storeRecord(number: number, record: InputRecord, output?: string): Promise<void>;
-  storeCeiling(ceiling: Spent): Promise<void>;
 }
 
 /** So many inputs in a row do not fail by chance. */
@@ -32,41 +25,94 @@ const streakMax = 20;
 const parkedMax = 1_000;
 /** Longer than an upgrade takes to replace a worker. */
 const stillMs = 15_000;
+/** After this time without an accepted LLM call, an outage is a pause. The running inputs are then its probes. */
+const outageMs = 120_000;
+const tickMs = 1_000;
+/** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
+const cheapMs = 1_000;
+const slowestMax = 10;
 
-export class BatchRun {
+export class BatchRun implements ServiceWatch {
   /** The inputs that have ended in this attempt. */
   endedCount = 0;
   hasSucceeded = false;
-  /** Set while no agent announces the skill. The running calls wait for one until their deadline. */
-  absence: Halt | undefined;
   readonly #init: BatchRunInit;
-  readonly #mayRepeat: boolean;
+  readonly #parts: TryParts;
+  readonly #skill: SkillContract | undefined;
+  readonly #order: InputOrder;
+  /** By name, in the order of their start. */
+  readonly #running = new Map<string, InputTry>();
+  readonly #errors: unknown[] = [];
+  /** The inputs that run or are being recorded, and those of them that only wait for a stored call. */
+  #busyCount = 0;
+  #parkedCount = 0;
+  /** The batch has paused for a fault that may last, so one input runs alone until something succeeds. */
+  #isProbing: boolean;
+  #isCheap = false;
   #halt: Halt | undefined;
-  #runningCount = 0;
+  /** Set while no agent announces the skill. The running calls wait for one until their deadline. */
+  #absence: Halt | undefined;
+  #outage: { readonly reason: string; readonly since: number } | undefined;
   /** The inputs that have failed at their first try since the last success. */
-  #streak: number[] = [];
+  #streak: InputTry[] = [];
+  #wake = (): void => undefined;
 
   constructor(init: BatchRunInit) {
-    const { state, idempotent, readOnly } = init.skill;
+    const { skill, lastPause, tally, budget } = init;
+    const sync = new WorkerSync({
+      ...init,
+      watch: this,
+      isTight: () => budget.isTight,
+      onReport: (name, report) => this.#running.get(name)?.noteProgress(report),
+    });
+
     this.#init = init;
-    this.#mayRepeat = state !== undefined || idempotent === true || readOnly === true;
+    this.#parts = { ...init, sync, watch: this };
+    this.#skill = 'cause' in skill ? undefined : skill;
+    this.#halt = 'cause' in skill ? skill : undefined;
+    this.#isProbing = ['failures', 'model', 'service'].includes(lastPause?.cause ?? '');
+    this.#order = new InputOrder(tally, lastPause?.cause === 'failures' ? lastPause.count : 0);
+  }
+
+  /** Why the batch stands still, although its inputs run. */
+  get pause(): Halt | undefined {
+    const { reason, since = Infinity } = this.#outage ?? {};
+    return Date.now() - since >= outageMs ? { cause: 'service', reason: reason! } : this.#absence;
+  }
+
+  describe(): Pick<BatchProgress, 'limit' | 'window' | 'slowest'> {
+    const { window, budget, tally } = this.#init;
+    const slowest = this.#running.values().take(slowestMax);
+    let { limit } = window;
+    if (!budget.mayStartInput()) limit = 'budget';
+    if (tally.counts.waiting === 0) limit = 'inputs';
+
+    return {
+      limit,
+      window: window.size,
+      slowest: [...slowest.map(({ number, startedAt }) => ({ number, startedAt }))],
+    };
   }
 
   /** Returns why inputs are left, unless the owner's note is the reason. */
   async run(): Promise<Halt | undefined> {
-    const { order, tally, budget, signal, isOutdated } = this.#init;
-    const { concurrency } = order;
-    const canStart = () => this.#canStart();
+    const { agent, tally, budget, signal, lost, isOutdated } = this.#init;
     const ended = new AbortController();
-    const watching = Promise.allSettled([this.#watchWorkers(ended.signal)]);
+    const watching = Promise.allSettled([this.#tick(ended.signal), this.#watchWorkers(ended.signal)]);
+    const stopLeasing = agent.calls.serve(leaseSkill, ({ from, value }) => this.#lease(from, value));
+
     try {
-      await runEach(this.#listInputs(), { concurrency, canStart }, (input, freeSlot) =>
-        this.#call(input, freeSlot),
-      );
+      for (const [number, record] of tally.listUnfinished()) this.#adopt(number, record);
+      await this.#callAll();
     } finally {
       ended.abort();
+      stopLeasing();
       await watching;
     }
+
+    lost.throwIfAborted();
+    if (this.#errors.length > 0) throw this.#errors[0];
+    await this.#parts.sync.close();
 
     if (tally.counts.waiting === 0 || signal.aborted || isOutdated()) return undefined;
     if (this.#halt?.cause === 'failures') await this.#forgiveStreak();
@@ -78,137 +124,188 @@ export class BatchRun {
     return { cause: 'budget', reason };
   }
 
-  /** No event announces the last worker's departure, so a batch that stands still looks for one. */
-  async #watchWorkers(signal: AbortSignal): Promise<void> {
-    const { caller, skill } = this.#init;
-    const absence = { cause: 'worker', reason: `No agent has the skill ${skill.name}.` } as const;
+  noteAccepted(): void {
+    this.#outage = undefined;
+    if (this.#init.lastPause?.cause !== 'failures') this.#isProbing = false;
+  }
+
+  noteOutage(reason: string): void {
+    this.#outage = { reason, since: this.#outage?.since ?? Date.now() };
+  }
+
+  async #callAll(): Promise<void> {
+    let next: Required<NextInput> | undefined;
 
     for (;;) {
-      const endedBefore = this.endedCount;
-      await sleep(stillMs, signal);
-      this.absence = this.endedCount > endedBefore || (await caller.isServed(skill)) ? undefined : absence;
+      if (this.#mayStart()) next ??= await this.#readNext();
+      if (next !== undefined && this.#mayStart()) {
+        this.#start(next.number, next.input!);
+        next = undefined;
+      } else if (this.#busyCount > 0) {
+        await new Promise<void>((resolve) => (this.#wake = resolve));
+      } else if (next !== undefined || !this.#mayStart() || this.#order.isEmpty) {
+        return;
+      }
     }
   }
 
-  async *#listInputs() {
-    const { tally, readInput } = this.#init;
-    for (const number of tally.listWaiting()) yield { number, ...(await readInput(number)) };
-  }
-
-  #canStart(): boolean {
-    const { budget, signal, isOutdated, isProbing } = this.#init;
-    if (this.#halt !== undefined || signal.aborted || isOutdated()) return false;
-    if (isProbing && !this.hasSucceeded && this.#runningCount > 0) return false;
-    return budget.mayStartInput();
-  }
-
-  async #call(input: StoredInput & { readonly number: number }, freeSlot: () => void): Promise<void> {
-    if (input.reused !== undefined) {
-      const { output, ms } = input.reused;
-      return this.#update(input.number, { state: 'done', ms }, { output: JSON.stringify(output) });
-    }
-
-    const { agent, budget, storeCeiling } = this.#init;
-    const account = new Account(agent, { pool: budget });
-    account.onAdmitted = () => budget.secure(storeCeiling);
-    budget.open.add(account);
-    this.#runningCount += 1;
-
-    const onWaiting = () => {
-      budget.noteInput(account.spent);
-      this.hasSucceeded = true;
-      if (this.#runningCount <= parkedMax) freeSlot();
-    };
+  async #readNext(): Promise<Required<NextInput> | undefined> {
+    const { number, input } = this.#order.take(this.#busyCount === 0) ?? {};
     try {
-      await this.#callAndRecord(input, account, onWaiting);
-    } finally {
-      budget.open.delete(account);
-      this.#runningCount -= 1;
+      return number === undefined
+        ? undefined
+        : { number, input: input ?? (await this.#init.readInput(number)) };
+    } catch (error) {
+      this.#errors.push(error);
+      return undefined;
     }
   }
 
-  async #callAndRecord(
-    input: StoredInput & { readonly number: number },
-    account: Account,
-    onWaiting: () => void,
-  ) {
-    const { tally, budget, signal, lost } = this.#init;
-    const { number } = input;
-    const { tries = 0 } = tally.find(number) ?? {};
-    // The next runner must know that this call may have acted.
-    await this.#update(number, { state: 'running' }, { isStored: !this.#mayRepeat });
+  #mayStart(): boolean {
+    const { budget, window, signal, isOutdated } = this.#init;
+    const isHalted = this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+    const size = this.#isProbing || this.pause?.cause === 'service' ? 1 : window.size;
 
-    const startedAt = Date.now();
-    // A call that may have a side effect is not interrupted, so that its outcome is known.
-    const caller = this.#mayRepeat ? this.#init : { ...this.#init, signal: lost };
-    const { output, ...ids } = callInput(caller, { ...input, isRetry: tries > 0, account, onWaiting });
-    const [end] = await Promise.allSettled([output]);
-    const added = await account.settle();
-    lost.throwIfAborted();
-    const facts = { ...ids, ms: Date.now() - startedAt, tries: tries + 1 };
-    this.endedCount += 1;
+    return !isHalted && this.#busyCount - this.#parkedCount < size && budget.mayStartInput();
+  }
 
-    if (end.status === 'fulfilled') {
-      budget.noteInput(added ?? nothingSpent);
+  #start(number: number, input: StoredInput): void {
+    if (input.reused !== undefined) return this.#track(this.#reuse(number, input.reused));
+
+    const { budget } = this.#init;
+    const { state, idempotent, readOnly } = this.#skill!;
+    const mayRepeat = state !== undefined || idempotent === true || readOnly === true;
+    const current = new InputTry(this.#parts, { number, mayRepeat, isCheap: mayRepeat && this.#isCheap });
+
+    let isParked = false;
+    const calling = current.call(this.#skill!, input, (used) => {
+      budget.noteInput(used);
       this.hasSucceeded = true;
-      this.#streak = [];
-      return this.#update(
-        number,
-        { ...facts, state: 'done', error: undefined },
-        { added, output: end.value },
-      );
-    }
+      this.#isProbing = false;
+      if (isParked || this.#parkedCount >= parkedMax) return;
 
-    const { state, error, hasStarted, cause, isSuspect } = judgeFailure(end.reason, {
-      mayRepeat: this.#mayRepeat,
-      wasRefused: account.hasRefused,
-      isCancelled: signal.aborted,
-      isFirstTry: tries === 0,
-      isServed: this.absence === undefined,
+      isParked = true;
+      this.#parkedCount += 1;
+      this.#wake();
     });
-    if (cause !== undefined) this.#halt ??= { cause, reason: error };
-    if (isSuspect && tries === 0) this.#countFailure(number, error);
-    return this.#update(
-      number,
-      { ...facts, state, error, ...(!hasStarted && state === 'waiting' && { tries }) },
-      { added },
+    this.#track(
+      this.#conclude(current, calling, input).finally(() => (this.#parkedCount -= Number(isParked))),
     );
   }
 
-  #countFailure(number: number, error: string): void {
-    this.#streak.push(number);
-    const isProbe = this.#init.isProbing && !this.hasSucceeded;
-    if (isProbe || this.#streak.length >= streakMax) this.#halt ??= { cause: 'failures', reason: error };
+  #adopt(number: number, { state }: InputRecord): void {
+    const current = new InputTry(this.#parts, { number, mayRepeat: state === 'waiting', isCheap: false });
+    this.#track(this.#conclude(current, current.adopt(), undefined));
+  }
+
+  async #reuse(number: number, { output, ms }: NonNullable<StoredInput['reused']>): Promise<void> {
+    const { tally, storeRecord, readRound } = this.#init;
+    const record = { state: 'done', ms, serial: 1, tries: 0, round: readRound() } as const;
+    await storeRecord(number, record, JSON.stringify(output));
+    tally.set(number, record);
+  }
+
+  #track(work: Promise<void>): void {
+    this.#busyCount += 1;
+    work
+      .catch((error: unknown) => this.#errors.push(error))
+      .finally(() => {
+        this.#busyCount -= 1;
+        this.#wake();
+      });
+  }
+
+  async #conclude(
+    current: InputTry,
+    calling: Promise<TryEnd>,
+    input: StoredInput | undefined,
+  ): Promise<void> {
+    const { budget, tally } = this.#init;
+    this.#running.set(current.name, current);
+    const end = await calling.finally(() => this.#running.delete(current.name));
+    const { outcome, used } = end;
+    this.endedCount += 1;
+
+    if (outcome.status === 'fulfilled') {
+      budget.noteInput(used);
+      this.#isCheap =
+        !budget.isLimited && tally.bill === undefined && Date.now() - current.startedAt < cheapMs;
+      this.#noteSuccess(current.mayRepeat);
+      return current.finish({ state: 'done', error: undefined }, outcome.value);
+    }
+
+    const { number, earlier } = current;
+    const { change, hasStarted } = this.#judge(current, outcome.reason, end);
+    await current.finish({ ...change, ...(!hasStarted && { tries: earlier.tries }) });
+    if (change.state === 'waiting') this.#order.putBack({ number, input }, tally.find(number)!);
+  }
+
+  /** A success shows that a fault has passed. But an input with effects that fails is spent, so those wait for a probe. */
+  #noteSuccess(mayRepeat: boolean): void {
+    const { cause } = this.#halt ?? {};
+    const mayResume = this.#skill !== undefined && (cause === 'worker' || (mayRepeat && cause !== 'budget'));
+    if (mayResume) this.#halt = undefined;
+    if (this.#halt?.cause !== 'failures') this.#streak = [];
+
+    this.hasSucceeded = true;
+    this.#isProbing = false;
+    this.#outage = undefined;
+  }
+
+  #judge(current: InputTry, thrown: unknown, { wasRefused }: TryEnd) {
+    const { signal, tally, window } = this.#init;
+    const { earlier, mayRepeat } = current;
+    const verdict = judgeFailure(thrown, {
+      earlier,
+      mayRepeat,
+      wasRefused,
+      isCancelled: signal.aborted,
+      isServed: this.#absence === undefined,
+      isCrowded: window.isCrowded(this.#busyCount),
+      doneCount: tally.counts.done,
+    });
+
+    this.#halt ??= verdict.halt;
+    if (verdict.isOverload) window.shrink(this.#busyCount);
+    if (verdict.isInDoubt && earlier.tries === 0) {
+      const isLong = this.#streak.push(current) >= streakMax;
+      if (isLong || this.#isProbing) this.#halt ??= { cause: 'failures', reason: verdict.change.error! };
+    }
+    return verdict;
   }
 
   /** Those inputs get one more try after all others. */
   async #forgiveStreak(): Promise<void> {
-    if (this.#mayRepeat) {
-      await Promise.all(this.#streak.map((number) => this.#update(number, { state: 'waiting' })));
+    const forgiven = this.#streak.filter(({ mayRepeat }) => mayRepeat);
+    await Promise.all(forgiven.map((failed) => failed.forgive()));
+  }
+
+  #lease(from: string, value: unknown): Promise<LeaseAnswer> | LeaseAnswer {
+    const request = leaseRequestForm.parse(value);
+    const current = this.#running.get(request.name);
+    return current?.keeper?.did === from ? current.lease(request) : 'wait';
+  }
+
+  /** The window, the budget and an outage all change with time. */
+  async #tick(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await sleep(tickMs, signal);
+      this.#parts.sync.tick();
+      this.#init.window.tick(this.#busyCount - this.#parkedCount);
+      this.#wake();
     }
   }
 
-  async #update(
-    number: number,
-    change: Partial<InputRecord> & Pick<InputRecord, 'state'>,
-    {
-      added,
-      output,
-      isStored = true,
-    }: { added?: Bill | undefined; output?: string; isStored?: boolean } = {},
-  ): Promise<void> {
-    const { tally, round, storeRecord } = this.#init;
-    const earlier = tally.find(number) ?? { serial: 0, tries: 0, bill: undefined };
-    const bill = addBills(earlier.bill, added);
-    const record = {
-      ...earlier,
-      ...change,
-      round,
-      serial: earlier.serial + 1,
-      bill: bill && shortenBill(bill),
-    };
+  /** No event announces the last worker's departure, so a batch that stands still looks for one. */
+  async #watchWorkers(signal: AbortSignal): Promise<void> {
+    const { caller, order } = this.#init;
+    const absence = { cause: 'worker', reason: `No agent has the skill ${order.skill}.` } as const;
 
-    if (isStored) await storeRecord(number, record, output);
-    tally.set(number, record, added);
+    while (this.#skill !== undefined) {
+      const endedBefore = this.endedCount;
+      await sleep(stillMs, signal);
+      this.#absence =
+        this.endedCount > endedBefore || (await caller.isServed(this.#skill)) ? undefined : absence;
+    }
   }
 }

@@ -1,4 +1,5 @@
 /** The state of a batch's inputs, as its records give it. It holds no input and no output, and one byte for a success. */
+import { addSpending, findExcess, type Spending } from '../../protocol/budget/spending.ts';
 import { addBills, type Bill, shortenBill } from '../../protocol/models/bill.ts';
 import {
   type BatchProgress,
@@ -17,6 +18,7 @@ const varyingWord = /(?<![\w-])(?!AMP-)[\w-]*\d[\w-]*/g;
 export class BatchTally {
   readonly counts: Record<InputState, number>;
   bill: Bill | undefined;
+  forfeited: Spending = {};
   readonly #isDone: Uint8Array;
   /** The inputs that have begun and are not done, by their numbers. */
   readonly #open = new Map<number, InputRecord>();
@@ -32,12 +34,23 @@ export class BatchTally {
     return this.#open.get(number);
   }
 
-  /** @param added the part of the record's bill that the tally does not have yet */
-  set(number: number, record: InputRecord, added?: Bill): void {
+  /** Counts a stored record, with its bill. */
+  load(number: number, record: InputRecord): void {
+    this.set(number, record);
+    this.addBill(record.bill);
+  }
+
+  addBill(added: Bill | undefined): void {
+    this.bill = addBills(this.bill, added);
+  }
+
+  set(number: number, record: InputRecord): void {
     const earlier = this.#open.get(number);
     this.counts[earlier?.state ?? 'waiting'] -= 1;
     this.counts[record.state] += 1;
-    this.bill = addBills(this.bill, added);
+    if (record.forfeited !== undefined) {
+      this.forfeited = addSpending(this.forfeited, findExcess(record.forfeited, earlier?.forfeited ?? {}));
+    }
     if (hasFailed(record) || (earlier && hasFailed(earlier))) this.#groups = undefined;
 
     if (record.state !== 'done') return void this.#open.set(number, record);
@@ -49,15 +62,20 @@ export class BatchTally {
     return [...this.#open].filter(([, record]) => record.state === state);
   }
 
-  /** The inputs that have failed before come last, so that they cannot hold up the others. */
-  *listWaiting(): Generator<number> {
-    const again = this.list('waiting').flatMap(([number, { tries }]) => (tries > 0 ? number : []));
+  /** The inputs that are waiting now and were never tried. It begins at this share of them, and goes round. */
+  listUntried(share: number): number[] {
+    const isUntried = (number: number) => {
+      const { state = 'waiting', tries = 0, open } = this.#open.get(number) ?? {};
+      return number > 0 && !this.#isDone[number] && state === 'waiting' && tries === 0 && open === undefined;
+    };
+    const untried = [...this.#isDone.keys().filter(isUntried)];
+    const first = Math.floor(share * untried.length);
+    return [...untried.slice(first), ...untried.slice(0, first)];
+  }
 
-    for (let number = 1; number < this.#isDone.length; number += 1) {
-      const { state = 'waiting', tries = 0 } = this.#open.get(number) ?? {};
-      if (!this.#isDone[number] && state === 'waiting' && tries === 0) yield number;
-    }
-    yield* again.sort((a, b) => a - b);
+  /** The inputs whose latest try has not ended. */
+  listUnfinished(): readonly (readonly [number, InputRecord])[] {
+    return [...this.#open].filter(([, { state, open }]) => state === 'running' || open !== undefined);
   }
 
   summarize(): Pick<BatchProgress, 'counts' | 'bill' | 'errors'> {

@@ -3,6 +3,7 @@
 import type { Agent } from '../../client/connection/index.ts';
 import {
   type Account,
+  type CallKeeping,
   encodeValue,
   type SkillContract,
   startSpan,
@@ -28,7 +29,9 @@ interface InputCall extends StoredInput {
   readonly number: number;
   /** An earlier call has ended without success. */
   readonly isRetry: boolean;
+  /** For a worker that keeps no calls. */
   readonly account: Account;
+  readonly keeping: CallKeeping;
   /** Called when a stored call begins a long wait. */
   readonly onWaiting: () => void;
 }
@@ -36,10 +39,12 @@ interface InputCall extends StoredInput {
 /** As for the steps of a workflow. */
 const timeoutMsDefault = 600_000;
 
+export const timeoutMsOf = (order: BatchOrder) => order.timeoutMs ?? timeoutMsDefault;
+
 /** `output` is JSON text. The account is open to a stored call at once, because that may still run for a lost runner. */
 export function callInput(
   batch: BatchCaller,
-  { number, input, key, isRetry, account, onWaiting }: InputCall,
+  { number, input, key, isRetry, account, keeping, onWaiting }: InputCall,
 ) {
   const { id, owner, order, agent, caller, skill, signal } = batch;
   // The run's key keeps apart the batches that have had the same name.
@@ -68,14 +73,19 @@ export function callInput(
       // The run's agent has the token of the node that runs it, which must not stand in for the owner.
       isAnonymous: true,
       inBatch: { id, owner },
+      keeping,
       keepsAccount: account.address.isLimited === true,
       onItem: skill.stream ? (item: unknown) => items.push(item) : undefined,
     });
-    const { value } = await encodeValue('The output', skill.stream ? items : output);
-    return JSON.stringify(value ?? null);
+    return writeOutput(skill.stream ? items : output);
   }
 
   return { call, traceId: traceparent.split('-')[1], output: run() };
+}
+
+export async function writeOutput(output: unknown): Promise<string> {
+  const { value } = await encodeValue('The output', output);
+  return JSON.stringify(value ?? null);
 }
 
 /** The stored call would only repeat its failure. A retry keeps its finished steps. */

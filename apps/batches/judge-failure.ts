@@ -1,77 +1,116 @@
-/** Decides what a failed call means for its input and for its batch. */
+/** Decides what a failed call means for its input and for its batch. Only typed facts decide. */
 import { maskSecrets, reasonOf } from '../../client/internal.ts';
-import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { causeOf, type FailureCause } from '../../protocol/calls/index.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
+import { factsOf } from '../../protocol/fields-of.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
-import type { BatchPause, InputState } from './stored-batch.ts';
+import type { BatchPause, InputRecord } from './stored-batch.ts';
 
 export interface FailureFacts {
+  /** As it was before this try. */
+  readonly earlier: Pick<InputRecord, 'lostCount' | 'faultAt'>;
   /** The skill has a state, is read-only or is idempotent. */
   readonly mayRepeat: boolean;
   /** The batch's budget has refused an LLM call of this input. */
   readonly wasRefused: boolean;
   readonly isCancelled: boolean;
-  readonly isFirstTry: boolean;
   /** An agent announces the skill. */
   readonly isServed: boolean;
+  /** So many inputs run at once that they wait for each other. */
+  readonly isCrowded: boolean;
+  readonly doneCount: number;
 }
+
+export type Halt = Omit<BatchPause, 'count'>;
 
 export interface FailureVerdict {
-  readonly state: InputState;
-  readonly error: string;
+  readonly change: Pick<InputRecord, 'state' | 'error' | 'isSafe' | 'lostCount' | 'faultAt'>;
   readonly hasStarted: boolean;
-  /** Set if every other input would fail in the same way. */
-  readonly cause?: BatchPause['cause'] | undefined;
+  /** Set if the next input would fail in the same way. */
+  readonly halt?: Halt | undefined;
+  /** Fewer inputs at once may help. */
+  readonly isOverload?: boolean;
   /** The fault may lie with the skill or with what it needs, rather than with this input. */
-  readonly isSuspect?: boolean;
+  readonly isInDoubt?: boolean;
 }
 
-/** A call that did not start with one of these would be refused again. */
-const refusals: readonly ErrorCode[] = [
-  'AMP-1002',
-  'AMP-1005',
-  'AMP-1009',
-  'AMP-1212',
-  'AMP-1502',
-  'AMP-2004',
-];
-
-/** Only the code in a refusal's text survives the libraries of LLMs, and nested calls. */
-const modelRefusal = /\bAMP-2703\b/;
-/** After a restart, a batch can continue before its model is shared again. */
-const modelAbsence = /No machine that is online shares/;
+/** An input that has lost so many workers runs last and alone. If it then loses two more, it has ended them itself. */
+export const lostCounts = { suspect: 3, guilty: 5 };
 
 /** An input waits again only if that cannot make a skill act twice. */
 export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdict {
-  const { mayRepeat, isCancelled, isServed } = facts;
-  const known = thrown instanceof AmpError ? thrown : undefined;
-  const { outcome, kind } = known?.facts ?? {};
-  const hasStarted = outcome !== 'not-started';
+  const { mayRepeat, isCancelled, isServed, isCrowded } = facts;
+  const { outcome, kind, lostCount } = factsOf(thrown);
   const error = describe(thrown);
-  const verdict = { error, hasStarted };
+  const waiting = { state: 'waiting', error } as const;
+  const noWorker = { cause: 'worker', reason: error } as const;
 
   // Only a call that may be repeated is interrupted.
   if (isCancelled && mayRepeat && outcome !== 'failed') {
-    return { ...verdict, state: 'waiting', error: 'It was cancelled while it ran.' };
+    const change = { ...waiting, error: 'It was cancelled while it ran.' };
+    return { change, hasStarted: outcome !== 'not-started' };
   }
 
-  const isRefused = kind === 'invalid' || kind === 'denied' || (known && refusals.includes(known.code));
-  if (!hasStarted && !isRefused) return { ...verdict, state: 'waiting', cause: 'worker' };
-
-  if (mayRepeat && outcome === 'unknown' && !isServed) {
-    return { ...verdict, state: 'waiting', cause: 'worker' };
+  if (outcome === 'not-started' && !isRefusedAgain(thrown)) {
+    const isOverload = isErrorNamed(thrown, 'overloaded');
+    return { change: waiting, hasStarted: false, isOverload, halt: kind === 'lost' ? undefined : noWorker };
   }
 
-  const ended = outcome === 'unknown' ? 'unknown' : 'failed';
-  const cause = findCause(reasonOf(thrown), facts);
-  if (cause !== undefined) return { ...verdict, state: mayRepeat ? 'waiting' : ended, cause };
-  return { ...verdict, state: ended, isSuspect: kind !== 'invalid' };
+  if (mayRepeat && outcome === 'unknown') {
+    if (lostCount !== undefined) return judgeLoss(error, facts);
+    // Its worker was stopped.
+    if (kind === 'cancelled') return { change: waiting, hasStarted: true };
+    if (!isServed) return { change: waiting, hasStarted: true, halt: noWorker };
+    if (isCrowded) return { change: waiting, hasStarted: true, isOverload: true };
+  }
+
+  const ended =
+    outcome === 'unknown'
+      ? ({ state: 'unknown', isSafe: mayRepeat } as const)
+      : ({ state: 'failed' } as const);
+  const cause = causeOf(thrown);
+  const halt = findHalt(cause, error, facts);
+  if (halt === undefined) {
+    const isInDoubt = kind !== 'invalid' && !cause?.isRefused;
+    return { change: { ...ended, error }, hasStarted: true, isInDoubt };
+  }
+
+  const change = mayRepeat ? { ...waiting, faultAt: facts.doneCount } : { ...ended, error };
+  return { change, hasStarted: true, halt, isOverload: cause?.fault === 'rate' || cause?.fault === 'mesh' };
 }
 
-function findCause(reason: string, { wasRefused, isFirstTry }: FailureFacts): FailureVerdict['cause'] {
-  if (wasRefused) return 'budget';
-  if (modelRefusal.test(reason)) return 'model';
-  // A later try fails, because the input itself may name a model that nobody has.
-  return isFirstTry && modelAbsence.test(reason) ? 'failures' : undefined;
+/** Whether a call that did not start would be refused again. */
+function isRefusedAgain(thrown: unknown): boolean {
+  const { kind } = factsOf(thrown);
+  return (
+    kind === 'invalid' ||
+    kind === 'denied' ||
+    isErrorNamed(thrown, 'too-large', 'schema', 'unknown-key', 'no-right', 'bad-usage', 'wrong-task-state')
+  );
+}
+
+function judgeLoss(error: string, { earlier }: FailureFacts): FailureVerdict {
+  const lostCount = (earlier.lostCount ?? 0) + 1;
+  if (lostCount < lostCounts.guilty) {
+    return { change: { state: 'waiting', error, lostCount }, hasStarted: true };
+  }
+
+  const why = `It ends its workers, also when it runs alone: ${error}`;
+  return { change: { state: 'failed', error: cut(why), lostCount }, hasStarted: true };
+}
+
+function findHalt(cause: FailureCause | undefined, error: string, facts: FailureFacts): Halt | undefined {
+  if (facts.wasRefused) return { cause: 'budget', reason: error };
+  if (cause === undefined || cause.fault === 'input') return undefined;
+
+  const reason = cut(cause.reason ?? error);
+  if (cause.fault === 'account') return { cause: 'model', reason, resetsAt: cause.resetsAt };
+
+  // If others have succeeded since its last such failure, the input itself may name a model that nobody has.
+  const { faultAt = Infinity } = facts.earlier;
+  const isOwnFault =
+    cause.fault === 'service' && cause.retryAfterMs === undefined && facts.doneCount > faultAt;
+  return isOwnFault ? undefined : { cause: 'service', reason };
 }
 
 /** Without the worker's name, equal errors of several replicas form one group. */

@@ -1,4 +1,5 @@
 /** Reads a stored batch: its state, its inputs with their results, and how it differs from another. */
+
 import type { Agent } from '../../client/connection/index.ts';
 import type { QueueLink } from '../../client/internal.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
@@ -9,6 +10,7 @@ import {
   type BatchOrder,
   type BatchPause,
   type BatchProgress,
+  type BatchWish,
   type InputRecord,
   type InputState,
   openInputs,
@@ -33,7 +35,11 @@ export interface BatchShown
   readonly retriedAt?: number | undefined;
 }
 
-export interface BatchInput extends Omit<StoredInput, 'reused'>, Omit<InputRecord, 'serial' | 'round'> {
+type InnerField = 'open' | 'forfeited' | 'isSafe' | 'lostCount' | 'faultAt';
+
+export interface BatchInput
+  extends Omit<StoredInput, 'reused'>,
+    Omit<InputRecord, 'serial' | 'round' | InnerField> {
   /** Counts from 1. */
   readonly number: number;
   readonly output?: unknown;
@@ -47,12 +53,15 @@ export interface ListInputsInit {
   readonly states?: readonly InputState[] | undefined;
 }
 
+/** Whether a pause ends as soon as a worker or a model is back. */
+export const passesByItself = ({ cause }: BatchPause) => cause === 'worker' || cause === 'service';
+
 /** A pause holds only until the owner has answered it, or a runner has the batch again. */
 export function readPause({ state, dueAt, notes = [], progress }: TaskRecord): BatchShown['pause'] {
   const { pause, round } = (progress ?? {}) as Partial<BatchProgress>;
   const wish = readWish(notes, {});
   if (pause === undefined || wish.round !== round || wish.isCancelled) return undefined;
-  if (state === 'working') return pause.cause === 'worker' ? pause : undefined;
+  if (state === 'working') return passesByItself(pause) ? pause : undefined;
   return state === 'waiting'
     ? { ...pause, untilAt: pause.cause === 'budget' ? undefined : dueAt }
     : undefined;
@@ -66,7 +75,7 @@ export async function showBatch(link: QueueLink, task: TaskShown): Promise<Batch
   const isCurrent = told?.round === wish.round && task.state !== 'cancelled' && task.state !== 'dead';
   const { round: _round, ...progress } = isCurrent
     ? told
-    : { ...told, ...(await countRecords(link, task, order.count, wish.round)) };
+    : { ...told, ...(await countRecords(link, task, order.count, wish)) };
 
   const { counts, perSecond } = progress;
   const isRunning = task.state === 'working' && perSecond !== undefined && perSecond > 0;
@@ -74,6 +83,9 @@ export async function showBatch(link: QueueLink, task: TaskShown): Promise<Batch
     ...order,
     ...progress,
     budget: wish.budget,
+    concurrency: wish.concurrency ?? order.concurrency,
+    grows: order.grows === true && wish.concurrency === undefined,
+    limit: task.state === 'working' ? progress.limit : undefined,
     pause: readPause(task),
     retriedAt: task.notes?.find(({ about }) => about === 'retry')?.at,
     isCancelled: task.state === 'cancelled' || (wish.isCancelled && counts.done < order.count),
@@ -82,12 +94,12 @@ export async function showBatch(link: QueueLink, task: TaskShown): Promise<Batch
   };
 }
 
-async function countRecords(link: QueueLink, { id }: TaskRecord, count: number, round: number) {
+async function countRecords(link: QueueLink, { id }: TaskRecord, count: number, wish: BatchWish) {
   const tally = new BatchTally(count);
   for await (const { number, record } of readRecords(link, { id, isBrief: true })) {
-    tally.set(number, applyRound(record, round), record.bill);
+    tally.load(number, applyRound(record, wish));
   }
-  return { ...tally.summarize(), round };
+  return { ...tally.summarize(), round: wish.round };
 }
 
 /** Lists the inputs in their order. It reads only as far as the caller does. */
@@ -98,7 +110,7 @@ export async function* listInputs(
   { after = 0, states }: ListInputsInit = {},
 ): AsyncGenerator<BatchInput> {
   const order = await link.unpack<BatchOrder>(task.input);
-  const { round } = readWish(task.notes ?? [], order);
+  const wish = readWish(task.notes ?? [], order);
   const readStored = openInputs(agent, task.input.files ?? []);
   const hasWaiting = states?.includes('waiting') ?? true;
   let next = after + 1;
@@ -116,8 +128,17 @@ export async function* listInputs(
   }
 
   async function toInput({ number, readOutput }: ReadRecord, record: InputRecord): Promise<BatchInput> {
-    const { serial: _serial, round: _round, state, ...facts } = record;
-    return { number, ...(await readInput(number)), state, output: await readOutput(), ...facts };
+    const { state, tries, error, traceId, call, ms, bill, open } = record;
+    const facts = Object.entries({ tries, error, traceId, call, ms, bill }).filter(
+      ([, fact]) => fact !== undefined,
+    );
+    const shown = { state: open === undefined ? state : 'running', output: await readOutput() };
+    return {
+      number,
+      ...(await readInput(number)),
+      ...shown,
+      ...(Object.fromEntries(facts) as { tries: number }),
+    };
   }
 
   const terms = { id: task.id, after: stepOf(after), ...(states && !hasWaiting && { states: [...states] }) };
@@ -125,7 +146,7 @@ export async function* listInputs(
     yield* listUntil(read.number);
     next = read.number + 1;
 
-    const record = applyRound(read.record, round);
+    const record = applyRound(read.record, wish);
     if (states?.includes(record.state) ?? true) yield await toInput(read, record);
   }
   yield* listUntil(order.count + 1);

@@ -29,7 +29,7 @@ export interface StartBatchInit {
   readonly name?: string | undefined;
   /** For all LLM calls of the batch. A spent budget pauses it. */
   readonly budget?: Spending | undefined;
-  /** The inputs that run at once. @default 16 */
+  /** The inputs that run at once. @default 16, and on local shared models as many as fill their servers */
   readonly concurrency?: number | undefined;
   /** For a skill with a state: the key of each input. @default a new key for each */
   readonly keys?: readonly string[] | undefined;
@@ -117,6 +117,7 @@ export async function startBatch(
     count,
     reusedCount: earlier && reusedCount,
     concurrency: init.concurrency ?? concurrencyDefault,
+    grows: init.concurrency === undefined || undefined,
     budget: init.budget,
     timeoutMs: init.timeoutMs,
     mandates: await signMandates(caller, contract),

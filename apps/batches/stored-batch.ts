@@ -2,9 +2,10 @@
  * How a batch is stored. It is one task of `@flows`. The task's files hold the inputs, each input that has begun has one
  * record, and the owner's latest note says whether the batch is cancelled or retried.
  */
+
 import * as z from 'zod';
 import type { Agent } from '../../client/connection/index.ts';
-import type { QueueLink } from '../../client/internal.ts';
+import type { CallKeeper, QueueLink } from '../../client/internal.ts';
 import { readSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { readUtf8 } from '../../protocol/bytes.ts';
 import { parseJsonExactly, parseJsonObject } from '../../protocol/json.ts';
@@ -23,7 +24,7 @@ export const batchLimits = {
   /** The inputs of one file. A runner holds one file in memory, and a task has at most 256. */
   inputsOfFile: 500,
   bytesMax: 256 * 2 ** 20,
-  concurrencyMax: 1_000,
+  concurrencyMax: 50_000,
 } as const;
 
 const limit = z.number().positive().optional();
@@ -36,6 +37,8 @@ export const batchOrderForm = z.object({
   /** The inputs that have the result of an earlier batch. */
   reusedCount: z.int().min(0).optional(),
   concurrency: z.int().min(1).max(batchLimits.concurrencyMax),
+  /** Nobody has chosen `concurrency`, so it is only where the batch begins. */
+  grows: z.boolean().optional(),
   budget: z.strictObject({ calls: limit, tokens: limit, cost: limit }).optional(),
   timeoutMs: z.int().positive().optional(),
   /** With these, an audience sees the batch's owner. */
@@ -83,19 +86,49 @@ export interface InputRecord {
   readonly ms?: number | undefined;
   /** Of all its tries. */
   readonly bill?: Bill | undefined;
+  /** What counts against the budget beyond the bill, because a try has not stated all that it used. */
+  readonly forfeited?: Spending | undefined;
+  /** The try that is under way. The state is then `running`, or `waiting` if the input is safe to repeat. */
+  readonly open?: OpenTry | undefined;
+  /** Its outcome is unknown, but it is safe to repeat. */
+  readonly isSafe?: boolean | undefined;
+  /** The workers that were lost while they had it. */
+  readonly lostCount?: number | undefined;
+  /** It has failed for no fault of its own, when so many inputs were done. */
+  readonly faultAt?: number | undefined;
+}
+
+export interface OpenTry {
+  readonly name: string;
+  readonly startedAt: number;
+  /** Absent if its worker keeps no calls. */
+  readonly keeper?: CallKeeper | undefined;
+  readonly ceiling?: Spending | undefined;
+  /** The part of the record's bill that this try has reported. */
+  readonly bill?: Bill | undefined;
 }
 
 export interface BatchCheckpoint {
   /** Every runner uses this key, so that stored calls find their accounts again. */
   readonly key: string;
-  /** The most that has been spent. */
+  readonly startedAt?: number | undefined;
+  /** Release 0.13.0 has no leases in its records, and stores here the most that has been spent. */
   readonly ceiling: Spent;
+  /** What such a runner may have spent beyond the bill. */
+  readonly forfeited?: Spending | undefined;
+  /** What the ledgers of shared models have beyond the records: the calls of lost workers, and cancelled ones. */
+  readonly unrecorded?: Spent | undefined;
 }
 
 export interface BatchPause {
-  /** `budget`: its own. `model`: that of a shared model. `worker`: no agent takes its calls. `failures`: many in a row. */
-  readonly cause: 'budget' | 'model' | 'worker' | 'failures';
+  /**
+   * `budget`: its own. `model`: an account behind its LLM calls. `service`: a model or the mesh is unavailable.
+   * `worker`: no agent takes its calls. `failures`: many in a row.
+   */
+  readonly cause: 'budget' | 'model' | 'service' | 'worker' | 'failures';
   readonly reason: string;
+  /** When the account's budget starts again, in Unix ms. */
+  readonly resetsAt?: number | undefined;
   /** The number of pauses with this cause in a row. */
   readonly count: number;
 }
@@ -107,16 +140,24 @@ export interface ErrorGroup {
   readonly first: number;
 }
 
+/** What keeps a running batch from being faster. `option`: its own `concurrency`, or the default of 16. */
+export type BatchLimit = 'servers' | 'workers' | 'rate' | 'budget' | 'option' | 'inputs';
+
 /** The progress of the task. */
 export interface BatchProgress {
   readonly round: number;
   readonly counts: Readonly<Record<InputState, number>>;
   readonly bill?: Bill | undefined;
-  /** The part of the budget that lost runners may have spent beyond the bill. */
+  /** The part of the budget that lost workers may have spent beyond the bill. */
   readonly forfeited?: Spending | undefined;
   /** The most frequent errors. */
   readonly errors: readonly ErrorGroup[];
   readonly perSecond?: number | undefined;
+  readonly limit?: BatchLimit | undefined;
+  /** The inputs that may run at once now. */
+  readonly window?: number | undefined;
+  /** The running inputs that began first. */
+  readonly slowest?: readonly { readonly number: number; readonly startedAt: number }[] | undefined;
   readonly pause?: BatchPause | undefined;
   readonly isCancelled?: boolean | undefined;
 }
@@ -125,8 +166,34 @@ export interface BatchProgress {
 export interface BatchWish {
   /** Increases with each retry. The inputs that have failed in an earlier round are called again. */
   readonly round: number;
+  /** The latest round that repeats the inputs which may have acted. */
+  readonly forcedRound: number;
   readonly isCancelled: boolean;
   readonly budget: Spending;
+  /** It replaces that of the order. */
+  readonly concurrency?: number | undefined;
+}
+
+/** The note of a retry has the whole wish, beside the whole budget. */
+const retryForm = z.object({
+  isForced: z.boolean().optional(),
+  forcedRound: z.int().optional(),
+  concurrency: batchOrderForm.shape.concurrency.optional(),
+});
+
+export function writeRetry(
+  earlier: BatchWish,
+  changes: Pick<BatchOrder, 'budget'> & Pick<BatchWish, 'concurrency'>,
+  isForced: boolean,
+): string {
+  const { forcedRound, budget, concurrency } = earlier;
+  return JSON.stringify({
+    ...budget,
+    ...changes.budget,
+    concurrency: changes.concurrency ?? concurrency,
+    isForced,
+    forcedRound,
+  });
 }
 
 export function readWish(notes: readonly TaskNote[], order: Pick<BatchOrder, 'budget'>): BatchWish {
@@ -134,8 +201,15 @@ export function readWish(notes: readonly TaskNote[], order: Pick<BatchOrder, 'bu
   const cancel = notes.find(({ about }) => about === 'cancel');
   const stated = retry?.text ? parseJsonObject(retry.text) : undefined;
   const round = retry?.number ?? 0;
+  const {
+    isForced,
+    forcedRound = 0,
+    concurrency,
+  } = retryForm.safeParse(stated?.ok && stated.value).data ?? {};
   return {
     round,
+    concurrency,
+    forcedRound: isForced ? round : forcedRound,
     isCancelled: (cancel?.number ?? 0) > round,
     budget: stated?.ok ? readSpending(stated.value) : (order.budget ?? {}),
   };
@@ -144,8 +218,10 @@ export function readWish(notes: readonly TaskNote[], order: Pick<BatchOrder, 'bu
 export const hasFailed = ({ state }: Pick<InputRecord, 'state'>) => state === 'failed' || state === 'unknown';
 
 /** A retry writes no record, so a failure of an earlier round stands for a waiting input. */
-export function applyRound(record: InputRecord, round: number): InputRecord {
-  return hasFailed(record) && record.round < round ? { ...record, state: 'waiting' } : record;
+export function applyRound(record: InputRecord, { round, forcedRound }: BatchWish): InputRecord {
+  const mayHaveActed = record.state === 'unknown' && !record.isSafe;
+  const isRepeated = hasFailed(record) && record.round < (mayHaveActed ? forcedRound : round);
+  return isRepeated ? { ...record, state: 'waiting', lostCount: undefined, faultAt: undefined } : record;
 }
 
 /** Inputs count from 1. Their records sort in that order. */
@@ -158,8 +234,7 @@ export async function packRecord(
   output?: string,
 ): Promise<TaskPayload> {
   const { value, long } = await link.pack(output);
-  const defined = Object.entries({ ...record, output: value }).filter(([, field]) => field !== undefined);
-  return { value: Object.fromEntries(defined), long };
+  return { value: JSON.parse(JSON.stringify({ ...record, output: value })), long };
 }
 
 export interface ReadRecord {

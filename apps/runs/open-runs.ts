@@ -1,11 +1,12 @@
 /** The client API for stored work of every kind. */
+import * as z from 'zod';
 import type { Agent } from '../../client/connection/index.ts';
 import {
   checkOptions,
-  fetchRunUsage,
   isPassing,
   openUntypedCaller,
   QueueLink,
+  readRunBill,
   type SkillContract,
   sleep,
   within,
@@ -13,13 +14,13 @@ import {
 import type { QueueInit } from '../../client/queue/index.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { addBills, type Bill } from '../../protocol/models/bill.ts';
-import { nothingSpent } from '../../protocol/models/thinking.ts';
+import type { Bill } from '../../protocol/models/bill.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import { type BatchComparison, compareBatches } from '../batches/compare-batches.ts';
-import { type BatchInput, type ListInputsInit, listInputs } from '../batches/read-batch.ts';
+import { type BatchInput, type ListInputsInit, listInputs, passesByItself } from '../batches/read-batch.ts';
 import type { EarlierBatch } from '../batches/reuse-results.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
+import { readWish, writeRetry } from '../batches/stored-batch.ts';
 import { openFlows } from '../workflows/open-flows.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
 import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
@@ -27,8 +28,12 @@ import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
 export type RunsInit = QueueInit & RunFinderInit;
 
 export interface RetryRunInit {
-  /** For a batch: its new total budget. */
+  /** For a batch: the new totals of the limits that it names. The others stay. */
   readonly budget?: Spending | undefined;
+  /** For a batch: the inputs that run at once from now on. */
+  readonly concurrency?: number | undefined;
+  /** For a batch of a skill with effects: also repeats the inputs whose outcome is unknown. @default false */
+  readonly force?: boolean | undefined;
 }
 
 export interface FollowRunInit {
@@ -48,7 +53,7 @@ export interface Runs {
   /** The latest first. Of the durable calls, it has those that wait and the latest 50 of each state. */
   list(kinds?: readonly RunKind[]): Promise<readonly RunSummary[]>;
   show(run: string, kinds?: readonly RunKind[]): Promise<RunShown>;
-  /** Resolves when the run has ended, or has paused for a reason that more workers would not remove. */
+  /** Resolves when the run has ended, or has paused for a reason that a returning worker or model would not remove. */
   follow(run: string, init?: FollowRunInit): Promise<RunShown>;
   /** By agent. Except for a batch, it has only the calls of shared models. It is `undefined` if there are none. */
   bill(run: string): Promise<Bill | undefined>;
@@ -126,22 +131,15 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
   /** A batch counts every LLM call itself. For other runs, the nodes that serve the models do. */
   async function bill(said: string): Promise<Bill | undefined> {
     const run = await finder.show(said);
-    if (run.kind === 'batch') return run.batch.bill;
-
-    // The clock of a serving node may be behind.
-    const since = new Date(run.startedAt - 3_600_000).toISOString().slice(0, 10);
-    const { usage, missing } = await fetchRunUsage(agent, run.id, since);
-    const bills = usage.map(({ agent: name, calls, inputTokens, outputTokens, cost }): Bill => {
-      const spent = { calls, tokens: inputTokens + outputTokens, cost };
-      return { ...spent, byAgent: { [name || 'no agent']: spent } };
-    });
-    const gaps = missing.length > 0 ? { ...nothingSpent, byAgent: {}, unknown: missing } : undefined;
-    return bills.reduce(addBills, gaps);
+    return run.kind === 'batch' ? run.batch.bill : readRunBill(agent, run.id, run.startedAt);
   }
 
-  async function retryBatch(run: RunShown & { kind: 'batch' }, budget = run.batch.budget): Promise<void> {
+  async function retryBatch(run: RunShown & { kind: 'batch' }, { force = false, ...changes }: RetryRunInit) {
     if (run.state === 'done') return;
-    await link.call('tell', { id: run.id, about: 'retry', text: JSON.stringify(budget) });
+
+    const { notes = [] } = await agent.queue(flowsQueue, init).show(run.id);
+    const text = writeRetry(readWish(notes, run.batch), changes, force);
+    await link.call('tell', { id: run.id, about: 'retry', text });
   }
 
   return {
@@ -179,16 +177,17 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     },
 
     async retry(said, terms = {}) {
-      checkOptions('retry', terms, { budget: batchShape.budget });
+      const { budget, concurrency } = batchShape;
+      checkOptions('retry', terms, { budget, concurrency, force: z.boolean().optional() });
       const run = await finder.show(said, ['batch', 'call', 'workflow', 'job']);
-      if (run.kind !== 'batch' && terms.budget !== undefined) {
-        throw new AmpError('AMP-1502', `${run.id} is no batch, so a retry cannot change its budget.`);
+      if (run.kind !== 'batch' && (terms.budget ?? terms.concurrency) !== undefined) {
+        throw new AmpError('AMP-1502', `${run.id} is no batch, so a retry cannot change its limits.`);
       }
 
       if (run.kind === 'batch' && run.state !== 'done') requireRoom(terms.budget ?? {}, run.batch.bill);
 
       if (run.kind === 'workflow') return flows.retry(run.id);
-      if (run.kind === 'batch') await retryBatch(run, terms.budget);
+      if (run.kind === 'batch') await retryBatch(run, terms);
       else await queueOf(run).retry(run.id);
       return run.id;
     },
@@ -208,6 +207,6 @@ function requireRoom(budget: Spending, bill: Bill | undefined): void {
 const isContract = (skill: object): skill is SkillContract => 'schemas' in skill;
 
 function hasSettled(run: RunShown): boolean {
-  const waitsForWorker = run.kind === 'batch' && run.batch.pause?.cause === 'worker';
-  return run.endedAt !== undefined || (run.state === 'paused' && !waitsForWorker);
+  const pause = run.kind === 'batch' ? run.batch.pause : undefined;
+  return run.endedAt !== undefined || (run.state === 'paused' && !(pause && passesByItself(pause)));
 }

@@ -1,10 +1,11 @@
 /** What all kinds of run have in common, read from the task that stores each. */
+
 import { describeTaskState, showMoment } from '../../client/internal.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { CallShown, TaskRecord, TaskSchedule, TaskShown } from '../../protocol/queue/task-record.ts';
 import { type BatchShown, readPause } from '../batches/read-batch.ts';
-import { type BatchProgress, inputStates, readWish } from '../batches/stored-batch.ts';
+import { type BatchLimit, type BatchProgress, inputStates, readWish } from '../batches/stored-batch.ts';
 import type { DetachedProgress } from '../jobs/detached/index.ts';
 import { type CallHistory, describeCall } from '../workflows/call-history.ts';
 import { describeFlowRun, describeFlowState } from '../workflows/describe-run.ts';
@@ -95,11 +96,21 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
   } satisfies RunSummary;
 }
 
+export const batchLimitTexts: Readonly<Record<BatchLimit, string>> = {
+  servers: 'the slots of the model’s servers. Add servers to make it faster',
+  workers: 'its workers. Add replicas, or raise the skill’s `concurrency`',
+  rate: 'the rate limit of a provider',
+  budget: 'its budget',
+  option: 'its concurrency. Raise it with `ampmesh run retry --concurrency`',
+  inputs: 'nothing: its last inputs are running',
+};
+
 function describePause({ cause, reason, untilAt }: NonNullable<BatchShown['pause']>): string {
   const next = untilAt === undefined ? '' : `. It tries again at ${showMoment(untilAt)}`;
-  const last = printableLine(reason, 200).replace(/\.$/, '');
+  const last = printableLine(reason, 400).replace(/\.$/, '');
   if (cause === 'failures') return `its inputs keep failing (${last})${next}`;
-  if (cause === 'model') return `the budget of a shared model is used up${next}`;
+  if (cause === 'model') return `an account refuses its LLM calls (${last})${next}`;
+  if (cause === 'service') return `a service that it needs is unavailable (${last})${next}`;
   return cause === 'worker' ? `no agent takes its calls (${last})` : reason;
 }
 

@@ -59,7 +59,10 @@ export function addCallCommand(parent: Command): void {
     )
     .option('--name <name>', 'name of the batch. The same command again follows it, and starts nothing')
     .option('--budget <limits>', 'for all its LLM calls, such as cost=20 or calls=500,tokens=900000')
-    .option('--concurrency <count>', 'inputs that run at once (default: 16)')
+    .option(
+      '--concurrency <count>',
+      'inputs that run at once (default: 16, and on local shared models as many as fill them)',
+    )
     .option(
       '--out <file>',
       'write the results in the order of the inputs, as .csv, .jsonl, .xlsx or .parquet (default: stdout)',

@@ -60,7 +60,9 @@ export function addRunCommand(program: Command): void {
     async (run, flags) => (await load()).cancelRun(run, flags),
   );
   add('retry <run>', 'repeat what has failed, and continue after a pause')
-    .option('--budget <limits>', 'for a batch: its new total budget, such as cost=40')
+    .option('--budget <limits>', 'for a batch: new totals, such as cost=40. Other limits stay')
+    .option('--concurrency <count>', 'for a batch: the inputs that run at once from now on')
+    .option('--force', 'for a batch of a skill with effects: also repeat the inputs whose outcome is unknown')
     .option('--detach', 'print the id, and do not wait')
     .option(...out)
     .action(async (run, flags) => (await load()).retryRun(run, flags));

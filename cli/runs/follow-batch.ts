@@ -1,5 +1,7 @@
 /** Follows a batch in the terminal, writes its results, and says what is left to do. */
+
 import type { BatchInput, RunShown, Runs } from '../../apps/runs/index.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeSpent } from '../../protocol/models/thinking.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { exitCodes } from '../terminal/exit.ts';
@@ -43,7 +45,8 @@ export function describeProgress({ batch }: Pick<ShownBatch, 'batch'>): string {
         ? `cost ${Number(bill.cost.toPrecision(3))}`
         : `${bill.tokens.toLocaleString('en')} tokens`),
     leftMs !== undefined && `${showSpan(Math.max(1_000, leftMs))} left`,
-    pause && 'no agent takes its calls',
+    pause &&
+      (pause.cause === 'worker' ? 'no agent takes its calls' : `waiting: ${printableLine(pause.reason, 80)}`),
   ];
   return [`[${bar}] ${endedCount}/${count}`, ...facts.filter(Boolean)].join(', ');
 }
@@ -72,7 +75,9 @@ export function adviseOnBatch({ id, state, batch }: ShownBatch) {
   const retry = ['ampmesh', 'run', 'retry', id];
   const unknown =
     batch.counts.unknown > 0
-      ? ['An input whose outcome is unknown may have acted, and a retry repeats it.']
+      ? [
+          'An input whose outcome is unknown may have acted. If its skill has effects, only a retry with --force repeats it.',
+        ]
       : [];
   const limits = Object.keys(batch.budget).map((kind) => `${kind}=TOTAL`);
 

@@ -26,6 +26,8 @@ interface RunFlags extends PersonFlags, Readonly<Partial<Record<'out' | 'input' 
   readonly full?: boolean;
   readonly failed?: boolean;
   readonly detach?: boolean;
+  readonly force?: boolean;
+  readonly concurrency?: string;
 }
 
 interface Opened {
@@ -203,8 +205,13 @@ export function cancelRun(said: string, flags: RunFlags): Promise<void> {
 
 export function retryRun(said: string, flags: RunFlags): Promise<void> {
   const budget = flags.budget === undefined ? undefined : parseBudget(flags.budget);
+  const concurrency = flags.concurrency === undefined ? undefined : Number(flags.concurrency);
   return withRun(said, flags, startedKinds, async (run, opened) => {
-    const id = await opened.runs.retry(run.id, { budget });
+    const id = await opened.runs.retry(run.id, {
+      budget,
+      concurrency,
+      force: flags.force,
+    });
     if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
 
     if (id !== run.id) note(`It continues as run ${id}.`);

@@ -1,5 +1,7 @@
 /** Prints a batch, one of its inputs, and the differences between two batches. */
+
 import type { BatchComparison, BatchInput, BatchShown, RunShown } from '../../apps/runs/index.ts';
+import { batchLimitTexts } from '../../apps/runs/summarize-run.ts';
 import { outputText } from '../../apps/workflows/index.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { Bill } from '../../protocol/models/bill.ts';
@@ -42,7 +44,7 @@ export function describeErrors({ errors, counts }: BatchShown): Line {
 }
 
 export const describeForfeit = (forfeited: NonNullable<BatchShown['forfeited']>) =>
-  `${describeAmounts(forfeited)}, which was reserved for running calls when the batch's node stopped`;
+  `${describeAmounts(forfeited)}, which was reserved for calls that have not said what they used`;
 
 export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownBatch): void {
   const { bill, budget, forfeited, leftMs, errors } = batch;
@@ -53,6 +55,8 @@ export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownB
     began: showMoment(startedAt),
     ended: endedAt && showMoment(endedAt),
     'time left': leftMs !== undefined && showSpan(Math.max(1_000, leftMs)),
+    'at once': batch.limit && batch.window,
+    'limited by': batch.limit && batchLimitTexts[batch.limit],
     reused: batch.reusedCount,
     budget: describeAmounts(budget),
     bill: bill && describeSpent(bill),

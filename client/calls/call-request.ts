@@ -1,5 +1,6 @@
 /** What a caller asks for, whichever worker gets it. */
-import type { FrameOf, RequestTerms } from '../../protocol/calls/index.ts';
+import type { Did } from '../../protocol/brand.ts';
+import type { FrameOf, KeptTerms, RequestTerms, TabReport } from '../../protocol/calls/index.ts';
 import type { TextConsent } from './text-consent.ts';
 
 export interface CallRequest
@@ -29,4 +30,20 @@ export interface CallRequest
   readonly offlineMsMax?: number | undefined;
   /** Gives up on a worker that answers no probe for this long. @default no limit, since a handler may block its process */
   readonly silenceMsMax?: number | undefined;
+  /** Set for an input of a batch. The call then ends with its first lost worker, because each try needs its own lease. */
+  readonly keeping?: CallKeeping | undefined;
+}
+
+/** The process of a worker that keeps a batch's calls. */
+export interface CallKeeper {
+  readonly did: Did;
+  readonly name: string;
+  readonly instance: string;
+}
+
+export interface CallKeeping {
+  /** Awaited before the call leaves for each worker. There is no `keeper` if that worker keeps no calls. */
+  prepare(keeper?: CallKeeper): Promise<KeptTerms>;
+  /** Gets what a kept call has used, before its output. */
+  onReport(report: TabReport): void;
 }

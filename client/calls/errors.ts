@@ -1,10 +1,11 @@
 /** How a call can fail: what a handler throws to say so, and the error that its caller gets. */
-import { causeOf } from '../../protocol/calls/index.ts';
+
 import type { Did } from '../../protocol/brand.ts';
 import {
   type CallError,
   type CallErrorKind,
   type CallPayload,
+  causeOf,
   hasNotStarted,
   originOf,
   taskRefusal,

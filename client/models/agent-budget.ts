@@ -1,7 +1,7 @@
 /** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
 
-import { type FailureCause } from '../../protocol/calls/index.ts';
 import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
+import type { FailureCause } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 /** The job or task for which a call is made, with its requester's budget. */
@@ -49,7 +49,9 @@ interface Reservation {
 /** A budget for each job stops only that job, so the input is at fault. */
 export function causeOfBudget(per: BudgetPeriod, reason: string): FailureCause | undefined {
   if (per === 'ever') return { fault: 'account', reason };
-  return per === 'day' ? { fault: 'account', reason, resetsAt: new Date().setUTCHours(24, 0, 0, 0) } : undefined;
+  return per === 'day'
+    ? { fault: 'account', reason, resetsAt: new Date().setUTCHours(24, 0, 0, 0) }
+    : undefined;
 }
 
 export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): BudgetAccount {

@@ -1,5 +1,5 @@
 /** Admits the LLM calls of an agent under its own budget. `python/ampmesh/define/llm/own_budget.py` does the same. */
-import { causeOfBudget } from './agent-budget.ts';
+
 import { type CallDemand, type Grant, isCut, narrowGrant } from '../../protocol/budget/grants.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import {
@@ -13,6 +13,7 @@ import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { type Agent, makeId, reasonOf, sleep } from '../connection/index.ts';
 import { QueueLink } from '../queue/index.ts';
 import type { BudgetPeriod } from './agent-budget.ts';
+import { causeOfBudget } from './agent-budget.ts';
 
 export interface OwnBudgetInit {
   readonly budget: { readonly [Kind in keyof Spending]?: number | undefined } & {

@@ -1,6 +1,5 @@
 /** Retries of LLM calls, with growing delays. `python/ampmesh/define/llm/retry.py` does the same. */
 import { causeOf, isWaitedOut } from '../../protocol/calls/index.ts';
-import { handleWhen, retry } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
 import { sleep } from '../connection/index.ts';
 

@@ -1,6 +1,5 @@
 /** A shared model's spent budget is no fault of a task. `python/ampmesh/queue/model_budget.py` does the same. */
-import { causeOf } from '../../protocol/calls/index.ts';
-import { isRepetition, listCauses } from '../../protocol/calls/index.ts';
+import { causeOf, isRepetition } from '../../protocol/calls/index.ts';
 
 /** Its owner can raise a budget at any time, so the worker does not wait for the end of the period. */
 export const budgetPauseMs = 60_000;

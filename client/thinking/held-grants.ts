@@ -14,10 +14,15 @@ interface Held {
   readonly sinceMs: number;
 }
 
-/** The accounts of a pool share one, so that a call which ends in one wakes those that wait in another. */
-export class GrantWaiters {
+export class HeldGrants {
+  /** The estimates for the calls that have stated no size. */
+  unseen: Spending = {};
+  readonly #held = new Map<Holder, Held>();
+  readonly #cut = new WeakSet<Holder>();
+
   #released: PromiseWithResolvers<true> | undefined;
 
+  /** Resolves when a grant is released, and at the latest after `ms`. */
   async wait(ms: number): Promise<void> {
     this.#released ??= Promise.withResolvers();
     await within(this.#released.promise, ms);
@@ -26,18 +31,6 @@ export class GrantWaiters {
   wake(): void {
     this.#released?.resolve(true);
     this.#released = undefined;
-  }
-}
-
-export class HeldGrants {
-  readonly waiters: GrantWaiters;
-  /** The estimates for the calls that have stated no size. */
-  unseen: Spending = {};
-  readonly #held = new Map<Holder, Held>();
-  readonly #cut = new WeakSet<Holder>();
-
-  constructor(waiters = new GrantWaiters()) {
-    this.waiters = waiters;
   }
 
   /** The holders that are still heard, and what they hold. */
@@ -72,7 +65,7 @@ export class HeldGrants {
     const unseen = isCounted ? {} : estimateUnseen(held.demand, held.grant, Date.now() - held.sinceMs);
     this.unseen = addSpending(this.unseen, unseen);
     this.#held.delete(holder);
-    this.waiters.wake();
+    this.wake();
   }
 
   releaseAll(): void {

@@ -2,13 +2,18 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import { type RequestTerms, readTraceContext } from '../../protocol/calls/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import { isErrorNamed } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { lostAfterMs } from '../../protocol/machines/liveness.ts';
 import type { Credential } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import { onceGone, requestTask } from '../work/index.ts';
-import { type ToolProgress, type ToolRequest, toolProgressSchema, toolRequestMark, toolsSkill } from './tool-protocol.ts';
+import {
+  type ToolProgress,
+  type ToolRequest,
+  toolProgressSchema,
+  toolRequestMark,
+  toolsSkill,
+} from './tool-protocol.ts';
 
 export interface ToolRequestInit {
   /** Shows for whom the agent acts. @default its own, unless it works for other people */

@@ -2,9 +2,10 @@
  * Runs one piece of work until it finishes, is cancelled, reaches its deadline, or would exceed its budget. In the last
  * case it returns the partial result, marked as incomplete.
  */
-import { causeOf, type FailureCause } from '../../protocol/calls/index.ts';
+
 import { type Amount, nothing } from '../../protocol/budget/amount.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
+import { causeOf, type FailureCause } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { reasonOf, type TeamContent } from '../connection/index.ts';
 import type { TaskAccount } from './task-account.ts';

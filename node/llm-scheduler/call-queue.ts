@@ -54,8 +54,12 @@ export function createCallQueue<Call extends QueuedCall>(order: CallOrder): Call
     },
     remove,
     next(running = []) {
-      const held = Map.groupBy(running, laneOf);
-      const heldBy = (call: Call) => held.get(laneOf(call))?.length ?? 0;
+      // A single caller needs no count.
+      let held: Map<string, QueuedCall[]> | undefined;
+      function heldBy(call: Call): number {
+        held ??= Map.groupBy(running, laneOf);
+        return held.get(laneOf(call))?.length ?? 0;
+      }
       const turnOf = (call: Call) => lastTurns.get(laneOf(call)) ?? 0;
       for (const lanes of levels) {
         const call = [...lanes.values()]

@@ -20,6 +20,8 @@ export interface MachineResources {
 
 export interface ModelRules {
   slotsOf(endpoint: string): number;
+  /** Whether the setting names this server. */
+  names(endpoint: string): boolean;
   readonly order: CallOrder;
   readonly has: MachineResources;
 }
@@ -37,6 +39,7 @@ export function readModelSettings({ modelSlots = [], modelOrder, has = [] }: Mod
   }
   return {
     slotsOf: (endpoint) => slots.get(endpoint) ?? slots.get('') ?? slotsDefault,
+    names: (endpoint) => slots.has(endpoint),
     order: modelOrder ?? 'priority',
     has: readResources(has),
   };

@@ -38,7 +38,10 @@ export function findDemand(models: readonly ModelFacts[], demand: Demand): CallD
   const each = models.map(({ price, window }) => {
     const input = demand.inputMax + storedOf(demand, window);
     const output = (demand.output ?? answerTokensOf(window)) * demand.answers;
-    return { tokens: input + output, cost: costOfTokens(toHighestPrice(price, { ...demand, input }), { input, output }) };
+    return {
+      tokens: input + output,
+      cost: costOfTokens(toHighestPrice(price, { ...demand, input }), { input, output }),
+    };
   });
   const findMost = (kind: 'tokens' | 'cost') => each.reduce((most, limit) => Math.max(most, limit[kind]), 0);
   return { tokens: findMost('tokens'), cost: findMost('cost'), promptTokens: demand.input };

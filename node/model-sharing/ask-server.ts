@@ -124,7 +124,9 @@ export class ServerExchange {
         const whole = await answer.collect();
         // Its whole replies may have the usage that its streams lack.
         if (this.isComplete && answer.completion.usage === undefined) refusedFields.add('stream');
-        return { reply: { status, headers: { ...headers, 'content-type': 'application/json' }, pieces: [whole] } };
+        return {
+          reply: { status, headers: { ...headers, 'content-type': 'application/json' }, pieces: [whole] },
+        };
       }
 
       const whole = await answer.readWhole();
@@ -140,7 +142,8 @@ export class ServerExchange {
 
       const refusal = { status, body, readHeader: (name: string) => headers[name] };
       const cause = classifyRefusal(refusal);
-      const isAboutSize = cause.fault === 'input' && cause.retryAfterMs === undefined && mayBeAboutSize(refusal);
+      const isAboutSize =
+        cause.fault === 'input' && cause.retryAfterMs === undefined && mayBeAboutSize(refusal);
       return { reply: { status, headers, pieces: [whole], cause }, isAboutSize };
     }
   }

@@ -13,8 +13,8 @@ export interface AttemptReply {
 }
 
 export interface AttemptListener {
-  /** `load` counts the calls that run or wait at the server. */
-  onState(state: 'queued' | 'granted', load: number): void;
+  /** `load` counts the calls that run or wait at the server. A node of release 0.13.0 states no `slots`. */
+  onState(state: 'queued' | 'granted', load: number, slots: number | undefined): void;
   /** Called once, however the attempt ends. */
   onClose(): void;
 }
@@ -63,6 +63,7 @@ export function startAttempt(
         listener.onState(
           headers[':status'] === 100 ? 'granted' : 'queued',
           Number(headers[wireHeaders.load]) || 0,
+          Number(headers[wireHeaders.slots]) || undefined,
         ),
       );
       opened.once('response', (headers) =>

@@ -8,7 +8,7 @@ import type { Completion, Turn } from '../../protocol/models/apis/index.ts';
 import type { InferenceRequest } from './inference-request.ts';
 
 /** A reply takes four to ten keys. */
-const keysMax = 100_000;
+const keysMax = 250_000;
 /** Only the latest account state of a request or a reply is used. */
 const statesMax = 16;
 /** A shorter text, such as a label, occurs in many conversations. */

@@ -1,6 +1,6 @@
 /** Estimates the tokens of a request. The serving node repeats the estimate, and refuses a call that announced another. */
-import { type RequestFields } from '../../protocol/models/apis/index.ts';
-import type { RequestFacts, RouteKind } from '../../protocol/models/apis/index.ts';
+
+import type { RequestFacts, RequestFields, RouteKind } from '../../protocol/models/apis/index.ts';
 import type { Demand } from './wire.ts';
 
 /** More than the large providers count for one image, or for one page of a PDF. */
@@ -11,7 +11,12 @@ const templateTokens = 64;
 const fileBytesPerToken = 64;
 
 /** A token has at least one byte, and ordinary text has more than three bytes per token. */
-export function measureDemand(kind: RouteKind, body: Buffer, facts: RequestFacts, fields: RequestFields): Demand {
+export function measureDemand(
+  kind: RouteKind,
+  body: Buffer,
+  facts: RequestFacts,
+  fields: RequestFields,
+): Demand {
   if (kind === 'count') return { inputMax: 0, input: 0, answers: 0, isContinued: false };
 
   const bytes = { image: 0, file: 0 };

@@ -14,7 +14,13 @@ export {
   readApiKey,
 } from '../../protocol/models/apis/index.ts';
 export type { Caller } from './callers.ts';
-export { causeOfFault, type ForwardedReply, findCause, toCauseHeaders, toFailure } from './forwarded-reply.ts';
+export {
+  causeOfFault,
+  type ForwardedReply,
+  findCause,
+  toCauseHeaders,
+  toFailure,
+} from './forwarded-reply.ts';
 export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
 export { type OnRequest, openTunnels, type Tunnels } from './tunnel.ts';

@@ -1,24 +1,20 @@
 /** Runs a call that has its slot: reads the prompt, calls the LLM server, and relays the answer. */
 
-import { type Used } from './wire.ts';
-import { toCauseHeaders } from './forwarded-reply.ts';
-import { ServerExchange, type ServerReply } from './ask-server.ts';
-import { type AnswerSizes } from './answer-limit.ts';
-import { type FailureCause } from '../../protocol/calls/index.ts';
 import { once } from 'node:events';
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { isDeepStrictEqual } from 'node:util';
-import { unseenTokensPerSecond } from '../../protocol/budget/grants.ts';
-import { apiOf, parseJson, pickReplyHeaders, type RequestFields } from '../../protocol/models/apis/index.ts';
-import type { TokenCounts } from '../../protocol/models/model-prices.ts';
+import type { FailureCause } from '../../protocol/calls/index.ts';
+import { apiOf } from '../../protocol/models/apis/index.ts';
 import type { InferenceRoute, ModelFacts, ModelServer } from '../../protocol/models/shared-models.ts';
 import type { Allowance } from './allowance.ts';
-import { readPauseMs } from './forwarded-reply.ts';
+import type { AnswerSizes } from './answer-limit.ts';
+import { ServerExchange, type ServerReply } from './ask-server.ts';
+import { toCauseHeaders } from './forwarded-reply.ts';
 import { type InferenceRequest, parseRequest, readRequest } from './inference-request.ts';
 import type { OnRefused } from './pacer.ts';
 import { end, isOpen, refuse } from './replies.ts';
-import { type Post, readAnswer } from './upstream.ts';
-import { type CallHead, readAll, requestBytesMax, wireHeaders } from './wire.ts';
+import type { Post } from './upstream.ts';
+import { type CallHead, readAll, requestBytesMax, type Used, wireHeaders } from './wire.ts';
 
 export interface Call {
   readonly stream: ServerHttp2Stream;

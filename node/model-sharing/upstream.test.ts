@@ -18,12 +18,12 @@ test.each([
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const response = Object.assign(new PassThrough(), { headers: { 'content-type': 'text/event-stream' } });
-  const { pieces } = readAnswer(
+  const pieces = readAnswer(
     response as unknown as IncomingMessage,
     { headers: {} } as ModelServer,
     apiOf(route),
     {},
-  );
+  ).readEvents();
 
   response.write(`data: ${JSON.stringify(event)}\n\n`);
   await pieces.next();

@@ -51,7 +51,7 @@ export function createWarmServers(tunnels: Tunnels, states: ReturnType<typeof cr
   const backlogs = new BoundedCache<string, { allMs: number; count: number; atMs: number }>(entriesMax);
 
   const memoryOf = (server: CatalogEntry) => reports.peek(server.node)?.memories?.[keyOf(server)];
-  const callsAt = (server: CatalogEntry) => states.loadOf(server) * server.slots;
+  const callsAt = (server: CatalogEntry) => states.loadOf(server) * states.slotsOf(server);
   const reportAgeOf = (server: CatalogEntry) => Date.now() - (reports.peek(server.node)?.readAt ?? 0);
   const isWarm = (server: CatalogEntry) => !isCold(server) && !server.isHosted && isWorking(server);
 

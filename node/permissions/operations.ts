@@ -41,6 +41,7 @@ export const routes = {
   'POST /heartbeats/:id': join,
   'GET /shared-models': ask,
   'GET /shared-models/usage': ask,
+  'GET /shared-models/load': ask,
   ...integrationRoutes,
   ...sessionRoutes,
   'GET /status': watch,

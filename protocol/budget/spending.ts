@@ -15,6 +15,12 @@ export function addSpending(a: Spending, b: Spending): Spending {
   return Object.fromEntries(named.map((kind) => [kind, (a[kind] ?? 0) + (b[kind] ?? 0)]));
 }
 
+/** The larger amount of each field. A field that neither has stays absent. */
+export function maxSpending(a: Spending, b: Spending): Spending {
+  const named = kinds.filter((kind) => a[kind] !== undefined || b[kind] !== undefined);
+  return Object.fromEntries(named.map((kind) => [kind, Math.max(a[kind] ?? 0, b[kind] ?? 0)]));
+}
+
 /** Returns the amounts by which `a` exceeds `b`, for the fields in which it does. */
 export function findExcess(a: Spending, b: Spending): Spending {
   const above = kinds.map((kind) => [kind, (a[kind] ?? 0) - (b[kind] ?? 0)] as const);

@@ -1,7 +1,6 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
 
-import { payerFeature, termsFeature } from '../calls/index.ts';
-import { itemListsFeature } from '../calls/index.ts';
+import { itemListsFeature, payerFeature, termsFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
 import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';

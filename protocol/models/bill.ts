@@ -1,5 +1,5 @@
 /** What a stored run has spent on LLM calls, by agent. */
-import { addSpending } from '../budget/spending.ts';
+import { addSpending, findExcess } from '../budget/spending.ts';
 import { nothingSpent, type Spent } from './thinking.ts';
 
 /** With names of 64 characters, these take half of the 8 KiB of a task's progress. */
@@ -26,6 +26,21 @@ export function addBills(a: Bill | undefined, b: Bill | undefined): Bill | undef
     byAgent: Object.fromEntries(byAgent),
     ...(unknown.length > 0 && { unknown }),
   };
+}
+
+/** What `later` has beyond an earlier state of the same bill. */
+export function findAddedBill(later: Bill, earlier: Bill | undefined): Bill {
+  const findAdded = (now: Spent, before: Spent = nothingSpent) => ({
+    ...nothingSpent,
+    ...findExcess(now, before),
+  });
+  const before = new Map(Object.entries(earlier?.byAgent ?? {}));
+  const byAgent = Object.entries(later.byAgent).map(([name, spent]) => [
+    name,
+    findAdded(spent, before.get(name)),
+  ]);
+
+  return { ...later, ...findAdded(later, earlier), byAgent: Object.fromEntries(byAgent) };
 }
 
 /** Keeps the agents with the most calls, so that a bill fits into a record. The totals stay. */

@@ -17,7 +17,10 @@ export type ModelRates = z.infer<typeof modelRatesSchema>;
 
 export const modelPriceSchema = modelRatesSchema.extend({
   /** The rates for a whole call whose prompt has more than `above` tokens, in ascending order. */
-  tiers: z.array(modelRatesSchema.extend({ above: amount })).max(8).optional(),
+  tiers: z
+    .array(modelRatesSchema.extend({ above: amount }))
+    .max(8)
+    .optional(),
   /** By service tier: the factor of all rates. @default `usualFactors` */
   serviceTiers: z.record(z.string().max(32), amount).optional(),
   /** It comes from a catalogue, and not from the model's owner. */
@@ -80,7 +83,11 @@ export function findCost(
  * The most that a token of input and of output can cost in such a call. A provider may refuse a cheaper service tier.
  * @param writesCache false if the prompt is taken to be uncached
  */
-export function toHighestPrice(price: ModelPrice | undefined, call: CallSize, writesCache = true): ModelRates {
+export function toHighestPrice(
+  price: ModelPrice | undefined,
+  call: CallSize,
+  writesCache = true,
+): ModelRates {
   if (price === undefined) return { in: 0, out: 0 };
 
   const { rates, factor } = findRates(price, call);
@@ -99,7 +106,8 @@ export function completePrice(
 ): ModelPrice | undefined {
   if (own === undefined || known === undefined) return own ?? known;
 
-  const convert = (rate: number, base: 'in' | 'out') => Number(((rate / known[base]) * own[base]).toPrecision(6));
+  const convert = (rate: number, base: 'in' | 'out') =>
+    Number(((rate / known[base]) * own[base]).toPrecision(6));
   function complete<Rates extends ModelRates>(rates: Rates, from: ModelRates): Rates {
     for (const kind of optionalRates) {
       const base = kind === 'reasoning' ? 'out' : 'in';

@@ -108,10 +108,14 @@ export const providerRows: readonly ProviderRow[] = [
     provider: 'vLLM',
     source: 'https://github.com/vllm-project/vllm/tree/main/vllm/entrypoints/openai',
     // The server ends after this error.
-    isOutage: ({ status, message }) => status === 500 && message.startsWith('EngineCore encountered an issue'),
+    isOutage: ({ status, message }) =>
+      status === 500 && message.startsWith('EngineCore encountered an issue'),
   },
   // The status says all: 400 for a prompt that is too long, and 503 for a full queue.
-  { provider: 'SGLang', source: 'https://github.com/sgl-project/sglang/tree/main/python/sglang/srt/entrypoints' },
+  {
+    provider: 'SGLang',
+    source: 'https://github.com/sgl-project/sglang/tree/main/python/sglang/srt/entrypoints',
+  },
   {
     provider: 'llama.cpp',
     source: 'https://github.com/ggml-org/llama.cpp/blob/master/tools/server/README.md#api-errors',
@@ -139,7 +143,8 @@ export function classifyRefusal(reply: ProviderReply): FailureCause {
   if (says('isAmbiguous')) return { fault: 'input' };
   if (status === 429 && pauseMs > pauseMsMax) return { ...account, resetsAt: Date.now() + pauseMs };
 
-  const retryAfterMs = reply.readHeader('x-should-retry') === 'false' ? undefined : Math.min(pauseMs, pauseMsMax);
+  const retryAfterMs =
+    reply.readHeader('x-should-retry') === 'false' ? undefined : Math.min(pauseMs, pauseMsMax);
   const cause = causeOfStatus(says('isOutage') ? 503 : status, retryAfterMs);
   if (cause.fault === 'account') return account;
   return cause.fault === 'input' ? cause : { ...cause, reason };
@@ -163,7 +168,12 @@ function readRefusal({ status, body, readHeader }: ProviderReply): Refusal {
     status,
     error,
     message: typeof error.message === 'string' ? error.message : body,
-    names: [error.type, error.code, error.status, ...details.flatMap((detail) => [detail.error_code, detail.reason])],
+    names: [
+      error.type,
+      error.code,
+      error.status,
+      ...details.flatMap((detail) => [detail.error_code, detail.reason]),
+    ],
     pauseMs: readPauseMs(readHeader) ?? delaysMs.find(Number.isFinite),
   };
 }

@@ -1,10 +1,10 @@
 /** The long-polling requests of one queue: workers waiting for tasks, and clients waiting for results. */
 
-import { hasMissedDeadline } from './task-record.ts';
 import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
 import type { ClaimTerms, QueueStateMachine } from './queue-state.ts';
 import type { QueueWith } from './requests.ts';
 import type { ReportAnswer, TaskEnded } from './task-record.ts';
+import { hasMissedDeadline } from './task-record.ts';
 
 interface Waiting {
   readonly call: QueueCall;

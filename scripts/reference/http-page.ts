@@ -51,6 +51,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
     'Take the request for the model API at `?route`, such as `/chat/completions`, and return the most `tokens` and `cost` that it can use. It calls no model.',
   'GET /shared-models/usage':
     "Sum the [usage of the shared models](model-apis.md#usage) over all machines, with the budgets. Only an operator gets everybody's.",
+  'GET /shared-models/load':
+    'Count the LLM calls of the stored run `?run` that run and wait at the shared models, beside the `slots` of their servers.',
   'POST /shared-models/lead':
     'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':

@@ -7,7 +7,18 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { commonKeys } from './common-keys.ts';
 import { addReleasedNames, readAliased, resolveKeys, resolveName, resolveTree } from './deprecated-names.ts';
-import { type Located, type LocatedMap, mapScalars, mergeLocated, parseLocated, type ScalarValue, scalar, scenarioError, suggestKey, toPlain } from './located.ts';
+import {
+  type Located,
+  type LocatedMap,
+  mapScalars,
+  mergeLocated,
+  parseLocated,
+  type ScalarValue,
+  scalar,
+  scenarioError,
+  suggestKey,
+  toPlain,
+} from './located.ts';
 import type { Fail, ScenarioModel } from './model.ts';
 import { checkShape, type Field, text } from './shape.ts';
 import { type Point, parseValues } from './sweep.ts';

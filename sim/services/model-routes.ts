@@ -23,6 +23,8 @@ export function serveModelRoutes(models: ModelSharing): ServeHttp {
 
     if (path === '/shared-models') {
       response.json(await models.list(access, { wantsLoad: 'load' in query, wantsDown: 'down' in query }));
+    } else if (path === '/shared-models/load') {
+      response.json(await models.load(access, String(query.run)));
     } else if (path === '/shared-models/usage') {
       response.json(await models.usage(access, usageQuerySchema.parse(query)));
     } else {

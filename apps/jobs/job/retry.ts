@@ -1,7 +1,6 @@
 /** Bounded retries with growing delays. */
 
-import { deadlineIn, readWorkScope } from '../../../client/internal.ts';
-import { retryWhile } from '../../../client/internal.ts';
+import { deadlineIn, readWorkScope, retryWhile } from '../../../client/internal.ts';
 import { BudgetUsedUp } from './member/member-budget.ts';
 
 /** Retries `attempt` with growing delays. An exhausted budget is not retried. */

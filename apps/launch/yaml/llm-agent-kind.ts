@@ -1,6 +1,5 @@
 /** The kind of agent that a YAML file describes: one driven by an LLM. */
 
-import { AmpError } from '../../../protocol/errors.ts';
 import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -8,6 +7,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { openAiAccessOf } from '../../../client/internal.ts';
 import { createWordSimilarity } from '../../../node/internal.ts';
 import { idempotentTag } from '../../../protocol/calls/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import { openScratchTools } from '../../build/sandbox/index.ts';
 import { createBuilder, joinBuilds } from '../../build/team/index.ts';

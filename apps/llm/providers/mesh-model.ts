@@ -1,7 +1,7 @@
 /** A shared model of the mesh as an agent's LLM. Its calls go through the `/v1` of the agent's node. */
 
-import { causeOf } from '../../../protocol/calls/index.ts';
 import { fetchModels, type OpenAiAccess } from '../../../client/internal.ts';
+import { causeOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
 import {
@@ -33,7 +33,9 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
     }
     const callable = matchModels(await listed.models, choice.name).filter(({ mayCall }) => mayCall);
     // A call waits for a server that is down only if no other is up.
-    const matching = callable.every(({ isDown }) => isDown) ? callable : callable.filter(({ isDown }) => !isDown);
+    const matching = callable.every(({ isDown }) => isDown)
+      ? callable
+      : callable.filter(({ isDown }) => !isDown);
     best = matching[0];
     const usable = matching.filter((server) => readers?.includes(toReaderKey(server)) ?? true);
     return [...Map.groupBy(usable, ({ name }) => name).values()];

@@ -5,7 +5,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { readRetryAfter } from '../../../client/internal.ts';
 import {
   type Manner,
   type ModelServer,
@@ -134,13 +133,4 @@ describe('a failure says what to do', () => {
 test('the API key is sent to the server and appears in no error message', async () => {
   await expect(ask('failing', { key: 'memory' })).rejects.toThrow('the model ran out of ***');
   expect(server.callsOf('failing').at(-1)!.authorization).toBe('Bearer memory');
-});
-
-test('Retry-After is seconds or a date', () => {
-  const nowMs = Date.UTC(2030, 0, 1, 12, 0, 0);
-  expect(readRetryAfter('20', nowMs)).toBe(20_000);
-  expect(readRetryAfter('Tue, 01 Jan 2030 12:00:20 GMT', nowMs)).toBe(20_000);
-  expect(readRetryAfter('Tue, 01 Jan 2030 11:00:00 GMT', nowMs)).toBe(0);
-  expect(readRetryAfter('soon', nowMs)).toBeUndefined();
-  expect(readRetryAfter(undefined, nowMs)).toBeUndefined();
 });

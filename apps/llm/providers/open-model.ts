@@ -3,17 +3,16 @@
  * client libraries are loaded only here, so that other commands start quickly.
  */
 
-import { type ModelAnswer } from '../agent/index.ts';
-import { classifyRefusal, type ProviderReply } from '../../../protocol/models/provider-refusals.ts';
-import { causeOfReply } from '../../../protocol/models/reply-cause.ts';
-import { type FailureCause } from '../../../protocol/calls/index.ts';
 import * as z from 'zod';
 import { toCallHeaders } from '../../../client/internal.ts';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
+import type { FailureCause } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { recogniseChatModel } from '../../../protocol/models/provider-models.ts';
+import { classifyRefusal, type ProviderReply } from '../../../protocol/models/provider-refusals.ts';
+import { causeOfReply } from '../../../protocol/models/reply-cause.ts';
 import {
   findHostedApi,
   type HostedApi,
@@ -24,7 +23,7 @@ import {
   overGrantStatus,
   withoutPatterns,
 } from '../../../protocol/models/shared-models.ts';
-import { countTokens, type Model } from '../agent/index.ts';
+import { countTokens, type Model, type ModelAnswer } from '../agent/index.ts';
 import type { ModelChoice } from '../agent-file/agent-fields.ts';
 import { fetchToolSupport, isOllama, watchContextWindow } from './context-window.ts';
 import { cacheMark, listMessages, type MessageRules } from './messages.ts';
@@ -237,7 +236,11 @@ export async function openModel(
         refusesTools = true;
       }
       const readHeader = (name: string) => responseHeaders?.[name];
-      const cause = findCause(statusCode, { body: hideSecrets(choice, key, responseBody), readHeader }, !!shared);
+      const cause = findCause(
+        statusCode,
+        { body: hideSecrets(choice, key, responseBody), readHeader },
+        !!shared,
+      );
       const facts = {
         cause,
         ...(cause.retryAfterMs === undefined ? { isFinal: true } : { retryAfterMs: cause.retryAfterMs }),

@@ -1,6 +1,7 @@
 /** Reads the SDK's stream of one call into an answer. */
-import { type FailureCause } from '../../../protocol/calls/index.ts';
+
 import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
+import type { FailureCause } from '../../../protocol/calls/index.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { apiOf, createReplyReader, explainNoAnswer } from '../../../protocol/models/apis/index.ts';
 import type { ModelAnswer, ModelRequest, ToolCall } from '../agent/index.ts';
@@ -11,7 +12,12 @@ const answerLengthMax = 8_000_000;
 /** The reply has ended, but is no answer. */
 export class NoAnswerError extends Error {
   /** `billed` is what it has used. With `isFinal`, asking again would not help. */
-  readonly facts: { readonly billed: ModelAnswer; readonly isFinal?: true; readonly isRefused?: true; readonly cause?: FailureCause };
+  readonly facts: {
+    readonly billed: ModelAnswer;
+    readonly isFinal?: true;
+    readonly isRefused?: true;
+    readonly cause?: FailureCause;
+  };
 
   constructor(message: string, facts: NoAnswerError['facts']) {
     super(message);

@@ -1,11 +1,10 @@
 /** Has a coalition run several skills as its parts. */
 
-import { causeOf } from '../../../protocol/calls/index.ts';
 import type { Origin } from '../../../protocol/calls/index.ts';
-import { originOf } from '../../../protocol/calls/index.ts';
+import { causeOf, originOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
-import { type Usage, usedUpReason } from '../../../protocol/models/thinking.ts';
+import type { Usage } from '../../../protocol/models/thinking.ts';
 import { encodeValue, startSpan } from '../../calls/index.ts';
 import { describeMissing, findTravel, Replies, readCallerIdentity, waitFor } from '../../connection/index.ts';
 import { askingTimeoutMs, findUsersFrom, keyOfUser } from '../../request/index.ts';
@@ -354,7 +353,11 @@ function explainFailure(
     const origin = originOf(checks?.outage);
     const cause = [...failures.values(), checks?.outage].map(causeOf).findLast(Boolean);
     const facts = { ...unchecked, ...(origin && { origin }), ...(cause && { cause }) };
-    return { reasons: [...unwanted, ...failures.keys(), ...checked, ...refused, ...absent], todo: unchecked && adviceOnUnchecked, facts };
+    return {
+      reasons: [...unwanted, ...failures.keys(), ...checked, ...refused, ...absent],
+      todo: unchecked && adviceOnUnchecked,
+      facts,
+    };
   }
 
   // Each bidder and worker would repeat it.
@@ -362,7 +365,12 @@ function explainFailure(
   return {
     reasons: [usedUp, ...others, ...checked, ...absent],
     todo: "Raise the coalition's `budget`. It also pays for the bids.",
-    facts: { ...unchecked, origin: 'budget', cause: { fault: 'account' }, ...(isUsedUp && { isOwnBudget: true }) },
+    facts: {
+      ...unchecked,
+      origin: 'budget',
+      cause: { fault: 'account' },
+      ...(isUsedUp && { isOwnBudget: true }),
+    },
   };
 }
 

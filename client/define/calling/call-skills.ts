@@ -63,7 +63,7 @@ export const callShape = {
 };
 
 export interface Extras
-  extends Pick<CallRequest, 'chooser' | 'onItem' | 'traceId'>,
+  extends Pick<CallRequest, 'chooser' | 'onItem' | 'traceId' | 'keeping'>,
     Pick<RequestTerms, 'account' | 'payer'>,
     Pick<
       CallOptions,
@@ -138,6 +138,7 @@ function sendCall(
     onItem: extras.onItem,
     silenceMs: init?.silenceMs,
     traceId: extras.traceId,
+    keeping: extras.keeping,
     consent,
     chooser: extras.chooser ?? caller.agent.calls.chooser,
     ...chooseTrace(init, context, {

@@ -1,6 +1,12 @@
 /** What the handlers of a defined agent have in their scope beyond its terms: a slot, a journal, a user and a listener. */
-import { causeOf, listCauses, markCause } from '../../../protocol/calls/index.ts';
-import { markOrigin, type Origin, originOf } from '../../../protocol/calls/index.ts';
+import {
+  causeOf,
+  listCauses,
+  markCause,
+  markOrigin,
+  type Origin,
+  originOf,
+} from '../../../protocol/calls/index.ts';
 import type { Place, TextConsent } from '../../calls/index.ts';
 import type { RunReporter } from '../../request/index.ts';
 import {
@@ -58,6 +64,7 @@ interface ScopePlace extends Pick<Place, 'freeDuring'> {
   readonly lendDuring?: Place['freeDuring'];
   /** The program has written its `concurrency`. */
   readonly isChosen?: boolean;
+  readonly isOfBatch?: boolean | undefined;
 }
 
 export interface RunningStep {

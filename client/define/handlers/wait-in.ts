@@ -18,7 +18,10 @@ export async function waitIn<Value>(
 ): Promise<Value> {
   if (scope === undefined) return wait();
   const { life } = scope;
-  const { place, isCostly } = waits[kind];
+  const { isCostly } = waits[kind];
+  // A batch finds its own concurrency, which a default must not cap.
+  const isFreeing = kind === 'llm' && scope.place?.isOfBatch && !scope.place.isChosen;
+  const place = isFreeing ? 'freeDuring' : waits[kind].place;
   const isAsking = kind !== 'time';
 
   life.waitCount++;

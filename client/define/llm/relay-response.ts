@@ -1,14 +1,15 @@
 /** Builds an HTTP response from parts that arrive from the network or from a record. */
+import type { NodeReply } from '../../models/index.ts';
 
 /** The head comes first, and then the chunks of the body. */
 export type ResponsePart = ResponseInit | Uint8Array;
 
-export function describeHead({ status, statusText, headers }: Response): ResponseInit {
+export function describeHead({ status, statusText, headers }: NodeReply): ResponseInit {
   return { status, statusText, headers: [...headers].filter(([name]) => name !== 'set-cookie') };
 }
 
-export const isEventStream = (headers: HeadersInit | undefined) =>
-  /event-stream|ndjson/.test(new Headers(headers).get('content-type') ?? '');
+export const isEventStream = (headers: Pick<Headers, 'get'>) =>
+  /event-stream|ndjson/.test(headers.get('content-type') ?? '');
 
 /**
  * A stream is returned with its head, and any other response once `produce` has ended. `left` aborts if the reader
@@ -56,6 +57,6 @@ export async function relayResponse(
   );
 
   const init = await head.promise;
-  if (!isEventStream(init.headers)) await produced;
+  if (!isEventStream(new Headers(init.headers))) await produced;
   return new Response([204, 205, 304].includes(init.status!) ? null : body, init);
 }

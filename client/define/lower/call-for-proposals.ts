@@ -168,6 +168,6 @@ async function runCall(
   }
   if (item.fencing === 0) return { kind: 'void', reason: isWithdrawn ? 'withdrawn' : 'no-bid' };
 
-  const reason = isWithdrawn ? 'withdrawn' : ([...failures].at(-1) ?? 'expired');
+  const reason = isWithdrawn ? 'withdrawn' : ([...failures.keys()].at(-1) ?? 'expired');
   return { kind: 'failure', reason, ...(partial !== undefined && { partial }) };
 }

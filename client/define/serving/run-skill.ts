@@ -1,15 +1,31 @@
 /** Runs one skill for one request, however that arrived: checks the caller and the input, waits for a place, and checks the output. */
 
-import { causeOf, markCause } from '../../../protocol/calls/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../../protocol/budget/amount.ts';
-import { markOrigin, originOf, outliveAccount, toScopeTerms } from '../../../protocol/calls/index.ts';
+import {
+  causeOf,
+  markCause,
+  markOrigin,
+  originOf,
+  outliveAccount,
+  toScopeTerms,
+} from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 
 import { credentialSchema, decide, type Identity } from '../../../protocol/privacy/index.ts';
-import { acceptConsent, CallRefusal, type IncomingCall, Limiter, type Place, ReportedError, startSpan, type TextConsent, traceIdOf } from '../../calls/index.ts';
+import {
+  acceptConsent,
+  CallRefusal,
+  type IncomingCall,
+  Limiter,
+  type Place,
+  ReportedError,
+  startSpan,
+  type TextConsent,
+  traceIdOf,
+} from '../../calls/index.ts';
 import { identify } from '../../connection/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
 import type { Work } from '../../patterns/index.ts';
@@ -292,7 +308,7 @@ export function createSkillRunner(
       terms: toScopeTerms({ ...request.terms, account }),
       from: did,
       family: keyed?.journal,
-      place: { freeDuring, lendDuring, isChosen },
+      place: { freeDuring, lendDuring, isChosen, isOfBatch: request.isOfBatch },
       held: keyed?.held,
       approvers: skill.approvers,
       journal: keyed?.journal,

@@ -17,6 +17,7 @@ import {
   type TeamContent,
 } from '../../connection/index.ts';
 import { type ServeWorkInit, serveWork, type Work, type WorkHandler } from '../../patterns/index.ts';
+import { KeptCalls } from '../../thinking/index.ts';
 import { toolRequestMark, toolsSkill } from '../../tools/index.ts';
 import { fitMin, isNamedIn, offerPlainly, plainConfidence, TaskAccount } from '../../work/index.ts';
 import { createConsider } from '../auction/consider-call.ts';
@@ -253,10 +254,11 @@ export function serveSkills(
     }
   }
 
+  const keptCalls = KeptCalls.of(agent);
   const endings = [
     bidding.stop,
     ...skills.map(({ overflow }) => overflow.stop),
-    agent.calls.serve(worker ? names[0]! : '*', takeCall, true),
+    agent.calls.serve(worker ? names[0]! : '*', (call) => keptCalls.take(call, takeCall), true),
   ];
   const service = serveWork(
     agent,
@@ -270,7 +272,7 @@ export function serveSkills(
         }),
     },
     // Each skill has its own limits and counts.
-    { concurrencyMax: callLimits.openMax / 2, ...worker, isDefined: true },
+    { concurrencyMax: callLimits.openMax / 8, ...worker, isDefined: true },
   );
 
   return {
@@ -281,6 +283,7 @@ export function serveSkills(
       return Promise.all([agent.calls.drain(), bidding.drain(), tasks, stopStates(false)]);
     },
     stop(): void {
+      keptCalls.abort();
       agent.calls.abort();
       service.stop();
       void stopStates(true);

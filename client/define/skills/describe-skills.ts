@@ -1,7 +1,13 @@
 /** The capability records that announce an agent's skills. */
 
 import { bidGuarantees } from '../../../protocol/auction/index.ts';
-import { callsTag, idempotentTag, termsGuarantee, vacancyGuarantee } from '../../../protocol/calls/index.ts';
+import {
+  callsTag,
+  idempotentTag,
+  keepsGuarantee,
+  termsGuarantee,
+  vacancyGuarantee,
+} from '../../../protocol/calls/index.ts';
 import { qualify } from '../../../protocol/identity/environment.ts';
 import { checkJson } from '../../../protocol/json.ts';
 import { thinkingMark } from '../../../protocol/models/thinking.ts';
@@ -50,6 +56,7 @@ export function describeSkill(
   const bidding = [
     thinkingMark,
     termsGuarantee,
+    keepsGuarantee,
     vacancyGuarantee,
     ...(takesQuestions(skill) ? [] : [effectsMark]),
     ...listUsersMarks(skill.usersFrom),

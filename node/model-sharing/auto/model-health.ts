@@ -1,7 +1,8 @@
 /** Remembers which models fail. A failure makes the router avoid a model for a while, and is no evidence on its accuracy. */
+
+import { BoundedCache } from '../../../protocol/collections/bounded-cache.ts';
 import { pauseMsMax } from '../../../protocol/models/provider-refusals.ts';
 import { shortLimitMs } from '../forwarded-reply.ts';
-import { BoundedCache } from '../../../protocol/collections/bounded-cache.ts';
 
 /** A model that is down or overloaded is asked last for this long. The time doubles while it keeps failing. */
 const restMs = { first: 1_000, max: 10_000 } as const;

@@ -1,3 +1,4 @@
+import type { KeptTerms } from '../kept-calls.ts';
 import type { AccountAddress } from './account.ts';
 import type { Chain } from './chain.ts';
 import type { Origin } from './origin.ts';
@@ -17,6 +18,8 @@ export interface RequestTerms {
   readonly consent?: boolean | undefined;
   /** Names the request if a program's own spans have put this call into another trace. @see requestIdOf */
   readonly requestId?: string | undefined;
+  /** Set for an input of a batch, if its worker keeps the call. It is not passed on. */
+  readonly kept?: KeptTerms | undefined;
   /** The W3C `tracestate` of other vendors. It is passed on, and decides nothing. */
   readonly tracestate?: string | undefined;
 }

@@ -2,9 +2,11 @@
  * The field `terms` of a call, a part, a task or a stored call. Only this module reads and writes it, as
  * `python/ampmesh/protocol/terms.py` does in Python. The payer's pass has a field of its own, because nodes sign it.
  */
+
 import * as z from 'zod';
 import type { Did } from '../../brand.ts';
 import * as f from '../../message-fields.ts';
+import { keptTermsForm } from '../kept-calls.ts';
 import { chainForm, formatChain, parseChain } from './chain.ts';
 import { userForm } from './origin.ts';
 import type { Payer } from './payer.ts';
@@ -51,6 +53,7 @@ export const termsSchema = z.object({
   chain: z.string().regex(chainForm).optional(),
   consent: flag,
   requestId: shortText.optional(),
+  kept: keptTermsForm.optional(),
 });
 
 export type TermsField = z.infer<typeof termsSchema>;
@@ -84,9 +87,9 @@ export function readTerms(
     return { ...readTextTerms(carried.tracestate, sender), payer, tracestate };
   }
 
-  const { account, user: pass, listener, lostAt, consent, requestId } = field;
+  const { account, user: pass, listener, lostAt, consent, requestId, kept } = field;
   const origin = (pass ?? listener ?? lostAt) === undefined ? undefined : { pass, listener, lostAt };
-  return { account, payer, origin, chain: parseChain(field.chain), consent, requestId, tracestate };
+  return { account, payer, origin, chain: parseChain(field.chain), consent, requestId, kept, tracestate };
 }
 
 /** Returns the fields that carry the terms, apart from the payer. Fields without content are absent. */
@@ -95,7 +98,7 @@ export function writeTerms(
   sender: string,
   form: TermsForm = 'both',
 ): CarriedTerms {
-  const { account, origin, chain, consent, requestId, tracestate } = terms ?? {};
+  const { account, origin, chain, consent, requestId, kept, tracestate } = terms ?? {};
   const stated = {
     account,
     user: origin?.pass,
@@ -104,6 +107,7 @@ export function writeTerms(
     chain: chain && formatChain(chain),
     consent: consent || undefined,
     requestId,
+    kept,
   };
   if (terms === undefined || Object.values(stated).every((value) => value === undefined)) {
     return tracestate === undefined ? {} : { tracestate };

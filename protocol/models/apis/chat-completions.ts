@@ -1,10 +1,34 @@
 /** OpenAI's chat completions, with the text completions and embeddings that have the same usage and errors. */
-import { withServiceTier } from './common-fields.ts';
 
 import { fieldsOf } from '../../fields-of.ts';
 import { maxTokensRefusal } from '../shared-models.ts';
-import { addCall, isText, limitAnswer, listOf, readCommonFacts, readCost, readSystemMessage, readText, textOf, toCallPart, toPrompt, toResultPart, toTextParts } from './common-fields.ts';
-import type { Completion, Json, Media, ModelApi, PreparedRequest, PromptMessage, RequestFields, Turn, UpstreamOptions } from './model-api.ts';
+import {
+  addCall,
+  isText,
+  limitAnswer,
+  listOf,
+  readCommonFacts,
+  readCost,
+  readSystemMessage,
+  readText,
+  textOf,
+  toCallPart,
+  toPrompt,
+  toResultPart,
+  toTextParts,
+  withServiceTier,
+} from './common-fields.ts';
+import type {
+  Completion,
+  Json,
+  Media,
+  ModelApi,
+  PreparedRequest,
+  PromptMessage,
+  RequestFields,
+  Turn,
+  UpstreamOptions,
+} from './model-api.ts';
 import { openAi, readFault, readUsage } from './openai.ts';
 
 export const chatCompletions: ModelApi = {

@@ -1,5 +1,5 @@
 /** Reads the fields that all APIs share, and those that servers such as llama.cpp accept on every route. */
-import { type TokenCounts } from '../model-prices.ts';
+import type { TokenCounts } from '../model-prices.ts';
 import type { Completion, Json, Prompt, PromptMessage, PromptPart, RequestFields } from './model-api.ts';
 
 const limitFields = ['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'] as const;

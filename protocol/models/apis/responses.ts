@@ -1,8 +1,22 @@
 /** OpenAI's Responses API. */
-import { withServiceTier } from './common-fields.ts';
 
 import { fieldsOf } from '../../fields-of.ts';
-import { addCall, isText, limitAnswer, listOf, readCommonFacts, readCost, readSystemMessage, readText, textOf, toCallPart, toPrompt, toResultPart, toTextParts } from './common-fields.ts';
+import {
+  addCall,
+  isText,
+  limitAnswer,
+  listOf,
+  readCommonFacts,
+  readCost,
+  readSystemMessage,
+  readText,
+  textOf,
+  toCallPart,
+  toPrompt,
+  toResultPart,
+  toTextParts,
+  withServiceTier,
+} from './common-fields.ts';
 import type { Completion, Json, Media, ModelApi, PromptMessage, RequestFields, Turn } from './model-api.ts';
 import { openAi, readFault, readUsage } from './openai.ts';
 

@@ -26,7 +26,7 @@ from ..define.llm.llm import Llm
 from ..define.llm.meter import Bill, Meter, check_budget
 from ..define.llm.model_client import ModelClient, open_model_client
 from ..define.llm.reply_form import to_reply_form
-from ..define.llm.shared_llm import LlmRequest
+from ..define.llm.shared_llm import LlmMessage, LlmOptions, to_llm_request
 from ..define.llm.usage_log import UsageLog
 from ..define.map_skill import CONCURRENCY, map_skill
 from ..define.rate_work import Receipt, Verdict, rate_work
@@ -216,27 +216,30 @@ class AgentRequests(AgentBase):
         await self.send("proposal", content=content, ext={"amp/topic": qualify_topic(topic.name), **cause})
 
     @overload
-    async def llm(self, prompt: str, *, system: str | None = None, model: str | None = None) -> str: ...
+    async def llm(self, prompt: str | Sequence[LlmMessage], **options: Unpack[LlmOptions]) -> str: ...
     @overload
     async def llm(
-        self, prompt: str, *, choices: Sequence[Out], system: str | None = None, model: str | None = None
+        self, prompt: str | Sequence[LlmMessage], *, choices: Sequence[Out], **options: Unpack[LlmOptions]
     ) -> Out: ...
     @overload
     async def llm(
-        self, prompt: str, *, schema: type[Out], system: str | None = None, model: str | None = None
+        self, prompt: str | Sequence[LlmMessage], *, schema: type[Out], **options: Unpack[LlmOptions]
     ) -> Out: ...
     @binding_request
     async def llm(
         self,
-        prompt: str,
+        prompt: str | Sequence[LlmMessage],
         *,
-        system: str | None = None,
-        model: str | None = None,
         choices: Sequence[Any] | None = None,
         schema: Any = None,
+        **options: Unpack[LlmOptions],
     ) -> Any:
-        """Call an LLM that the mesh shares. Returns its text, one of the `choices`, or a value of a pydantic model."""
-        return await self._open_llm().ask(LlmRequest(prompt, system, model), to_reply_form(choices, schema))
+        """Call an LLM that the mesh shares. Returns its text, one of the `choices`, or a value of a pydantic model.
+
+        `prompt` is a text or a list of messages.
+        The options are `system`, `model`, `temperature`, `max_tokens` and `seed`.
+        """
+        return await self._open_llm().ask(to_llm_request(prompt, options), to_reply_form(choices, schema))
 
     @overload
     async def think(self, function: Callable[[Bill], Awaitable[Out]]) -> Out: ...

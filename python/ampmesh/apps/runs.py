@@ -119,9 +119,15 @@ class Runs:
         """A batch keeps its results."""
         await self._send("POST", f"{_path_of(run)}/cancel", {})
 
-    async def retry(self, run: str, *, budget: Budget | None = None) -> str:
-        """Repeat what has failed, and continue after a pause. Returns the id under which the run continues."""
-        return str(json.loads(await self._send("POST", f"{_path_of(run)}/retry", {"budget": budget}))["id"])
+    async def retry(
+        self, run: str, *, budget: Budget | None = None, concurrency: int | None = None, force: bool = False
+    ) -> str:
+        """Repeat what has failed, and continue after a pause. Returns the id under which the run continues.
+
+        A batch keeps the limits that are not named. With effects, only `force` repeats an unknown input.
+        """
+        changes = {"budget": budget, "concurrency": concurrency, "force": force or None}
+        return str(json.loads(await self._send("POST", f"{_path_of(run)}/retry", changes))["id"])
 
     async def _send(
         self, method: str, path: str, body: Mapping[str, Any] | None = None, query: Mapping[str, object] | None = None

@@ -72,6 +72,8 @@ class Scope:
     """The handler reacts to an event, so nobody waits for it."""
     is_leftover: bool = False
     """The work has outlived the failure of its handler."""
+    is_of_batch: bool = False
+    """It handles an input of a batch, whose runner decides how many run at once."""
     place: "Place | None" = None
     on_cost: Callable[[object, bool], bool] | None = None
     """Learns that a wait for an LLM or a person begins or ends. Returns whether the handler is cancelled."""

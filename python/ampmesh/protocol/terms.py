@@ -15,6 +15,10 @@ from .text_terms import is_did, read_text_terms, remove_text_terms, write_text_t
 TERMS_FEATURE = "terms"
 # Among a skill's guarantees: its agent reads `terms`, and needs no text form.
 TERMS_GUARANTEE = "amp/terms"
+# Among a skill's guarantees: its agent keeps the calls of batches, with these two requests.
+KEEPS_GUARANTEE = "amp/keeps"
+KEPT_SKILL = "amp:kept"
+LEASE_SKILL = "amp:lease"
 MARK_LENGTH = 8
 
 type TermsForm = Literal["typed", "text", "both"]

@@ -66,6 +66,13 @@ class Accounts:
             if last_reports and end == "closed":
                 await asyncio.wait(last_reports)
 
+    def add(self, account: Account) -> None:
+        self._open[account.id] = account
+
+    def remove(self, account: Account) -> None:
+        """A lease ends with its account, so this admits no leftover work."""
+        del self._open[account.id]
+
     def _remove(self, ids: list[str], account: Account, end: AccountEnd) -> None:
         # A budget goes on limiting leftover work, and the replies of a cancelled request ask why it has ended.
         keeps_answering = end == "left" or (end == "closed" and account.address.is_limited)

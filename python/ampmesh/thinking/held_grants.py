@@ -36,6 +36,9 @@ class HeldGrants:
         demand, grant, since = held
         if not is_counted:
             self.unseen.update(estimate_unseen(demand, grant, time.monotonic() - since))
+        self.wake()
+
+    def wake(self) -> None:
         self._released.set()
         self._released = asyncio.Event()
 

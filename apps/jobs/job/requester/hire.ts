@@ -4,7 +4,14 @@
  */
 
 import { type Agent, watchLiveness } from '../../../../client/connection/index.ts';
-import { makeId, notItsDomain, onceGone, readRequesterIdentity, sendAward, waitFor } from '../../../../client/internal.ts';
+import {
+  makeId,
+  notItsDomain,
+  onceGone,
+  readRequesterIdentity,
+  sendAward,
+  waitFor,
+} from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -12,8 +19,7 @@ import type { Amount } from '../../../../protocol/budget/amount.ts';
 import type { Spending } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import type { ListenerAddress } from '../../../../protocol/calls/index.ts';
-import { AmpError } from '../../../../protocol/errors.ts';
-import { isErrorNamed } from '../../../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../../../protocol/errors.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';

@@ -3,8 +3,8 @@
  * usage.
  */
 
-import { causeOf, type FailureCause } from '../../../../protocol/calls/index.ts';
 import { readWorkScope } from '../../../../client/internal.ts';
+import { causeOf, type FailureCause } from '../../../../protocol/calls/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
 import { costOfTokens } from '../../../../protocol/models/model-prices.ts';

@@ -1,0 +1,107 @@
+/** Reads what earlier runners have stored of a batch, and what they have spent. */
+
+import { createAgentKey } from '../../client/connection/index.ts';
+import type { QueueLink } from '../../client/internal.ts';
+import type { QueuedTask } from '../../client/queue/index.ts';
+import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import { addBills, shortenBill } from '../../protocol/models/bill.ts';
+import { nothingSpent } from '../../protocol/models/thinking.ts';
+import type { TaskPayload } from '../../protocol/queue/requests.ts';
+import { BatchBudget } from './batch-budget.ts';
+import type { BatchTally } from './batch-tally.ts';
+import {
+  applyRound,
+  type BatchCheckpoint,
+  type BatchOrder,
+  type BatchProgress,
+  type BatchWish,
+  type InputRecord,
+  packRecord,
+  readRecords,
+  stepOf,
+} from './stored-batch.ts';
+
+export type BatchTask = QueuedTask<BatchOrder, BatchCheckpoint> & {
+  record(step: string, payload: TaskPayload): Promise<void>;
+};
+
+export async function storeRecord(
+  link: QueueLink,
+  task: BatchTask,
+  number: number,
+  record: InputRecord,
+  output?: string,
+): Promise<void> {
+  await task.record(stepOf(number), await packRecord(link, record, output));
+}
+
+/** Afterwards, each unfinished input of the tally has a worker that keeps its call. */
+export async function loadBatch(link: QueueLink, task: BatchTask, tally: BatchTally, wish: BatchWish) {
+  let dearest: Spending | undefined;
+  for await (const { number, record } of readRecords(link, { id: task.id, isBrief: true })) {
+    tally.load(number, applyRound(record, wish));
+    const wasCalled = record.state === 'done' && record.tries > 0;
+    if (wasCalled) dearest = maxSpending(dearest ?? {}, record.bill ?? {});
+  }
+
+  const orphans = tally.listUnfinished().filter(([, { open }]) => open?.keeper === undefined);
+  await Promise.all(
+    orphans.map(async ([number, record]) => {
+      const ended = endOrphan(record, wish.round);
+      await storeRecord(link, task, number, ended);
+      tally.set(number, ended);
+    }),
+  );
+
+  const saved = await readCheckpoint(task, tally);
+  const unbilled = maxSpending(addSpending(tally.forfeited, saved.forfeited ?? {}), saved.unrecorded ?? {});
+  const budget = new BatchBudget(wish.budget, addSpending(tally.bill ?? {}, unbilled));
+  if (dearest !== undefined) budget.noteInput(dearest);
+  return { saved, budget };
+}
+
+/** The call has ended with its runner, or goes on unseen, as a stored call does. */
+function endOrphan({ open, ...record }: InputRecord, round: number): InputRecord {
+  const unreported = findExcess(open?.ceiling ?? {}, open?.bill ?? {});
+  const ended = {
+    ...record,
+    round,
+    serial: record.serial + 1,
+    forfeited: addSpending(record.forfeited ?? {}, unreported),
+  };
+  if (record.state !== 'running') return ended;
+
+  return { ...ended, state: 'unknown', error: 'Its runner was lost while it ran.', tries: record.tries + 1 };
+}
+
+async function readCheckpoint(task: BatchTask, tally: BatchTally): Promise<BatchCheckpoint> {
+  const { state } = task;
+  if (state !== undefined && Object.values(state.ceiling).every((amount) => amount === 0)) return state;
+
+  const forfeited = findExcess(state?.ceiling ?? {}, tally.bill ?? {});
+  const first = state ?? { key: await (await createAgentKey()).export(), startedAt: Date.now() };
+  const saved = {
+    ...first,
+    ceiling: nothingSpent,
+    forfeited: maxSpending(forfeited, state?.forfeited ?? {}),
+  };
+  await task.checkpoint(saved);
+  return saved;
+}
+
+export function describeSpending(
+  tally: BatchTally,
+  { forfeited = {}, unrecorded }: BatchCheckpoint,
+  limit: Spending,
+): Pick<BatchProgress, 'bill' | 'forfeited'> {
+  const isAdded = unrecorded !== undefined && unrecorded.calls + unrecorded.tokens > 0;
+  const added = isAdded ? { ...unrecorded, byAgent: { '(interrupted calls)': unrecorded } } : undefined;
+  const bill = addBills(tally.bill, added);
+
+  const excess = Object.entries(findExcess(addSpending(tally.forfeited, forfeited), unrecorded ?? {}));
+  const limited = excess.filter(([kind, amount]) => kind in limit && amount > 1e-9);
+  return {
+    bill: bill && shortenBill(bill),
+    forfeited: limited.length > 0 ? Object.fromEntries(limited) : undefined,
+  };
+}

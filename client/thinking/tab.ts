@@ -1,0 +1,148 @@
+/**
+ * The account of one input of a batch. It admits LLM calls within a lease of the batch's budget, and asks the runner only
+ * for a larger lease. A worker that keeps the call has the tab, and otherwise the runner has. `python/ampmesh/thinking/tab.py` does the same.
+ */
+import { type CallDemand, smallestCall } from '../../protocol/budget/grants.ts';
+import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import type { Lease, LeaseAnswer, LeaseRequest, TabReport } from '../../protocol/calls/index.ts';
+import type { SizeKind, ThinkingReport } from '../../protocol/models/thinking.ts';
+import type { Agent } from '../connection/index.ts';
+import { Account, type AccountPool } from './account.ts';
+
+/** Learns whether the models' services work. */
+export interface ServiceWatch {
+  noteAccepted(): void;
+  noteOutage(reason: string): void;
+}
+
+export interface TabInit {
+  /** Absent without a budget. */
+  readonly lease: Lease | undefined;
+  readonly watch: ServiceWatch;
+  /** It never rejects. */
+  requestLease(request: Omit<LeaseRequest, 'name'>): Promise<LeaseAnswer>;
+}
+
+/** Until one call has shown its size, such a call needs the whole budget, and so runs alone. */
+const unknownCall = { tokens: 1e15, cost: 1e15, promptTokens: 0 };
+
+export class Tab implements AccountPool {
+  readonly account: Account;
+  readonly #init: TabInit;
+  readonly #unstated = new Set<SizeKind>();
+  #lease: Lease | undefined;
+  #largestCall: Spending | undefined;
+  /** `last`: the ceiling is all that the budget has left. `away`: no runner has answered. */
+  #state: 'open' | 'asking' | 'last' | 'away' = 'open';
+  #owesReport = false;
+  #serial = 0;
+  #isClosed = false;
+
+  constructor(agent: Agent, init: TabInit) {
+    this.#init = init;
+    this.#lease = init.lease;
+    this.account = new Account(agent, { pool: this });
+  }
+
+  get ceiling(): Spending | undefined {
+    return this.#lease?.ceiling;
+  }
+
+  get usualCall(): CallDemand | undefined {
+    if ((this.ceiling?.tokens ?? this.ceiling?.cost) === undefined) return undefined;
+
+    const { tokens, cost = 0 } = this.#callSize ?? {};
+    return tokens === undefined ? unknownCall : { tokens, cost, promptTokens: tokens };
+  }
+
+  get report(): TabReport {
+    const { bill, gone, hasRefused } = this.account;
+    if (bill === undefined && !hasRefused) return {};
+
+    const unstated = [...this.#unstated];
+    return { bill: bill as TabReport['bill'], gone, hasRefused, callSize: this.#largestCall, unstated };
+  }
+
+  get #callSize(): Spending | undefined {
+    const stated = this.#lease?.callSize;
+    return stated && this.#largestCall
+      ? maxSpending(stated, this.#largestCall)
+      : (stated ?? this.#largestCall);
+  }
+
+  judge(demand: CallDemand | undefined): ReturnType<AccountPool['judge']> {
+    if (this.#lease === undefined) return 'open';
+
+    const wanted = demand ?? this.usualCall;
+    const needs = addSpending(this.account.uses, maxSpending(smallestCall, wanted ?? {}));
+    if (this.#covers(needs)) return 'open';
+
+    if (this.#state === 'last') {
+      // The account waits for its running calls, and gives the rest to a call that can be capped.
+      const mayFit = demand !== undefined || wanted === unknownCall || this.account.callingCount > 0;
+      return mayFit ? 'open' : 'used-up';
+    }
+    if (this.#state === 'away') {
+      this.#state = 'open';
+      return 'wait';
+    }
+    if (this.#state === 'open') void this.#request(needs);
+    return 'held';
+  }
+
+  note({ step, outage, unstated = [] }: ThinkingReport, { calls = 0, tokens, cost = 0 }: Spending): void {
+    for (const kind of unstated) this.#unstated.add(kind);
+    if (outage !== undefined) this.#init.watch.noteOutage(outage);
+
+    if (calls > 0 && tokens !== undefined) {
+      this.#init.watch.noteAccepted();
+      this.#largestCall = maxSpending(this.#largestCall ?? {}, {
+        tokens: tokens / calls,
+        cost: cost / calls,
+      });
+    }
+    if (this.#lease?.isTight && (step === 'end' || step === 'failed')) this.giveBack();
+  }
+
+  /** Returns the part of the lease that no running LLM call holds. */
+  giveBack(): void {
+    if (this.#lease === undefined || this.#isClosed) return;
+
+    if (this.#state === 'asking') this.#owesReport = true;
+    else if (Object.keys(findExcess(this.#lease.ceiling, this.account.uses)).length > 0) void this.#request();
+  }
+
+  async close(): Promise<TabReport> {
+    this.#isClosed = true;
+    await this.account.close();
+    return this.report;
+  }
+
+  #covers(needs: Spending): boolean {
+    const { ceiling } = this.#lease!;
+    return Object.entries(findExcess(needs, ceiling)).every(
+      ([kind, lack]) => !(kind in ceiling) || lack < 1e-9,
+    );
+  }
+
+  async #request(needs?: Spending): Promise<void> {
+    const { uses } = this.account;
+    const limited = Object.keys(this.#lease!.ceiling) as (keyof Spending)[];
+    this.#lease = { ...this.#lease, ceiling: Object.fromEntries(limited.map((kind) => [kind, uses[kind]])) };
+    this.#state = 'asking';
+    this.#owesReport = false;
+    this.#serial += 1;
+
+    const answer = await this.#init.requestLease({ serial: this.#serial, uses, needs, report: this.report });
+    if (typeof answer === 'string') {
+      this.#state = answer === 'wait' && needs !== undefined ? 'away' : 'open';
+    } else {
+      this.#lease = answer;
+      this.#state = needs === undefined || this.#covers(needs) ? 'open' : 'last';
+    }
+
+    // A call that waits takes the lease, and gives it back at its own end.
+    if (this.#owesReport && needs === undefined) this.giveBack();
+    this.account.wake();
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * Finds how many calls a vLLM or SGLang server should run. No setting says that, because it depends on the lengths of the
+ * prompts. Running calls may hold 60 % of the KV cache. The rest keeps the conversations that are between two calls.
+ * @see vLLM's `vllm/v1/metrics/loggers.py`, and SGLang's `metrics/collector.py` and `entrypoints/v1_loads.py`
+ */
+import type { ModelServer } from '../../protocol/models/shared-models.ts';
+import type { ModelService } from '../llm-scheduler/index.ts';
+
+export interface EngineLoad {
+  readonly running: number;
+  readonly waiting: number;
+  /** The share of the KV cache that running calls hold. */
+  readonly usage: number;
+}
+
+const slotLimits = { min: 4, first: 32, max: 1_000 };
+const usageTarget = 0.6;
+/** The weight of the latest reading. */
+const latestWeight = 0.3;
+/** After the server has queued calls, each reading allows it this many more. */
+const growth = 1.03;
+/** Beyond its slots, a server takes this share for the calls of people, so that they never wait behind a batch. */
+const spareShare = 0.1;
+const readMs = 1_000;
+const readTimeoutMs = 5_000;
+
+/** SGLang has the first path only with `--enable-metrics`. */
+const gaugePaths = ['/metrics', '/v1/loads?include=core&format=prometheus'];
+const gauges = {
+  running: /^(?:vllm:num_requests_running|sglang[:_]num_running_reqs)(?:\{.*\})? (\S+)/gm,
+  waiting: /^(?:vllm:num_requests_waiting|sglang:num_queue_reqs|sglang_num_waiting_reqs)(?:\{.*\})? (\S+)/gm,
+  usage: /^(?:vllm:(?:kv|gpu)_cache_usage_perc|sglang[:_]token_usage)(?:\{.*\})? (\S+)/gm,
+};
+
+/** A server with several engines has a value for each. Returns `undefined` for any other text. */
+export function readGauges(text: string): EngineLoad | undefined {
+  const read = (gauge: RegExp) =>
+    [...text.matchAll(gauge)].map(([, value]) => Number(value)).filter(Number.isFinite);
+  const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
+  const running = read(gauges.running);
+  if (running.length === 0) return undefined;
+
+  return {
+    running: sum(running),
+    waiting: sum(read(gauges.waiting)),
+    usage: Math.max(0, ...read(gauges.usage)),
+  };
+}
+
+/** The slots of one server, from its readings. */
+export class SlotEstimate {
+  #slots = slotLimits.first;
+  #accepted = Infinity;
+
+  get slots(): number {
+    return Math.round(this.#slots);
+  }
+
+  note({ running, waiting, usage }: EngineLoad): void {
+    if (running === 0) return;
+
+    // A few calls always wait, while the server reads the prompts before them.
+    const isQueueing = waiting > 2 + running / 8;
+    this.#accepted = isQueueing ? 1.1 * running + 2 : this.#accepted * growth;
+
+    const fitting = usage > 0 ? (running * usageTarget) / usage : Infinity;
+    const wanted = Math.min(fitting, this.#accepted, 4 * this.#slots, slotLimits.max);
+    this.#slots = Math.max(slotLimits.min, this.#slots + latestWeight * (wanted - this.#slots));
+  }
+}
+
+interface Engine {
+  readonly estimate: SlotEstimate;
+  readonly gaugeUrl: string;
+  readonly headers: ModelServer['headers'];
+  isFollowed: boolean;
+}
+
+export class EngineSlots {
+  readonly #scheduler: ModelService;
+  /** By the URL of the server. */
+  readonly #engines = new Map<string, Engine>();
+  readonly #wanted = new Map<string, ModelServer>();
+
+  constructor(scheduler: ModelService) {
+    this.#scheduler = scheduler;
+  }
+
+  /** A server without gauges keeps the node's setting, and so does one whose slots somebody has written. */
+  async add(server: ModelServer): Promise<void> {
+    const { url, headers, isHosted, slots } = server;
+    this.remove(url);
+    if (isHosted || slots !== undefined || this.#scheduler.hasWrittenSlots(url)) return;
+
+    this.#wanted.set(url, server);
+    for (const path of gaugePaths) {
+      const gaugeUrl = url.replace(/\/v1\/?$/, '') + path;
+      const hasGauges = (await fetchGauges(gaugeUrl, headers)) !== undefined;
+      if (!hasGauges || this.#wanted.get(url) !== server) continue;
+
+      this.#engines.set(url, { estimate: new SlotEstimate(), gaugeUrl, headers, isFollowed: false });
+      return this.#apply(url);
+    }
+  }
+
+  remove(url: string): void {
+    this.#wanted.delete(url);
+    if (this.#engines.delete(url)) this.#scheduler.setSlots(url, undefined);
+  }
+
+  /** Those that the calls of stored runs may fill. */
+  slotsOf(url: string): number {
+    return this.#engines.get(url)?.estimate.slots ?? this.#scheduler.loadOf(url).slots;
+  }
+
+  /** Call it when a call starts. The gauges are read for as long as the server has any. */
+  follow(url: string): void {
+    const engine = this.#engines.get(url);
+    if (engine === undefined || engine.isFollowed) return;
+
+    engine.isFollowed = true;
+    setTimeout(async () => {
+      const load = await fetchGauges(engine.gaugeUrl, engine.headers);
+      engine.isFollowed = false;
+      if (this.#engines.get(url) !== engine) return;
+
+      if (load !== undefined) engine.estimate.note(load);
+      this.#apply(url);
+      if (this.#scheduler.loadOf(url).running > 0) this.follow(url);
+    }, readMs).unref();
+  }
+
+  #apply(url: string): void {
+    this.#scheduler.setSlots(url, Math.ceil(this.slotsOf(url) * (1 + spareShare)));
+  }
+}
+
+async function fetchGauges(url: string, headers: Engine['headers']): Promise<EngineLoad | undefined> {
+  const init = { headers, redirect: 'error', signal: AbortSignal.timeout(readTimeoutMs) } as const;
+  const [reply] = await Promise.allSettled([fetch(url, init).then((response) => response.text())]);
+  return reply.status === 'fulfilled' ? readGauges(reply.value) : undefined;
+}

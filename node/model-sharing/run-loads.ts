@@ -1,0 +1,82 @@
+/** Counts how the calls of each stored run fare at this node's servers, and sums that over all nodes. */
+import * as z from 'zod';
+import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
+import { type RunLoad, runLoadSchema } from '../../protocol/models/run-load.ts';
+
+/** The run's id follows. */
+export const loadPath = '/load?';
+
+export const nodeLoadSchema = runLoadSchema.omit({ slots: true }).extend({
+  /** The models that the run has called at this node. */
+  called: z.array(z.string()),
+  /** The slots of each server of this node, with its models. */
+  servers: z.array(z.object({ slots: z.number(), models: z.array(z.string()) })),
+});
+type NodeLoad = z.infer<typeof nodeLoadSchema>;
+
+const runsMax = 1_000;
+/** A call that gets its slot within this time has not waited. */
+const promptMs = 100;
+
+const newCounts = () => ({
+  running: 0,
+  waiting: 0,
+  granted: 0,
+  waited: 0,
+  limited: 0,
+  isHosted: false,
+  called: new Set<string>(),
+});
+
+export class RunLoads {
+  readonly #runs = new BoundedCache<string, ReturnType<typeof newCounts>>(runsMax);
+
+  /** Call it when a call begins to wait. */
+  track(run: string, model: string, isHosted: boolean) {
+    const counts = this.#runs.get(run, newCounts);
+    const askedAt = Date.now();
+    let state: 'waiting' | 'running' = 'waiting';
+    counts.called.add(model);
+    counts.isHosted ||= isHosted;
+    counts.waiting += 1;
+
+    return {
+      /** @param wasPaced a provider's rate has held it up */
+      start(wasPaced: boolean): void {
+        state = 'running';
+        counts.waiting -= 1;
+        counts.running += 1;
+        counts.granted += 1;
+        counts.waited += Number(Date.now() - askedAt > promptMs);
+        counts.limited += Number(wasPaced);
+      },
+      end(): void {
+        counts[state] -= 1;
+      },
+    };
+  }
+
+  read(run: string): Omit<NodeLoad, 'servers'> {
+    const counts = this.#runs.peek(run) ?? newCounts();
+    return { ...counts, called: [...counts.called] };
+  }
+}
+
+export function sumLoads(loads: readonly NodeLoad[]): RunLoad {
+  const sum = (field: Exclude<keyof RunLoad, 'slots' | 'isHosted'>) =>
+    loads.reduce((total, load) => total + load[field], 0);
+  const called = new Set(loads.flatMap((load) => load.called));
+  const pool = loads
+    .flatMap(({ servers }) => servers)
+    .filter(({ models }) => models.some((name) => called.has(name)));
+
+  return {
+    running: sum('running'),
+    waiting: sum('waiting'),
+    granted: sum('granted'),
+    waited: sum('waited'),
+    limited: sum('limited'),
+    slots: pool.reduce((total, { slots }) => total + slots, 0),
+    isHosted: loads.some(({ isHosted }) => isHosted),
+  };
+}
