@@ -212,14 +212,14 @@ test('a trial of two agents records ratings only with --learn', async () => {
   const query = 'How are carpets woven?';
   const cases = join(mesh.folder, 'carpets.csv');
   writeFileSync(cases, `question,answer\n${query},silk\n`);
-  async function expectAfter(...flags: string[]): Promise<number> {
+  async function countProofAfter(...flags: string[]): Promise<number> {
     await run('trial', 'weaver', 'dyer', '--cases', cases, ...flags);
     const { items } = await ann.query('experience', query, { agents: [did] });
-    return (items[0] as { expectation: { mean: number } }).expectation.mean;
+    return (items[0] as { quality: { proof: number } }).quality.proof;
   }
 
-  expect(await expectAfter()).toBeGreaterThanOrEqual(0.5);
-  expect(await expectAfter('--learn')).toBeLessThan(0.5);
+  expect(await countProofAfter()).toBe(0);
+  expect(await countProofAfter('--learn')).toBeCloseTo(1);
 });
 
 test('rating a detached job affects its agent, and the rating key is not shown', async () => {

@@ -190,7 +190,7 @@ test('`model: auto` takes a model from the configured addresses, or says how to 
 });
 
 test('eval compares strategies, and replays them without the model', async () => {
-  const cases = [{ ask: question, answers: ['30'], facts: [office.handbook.instructions] }];
+  const cases = [{ ask: question, expect: ['30'], facts: [office.handbook.instructions] }];
   writeFileSync(join(shop.folder, 'cases.yaml'), JSON.stringify(cases));
   const evaluate = async (...flags: string[]) => {
     const args = [
