@@ -98,7 +98,7 @@ class Runs:
         field: str | None = None,
         budget: Budget | None = None,
     ) -> str:
-        """Start a batch in which the skill judges the results. Once it has ended, `score` takes its id as `verdicts`."""
+        """Start a batch in which the skill judges the results. Once it ends, give its id to `score` as `verdicts`."""
         body = {"runs": [*batches], "expect": expect, "field": field, "budget": budget}
         return str(json.loads(await self._send("POST", f"/skills/{quote(skill, safe='')}/verdicts", body))["id"])
 
