@@ -18,14 +18,17 @@ interface NodeRequest {
   readonly signal: AbortSignal;
 }
 
+const platformFetch = globalThis.fetch;
 const http = globalThis.process?.getBuiltinModule?.('node:http');
 /** A node of release 0.13.0 closes an idle connection after 5 s, and says so in a header that the agent obeys. */
 const connections = http && new http.Agent({ keepAlive: true, timeout: 30_000, maxFreeSockets: 4_096 });
 
 /** @throws the errors of `fetch`. That of a lost connection is the mesh's fault. */
 export function postToNode(agent: Agent, url: string, init: NodeRequest): Promise<NodeReply> {
-  if (agent.fetch !== undefined || http === undefined || !url.startsWith('http:')) {
-    return (agent.fetch ?? fetch)(url, { ...withoutTimeouts, ...init }).catch((error: unknown) =>
+  // A test mesh replaces `fetch`.
+  const send = agent.fetch ?? fetch;
+  if (send !== platformFetch || http === undefined || !url.startsWith('http:')) {
+    return send(url, { ...withoutTimeouts, ...init }).catch((error: unknown) =>
       Promise.reject(markLoss(error)),
     );
   }

@@ -49,7 +49,7 @@ async function openBatchWorld(world: FlowWorld, kind: SkillKind) {
     begun: [] as number[],
     prompts: [] as string[],
     behave: (() => undefined) as Behave,
-    refusal: undefined as string | undefined,
+    refusal: undefined as Error | undefined,
   };
 
   const handler = skill.handle(async ({ id }, self, work) => {
@@ -60,7 +60,7 @@ async function openBatchWorld(world: FlowWorld, kind: SkillKind) {
   });
 
   async function llm({ prompt }: { readonly prompt: string }) {
-    if (own.refusal !== undefined) throw new Error(own.refusal);
+    if (own.refusal !== undefined) throw own.refusal;
     own.prompts.push(prompt);
     await pass(200);
     return { text: 'Fine.', tokens: callTokens, cost: 0.01 };

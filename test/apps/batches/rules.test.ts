@@ -1,4 +1,5 @@
 /** The rules of a batch, each in a small mesh. Time is virtual. */
+import { markCause } from '../../../protocol/calls/index.ts';
 import { expect, test } from 'vitest';
 import { findPauseMs } from '../../../apps/batches/carry-batch.ts';
 import { createAgentKey, openRuns } from '../../../client.ts';
@@ -93,9 +94,9 @@ test.each([
         reason: 'the database is down',
       });
       expect(world.begun).toEqual(range(1, 20));
-      // One input probes after a minute, and the next pause is twice as long.
+      // One input from elsewhere probes after a minute, and the next pause is twice as long.
       await pass(150_000);
-      expect(world.begun).toEqual(range(1, 21));
+      expect(world.begun).toEqual([...range(1, 20), 45]);
 
       world.behave = () => undefined;
       await pass(40_000);
@@ -105,11 +106,12 @@ test.each([
 
 test('an input waits once for a model that no machine shares', () =>
   inBatchWorld('safe', async (world) => {
-    const absent = new Error('No machine that is online shares the model "tiny".');
+    const absent = markCause(new Error('The model "tiny" is missing.'), { fault: 'service' });
     world.behave = () => Promise.reject(absent);
     await world.startWorker();
     const id = await world.start(5);
-    expect(await world.follow(id)).toMatchObject({ state: 'paused', counts: { failed: 0 } });
+    await pass(5_000);
+    expect(await world.show(id)).toMatchObject({ state: 'paused', counts: { failed: 0 } });
 
     world.behave = (number) => (number === 3 ? Promise.reject(absent) : undefined);
     await pass(90_000);
@@ -134,7 +136,8 @@ test.each([
 ] as const)("a model's spent budget pauses a batch of a %s skill until its reset", (kind, counts) =>
   inBatchWorld(kind, async (world) => {
     world.behave = (id, self) => self.llm(`${id}`);
-    world.refusal = '429 AMP-2703 The common budget is used up.';
+    const resetsAt = new Date().setUTCHours(24, 0, 0, 0);
+    world.refusal = markCause(new Error('No.'), { fault: 'account', resetsAt });
     await world.startWorker();
     const id = await world.start(8, { concurrency: 2 });
 
@@ -316,7 +319,10 @@ test.each([
   [{ cause: 'failures', count: 1 }, 60_000],
   [{ cause: 'failures', count: 3 }, 240_000],
   [{ cause: 'failures', count: 40 }, 3_600_000],
-  [{ cause: 'model', count: 1 }, 3_630_000],
+  [{ cause: 'model', count: 1, resetsAt: Date.parse('2027-01-09T00:00Z') }, 3_630_000],
+  [{ cause: 'model', count: 2 }, 120_000],
+  [{ cause: 'service', count: 1 }, 10_000],
+  [{ cause: 'service', count: 9 }, 120_000],
   [{ cause: 'worker', count: 9 }, 15_000],
 ] as const)('an hour before midnight, the pause %j lasts %i ms', (pause, ms) => {
   expect(findPauseMs({ ...pause, reason: '' }, Date.parse('2027-01-08T23:00Z'))).toBe(ms);
