@@ -1,7 +1,7 @@
 /** Simulated nodes with the real client, for tests of leases and deadlines. A busy machine cannot make these expire. */
 import { type Agent, type CapabilityAnnouncement, connectAgent, createAgentKey } from '../../client.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
-import { inFlowWorld } from './flow-world.ts';
+import { inFlowWorld } from './flow-mesh.ts';
 import { until } from './nodes.ts';
 
 /** Attaches an agent to the node with this number, and resolves when all nodes know it. */
@@ -22,6 +22,6 @@ export function onVirtualNodes(nodeCount: number, play: (attach: Attach) => Prom
         await until(() => world.places.every(({ peer }) => peer!.nodeOf(agent.did) !== undefined));
         return agent;
       }),
-    { nodeCount, carriesFlows: false },
+    { nodeCount },
   );
 }

@@ -1,7 +1,7 @@
 /** The watcher, and agents that drift, in virtual time. */
 import { expect, test } from 'vitest';
 import { ask, type Model, requestTask, runExpert, type Space, serveModel } from '../../../client.ts';
-import { inFlowWorld, pass } from '../../../test/harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../../test/harness/flow-mesh.ts';
 import { watchInvited } from '../../agents/watcher.ts';
 
 test('ask invites the watcher, whose concern reaches the team; a private ask does not', () =>

@@ -12,7 +12,7 @@ import {
 } from '../../../client.ts';
 import { keeperBuckets } from '../../../protocol/raft/index.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 export const skillKinds = ['safe', 'unsafe', 'stateful'] as const;
 export type SkillKind = (typeof skillKinds)[number];

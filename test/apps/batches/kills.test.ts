@@ -3,7 +3,7 @@
  * exceeded. The oracle is the log of the handlers and of the provider. Time is virtual.
  */
 import { expect, test } from 'vitest';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { listSeeds } from '../../tiers.ts';
 import { type BatchWorld, callTokens, inBatchWorld, type SkillKind, skillKinds } from './batch-world.ts';
 

@@ -12,7 +12,7 @@ import {
 } from '../../../client.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 const invert = defineSkill({
   name: 'invert',

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { findPauseMs } from '../../../apps/batches/carry-batch.ts';
 import { createAgentKey, openRuns } from '../../../client.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { inBatchWorld, skillKinds } from './batch-world.ts';
 
 const range = (first: number, last: number) =>

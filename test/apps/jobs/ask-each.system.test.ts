@@ -1,6 +1,6 @@
 /** One question for many files, which the members divide. */
 import { expect, test } from 'vitest';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { research, share } from './research-world.ts';
 import { type Call, copiesOf, quoted, type TeamWorld } from './team-world.ts';
 

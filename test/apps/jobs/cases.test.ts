@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { openMemory, runExpert } from '../../../client.ts';
 import { verifyBallotCertificate } from '../../../protocol/decisions/index.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { office, replyAsOffice } from './office.ts';
 import { type Call, inTeamWorld, quoted, task } from './team-world.ts';
 

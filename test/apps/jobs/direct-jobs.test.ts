@@ -19,7 +19,7 @@ import { viewJob } from '../../../protocol/job/job-view.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
 import { readBaseCommit } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { createCostMeter } from './job-costs.ts';
 import { type Call, copiesOf, inTeamWorld, type TeamWorld, task } from './team-world.ts';
 

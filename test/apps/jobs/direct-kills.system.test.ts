@@ -5,7 +5,7 @@ import type { AskInit } from '../../../client.ts';
 import { withRecordedMessages } from '../../../node/runtime/messaging/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { viewJob } from '../../../protocol/job/job-view.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { createCostMeter } from './job-costs.ts';
 import { type Call, inTeamWorld, type TeamWorld } from './team-world.ts';
 

@@ -1,7 +1,7 @@
 /** One check for every draft, and the answer as a stream. */
 import { describe, expect, test } from 'vitest';
 import { type AskInit, type Expert, runExpert } from '../../../client.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, copiesOf, inTeamWorld, quoted, type TeamWorld, task } from './team-world.ts';
 
 const faulty = 'The lease says "the tenant may leave at any time".\nMISSING: the notice period';

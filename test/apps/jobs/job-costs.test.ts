@@ -4,7 +4,7 @@ import { serveDocuments } from '../../../apps/documents/client/index.ts';
 import { connectAgent, createAgentKey } from '../../../client.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Costs, createCostMeter } from './job-costs.ts';
 import { copiesOf, inTeamWorld, type TeamWorld, type TeamWorldInit } from './team-world.ts';
 

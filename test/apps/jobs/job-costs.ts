@@ -1,6 +1,6 @@
 /** Counts what operations cost the nodes of a simulated mesh, where the counts are exact. */
 import { createMeshPeer } from '../../../node/runtime/mesh-peer.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 
 const none = { socketMessages: 0, signatures: 0, commits: 0, storedBytes: 0, packetBytes: 0 };
 export type Costs = typeof none;

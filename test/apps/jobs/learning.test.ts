@@ -17,7 +17,7 @@ import { teamRecordSchema } from '../../../discovery/learning/team-record.ts';
 import { gradeJob } from '../../../node/runtime/reputation/grade-job.ts';
 import { verifyBallotCertificate } from '../../../protocol/decisions/index.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, copiesOf, inTeamWorld, quoted } from './team-world.ts';
 
 const question = (number: number) => `What is ${number} plus 1000?`;

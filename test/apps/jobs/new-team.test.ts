@@ -6,7 +6,7 @@ import { bringAlong, type JobCheckpoint } from '../../../apps/jobs/detached/job-
 import { runJob } from '../../../apps/jobs/job/index.ts';
 import { connectAgent, createAgentKey, reportTeam } from '../../../client.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { copiesOf, inTeamWorld } from './team-world.ts';
 
 const delayMs = () => 2_000;

@@ -5,7 +5,7 @@ import { presentEvent } from '../../../node/runtime/present-event.ts';
 import { createSpaceDescriber } from '../../../protocol/timeline/describe-spaces.ts';
 import type { JobStory } from '../../../server/web-api/browser/api-types.ts';
 import { listRaised } from '../../../web/ui/job/objections.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, inTeamWorld, quoted, task } from './team-world.ts';
 
 const roles = {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { connectAgent, createAgentKey, serveWork } from '../../../client.ts';
 import { atMostOnceVersion } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, inTeamWorld, task } from './team-world.ts';
 
 const can = 'Pays invoices of suppliers';

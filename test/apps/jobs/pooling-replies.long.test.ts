@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, inTeamWorld } from './team-world.ts';
 
 interface Tasks {

@@ -7,7 +7,7 @@ import { splitNotes } from '../../../apps/llm/agent/team/paragraphs.ts';
 import { askOrRecall, connectAgent, createAgentKey, openMemory } from '../../../client.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { createCostMeter } from './job-costs.ts';
 import { lastPrompt, repeat } from './repeater.ts';
 import { type Call, inTeamWorld, type Role } from './team-world.ts';

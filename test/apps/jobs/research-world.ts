@@ -7,7 +7,7 @@ import {
 import { connectAgent, createAgentKey } from '../../../client.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, copiesOf, inTeamWorld, type TeamWorld, type TeamWorldInit } from './team-world.ts';
 
 /** Each file is a list of passages. A passage matches a query by the share of the query's long words in it. */

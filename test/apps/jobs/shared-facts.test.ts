@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { summariseJob } from '../../../cli/ask/job-summary.ts';
 import { addWhyCommand } from '../../../cli/commands/why.ts';
 import { connectSpace, debate, openMemory } from '../../../client.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { repeat } from './repeater.ts';
 import { type Call, inTeamWorld, quoted, task } from './team-world.ts';
 

@@ -1,7 +1,7 @@
 /** An answer names the offline agents whose notes could have changed it. */
 import { expect, test } from 'vitest';
 import { designRequest, designTeam, tripTeam } from '../../client/llm/stories.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, inTeamWorld } from './team-world.ts';
 
 const events = { can: 'Chooses venues', instructions: 'Mill House is reached only over the Wend bridge.' };

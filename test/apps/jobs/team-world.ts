@@ -16,7 +16,7 @@ import {
 import type { createMeshPeer, MeshPeerInit } from '../../../node/runtime/mesh-peer.ts';
 import { findJobMessageFault } from '../../../protocol/job/messages.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 export interface Call extends ModelRequest {
   readonly by: string;
@@ -65,7 +65,6 @@ export async function inTeamWorld(
     seed,
     roundTripMs: init.roundTripMs,
     makePeer: init.makePeer,
-    carriesFlows: init.makePeer === undefined,
     msMax: 36_000_000,
   });
   expect(faults).toEqual([]);

@@ -8,7 +8,7 @@ import { connectAgent, createAgentKey } from '../../../client.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { LabelledItem } from '../../../protocol/job/labels.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { type Call, copiesOf, inTeamWorld, quoted } from './team-world.ts';
 
 const quick = { nodeCount: 1, delayMs: () => 10, roles: copiesOf(3) };

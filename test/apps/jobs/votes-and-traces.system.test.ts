@@ -4,7 +4,7 @@ import type { VoteFault } from '../../../node/runtime/decisions/index.ts';
 import type { Sha256 } from '../../../protocol/brand.ts';
 import { verifyAgreement } from '../../../protocol/consensus/index.ts';
 import type { TeamNote } from '../../../protocol/job/messages.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { copiesOf, inTeamWorld, quoted } from './team-world.ts';
 
 interface Agreement {

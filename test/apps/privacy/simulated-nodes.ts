@@ -6,7 +6,7 @@ import { createMeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { guestPrefix } from '../../../protocol/privacy/index.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 import { createCompany, type Nodes, type PrivateWorld } from './private-world.ts';
 
 export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Promise<void>): Promise<void> {
@@ -84,7 +84,6 @@ export function onSimulatedNodes(seed: number, play: (world: PrivateWorld) => Pr
     seed,
     nodeCount: 3,
     msMax: 3_600_000,
-    carriesFlows: false,
     makePeer,
   });
 }

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { listUnapprovedEffects } from '../../../apps/workflows/definition/approval-gates.ts';
 import { checkFlow, listApprovalWarnings, type WrittenStep } from '../../../apps/workflows/index.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 const who = 'Office clerk';
 const ask = (text: string, more: Partial<WrittenStep<'ask'>> = {}) => ({ ask: text, who, ...more });

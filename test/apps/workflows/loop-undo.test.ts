@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 test.for([
   { isFixed: false, undone: ['Scale down for slow: replica 7'] },

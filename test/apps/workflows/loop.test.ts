@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { setMeshRules } from '../../../apps/workflows/index.ts';
 import { createAgentKey, openFlows, type WrittenFlow } from '../../../client.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 import { isLong } from '../../tiers.ts';
 
 const roundsPerDay = 8;

@@ -1,7 +1,7 @@
 /** Which agent gets a step and when, which version of a recurring workflow runs, and what reaches the agent. In virtual time. */
 import { expect, test } from 'vitest';
 import { runFlow, serveWork } from '../../../client.ts';
-import { inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 const who = 'Office clerk';
 const independentSteps = (more = {}) =>

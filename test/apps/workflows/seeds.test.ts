@@ -1,6 +1,6 @@
 /** Ten steps while a random node is killed every 5 s, in simulation. The long tier runs 1,000. */
 import { expect, test } from 'vitest';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 import { isLong, readFirstSeed } from '../../tiers.ts';
 import { domains, findFaults, tenSteps } from './ten-steps.ts';
 

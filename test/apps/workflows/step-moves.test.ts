@@ -1,7 +1,7 @@
 /** Which workflow steps move to the idle worker that a busy one suggests, and how often. Time is virtual. */
 import { expect, test } from 'vitest';
 import { movableMark, refusalMark } from '../../../protocol/calls/index.ts';
-import { type FlowWorld, inFlowWorld } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld } from '../../harness/flow-mesh.ts';
 
 const who = 'Pays invoices';
 

@@ -14,7 +14,7 @@ import {
   serveModel,
   type WrittenStep,
 } from '../../../client.ts';
-import { type Asked, type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type Asked, type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 const shows = (claim: string, play: (world: FlowWorld) => Promise<unknown>) =>
   test(claim, () => inFlowWorld(play));

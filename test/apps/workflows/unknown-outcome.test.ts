@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { unknownOutcomeReason } from '../../../client/internal.ts';
-import { inFlowWorld } from '../../harness/flow-world.ts';
+import { inFlowWorld } from '../../harness/flow-mesh.ts';
 
 test.for([unknownOutcomeReason, `${unknownOutcomeReason}.`])(
   'a step is not repeated after its worker says: %s',

@@ -8,7 +8,7 @@ import { inlineSteps } from '../../../cli/workflows/inline-steps.ts';
 import { type Method, readMethods, saveMethod } from '../../../cli/workflows/methods.ts';
 import { type PlanInit, planFlow } from '../../../cli/workflows/plan-flow.ts';
 import { rewindRun } from '../../../cli/workflows/run-history.ts';
-import { type FlowWorld, inFlowWorld } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld } from '../../harness/flow-mesh.ts';
 
 let home: string;
 beforeEach(() => {

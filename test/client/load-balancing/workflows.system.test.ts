@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { carryFlows, connectAgent, createAgentKey, defineAgent, startAgents } from '../../../client.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 import { range, report, Scene } from './scene.ts';
 
 const waitingCount = process.env.AMPMESH_TEST_TIER === 'long' ? 1_000 : 150;
@@ -87,7 +87,8 @@ test('an explicit concurrency counts the runs that wait for a person', () =>
       await flows.answer(first!, (await nextQuestion(first!)).id, 'approve');
       expect(await flows.result(id)).toMatchObject({ end: 'complete' });
     },
-    { carriesFlows: false },
+    // Only the test's own runners take the runs.
+    { peers: { 0: { onDetachedWork: undefined } } },
   ));
 
 test.each([

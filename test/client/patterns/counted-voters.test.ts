@@ -14,7 +14,7 @@ import {
 } from '../../../client.ts';
 import { verifyCertificateFile } from '../../../server/verify-certificate.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 async function join(name: string, node: number, can?: string): Promise<Agent> {
   const capabilities = can === undefined ? [] : [{ text: can }];
@@ -41,7 +41,7 @@ function vote(voters: readonly Voter[], rule: DecideInit['rule'], { isAskerIn = 
       expect(verifyCertificateFile(JSON.stringify(decided.certificate), world.agentKeys).ok).toBe(true);
       return decided;
     },
-    { nodeCount, carriesFlows: false },
+    { nodeCount },
   );
 }
 
@@ -124,7 +124,7 @@ describe('a bid that names no skills', () => {
         expect(await call(skills[0]!)).toMatchObject({ result: { content: 'specialist-0' } });
         expect(await call('notify the team')).toMatchObject({ result: { content: 'sent' } });
       },
-      { nodeCount: 2, carriesFlows: false },
+      { nodeCount: 2 },
     ),
   );
 });

@@ -12,7 +12,7 @@ import {
   runExpert,
 } from '../../../client.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 import { untilKnown } from '../../harness/nodes.ts';
 
 let asker: Agent;
@@ -20,13 +20,10 @@ let asker: Agent;
 /** Runs a test in virtual time, so that the machine's load cannot make an agent miss the offer window. */
 function testVirtually(name: string, run: () => Promise<void>): void {
   test(name, () =>
-    inFlowWorld(
-      ({ owner }) => {
-        asker = owner;
-        return run();
-      },
-      { carriesFlows: false },
-    ),
+    inFlowWorld(({ owner }) => {
+      asker = owner;
+      return run();
+    }),
   );
 }
 

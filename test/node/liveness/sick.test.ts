@@ -1,7 +1,7 @@
 /** A mesh with one sick worker nearly equals that mesh without it. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { testMesh } from '../../../testing/index.ts';
-import { inFlowWorld } from '../../harness/flow-world.ts';
+import { inFlowWorld } from '../../harness/flow-mesh.ts';
 import { isGate, isLong, readFirstSeed } from '../../tiers.ts';
 import { pause } from './scene.ts';
 import { applyLoad, sicknesses, type Way, ways } from './sick-scene.ts';
