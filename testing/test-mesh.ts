@@ -85,10 +85,6 @@ const settleMs = 3_000;
 const pollMs = 100;
 
 const toLine = (name: string, text: string) => `${performance.now()} ms ${name} ${text}`;
-const refuseLlm = () =>
-  fail(
-    'To answer `self.llm`, give testMesh the option `llm`, or call `mesh.shareModel` before the agent starts.',
-  );
 
 /**
  * Runs `test` with a mesh in this process. Inside it, timers, `Date`, `Math.random` and `crypto` are virtual. An error
@@ -189,12 +185,10 @@ async function openMesh(
     if (asReplica === undefined) checkNames(agents);
     if (agents.some((agent) => hasState(agent ?? {}))) stateKey ??= createAgentKey();
     const nodes = new Map(agents.map((agent) => [agent?.name, chooseNode()]));
-    const isUser = nodes.values().some((node) => node === noMachine);
     const options: StartAgentsInit = {
       ...asReplica,
       stateKey: await stateKey,
       ...scripts,
-      llm: scripts.llm ?? (services.servers.length > 0 || isUser ? undefined : refuseLlm),
       track,
       async connect(name) {
         const first = Math.max(0, nodes.get(name)!);

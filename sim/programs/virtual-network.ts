@@ -30,6 +30,10 @@ const states = { CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3 };
 
 const modelRoutes = /^\/(v1\/|shared-models)/;
 
+const noModels = Buffer.from(
+  'No LLM is shared. Give testMesh the option `llm`, or call `mesh.shareModel`. In a scenario, add `modelServers`.',
+);
+
 export function createVirtualNetwork(parts: VirtualNetworkComponents) {
   const { world, witness, loop, module, http, openResponse = createWholeResponses(loop) } = parts;
   const { blobs } = world;
@@ -134,6 +138,8 @@ export function createVirtualNetwork(parts: VirtualNetworkComponents) {
     const { method, body } = init;
     const place = findPlace('fetch', url);
     return delay(loop, transferMs, () => {
+      if (isModelRoute) return respond(404, noModels);
+
       const { status, bytes } = transfer(
         place,
         url.pathname,
