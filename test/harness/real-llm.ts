@@ -21,6 +21,8 @@ export interface RealLlm {
   readonly name: string;
   /** Kills the server, and starts it on the same port once `during` has resolved. A named server has none. */
   restart?(during: () => Promise<unknown>): Promise<void>;
+  /** Suspends the server's process until `during` has resolved. A named server has none. */
+  freeze?(during: () => Promise<unknown>): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -50,7 +52,6 @@ export async function startOwnLlm({ size = '360M', server = 'ollama' }: RealLlmI
   const { port, release } = await reservePort();
   const url = `http://127.0.0.1:${port}/v1`;
 
-  /** Resolves with a function that ends the server. */
   async function start() {
     const child = spawn(script, [String(port), size, server], { stdio: 'ignore' });
     const exited = once(child, 'exit');
@@ -62,21 +63,25 @@ export async function startOwnLlm({ size = '360M', server = 'ollama' }: RealLlmI
       );
     });
 
-    return (signal: NodeJS.Signals) => child.kill(signal) && exited;
+    return { child, end: (signal: NodeJS.Signals) => child.kill(signal) && exited };
   }
 
-  let end = await start();
+  let running = await start();
   return {
     url,
     name: 'smollm2',
     async restart(during) {
-      await end('SIGKILL');
+      await running.end('SIGKILL');
       await during();
-      end = await start();
+      running = await start();
+    },
+    async freeze(during) {
+      running.child.kill('SIGSTOP');
+      await during().finally(() => running.child.kill('SIGCONT'));
     },
     async stop() {
       // Ollama stops its runners only on SIGTERM.
-      await end('SIGTERM');
+      await running.end('SIGTERM');
       release();
     },
   };

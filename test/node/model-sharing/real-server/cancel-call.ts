@@ -8,14 +8,15 @@ const cancelAfterTokens = 10;
 /** llama.cpp notices that the caller of a whole reply has gone only after a second in which it has answered nobody. */
 const quietMs = 2_000;
 
-/** Resolves with the tokens that the server has written, once its slot is free. */
-export async function cancelCall({ caller, chat, readSlot }: RealScene): Promise<number> {
+/** Resolves with the tokens that the server has written, once its slot is free. It stalls for `stallMs` before the cancellation. */
+export async function cancelCall({ llm, caller, chat, readSlot }: RealScene, stallMs = 0): Promise<number> {
   // The slot shows the count of its last call until the next one writes.
   await (await chat({ max_tokens: 1 })).text();
 
   const cancelled = new AbortController();
   const refused = expect(caller.llm(countingPrompt, { signal: cancelled.signal })).rejects.toThrow();
   await until(async () => (await readSlot())!.writtenCount >= cancelAfterTokens);
+  await llm.freeze?.(() => sleep(stallMs));
   cancelled.abort();
   await refused;
 

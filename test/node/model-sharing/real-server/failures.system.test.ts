@@ -15,7 +15,8 @@ describe.runIf(hasServer)('a real LLM server', { timeout: 300_000 }, () => {
 
   test('a cancelled call is billed fairly', async ({ skip }) => {
     skip((await real.readSlot()) === undefined, 'The server does not show its slots.');
-    const written = await cancelCall(real);
+    // Without a stall, a bill by the clock would be right on a machine of the assumed speed.
+    const written = await cancelCall(real, 10_000);
 
     // The ledger also has the one token of the call before.
     const billed = (await real.countBilled()) - 1;
