@@ -8,7 +8,7 @@ import { askOrRecall, connectAgent, createAgentKey, openMemory } from '../../../
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
-import { pass } from '../../harness/flow-world.ts';
+import { pass } from '../../harness/flow-mesh.ts';
 import { createCostMeter } from './job-costs.ts';
 import { lastPrompt, repeat } from './repeater.ts';
 import { type Call, inTeamWorld, type Role } from './team-world.ts';
