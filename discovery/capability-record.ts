@@ -193,7 +193,7 @@ export function capabilityKey(record: Pick<CapabilityRecord, 'agent' | 'capabili
 }
 
 /**
- * Example requests. They travel as the JSON Schema keyword `input.examples`, because nodes of earlier releases refuse a
+ * Example requests. They travel as the JSON Schema keyword `input.examples`, because nodes refuse a
  * record with an unknown field.
  */
 export function examplesOf({ input }: Pick<CapabilityRecord, 'input'>): readonly string[] {

@@ -69,7 +69,7 @@ export interface DebateTurn {
   readonly phase: DebatePhase;
   readonly round: number;
   readonly arguments: readonly Argument[];
-  /** The pooled facts. A leader of an earlier release sends no list, and counts only options that were proposed. */
+  /** The pooled facts. Without the list, only options that were proposed count. */
   readonly facts?: readonly PooledFact[];
 }
 

@@ -40,10 +40,7 @@ export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): rea
       (kind) =>
         `${describeAmounts({ [kind]: spent[kind] })} instead of ${describeAmounts({ [kind]: budget[kind] })}`,
     )
-    .map(
-      (amount) =>
-        `Over the budget: ${amount}. An LLM call can use more than was estimated. Also, agents of earlier releases call their LLM to decide whether to bid, without reserving budget first.`,
-    );
+    .map((amount) => `Over the budget: ${amount}. An LLM call can use more than was estimated.`);
   const isUnpriced = budget.cost !== undefined && spent.calls !== undefined && spent.cost === undefined;
   const unpriced =
     "The cost was not limited: no agent states a price. Give the model's price in the agent's file, or limit tokens.";

@@ -27,7 +27,7 @@ export async function deleteJob(id: string | undefined, flags: AgentFlags): Prom
     if (flags.json === true) return print(json({ job: job.id, unheard }));
     print(`Erased the job "${asked.query.slice(0, 200)}".`);
     if (unheard.length > 0) {
-      print(`${countOf(unheard.length, 'node')} did not confirm: offline, or of an older release.`);
+      print(`${countOf(unheard.length, 'node')} did not confirm, and may be offline.`);
     }
     note(
       'Each earlier turn of a conversation is a job of its own, and the folder of the answer is not changed.',

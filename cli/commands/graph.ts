@@ -267,10 +267,6 @@ async function readGraph(flags: MemoryFlags): Promise<ExportedGraph & { readonly
 
 async function readAll(flags: MemoryFlags, what: 'graph' | 'relations'): Promise<SpaceAnswer['items']> {
   let page = await askSpace(flags, what, { limit: pageItems }, false);
-  // An older node does not say whether it has more.
-  if (page.items.length === pageItems && page.explain.isCut !== true) {
-    return (await askSpace(flags, what, { limit: exportMax })).items;
-  }
 
   const items = [...page.items];
   while (page.explain.isCut === true) {

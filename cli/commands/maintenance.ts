@@ -206,7 +206,7 @@ async function purge(flags: OperatorFlags): Promise<void> {
     print(
       why === 'silent'
         ? `${name} did not reply. Run the command again when it is back.`
-        : `${name} is not purged: a private job runs there, this node is not its operator, or it runs an older release. Run the command there.`,
+        : `${name} is not purged: a private job runs there, or this node is not its operator. Run the command there.`,
     );
   }
   note(

@@ -122,9 +122,8 @@ const readScope = ({ all, on, owner, follow, path, since, until }: SearchFlags) 
  * needs an agent of its own, or if the node refuses: that agent then gets the precise error.
  */
 async function searchInService(text: string, flags: SearchFlags): Promise<ShownSearch | undefined> {
-  const { limit, on, asMe, timeout } = flags;
-  // A service of an earlier release would ignore `on`.
-  if (asMe === true || on !== undefined || timeout !== usualTimeout || !/^\d+$/.test(limit)) return undefined;
+  const { limit, asMe, timeout } = flags;
+  if (asMe === true || timeout !== usualTimeout || !/^\d+$/.test(limit)) return undefined;
   const httpUrl = (await askService())?.node.httpUrl;
   const node = httpUrl === undefined ? undefined : findNodes(flags, 'agent')[0];
   if (node === undefined || node.httpUrl !== httpUrl) return undefined;

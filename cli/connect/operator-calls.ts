@@ -25,8 +25,8 @@ export function callAsOperator<Answer>(flags: OperatorFlags, route: string, body
 }
 
 const reasons = {
-  silent: 'is unreachable; it will get the change when it returns, unless it runs an older release',
-  refuses: 'refused the change: its `operators` setting does not list this node, or it runs an older release',
+  silent: 'is unreachable; it will get the change when it returns',
+  refuses: 'refused the change: its `operators` setting does not list this node',
 } as const;
 
 export function printUnheard(unheard: readonly UnconfirmedNode[]): void {

@@ -101,7 +101,7 @@ export function printDeployments({ deployments, problems }: Survey, usage: reado
   for (const problem of problems) print(`note   ${problem}`);
 }
 
-/** A deployer needs no operator's token, and its node may be of an earlier release. */
+/** A deployer needs no operator's token, so the usage may be refused. */
 async function readAgentsUsage(flags: NodeChoice): Promise<UsageReport | undefined> {
   try {
     const report = await readModelUsage(flags, { by: 'agent' });

@@ -106,7 +106,7 @@ async function runBatch(
       .split('\n')
       .flatMap((line) => (line === '' ? [] : JSON.parse(line)));
     if (rows.some(({ votes }) => votes === undefined)) {
-      throw new Error('The leading agent runs an earlier release, which cannot vote on items.');
+      throw new Error('The leading agent has sent no votes for its items.');
     }
     const flawed = new Map<Unit, LabelledItem[]>();
     for (const [at, unit] of units.entries()) {

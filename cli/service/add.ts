@@ -320,7 +320,7 @@ async function addWords(
     if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid) {
       throw new AmpError(
         'AMP-1502',
-        `The service is of an earlier release, so ${added.name} keeps its earlier code.`,
+        `The service did not restart ${added.name}, so it keeps its earlier code.`,
         {},
         undefined,
         'Run "ampmesh up".',

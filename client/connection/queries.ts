@@ -35,7 +35,7 @@ export interface FoundAgent {
   readonly capability: string;
   /** The product of the factors. */
   readonly score: number;
-  /** False if the similarity is so low that it may be coincidental. Older nodes omit it. */
+  /** False if the similarity is so low that it may be coincidental. */
   readonly isFit?: boolean;
   /** The factors of the hit's score, each from 0 to 1. */
   readonly factors: {
@@ -85,7 +85,7 @@ export interface AttachedAgent {
   readonly bid?: { readonly offer: string; readonly labels: readonly string[] };
   /** It is an LLM agent with instructions or documents, even if it has stopped. */
   readonly hasNotes?: boolean;
-  /** It is a coding assistant that has announced work or skills. Older nodes omit it. */
+  /** It is a coding assistant that has announced work or skills. */
   readonly isAssistant?: boolean;
   /** When its attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;

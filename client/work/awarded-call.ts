@@ -7,7 +7,7 @@ export const bidsMax = 4_096;
 
 export const keyOfCall = (requester: string, task: string) => `${requester} ${task}`;
 
-/** A part has another id than the call for bids. Release 0.12.0 names only its coalition, which is the first call. */
+/** A part has another id than the call for bids. Without `bid`, its coalition is the first call. */
 export function keyOfAwardedCall(award: DeliveredOf<'award'>): string {
   const { bid, coalition } = readCallFacts(award);
   return keyOfCall(award.from, bid ?? coalition ?? award.task);

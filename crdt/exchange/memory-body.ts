@@ -20,7 +20,7 @@ const attachments = z.array(attachmentSchema).max(proofsPerPacketMax);
 /** Seals or erased claims in one message. */
 export const namesPerPacketMax = 256;
 
-/** Sealed texts. Earlier releases ignore the field. */
+/** Sealed texts. */
 const texts = z.array(f.base64url).max(4_096);
 const names = z.array(z.string().max(384)).max(namesPerPacketMax);
 const epoch = z.string().regex(/^[0-9a-f]{32}$/);

@@ -23,7 +23,7 @@ export interface TraceBody {
   readonly amount: number;
   readonly halfLifeMs: number;
   readonly at: number;
-  /** That of the last deposit. Releases before 0.12.0 ignore it. */
+  /** That of the last deposit. */
   readonly chain?: string;
 }
 

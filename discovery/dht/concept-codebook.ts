@@ -16,7 +16,7 @@ export function createConceptCodebook(vectors: VectorSource): readonly Float32Ar
 }
 
 /**
- * Creates the default bucketing. The previous release stores and searches a record under the concepts nearest by the
+ * Creates the default bucketing. A record is stored and searched under the concepts nearest by the
  * lexicon alone. With the word-vector table, it is also stored under the concepts nearest by both layers (mostly the
  * same) and its nearest domains. A concept bucket holds close matches in a mesh of any size. A domain bucket spans
  * about eight concepts and also holds matches that only the embedding model finds.

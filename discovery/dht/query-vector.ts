@@ -1,5 +1,5 @@
 /**
- * The wire encoding of a query vector, as nodes of 0.12.0 read it. `vector` has only the lexicon embedding, and the other
+ * The wire encoding of a query vector. `vector` has only the lexicon embedding, and the other
  * embeddings follow the bucket name.
  */
 import type { IndexMessageOf } from '../index-messages.ts';

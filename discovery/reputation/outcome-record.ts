@@ -30,7 +30,7 @@ export const outcomeSchema = z.strictObject({
   task: f.messageId,
   /** From 0 (failed) to 1 (did everything that was requested). */
   score: f.share,
-  /** The record stands for so many tasks with this score, of which `task` is the last. Release 0.12.0 counts it as one. */
+  /** The record stands for so many tasks with this score, of which `task` is the last. */
   count: z.int().min(2).max(outcomeCountMax).optional(),
   /** True when the result broke the output schema that the capability record promised; the score is then 0. */
   isSchemaBreach: z.literal(true).optional(),

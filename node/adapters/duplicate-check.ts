@@ -43,7 +43,7 @@ type Run = Pick<Statement, 'run' | 'startedAtMs'>;
 const byStart = (a: Run, b: Run) => a.startedAtMs - b.startedAtMs || compareText(a.run, b.run);
 
 /**
- * Orders runs by their last move, and then by their start. Both go into the fields that release 0.12.0 compares, because
+ * Orders runs by their last move, and then by their start. Both go into the fields that release 0.13.0 compares, because
  * a neighbour of that release would drop a new field from the signed statement.
  */
 function describeRun({ startedAtMs, movedAtMs }: DuplicateCheckInit): Run {

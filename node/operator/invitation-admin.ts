@@ -32,7 +32,7 @@ export const invitationChangeSchema = z.discriminatedUnion('change', [
 type Terms = Pick<Invitation, keyof typeof invitationTerms>;
 
 export interface ShownInvitation extends Terms, Pick<Invitation, 'id' | 'isRevoked' | 'uses'> {
-  /** How many uses this node can grant without another operator node. Older nodes omit it. */
+  /** How many uses this node can grant without another operator node. */
   readonly usesHere?: number;
   /** After a revocation: the operator nodes that did not confirm it, and can still spend uses. */
   readonly unheard?: readonly NamedMachine[];

@@ -54,7 +54,7 @@ export function readMoveScope(mark: unknown): MoveScope | undefined {
 }
 
 /**
- * Returns the id of a call, which also says whether the call may move. Workers of 0.12.0 read that from the leading zeros.
+ * Returns the id of a call, which also says whether the call may move. Workers read that from the leading zeros.
  * The `~` keeps other clients' ids from being taken for a mark.
  */
 export function writeCallId(session: string, number: number, scope: MoveScope | undefined): string {

@@ -6,60 +6,32 @@ import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
 import { releaseFeature } from './releases.ts';
 
-/**
- * Nodes and clients of the oldest supported release test for these names, and silently fall back without them. This
- * release tests for none of them.
- */
-const features = [
-  'access',
-  'additions',
+/** The protocol's reference names these. Nodes and clients of 0.13.0 also refuse a node without `chains`. */
+const documented = [
   'amp/1',
-  'auction',
-  'ballot-topics',
   'batches',
-  'beliefs',
-  'blobs',
   'calls',
-  'causes',
   'chains',
-  'channels',
   'crowds',
-  'decisions',
-  'direct-jobs',
-  'discover',
-  'erasable-claims',
-  'frame-handover',
   'health',
-  'learning',
   'liveness',
-  'llm-use',
   'long-content',
-  'memory',
   'moderation',
-  'own-entries',
-  'own-graph',
-  'paced-values',
-  'pass-rates',
-  'privacy',
-  'queues',
   'ratings',
   'receipts',
-  'roster',
-  'serve-only',
   'shared-models',
   'slots',
-  'sovereign',
-  'spaces',
-  'steps',
-  'subscribe',
   'timed-copies',
   'timeline',
-  'vote-terms',
   'written-tokens',
 ];
 
+/** No node can refuse a library before 0.13.0. Without these, it would silently skip an undo, an erasure or a limit. */
+const safeguards = ['access', 'auction', 'erasable-claims', 'llm-use', 'privacy', 'steps'];
+
 export const listFeatures = (embedder = 'builtin') => [
-  ...features,
+  ...documented,
+  ...safeguards,
   directVotesFeature,
   payerFeature,
   retractsFeature,

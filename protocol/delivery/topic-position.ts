@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
 
-/** A subscription with this in its `kinds` gets positions. Earlier nodes accept and ignore it. */
+/** A subscription with this in its `kinds` gets positions. */
 export const positionKind = 'position';
 
 export const positionSchema = z.object({

@@ -9,7 +9,7 @@ export interface LocalNode {
   readonly httpUrl: string;
   /** The operator's key. */
   readonly tokenFile: string;
-  /** The file with the token for agents. Nodes of an older release have none. */
+  /** The file with the token for agents. The record that an older release has left has none. */
   readonly agentTokenFile?: string;
   readonly startedAtMs: number;
   /** The node's project folder: that of its settings file, or else its working directory. */

@@ -10,7 +10,7 @@ import { credentialSchema, signatureField } from './identity.ts';
 export const privateTeamMax = 16;
 export const delegationLifetimeMsMax = 12 * 3_600_000;
 
-/** The sources in a job's label. Older nodes would take a job with more for an open one. */
+/** The sources in a job's label. A longer label is invalid. */
 export const jobLabelMax = 64;
 
 /** The label on everything that is made from a private folder. The owner's current rule is its audience. */
@@ -25,7 +25,7 @@ export const privateOwnersSchema = z
   .max(jobLabelMax);
 export type PrivateOwner = z.infer<typeof privateOwnersSchema>[number];
 
-/** Labels the job of a question that has an audience. Older releases accept only a DID here, and no agent has this one. */
+/** Labels the job of a question that has an audience. A label holds only DIDs, and no agent has this one. */
 export const audienceLabel: PrivateOwner = { agent: encodeDid(new Uint8Array(32).fill(1)), epoch: 0 };
 
 export const isAudienceLabel = ({ agent }: Pick<PrivateOwner, 'agent'>) => agent === audienceLabel.agent;

@@ -1,6 +1,6 @@
 /**
  * A token with a rule attached, as `TOKEN~DAILY~NAME,NAME`. The node applies the rule to every agent that connects with
- * it, in any language. An older node does not know such a token, so the part fails instead of being open.
+ * it, in any language.
  */
 import * as z from 'zod';
 import { AmpError } from '../errors.ts';

@@ -24,7 +24,7 @@ export interface GroupFinderInit {
 
 /** A node counts as available for this long after it replied. Heuristic: a leader polls three times in that period. */
 const freshMs = 15_000;
-/** How long to wait for neighbours before bootstrapping a new group. Older releases never reply. */
+/** How long to wait for neighbours before bootstrapping a new group. */
 const searchMs = 2_000;
 /** A node joins an established group only after it has been reachable for this long, as in Vault's autopilot. */
 const stableMs = 60_000;
@@ -91,7 +91,7 @@ export class GroupFinder {
 
   /** Persists the group's description and notifies the neighbours, if it has changed. */
   learn(told: KeeperGroup): void {
-    // Earlier releases pass a description on without the fields that they do not know.
+    // A description that an earlier release has stored may lack `external`.
     const group = told.id.startsWith(externalIdPrefix) ? { ...told, external: told.external ?? {} } : told;
     const text = JSON.stringify(group);
     if (text === JSON.stringify(this.group)) return;

@@ -158,8 +158,6 @@ export const operationSchemas = {
           }),
         )
         .optional(),
-      /** Set if the SQL has a time with an offset. Without it, an asker of 0.12.0 warns that the offset was ignored. */
-      readsOffsets: z.boolean().optional(),
     },
   ),
   open: operation('open', placeShape, { records: linesSchema }),

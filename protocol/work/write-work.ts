@@ -1,5 +1,3 @@
-/** Writes the messages of bidding, with top-level fields that an agent without a library can read. */
-import type { Invite, Review } from '../coalition/bodies.ts';
 import type { BidOffer, Cfp } from '../contract-net/bodies.ts';
 import type { Draft } from '../messages.ts';
 import { microsPerUnit, offerMark, workMark } from './work-messages.ts';
@@ -27,17 +25,3 @@ export function writeBid(task: string, { plan, skills, ...offer }: BidOffer): Dr
     ext: { skills, [offerMark]: { cost, quality: offer.quality } },
   };
 }
-
-export const writeInvite = (terms: Invite): Draft => ({
-  type: 'invite',
-  goal: terms.goal,
-  terms,
-  ext: { [workMark]: {} },
-});
-
-export const writeReview = (terms: Review): Draft => ({
-  type: 'review',
-  of: terms.of,
-  verdict: terms.verdict,
-  terms,
-});

@@ -45,6 +45,8 @@ class ClaimStore:
             id = f"{self.connection.did}/{message['claim']['id']}"
             known = {"id": id, "author": self.connection.did, "status": "hypothesis", "body": message["claim"]}
             self.claims[id] = known | ({"expiresAt": message["expiresAt"]} if "expiresAt" in message else {})
+            for retracted in message.get("retracts") or []:
+                del self.claims[retracted]
             return {"items": [{"entity": id}]}
 
         if self.claims.pop(message["entity"], None) is None:

@@ -7,7 +7,7 @@ import type { ServiceState } from './service-file.ts';
 export interface HostOrder extends Pick<ServiceState, 'parts' | 'indexProcesses'> {
   readonly node: LocalNode;
   readonly owner: string;
-  /** A running service of an earlier release sends none. */
+  /** Absent for no limit. */
   readonly cpuPercent?: number;
   /** The node's `keepHistoryDays`, which also applies to the agents' records. */
   readonly keepDays: number;

@@ -31,7 +31,7 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
     if (!asked.has(key)) {
       const reply = accessControl.readReports({ work: names ? { names } : {} }, [node]).then(([one]) => {
         setTimeout(() => asked.delete(key), keptMs).unref();
-        return one!.problem ?? reportSchema.safeParse(one!.report).data ?? 'it runs an older release';
+        return one!.problem ?? reportSchema.safeParse(one!.report).data ?? 'its report is invalid';
       });
       asked.set(key, reply);
     }

@@ -98,10 +98,7 @@ export async function perform(
       }
       const { unheard } = await moderateSpace(agent, space).erase();
       if (unheard.length === 0) return undefined;
-      throw new AmpError(
-        'AMP-2503',
-        `Deleted here. ${unheard.length} other nodes are offline or run an older release.`,
-      );
+      throw new AmpError('AMP-2503', `Deleted here. ${unheard.length} other nodes are offline.`);
     }
     case 'join': {
       const { asker: to, id: thread } = findVisibleJob(observability, viewer, wanted.job);

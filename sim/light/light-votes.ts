@@ -41,7 +41,7 @@ export class LightVotes {
     const { decision, space, question, options, rule, deadlineAt } = asked;
     if (rule === 'byzantine' || asked.escalate === true) throw needsFullMode('BFT consensus or escalation');
     if (space === undefined) throw needsFullMode('a vote without a space');
-    if (asked.invited !== undefined || asked.keepSpace) throw needsFullMode('`invited` or `keepSpace`');
+    if (asked.invited !== undefined) throw needsFullMode('`invited`');
     const voters = asked.voters?.map((did) => this.#world.indexOf(did as Did)) ?? [...members];
     if (!Object.hasOwn(recordRules, rule)) return invalid(`There is no rule "${rule}".`, 'rule');
     if (deadlineAt <= kernel.nowMs()) return invalid('The deadline is in the past.', 'deadlineAt');

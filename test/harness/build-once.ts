@@ -10,6 +10,7 @@ export async function setup(): Promise<() => void> {
   if (tier !== 'quick') {
     installDependencies('0.11.0');
     installDependencies('0.12.0');
+    installDependencies('0.13.0');
   }
 
   const folder = resolve(`.scratch/built-${process.pid}`);

@@ -1,4 +1,4 @@
-/** Direct jobs on real processes: beside release 0.12.0, across an upgrade from it, and under `kill -9`. */
+/** Direct jobs on real processes: beside release 0.13.0, across an upgrade from it, and under `kill -9`. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -88,7 +88,7 @@ async function expectStored(result: JobResult, lead: RegExp): Promise<void> {
 }
 
 beforeAll(async () => {
-  old = unpackRelease('0.12.0', join(mesh.folder, 'old'));
+  old = unpackRelease('0.13.0', join(mesh.folder, 'old'));
   llm = await startModelServer({ scripts: { scripted: reply } });
   for (const command of [old, old, bin]) await mesh.start({ command });
   asker = await mesh.attach(0, 'owner');
@@ -100,7 +100,7 @@ afterAll(async () => {
   await Promise.all([mesh.stop(), llm.stop()]);
 });
 
-test('a job and a rating of 0.12.0 open after an upgrade of the requester’s node, and a job in flight ends', async () => {
+test('a job and a rating of 0.13.0 open after an upgrade of the requester’s node, and a job in flight ends', async () => {
   const before = await ask(asker, { query: 'What is the capital of Japan?' });
   await rateAnswer(asker, before, 1);
   await expectStored(await askDuring('Where is the Japanese government?', () => restart(0)), /earlier/);

@@ -15,7 +15,7 @@ const lastReleased = join(mesh.folder, 'last-release');
 
 beforeAll(async () => {
   unpackRelease('0.10.0', released);
-  unpackRelease('0.12.0', lastReleased);
+  unpackRelease('0.13.0', lastReleased);
   await mesh.start();
 });
 afterAll(() => mesh.stop());

@@ -96,13 +96,13 @@ test('claims that are written while a node joins can be erased', async () => {
 test('an older node is refused by a node and by both clients, and `doctor` names it', async () => {
   const mesh = openMesh();
   const now = await mesh.start();
-  const old = await mesh.start({ command: unpackRelease('0.11.0', join(mesh.folder, 'release')) });
+  const old = await mesh.start({ command: unpackRelease('0.12.0', join(mesh.folder, 'release')) });
 
   await expect
     .poll(async () => (await runCommand(mesh.folder, now, 'doctor')).out.replace(/\s+/g, ' '), {
       interval: 1_000,
     })
-    .toContain(`n1 runs release 0.11.0, but this mesh needs ${oldestRelease} or later`);
+    .toContain(`n1 runs release 0.12.0, but this mesh needs ${oldestRelease} or later`);
 
   const nodes = [{ url: old.agentUrl, token: old.agentToken }];
   await expect(current.connectAgent({ nodes, name: 'newer' })).rejects.toMatchObject({ code: 'AMP-1007' });
@@ -116,6 +116,24 @@ test('an older node is refused by a node and by both clients, and `doctor` names
   };
   const program = 'import ampmesh; ampmesh.Agent("python").run()';
   await expect(promisify(execFile)(python, ['-c', program], { env })).rejects.toThrow(
-    /AMP-1007.*before 0\.12\.0/,
+    /AMP-1007.*before 0\.13\.0/,
   );
+});
+
+test('`doctor` names an agent with an older library, and no other', async () => {
+  const mesh = openMesh();
+  const node = await mesh.start();
+  const nodes = [{ url: node.agentUrl, token: node.agentToken }];
+  const clients = {
+    ancient: await importClient('0.12.0'),
+    recent: await importClient(oldestRelease),
+    current,
+  };
+  for (const [name, client] of Object.entries(clients)) {
+    const agent = await client.connectAgent({ nodes, name, key: await client.createAgentKey() });
+    onTestFinished(() => agent.close());
+  }
+
+  const { out } = await runCommand(mesh.folder, node, 'doctor');
+  expect(out.replace(/\s+/g, ' ')).toMatch(/client library before 0\.13\.0[^:]*: ancient\./);
 });

@@ -83,7 +83,7 @@ test('table queries and Parquet files need no further installation', async () =>
 });
 
 test(
-  'a running service of 0.12.0 survives an upgrade in place',
+  'a running service of 0.13.0 survives an upgrade in place',
   () => expectUpgradeInPlace(join(modules, 'ampmesh')),
   600_000,
 );

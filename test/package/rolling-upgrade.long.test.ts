@@ -1,4 +1,4 @@
-/** Three machines of release 0.12.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
+/** Three machines of release 0.13.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -25,12 +25,12 @@ const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.12.0 is upgraded node by node and one node goes back and forth, no work, waiting run, vote or claim is lost, and a batch runs', {
+test('a cluster of 0.13.0 is upgraded node by node and one node goes back and forth, no work, waiting run, vote or claim is lost, and a batch runs', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const old = unpackRelease('0.12.0', join(mesh.folder, 'old'));
+  const old = unpackRelease('0.13.0', join(mesh.folder, 'old'));
   const commands = machines.map(() => old);
   for (const command of commands) await mesh.start({ command });
 
@@ -186,7 +186,7 @@ test('a cluster of 0.12.0 is upgraded node by node and one node goes back and fo
     changed = Promise.withResolvers();
     await untilAllAdvance();
     expect(JSON.parse(await run(at, 'doctor', '--peers', '2', '--json'))).toMatchObject({
-      release: command === old ? '0.12.0' : readPackageInfo().version,
+      release: command === old ? '0.13.0' : readPackageInfo().version,
       toleratedLosses: { queues: 1 },
     });
   }

@@ -1,4 +1,4 @@
-/** The installed package against release 0.12.0: an upgrade of the files below a running service. */
+/** The installed package against release 0.13.0: an upgrade of the files below a running service. */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ export async function expectUpgradeInPlace(installed: string): Promise<void> {
   });
   const source = join(machine.home, 'source');
   const place = join(installed, '../ampmesh-upgraded');
-  unpackRelease('0.12.0', source);
+  unpackRelease('0.13.0', source);
 
   await evaluate(
     source,
@@ -42,7 +42,7 @@ export async function expectUpgradeInPlace(installed: string): Promise<void> {
   machine.write('notes/valve.html', '<p>The Boreas valve costs 7 euros.</p>');
   await machine.untilOutput(/7 euros/, 'search', 'Boreas valve');
   machine.write('more/hose.md', 'The Notus hose costs 3 euros.');
-  expect((await machine.try('add', 'more')).said).toContain('The service still runs release 0.12.0');
+  expect((await machine.try('add', 'more')).said).toContain('The service still runs release 0.13.0');
 
   await machine.run('up', ...flags);
   await machine.untilOutput(/40 euros/, 'search', 'Zephyr pump');

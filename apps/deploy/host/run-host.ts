@@ -153,8 +153,6 @@ export async function runHost({
       serial: plan.serial,
       deployments,
       room: findCapacity(machine, reserved, replicaNeeds).capacity,
-      hasEnvironments: true,
-      hasOwnGraphs: true,
       hostCount: 1 + listPeers(plan.passes.map(({ did }) => did)).length,
     };
   }

@@ -142,7 +142,7 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   return { ...plan, deployments: plan.deployments.map(restoreLabel) };
 }
 
-/** The signed form of a deployment in a named environment, which hosts of 0.12.0 read and write too. */
+/** The signed form of a deployment in a named environment, which hosts of 0.13.0 read and write too. */
 function hideEnvironment(deployment: Deployment): Deployment {
   const { environment, label, ...rest } = deployment;
   if (environment === undefined) return deployment;

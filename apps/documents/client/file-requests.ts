@@ -47,7 +47,7 @@ const requestMs = 10_000;
 const chunksAtOnce = 4;
 /** Longer than the owner's own limit for a query, so that its reason arrives. */
 const queryMs = 45_000;
-const earlierRelease = 'it runs an earlier release, which can only be searched';
+const incompleteReply = 'its reply lacks the requested part';
 
 /**
  * Lists the files of all owners.
@@ -67,7 +67,9 @@ export async function listDocuments(
         const reply = typeof sent !== 'string' && placement?.peer ? { ...sent, name: placement.name } : sent;
         return [
           owner,
-          typeof reply !== 'string' && reply.files === undefined && !reply.isRefused ? earlierRelease : reply,
+          typeof reply !== 'string' && reply.files === undefined && !reply.isRefused
+            ? incompleteReply
+            : reply,
         ] as const;
       }),
     ),
@@ -113,7 +115,7 @@ export async function readDocument(
     await send(agent, did, { kind: 'read', read, limit }, access),
     read.file,
   );
-  if (matchCount === undefined) throw refusal(read.file, earlierRelease, 'AMP-1521');
+  if (matchCount === undefined) throw refusal(read.file, incompleteReply, 'AMP-1521');
   return {
     matchCount,
     ...(hasOriginal && { hasOriginal }),
@@ -140,7 +142,7 @@ export async function queryTable(
     await send(agent, did, { kind: 'query', query }, { timeoutMs: queryMs, ...access }),
     query.file,
   );
-  if (table === undefined) throw refusal(query.file, earlierRelease, 'AMP-1521');
+  if (table === undefined) throw refusal(query.file, incompleteReply, 'AMP-1521');
   return { ...table, agent: did, name };
 }
 
@@ -159,7 +161,7 @@ export async function downloadDocument(
       await send(agent, did, { kind: 'download', download: { file, offset } }, access),
       file,
     );
-    if (chunk === undefined) throw refusal(file, earlierRelease, 'AMP-1521');
+    if (chunk === undefined) throw refusal(file, incompleteReply, 'AMP-1521');
     return chunk;
   }
   const first = await fetchChunk(0);

@@ -58,7 +58,7 @@ export async function findReferences(
       subject: describeSubject(question, anchor),
     };
     const label = mergeOwners([...(init.label ?? []), ...(anchor.label ?? [])]);
-    // An owner of an earlier release ignores `about`, and searches for the title.
+    // A request needs a text, although `about` says what is wanted.
     const result = await searchDocuments(agent, title.trim() || file.slice(-200), {
       ...init,
       about,

@@ -37,7 +37,7 @@ export function reportTeam(view: JobView) {
         load,
         reputation: round(reputation),
         evidence: round(evidence),
-        trace: round(trace),
+        trace: round(trace ?? 0),
         score: round(score),
         weight: team.voting?.caution === undefined ? undefined : team.voting.weights[at],
       }),

@@ -13,7 +13,7 @@ export function inheritLabel({ conversation = [], isReleased }: AskInit): Label 
 
 /** @throws AmpError AMP-1212 if the label excludes an agent that the request names */
 export async function applyLabel<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
-  // A share without the team admits hardly any host. As in earlier releases, a person's own words then go out.
+  // A share without the team admits hardly any host. A person's own words then go out.
   const inherited = (await readLabel(agent, { label: inheritLabel(init) })).filter(
     ({ rule }) => rule?.admitsTeam,
   );

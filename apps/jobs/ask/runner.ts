@@ -28,8 +28,6 @@ export interface Runner {
 
 /** A private job is never detached: other nodes would store it, and their runner lacks the requester's permissions. */
 export async function mayDetach(agent: Agent, init: AskInit): Promise<boolean> {
-  // The runner of an older node would ask all machines.
-  if (init.on !== undefined) return false;
   if (init.isPrivate === true || (init.folders ?? init.audience) !== undefined) return false;
   if (init.label?.length || init.conversation?.some((turn) => turn.privateOwners)) return false;
   if (await hasOwnPermissions(agent)) return false;

@@ -28,7 +28,7 @@ export async function describeEdit(
   if (makers.length === 0) return undefined;
   const now = await agent.listAgents(makers.map(({ did }) => did as Did));
   const editions = new Map(now.flatMap(readAuthor).map(({ did, edition }) => [did, edition]));
-  // Older nodes report no agent versions, so only capabilities are compared for them.
+  // An agent that states no version is compared only by its capabilities.
   const edited = makers.find(({ did, edition }) => !edition.startsWith(editions.get(did) ?? ''));
   if (edited !== undefined) return `${edited.name} has been edited`;
   const away = makers.filter(

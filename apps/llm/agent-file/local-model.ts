@@ -38,7 +38,7 @@ export async function resolveAutoModel(file: AgentFile): Promise<AgentFile> {
 /** Returns the name of the best shared model. @throws AmpError AMP-1501 if there is none */
 export async function checkAutoModel(access: () => OpenAiAccess): Promise<string> {
   for (let count = 1; count <= lookCount; count += 1) {
-    // Without a node, or with one of an earlier release, there is no shared model either.
+    // Without a node, there is no shared model either.
     const models = await (async () => fetchModels(access()))().catch(() => undefined);
     if (models === undefined) break;
     const [best] = rankChatModels(models.filter(({ mayCall }) => mayCall));

@@ -1,4 +1,4 @@
-/** What the owner of a share has agreed to. It is a file of its own, so that earlier releases still accept `service.yaml`. */
+/** What the owner of a share has agreed to. It is a file of its own, apart from `service.yaml`. */
 import { existsSync, globSync, mkdirSync, readFileSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import * as z from 'zod';

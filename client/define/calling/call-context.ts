@@ -33,7 +33,7 @@ export function chooseConsent(
   if (scope === undefined || (scope.isExplicit && scope.traceparent === undefined)) {
     const own = init.showTexts ? acceptConsent(agent.nodeFeatures) : undefined;
     if (init.showTexts && own === undefined) {
-      hint('`showTexts` has no effect for an agent with an audience, or at a node before 0.12.0.');
+      hint('`showTexts` has no effect for an agent with an audience.');
     }
     return own;
   }

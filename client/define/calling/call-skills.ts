@@ -382,7 +382,7 @@ async function callReplicas(
       return init.durable ? usable.map((replica) => ({ ...replica, needsMail: true })) : usable;
     },
     byMail(replica, timeoutMs, moveScope) {
-      // An earlier release refuses the fields that its version lacks.
+      // A replica with another version of the skill refuses the fields that it lacks.
       const value =
         replica.readsText || !request.checked ? request.value : adapt(replica.input, request.value, true);
       return callByMail(

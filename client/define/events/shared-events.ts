@@ -165,7 +165,7 @@ export class SharedEvents {
     try {
       return (await this.#send(other, { asked })) as Stage[];
     } catch (error) {
-      // A version without `runOnce`, or of an earlier release, handles events without confirming them.
+      // A version without `runOnce` handles events without confirming them.
       const kind = error instanceof AmpError && error.facts.kind;
       if (kind === 'unsupported' || kind === 'no-skill') return asked.map(() => 'done');
       throw error;

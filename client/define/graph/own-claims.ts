@@ -2,7 +2,7 @@
 
 import { type ErrorName, isErrorNamed } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
-import { retractsFeature, retractsMax } from '../../../protocol/message-types/graph.ts';
+import { retractsMax } from '../../../protocol/message-types/graph.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import { type Claim, type Known, type Memory, openMemory, ownEntriesOf } from '../../graph/index.ts';
@@ -129,8 +129,7 @@ export class OwnClaims {
       ...(expiresInMs !== undefined && { expiresAt: Date.now() + expiresInMs }),
     } as const;
 
-    const mayJoin = same === undefined && this.#agent.nodeFeatures?.includes(retractsFeature);
-    const retracts = mayJoin ? own.slice(0, retractsMax).map((known) => known.id) : [];
+    const retracts = same === undefined ? own.slice(0, retractsMax).map((known) => known.id) : [];
     const id = same?.id ?? (await writeClaim(this.#memory, claim, retracts));
     if (same === undefined) entries.remember(`claim ${name}`, JSON.stringify({ id, claim }));
     else if (endsClaims !== undefined) await this.#noteRepeat(same);

@@ -77,7 +77,7 @@ function findListener(asker: Asker, timeoutMs: number | undefined): ((asked: Ask
   }
 
   const why = lostAt
-    ? `${lostAt} is older than 0.12.0, and passes no question on`
+    ? `${lostAt} has no client library, and passes no question on`
     : 'no caller has `onQuestion`';
   asker.hint(`\`askUser\` of ${agent.name} returns \`undefined\`, because ${why}.`);
   return undefined;

@@ -95,7 +95,7 @@ export function serveSkills(
     return own?.find((runner) => runner !== undefined && among.includes(runner));
   }
 
-  /** A requester of an earlier release names no skill, so the content decides. */
+  /** A requester without a library may name no skill, so the content decides. */
   async function choose(label: string | undefined, content: unknown): Promise<SkillRunner> {
     const name = label && readLabel(label);
     const labelled = label === undefined ? undefined : await match(label);

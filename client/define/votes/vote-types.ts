@@ -33,7 +33,7 @@ export interface VoteResult<Option extends string = string> {
   readonly silentMachines?: readonly string[];
   /** The number of machines that cast the counted ballots. */
   readonly machineCount: number;
-  /** Set if one machine cast enough ballots to decide the vote, or if an older node took part in BFT consensus. */
+  /** Set if one machine cast enough ballots to decide the vote. */
   readonly warning?: string;
   /** How many malicious machines the vote tolerates. It is 0 if one could decide it, and unless the rule is `byzantine` and four nodes take part. */
   readonly toleratedFaults: number;

@@ -35,7 +35,7 @@ const batch = z.strictObject({
   packet: z.literal('batch'),
   node: f.did,
   envelopes: z.array(envelope).max(limits.batchEnvelopesMax),
-  /** The topic position of each envelope, or null. An invalid one is skipped, since older nodes forward it unchecked. */
+  /** The topic position of each envelope, or null. An invalid one is skipped, so that it cannot spoil the batch. */
   positions: z.unknown().optional(),
   attachments,
 });

@@ -34,7 +34,7 @@ export function findGate(
 
 /**
  * Whether this message opens a vote without invitations, which the gates `invite` and `accept` must then hold themselves.
- * That is a vote without a space, or a further one in a space that a client of 0.12.0 keeps.
+ * That is a vote without a space, or a further one in a space that a node of 0.13.0 keeps.
  */
 export function skipsInvitations(envelope: Envelope, listEntries: ListEntries): boolean {
   if (envelope.type !== 'ballot' || envelope.space === undefined) return false;

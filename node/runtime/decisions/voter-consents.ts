@@ -25,7 +25,7 @@ export interface VoterConsentsComponents {
 
 export type IsOnline = (attachment: Attachment) => boolean;
 
-/** A node of 0.12.0 never answers, so the first vote with each of its agents is delayed by this much. */
+/** A node that does not answer delays the first vote with each of its agents by this much. */
 const answerMs = 500;
 
 /** What a requester sends for a vote in a space. A gate can hold only messages. */

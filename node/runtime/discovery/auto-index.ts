@@ -2,7 +2,7 @@
  * Decides for `index: auto` whether this node keeps the full gossip index, or relies on the DHT alone.
  *
  * Nodes need no agreement. One that finds the mesh too large switches, and then sends its heartbeats directly to its
- * neighbours, which follow. A node that cannot switch, such as one of an earlier release, is recognised by its gossiped
+ * neighbours, which follow. A node that cannot switch is recognised by its gossiped
  * heartbeats, and keeps or brings the others back to gossip.
  */
 import { type Beacon, beaconIntervalMs, leaseIntervals } from '../../../discovery/presence.ts';

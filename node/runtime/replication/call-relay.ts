@@ -15,7 +15,6 @@ export interface RelayedCall {
 export interface RelayAnswer {
   readonly items?: readonly unknown[] | undefined;
   readonly next?: string | undefined;
-  readonly finishMayClaim?: boolean | undefined;
   readonly refusal?: Refusal | undefined;
 }
 
@@ -37,7 +36,6 @@ const answerSchema = z.object({
   id: z.string(),
   items: z.custom<unknown[]>(Array.isArray).optional(),
   next: z.string().optional(),
-  finishMayClaim: z.boolean().optional(),
   refusal: z.object({ code: z.string(), message: z.string(), path: z.string() }).optional(),
 });
 
@@ -125,14 +123,14 @@ export class CallRelay {
   receiveAnswer(line: string): void {
     const answer = readLine(answerSchema, line);
     if (answer === undefined) return this.#core.countIgnored('keepers', 'bad-answer');
-    const { id, items, next, finishMayClaim, refusal } = answer;
+    const { id, items, next, refusal } = answer;
     if (refusal !== undefined) {
       const code = Object.hasOwn(errorTable, refusal.code) ? (refusal.code as ErrorCode) : 'AMP-1005';
       return this.#remove(id)?.onAnswer({ refusal: { ...refusal, code } }, id);
     }
     const pending = this.#remove(id);
     if (pending !== undefined) this.#answeredCount += 1;
-    pending?.onAnswer({ items, next, finishMayClaim }, id);
+    pending?.onAnswer({ items, next }, id);
   }
 
   /** Schedules retries and fails timed-out requests. Returns true if a request is overdue. */

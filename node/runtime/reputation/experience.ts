@@ -27,8 +27,6 @@ export interface Experience {
     readonly agent: Did;
     readonly expectation: Expectation;
     readonly quality: Quality;
-    /** An optimistic estimate, by which requesters of earlier releases choose. */
-    readonly promise: number;
     readonly rankFactor: number;
     readonly roles: readonly Omit<RoleFinding, 'agent'>[];
   }[];

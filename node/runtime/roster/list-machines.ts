@@ -1,4 +1,4 @@
-/** Answers the query `machines`. The gossip index adds what the roster lacks: older nodes, and records for certain agents. */
+/** Answers the query `machines`. The gossip index adds what the roster lacks: nodes without an entry, and records for certain agents. */
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';

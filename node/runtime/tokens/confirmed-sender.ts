@@ -11,9 +11,6 @@ import { limits } from '../../../protocol/limits.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 
-/** Without these, a node of 0.12.0 counts a reply as a refusal. */
-const abilities = { hasOperatorLog: true, hasPeople: true, hasPersonalMachines: true, hasServers: true };
-
 export interface NodeConfirmation {
   /** Whether the node applied the update. */
   readonly follows: boolean;
@@ -73,7 +70,7 @@ export class ConfirmedSender {
     confirm: () => NodeConfirmation,
   ): void {
     if (typeof call === 'string') {
-      return this.send(from, { ...confirm(), ...abilities, answers: call.slice(0, 16) });
+      return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
     }
     if (typeof answers !== 'string') return;
     const open = this.#open.get(answers);

@@ -145,7 +145,7 @@ class SharedEvents:
         try:
             return list(await self._send(did, {"asked": asked}))
         except AmpError as error:
-            # A version without `run_once`, or of an earlier release, handles events without confirming them.
+            # A version without `run_once` handles events without confirming them.
             if error.facts.get("kind") in ("unsupported", "no-skill"):
                 return ["done"] * len(asked)
             raise

@@ -161,7 +161,7 @@ class Bidder:
         return await self._find_allowed(text, among) or nearest
 
     async def route(self, label: str | None, content: Content, text: str) -> Capability:
-        """A requester of an earlier release names no skill, so the content decides."""
+        """A requester without a library may name no skill, so the content decides."""
         if label and (own := await self._find_allowed(label, self.workers)):
             return own
         names = [one.id for one in self.workers if one.typed]

@@ -29,7 +29,7 @@ def read_move_scope(mark: object) -> MoveScope | None:
 
 
 def write_call_id(session: str, number: int, scope: MoveScope | None) -> str:
-    """Leading zeros in the id say that the call may move. Workers of 0.12.0 read it there."""
+    """Leading zeros in the id say that the call may move."""
     mark = {None: "", "any": "0", "instances": "00"}[scope]
     return f"{session}~.{mark}{number}"
 

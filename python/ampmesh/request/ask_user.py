@@ -38,7 +38,7 @@ async def ask_user(
     request = read_request() or HandlerRequest(Origin(), new_id())
     if not request.origin.takes_questions and script is None:
         lost_at = request.origin.lost_at
-        why = f"{lost_at} is older than 0.12.0, and passes no question on" if lost_at else "no caller takes questions"
+        why = f"{lost_at} has no client library, and passes no question on" if lost_at else "no caller takes questions"
         warn_once(f"`ask_user` of {connection.name} returns None, because {why}.")
         return None
 

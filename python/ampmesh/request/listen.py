@@ -18,7 +18,7 @@ SEND_SECONDS = 10
 
 
 def hold_seconds_of(note: Message) -> float:
-    """The time for which a listener holds a question's call. Release 0.12.0 sends no heartbeats, and repeats it."""
+    """The time for which a listener holds a question's call. A sender without heartbeats repeats it."""
     return 1800 if note.get("isHeld") else SEND_SECONDS / 2
 
 

@@ -47,7 +47,7 @@ async def find_pass_fault(connection: Connection, origin: Origin, users_from: Se
     """Why a skill with `users_from` refuses the request. A pass is an ordinary credential, which any node can check."""
     given = origin.user_pass
     if given is None and origin.lost_at is not None:
-        todo = "Upgrade that agent's library to 0.12.0"
+        todo = "Only an agent with a client library passes it on"
         return f"it works only for a `user`, and that cannot pass {origin.lost_at}. {todo}"
     if given is None:
         return "it works only for a `user`, and this request has none"

@@ -166,10 +166,7 @@ export function openChats(
     const erase = (space: string) =>
       moderateSpace(agent, space)
         .erase()
-        .then(
-          ({ unheard }) => (unheard.length > 0 ? 'a node is offline or runs an older release' : undefined),
-          reasonOf,
-        );
+        .then(({ unheard }) => (unheard.length > 0 ? 'a node is offline' : undefined), reasonOf);
     const problem = (await Promise.all(spaces.map(erase))).find((failure) => failure !== undefined);
     const warnings = [
       problem && `Deleted here, but its jobs may remain on other nodes: ${problem}.`,

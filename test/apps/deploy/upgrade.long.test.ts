@@ -1,4 +1,4 @@
-/** A running service of 0.12.0 with a deployment and state is upgraded in place under calls, beside a host that stays at 0.12.0. */
+/** A running service of 0.13.0 with a deployment and state is upgraded in place under calls, beside a host that stays at 0.13.0. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ test('no call fails or runs twice', async () => {
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   });
 
-  unpackRelease('0.12.0', join(folder, 'source'));
+  unpackRelease('0.13.0', join(folder, 'source'));
   const released = build(join(folder, 'source'), 'released');
   const current = build('.', 'current');
   const installed = join(folder, 'installed');

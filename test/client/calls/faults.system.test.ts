@@ -63,10 +63,10 @@ test('at 200 calls a second, a killed replica, a frozen one and a stopped node f
   expect(ends.filter((end) => end === 'ok').length).toBeGreaterThan(ends.length / 2);
 });
 
-test('agents of 0.12.0 and of this release call each other while both nodes are upgraded', async () => {
+test('agents of 0.13.0 and of this release call each other while both nodes are upgraded', async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const command = unpackRelease('0.12.0', join(mesh.folder, 'release'));
+  const command = unpackRelease('0.13.0', join(mesh.folder, 'release'));
   const old = { client: join(dirname(command), '../client.ts') };
   const startOld = async () => mesh.start({ command, port: (await findFreePorts(1))[0]! });
   const near = await startOld();

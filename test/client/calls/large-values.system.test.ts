@@ -137,11 +137,11 @@ describe('two nodes whose file stores hold no such value', () => {
   });
 });
 
-test('large values pass in both directions between this release and a node of 0.12.0', async () => {
+test('large values pass in both directions between this release and a node of 0.13.0', async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
   const nodes = [
-    await mesh.start({ command: unpackRelease('0.12.0', join(mesh.folder, 'release')) }),
+    await mesh.start({ command: unpackRelease('0.13.0', join(mesh.folder, 'release')) }),
     await mesh.start(),
   ];
 

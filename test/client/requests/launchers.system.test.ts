@@ -1,4 +1,4 @@
-/** Users, events and questions on real nodes: with people's tokens, thin agents, the command, and release 0.12.0. */
+/** Users, events and questions on real nodes: with people's tokens, thin agents, the command, and release 0.13.0. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -30,7 +30,7 @@ async function ask(_: string, self: Self, { user, partial }: SkillWork): Promise
 async function startOldRelease() {
   const { mesh } = scene;
   const folder = join(mesh.folder, 'old');
-  const command = unpackRelease('0.12.0', folder);
+  const command = unpackRelease('0.13.0', folder);
   const first = mesh.nodes[0]!;
   const flags = ['--operators', first.did];
   const bootstrap = first.transport.addresses();
@@ -83,7 +83,7 @@ async function request(caller: RunningAgent, name: string, user = 'ada'): Promis
 }
 
 describe.each([
-  { name: 'book', worker: 'a worker at a node of 0.12.0' },
+  { name: 'book', worker: 'a worker at a node of 0.13.0' },
   { name: 'thin', worker: 'a thin worker' },
 ])('$worker', ({ name }) => {
   test('gets the user, shows its text, and asks', async () => {

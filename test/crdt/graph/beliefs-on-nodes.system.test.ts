@@ -1,4 +1,4 @@
-/** A Python and a TypeScript reporter take turns on three real nodes, through an upgrade from 0.12.0 and a `kill -9`. */
+/** A Python and a TypeScript reporter take turns on three real nodes, through an upgrade from 0.13.0 and a `kill -9`. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -11,7 +11,7 @@ import { openSharedVenv } from '../../python/venv.ts';
 
 const mesh = nodesAsProcesses({ isShared: true });
 afterAll(() => mesh.stop());
-const lastRelease = unpackRelease('0.12.0', join(mesh.folder, 'release'));
+const lastRelease = unpackRelease('0.13.0', join(mesh.folder, 'release'));
 const patience = { timeout: 60_000, interval: 100 };
 
 async function start(definition: AgentDefinition, places: readonly number[], errors: unknown[]) {

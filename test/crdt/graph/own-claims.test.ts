@@ -19,6 +19,7 @@ interface StoredClaim {
 interface NodeRequest {
   readonly type: string;
   readonly entity: string;
+  readonly retracts?: readonly string[];
   readonly claim: { readonly id: string; readonly value: unknown };
   readonly filter: { readonly ids?: readonly string[]; readonly after?: string };
 }
@@ -30,7 +31,7 @@ function openAgent(claims: StoredClaim[] = []) {
   const node = { claims, writes: [] as string[], refusals: new Map<string, AmpError>() };
   const events = new EventEmitter();
 
-  async function askNode({ type, entity, claim, filter }: NodeRequest) {
+  async function askNode({ type, entity, claim, filter, retracts = [] }: NodeRequest) {
     if (type === 'query') {
       const start = node.claims.findIndex(({ id }) => id === filter.after) + 1;
       const found = node.claims.slice(start).filter(({ id }) => filter.ids?.includes(id) ?? true);
@@ -44,6 +45,11 @@ function openAgent(claims: StoredClaim[] = []) {
     node.writes.push(`${type} ${value}`);
     if (type === 'retract') node.claims = node.claims.filter(({ id }) => id !== entity);
     else node.claims = [...node.claims, { id: `ada/${claim.id}`, author: 'ada', body: claim }];
+
+    for (const { id, body } of node.claims) {
+      if (retracts.includes(id)) node.writes.push(`retract ${body.value}`);
+    }
+    node.claims = node.claims.filter(({ id }) => !retracts.includes(id));
     return { items: [{ entity: entity ?? `ada/${claim.id}` }] };
   }
 
@@ -66,12 +72,12 @@ function openAgent(claims: StoredClaim[] = []) {
   return { agent, node, own, state, moveTo };
 }
 
-test('a node with the feature `retracts` gets one write for a new value', async () => {
+test('a new value and the retraction of the old one are one request', async () => {
   const { agent, node, state } = openAgent([{ id: 'ada/1', author: 'ada', body: { value: 'shut' } }]);
-  const askNode = vi.spyOn(Object.assign(agent, { nodeFeatures: ['retracts'] }), 'askNode');
+  const askNode = vi.spyOn(agent, 'askNode');
   await state('open');
 
-  expect(node.writes).toEqual(['claim open']);
+  expect(node.writes).toEqual(['claim open', 'retract shut']);
   expect(askNode.mock.lastCall).toMatchObject([{ type: 'claim', retracts: ['ada/1'] }]);
 });
 
@@ -144,9 +150,10 @@ test.each([
   async (code, status) => {
     const { node, state } = openAgent();
     await state('open');
-    node.refusals.set('retract open', new AmpError(code, 'It is refused.'));
+    node.claims.push({ id: 'ada/2', author: 'ada', body: { value: 'ajar' } });
+    node.refusals.set('retract ajar', new AmpError(code, 'It is refused.'));
 
-    const [second] = await Promise.allSettled([state('shut'), state('locked')]);
+    const [second] = await Promise.allSettled([state('open'), state('locked')]);
     expect(second.status).toBe(status);
     expect(node.writes).toContain('claim locked');
   },

@@ -11,7 +11,7 @@ import { importRelease } from './import-release.ts';
 import { allowJumps } from './jumping-clock.ts';
 import { repeat } from './writes.ts';
 
-const lastRelease = await importRelease('0.12.0');
+const lastRelease = await importRelease('0.13.0');
 const listDropped = (mesh: AgingMesh, node: number) => mesh.peer(node).memory.upkeep.dropped.list();
 
 function play(scene: (mesh: AgingMesh) => Promise<void>, init: Partial<AgingMeshInit> = {}) {

@@ -75,7 +75,7 @@ test.each(seeds.flatMap((seed) => tried.map((profile) => ({ profile, seed }))))(
   },
 );
 
-const lastRelease = await importRelease('0.12.0');
+const lastRelease = await importRelease('0.13.0');
 const movingSeeds = seedCount > 4 ? seeds : seeds.slice(0, 2);
 
 test.each(movingSeeds.flatMap((seed) => movingProfiles.map((profile) => ({ profile, seed }))))(

@@ -56,8 +56,8 @@ describe('topics', () => {
     },
   );
 
-  test('a node of 0.12.0 sends and receives without a gap', async () => {
-    await mesh.start({ command: unpackRelease('0.12.0', join(mesh.folder, 'old')) });
+  test('a node of 0.13.0 sends and receives without a gap', async () => {
+    await mesh.start({ command: unpackRelease('0.13.0', join(mesh.folder, 'old')) });
     const writers = [await mesh.attach(0, 'new'), await mesh.attach(2, 'old')];
     const counts = [await subscribe(2, 'mixed', writers[0]!), await subscribe(1, 'mixed', writers[1]!)];
     for (const writer of writers) for (const _ of range(50)) await openTopic(writer, 'mixed').publish('a');

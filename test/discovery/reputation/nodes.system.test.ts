@@ -1,4 +1,4 @@
-/** Checks and ratings on a real node, beside a real node of 0.12.0. */
+/** Checks and ratings on a real node, beside a real node of 0.13.0. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -42,7 +42,7 @@ async function listWinners(by: today.RunningAgent, skill: string): Promise<reado
 }
 
 beforeAll(async () => {
-  await mesh.start({ command: unpackRelease('0.12.0', join(mesh.folder, 'old')) });
+  await mesh.start({ command: unpackRelease('0.13.0', join(mesh.folder, 'old')) });
   await mesh.start();
   released = await import(join(mesh.folder, 'old/client.ts'));
 
@@ -59,7 +59,7 @@ afterAll(async () => {
   await mesh.stop();
 });
 
-test('checks and ratings change the awards among workers of 0.12.0', async () => {
+test('checks and ratings change the awards among workers of 0.13.0', async () => {
   for (let round = 0; round < 20; round++) {
     await rater.formCoalition({ ...order('draft'), check: isTerse, attempts: 9 });
     const team = await rater.formCoalition(order('title'));

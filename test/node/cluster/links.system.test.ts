@@ -15,7 +15,7 @@ import {
 import { askForCloser } from '../../../node/adapters/libp2p-patches/kad-routing.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
-import { baselineFeature } from '../../../protocol/connections/releases.ts';
+import { releaseFeature } from '../../../protocol/connections/releases.ts';
 import type { Clock, TransportEvent } from '../../../protocol/ports.ts';
 import { createSimDisk } from '../../../sim/shell/index.ts';
 import { until } from '../../harness/nodes.ts';
@@ -335,7 +335,7 @@ test('a full node frees a connection for a newcomer', async () => {
 });
 
 test('a neighbour that is connected and takes no gossip is named', async () => {
-  const a = await run({ card: { name: 'deaf', release: '0.13.0', features: [baselineFeature] } });
+  const a = await run({ card: { name: 'deaf', release: '0.13.0', features: [releaseFeature] } });
   await a.libp2p.unhandle(a.libp2p.getProtocols().filter((name) => name.includes('meshsub')));
   const b = await run({ bootstrap: a.addresses() }, 15);
   await until(() => /"deaf" .* is connected, but broadcasts do not get through/.test(b.said()));

@@ -26,7 +26,7 @@ beforeAll(async () => {
     voters[0]!.agent,
     voters.map(({ agent }) => agent),
   );
-  unpackRelease('0.12.0', join(mesh.folder, 'release'));
+  unpackRelease('0.13.0', join(mesh.folder, 'release'));
 });
 
 afterAll(async () => {

@@ -103,7 +103,7 @@ test.for<[object, object, object]>([
   [{ extendsUntil: 1_000 }, {}, {}],
   [{ tieBreak: undefined }, {}, { tieBreakEndsAt: 13_000 }],
   [{ space: undefined }, {}, { isDirect: true }],
-  [{ keepSpace: true }, { invitedCount: 1, absentWeight: 1 }, { isSpaceKept: true }],
+  [{ keepSpace: true }, { invitedCount: 1, absentWeight: 1 }, {}],
 ])('the request %j with %j sets the terms %j', ([asked, facts, expected]) => {
   const terms = writeTerms(
     partial({ space: 's', deadlineAt: 1_000, tieBreak: true, ...asked }),

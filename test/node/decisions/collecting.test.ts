@@ -1,9 +1,20 @@
 /** How nodes open a vote, collect its ballots and keep its outcome. */
 import { expect, test } from 'vitest';
 import { createDecisionStore } from '../../../node/runtime/decisions/decision-store.ts';
-import { closeDecision, keptSpaceMs } from '../../../protocol/decisions/index.ts';
+import { closeDecision } from '../../../protocol/decisions/index.ts';
 import { partial } from '../../harness/partial.ts';
 import { decision, dids, keys, openVote, otherId, space, VoteNodes } from './vote-nodes.ts';
+
+/** Resumes the vote as one in a kept space, which release 0.13.0 has stored. Its voters got no invitations. */
+function markAsKept(nodes: VoteNodes): VoteNodes {
+  for (const rows of nodes.rows[0]!.buckets.values()) {
+    for (const [key, row] of rows) {
+      rows.set(key, String(row).replace('\\"ballotsCloseAt', '\\"isSpaceKept\\":true,$&'));
+    }
+  }
+  nodes.restart(0);
+  return nodes;
+}
 
 test.for<[string, object, number, string]>([
   ['with an unknown rule', { rule: 'dice' }, 0, 'AMP-1857'],
@@ -12,7 +23,6 @@ test.for<[string, object, number, string]>([
   ['among strangers', { voters: dids }, 0, 'AMP-1857'],
   ['of a stranger', {}, 4, 'AMP-1401'],
   ['to which a mere member invites', { invited: [] }, 1, 'AMP-1401'],
-  ['whose space a mere member keeps', { keepSpace: true }, 1, 'AMP-1401'],
 ])('a vote %s is refused', ([, asked, at, code]) => {
   expect(new VoteNodes().ask(asked, at)).toBe(code);
 });
@@ -136,7 +146,7 @@ test.for<[string, 'suspect' | 'lost', number[], string]>([
 ])(
   'a kept space gives a silent machine 3 s, and more only while it may return: %s',
   ([, verdict, cut, expected]) => {
-    const nodes = openVote('aa', { rule: 'unanimity', keepSpace: true });
+    const nodes = markAsKept(openVote('aa', { rule: 'unanimity' }));
     nodes.verdicts.set(2, verdict);
     for (const at of cut) nodes.cut.add(at);
     expect(nodes.resultsAround(3_000)).toEqual(['open', expected]);
@@ -145,9 +155,9 @@ test.for<[string, 'suspect' | 'lost', number[], string]>([
 
 test.for([true, false])(
   'a machine that is lost after it got the question is awaited (kept space: %s)',
-  (keepSpace) => {
-    const nodes = openVote('aa', { rule: 'unanimity', keepSpace });
-    if (keepSpace) nodes.liveness.silentMsOf.mockReturnValue(0);
+  (isKept) => {
+    const nodes = openVote('aa', { rule: 'unanimity' });
+    if (isKept) markAsKept(nodes).liveness.silentMsOf.mockReturnValue(0);
     nodes.runUntil(1_000).verdicts.set(2, 'lost');
     expect(nodes.resultsAround(10_500)).toEqual(['open', 'missed']);
   },
@@ -223,22 +233,3 @@ test('beyond 1,000 votes, a node forgets the oldest that has ended', () => {
   }
   expect(['0', '1', '2'].filter((id) => store.get(id))).toEqual(['0', '2']);
 });
-
-test.for<[boolean, boolean, number]>([
-  [true, false, 1],
-  [true, true, 0],
-  [false, false, 0],
-])(
-  'only a kept space without an open vote is dissolved, also after a restart (kept: %s, open: %s)',
-  ([keepSpace, isInUse, count]) => {
-    const nodes = openVote('aaa', { keepSpace });
-    const dissolutions = () => nodes.posted.filter(({ type }) => type === 'dissolve');
-    nodes.restart(0);
-    nodes.runUntil(keptSpaceMs - 1);
-    if (isInUse) nodes.ask({ decision: otherId, deadlineAt: 1e6 });
-    expect(dissolutions()).toEqual([]);
-
-    nodes.runUntil(keptSpaceMs);
-    expect(dissolutions()).toHaveLength(count);
-  },
-);

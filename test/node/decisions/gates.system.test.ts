@@ -4,7 +4,7 @@ import { attachPartRule, type RequestRow } from '../../../protocol/privacy/index
 import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../../harness/nodes.ts';
 import { importClient } from '../../package/unpack-release.ts';
 
-const clients = { current, '0.12.0': await importClient('0.12.0') };
+const clients = { current, '0.13.0': await importClient('0.13.0') };
 const options = ['yes', 'no'];
 
 async function startMesh(gates: readonly (readonly string[])[]) {
@@ -38,10 +38,10 @@ async function startAgent(
 
 test.for([
   ['invite', 0, 'current'],
-  ['invite', 0, '0.12.0'],
+  ['invite', 0, '0.13.0'],
   ['accept', 1, 'current'],
-  ['accept', 1, '0.12.0'],
-  ['ballot', 0, '0.12.0'],
+  ['accept', 1, '0.13.0'],
+  ['ballot', 0, '0.13.0'],
 ] as const)('the gate %s of node %i holds 20 of 20 votes of a %s client', async ([gate, at, release]) => {
   const mesh = await startMesh([0, 1].map((place) => (place === at ? [gate] : [])));
   const { self: chair } = await startAgent(clients[release], mesh, 0, 'chair');
@@ -64,16 +64,14 @@ test.for([
   }
 
   for (let count = 0; count < 19; count++) expect(await vote('approve', 60_000)).toBe('yes');
-  // A client of 0.12.0 sends no invitations for a repeated vote.
-  const withoutInvitation = gate === 'accept' ? 'undecided' : 'AMP-1860';
-  expect(await vote('deny', 3_000)).toBe(release === 'current' ? 'AMP-1857' : withoutInvitation);
+  expect(await vote('deny', 3_000)).toBe(gate === 'ballot' ? 'AMP-1860' : 'AMP-1857');
   expect(approvals.list()).toHaveLength(20);
 });
 
 test.for([
   ['current', 0],
   ['current', 1],
-  ['0.12.0', 1],
+  ['0.13.0', 1],
 ] as const)(
   '`--daily 6` allows six votes of a %s client, with the voter on node %i',
   async ([release, at]) => {

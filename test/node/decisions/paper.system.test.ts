@@ -99,7 +99,7 @@ test('a vote equals a count on paper of the ballots that were cast in time', asy
   if (isLong) console.log(ends);
 });
 
-const createOlderPeer = await importPeer('0.12.0');
+const createOlderPeer = await importPeer('0.13.0');
 
 /** Holds a scene's votes without replicas and lost machines, but with one of these troubles on one node. */
 function holdInTrouble(trouble: 'an older node' | 'a gate' | 'a restart', drawn: Scene) {

@@ -1,5 +1,5 @@
 /**
- * Five services with nginx logs, one of release 0.12.0 and one with a Python agent. One is frozen in mid-work, and later
+ * Five services with nginx logs, one of release 0.13.0 and one with a Python agent. One is frozen in mid-work, and later
  * killed. With `npx vitest run`, `AMPMESH_TEST_COMMAND` can name an installed package's command.
  */
 import { spawnSync } from 'node:child_process';
@@ -62,7 +62,7 @@ test('work goes on when one of five real machines freezes or dies', { timeout: 1
     ServiceMachine,
     ServiceMachine,
   ];
-  older.command = unpackRelease('0.12.0', join(folder, 'release'));
+  older.command = unpackRelease('0.13.0', join(folder, 'release'));
   onTestFinished(
     async () => void (await Promise.all(machines.map((machine) => machine.try('down')))),
     120_000,

@@ -54,10 +54,10 @@ async function post({ httpUrl, token }: NodeProcess, path: string, body?: object
   ).json();
 }
 
-test(`a worker with 30 skills can be called after each of ${startCount} starts, beside nodes of 0.12.0`, async () => {
+test(`a worker with 30 skills can be called after each of ${startCount} starts, beside nodes of 0.13.0`, async () => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
-  const command = unpackRelease('0.12.0', join(mesh.folder, 'release'));
+  const command = unpackRelease('0.13.0', join(mesh.folder, 'release'));
   const own = await mesh.start();
   const older = await mesh.start({ command });
   const cutOff = await mesh.start({ command });

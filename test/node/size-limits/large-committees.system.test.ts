@@ -11,11 +11,11 @@ import { drawScene } from '../decisions/draw-vote.ts';
 import { pause } from '../liveness/scene.ts';
 import { onLargeMesh, range } from './large-mesh.ts';
 
-const previous = await importPeer('0.12.0');
+const previous = await importPeer('0.13.0');
 const seeds = range(isLong ? 3 : 1, (at) => readFirstSeed(1) + at);
 const meshes = (isLong ? [4, 10, 31] : [4, 10]).flatMap((nodes) => [
   { nodes, releases: 'one release', createOdd: undefined },
-  { nodes, releases: 'half on 0.12.0', createOdd: previous },
+  { nodes, releases: 'half on 0.13.0', createOdd: previous },
 ]);
 
 function withoutValue(message: ConsensusMessage): ConsensusMessage {

@@ -1,4 +1,4 @@
-/** A mesh that release 0.12.0 has set up with its defaults upgrades one machine at a time, and is then tightened. */
+/** A mesh that release 0.12.0 has set up with its defaults is stopped, upgraded and then tightened. */
 import { hash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -108,11 +108,12 @@ test('while the earlier service runs, no part is added and nothing is tightened'
 });
 
 test('the upgrade loses nothing and locks nobody out', { timeout: 900_000 }, async () => {
+  for (const machine of [laptop, server]) await machine.run('down');
   for (const machine of [office, server, laptop]) {
     machine.command = bin;
     await machine.run('up', '--detach');
-    await laptop.untilOutput(/28 days/, 'search', 'days of leave');
   }
+  await laptop.untilOutput(/28 days/, 'search', 'days of leave');
 
   await laptop.untilOutput(/70000/, 'search', 'What does Bob earn?');
   await server.untilOutput(/48000/, 'search', 'settlement');

@@ -24,7 +24,7 @@ export async function sendNoteRequest(
 ): Promise<OwnerReply | string> {
   // The schema of a request demands `text` and `limit`.
   const reply = await askOwner(agent, owner as Did, { text: '', limit: 1, ...request }, { timeoutMs });
-  return typeof reply === 'string' || reply.isRefused || reply.notes ? reply : 'it runs an earlier release';
+  return typeof reply === 'string' || reply.isRefused || reply.notes ? reply : 'its reply has no notes';
 }
 
 /** Sends each owner its request. An owner that refuses this person counts as absent. */

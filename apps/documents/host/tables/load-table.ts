@@ -152,7 +152,7 @@ async function describeRepeats(
   return [];
 }
 
-/** SQL's names ignore case. Columns without a name are numbered as in earlier releases. */
+/** SQL's names ignore case. Columns without a name are numbered. */
 export function nameColumns({ columns, isSheet, hasHeader }: OpenTable): readonly string[] {
   const taken = new Set<string>();
   return columns.map(({ column, at }) => {

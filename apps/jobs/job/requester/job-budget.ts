@@ -41,7 +41,7 @@ export interface JobBudget {
   recount(space: Space, before: JobSpending['by']): Promise<void>;
 }
 
-/** Timeout for a recount, because members that are gone or run an older release never report their totals. */
+/** Timeout for a recount, because members that are gone never report their totals. */
 const recountMs = 5_000;
 const microsPerUnit = 1_000_000;
 /** A grant with no report for this long (ms) is presumed lost with its holder. Longer than one call takes. */

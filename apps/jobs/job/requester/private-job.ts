@@ -173,7 +173,7 @@ async function admitBidders(
   const models = used.filter((model) => findFault(model) === undefined);
   function faultOf(offer: JobOffer): string | undefined {
     const reader = toReader(offer);
-    if (reader === undefined) return 'runs an earlier release, or on a node of one';
+    if (reader === undefined) return 'does not say who can read its work';
     const fault = findFault(reader);
     if (fault !== undefined || !offer.bid!.isSharedOnly || listUsedModels(offer, models).length > 0) {
       return fault;

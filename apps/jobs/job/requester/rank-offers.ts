@@ -146,7 +146,7 @@ function partOf({ agent, provides, suffices }: Rival): string {
   return provides.length === 0 ? agent : JSON.stringify(provides.map(({ id }) => id).sort());
 }
 
-/** If the node fails, or runs an earlier release, the default rules choose without any record. */
+/** If the node fails, the default rules choose without any record. */
 async function askNode(
   agent: Pick<Agent, 'query'>,
   init: Pick<AskInit, 'query' | 'conversation' | 'options' | 'each' | 'onProblem'>,

@@ -243,7 +243,7 @@ export function replanForm(
   };
 }
 
-/** The action is `answer`, because members of earlier releases know no other. A tool that was not shown is searched for. */
+/** Calls are steps of the action `answer`. A tool that was not shown is searched for. */
 function planCalls(
   chosen: readonly { readonly task: string; readonly tool?: string | null | undefined }[],
   { skills = [] }: PlanFacts,

@@ -113,7 +113,7 @@ export async function awardSubtask(member: Member, order: Order, signal: AbortSi
   // An earlier lead may have awarded it.
   await untilSpace(member, signal, () => findResult(member, id) !== undefined || !isRunning());
   const hasEdition = teamOf(member).bids.some(({ agent, edition }) => agent === order.task.agent && edition);
-  // A member of an earlier release, whose bid has no edition, starts only on a contract.
+  // A member without a library, whose bid has no edition, starts only on a contract.
   const award = order.kind === 'vote' && hasEdition ? askVoter : contract;
   if (findResult(member, id) === undefined) await award(member, order, signal);
   const late = AbortSignal.any([signal, AbortSignal.timeout(leaseMs)]);

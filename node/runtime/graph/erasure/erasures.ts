@@ -1,6 +1,6 @@
 /**
  * Applies erasures and expiry times. An erasure is an entry in the log of the commons, whatever the claim's space. So
- * it reaches every node, also through older nodes, after a time offline, and after the space has ended.
+ * it reaches every node, also after a time offline, and after the space has ended.
  */
 import * as z from 'zod';
 import type { Edit, EntryChange } from '../../../../crdt/index.ts';

@@ -26,7 +26,7 @@ import { erasurePrefix } from './erasures.ts';
 type Entry = Pick<EntryChange, 'author' | 'key' | 'value'>;
 
 const commons = 'commons' as SpaceId;
-/** Earlier releases find no erasure in these entries, and only pass them on. */
+/** The keys of the entries that hold the copies. */
 const copyPrefix = `${erasurePrefix}forked/`;
 /** With the record that lets the frame's key sign, because a new node may get no other frame of that key. */
 const copySchema = z.object({ frame: z.unknown(), voucher: attachmentSchema.optional() });

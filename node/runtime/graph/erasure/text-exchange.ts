@@ -1,5 +1,5 @@
 /**
- * Fetches the sealed texts that did not come with their frames, as happens when an older node relays them. It also
+ * Fetches the sealed texts that did not come with their frames. It also
  * tells the agents that hold a copy which claims are erased.
  */
 import { type MemoryBody, namesPerPacketMax } from '../../../../crdt/exchange/index.ts';

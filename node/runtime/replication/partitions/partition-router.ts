@@ -169,7 +169,7 @@ export class PartitionRouter {
   }
 }
 
-export function withoutPartitions(said: NonNullable<RoutedCall['message']['with']>) {
+function withoutPartitions(said: NonNullable<RoutedCall['message']['with']>) {
   const { partitions: _, ...rest } = said;
   return rest;
 }

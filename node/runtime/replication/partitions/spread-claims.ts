@@ -50,7 +50,7 @@ export class SpreadClaims {
     const leave = this.dealer.enter(waiter);
     try {
       const earlier = this.#isKnown(call) ? [] : await this.#findEarlier(call);
-      if (earlier.length > 0 || terms.count === 0) return { items: earlier, finishMayClaim: true };
+      if (earlier.length > 0 || terms.count === 0) return { items: earlier };
       for (let triesLeft = this.#links.logs.length; !waiter.isReplaced && !call.isGone;) {
         if (this.#links.isClosed) return moved;
         const isLate = clock.nowMs() >= waiter.untilMs;
@@ -61,7 +61,7 @@ export class SpreadClaims {
         if (chosen === undefined) await this.dealer.wait(waiter);
         else chosen.noteEmpty();
       }
-      return { items: [], finishMayClaim: true };
+      return { items: [] };
     } finally {
       leave();
     }
@@ -113,7 +113,7 @@ export class SpreadClaims {
         if (this.#places.has(id) && !claimed.some((claim) => claim.id === id)) this.#places.delete(id);
       }
     }
-    return { items: [...reports, ...claimed], ...(claim !== undefined && { finishMayClaim: true }) };
+    return { items: [...reports, ...claimed] };
   }
 
   /** A partition calls a task lost if it does not know it, so these reports go to the other partitions too. */

@@ -188,7 +188,7 @@ class MailLink:
     def __init__(self, auction: Auction, worker: Replica) -> None:
         self.worker = worker
         self._auction = auction
-        # An older agent cannot report that it is thinking, so it gets the deadline as it stands.
+        # An agent without a library cannot report that it is thinking, so it gets the deadline as it stands.
         self._may_think = worker.takes_only_tasks or THINKING_MARK in worker.record.get("guarantees", [])
         self._is_full = False
         self._bid_at = math.inf

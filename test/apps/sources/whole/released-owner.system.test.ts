@@ -1,4 +1,4 @@
-/** Release 0.12.0 has DuckDB 1.5, so its machines print and parse SQL differently. */
+/** Machines of two releases must print and parse SQL alike. */
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { unpackRelease } from '../../../package/unpack-release.ts';
@@ -17,10 +17,10 @@ const statements = [
   "SELECT date_trunc('hour', time), count(*) FROM requests WHERE time > TIMESTAMP '2026-03-09' + INTERVAL 1 HOUR GROUP BY ALL",
 ];
 
-test('among machines of 0.12.0 and of this release, a statement equals one database at both', async () => {
+test('among machines of 0.13.0 and of this release, a statement equals one database at both', async () => {
   const folder = makeFolder();
   const machines = createMachines(folder);
-  const released = unpackRelease('0.12.0', join(folder, 'release'));
+  const released = unpackRelease('0.13.0', join(folder, 'release'));
   for (const name of ['office', 'web1']) machines.get(name)!.command = released;
   for (const machine of machines.values()) onTestFinished(async () => void (await machine.try('down')));
 
