@@ -4,6 +4,7 @@ import {
   checkOptions,
   fetchRunUsage,
   isPassing,
+  openUntypedCaller,
   QueueLink,
   type SkillContract,
   sleep,
@@ -17,8 +18,9 @@ import { nothingSpent } from '../../protocol/models/thinking.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import { type BatchComparison, compareBatches } from '../batches/compare-batches.ts';
 import { type BatchInput, type ListInputsInit, listInputs } from '../batches/read-batch.ts';
+import type { EarlierBatch } from '../batches/reuse-results.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
-import { openFlows } from '../workflows/index.ts';
+import { openFlows } from '../workflows/open-flows.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
 import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
 
@@ -54,6 +56,8 @@ export interface Runs {
   results(batch: string, init?: ListInputsInit): AsyncIterable<BatchInput>;
   /** @internal The stored reply of a durable call, once it has ended. */
   readReply(call: string): Promise<string>;
+  /** @internal */
+  findSkill(name: string): Promise<SkillContract>;
   compare(first: string, second: string): Promise<BatchComparison>;
   /** A batch keeps its results, a workflow and a durable call undo their steps, and a schedule is removed. Resolves with the run as it was. */
   cancel(run: string): Promise<RunSummary>;
@@ -78,6 +82,16 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
   async function* results(batch: string, terms?: ListInputsInit): AsyncGenerator<BatchInput> {
     const { id } = await finder.show(batch, ['batch']);
     yield* listInputs(agent, link, await agent.queue(flowsQueue, init).show(id), terms);
+  }
+
+  async function findEarlier(said: string): Promise<EarlierBatch> {
+    const { id, batch } = (await finder.show(said, ['batch'])) as RunShown & { kind: 'batch' };
+    return {
+      id,
+      skill: batch.skill,
+      environment: batch.environment,
+      results: results(id, { states: ['done'] }),
+    };
   }
 
   /** The run goes on while the keepers elect a leader, or the node restarts. */
@@ -138,6 +152,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
         typeof skill === 'string' || isContract(skill) ? skill : skill.name,
         inputs,
         terms,
+        findEarlier,
       ),
     list: finder.list,
     show: finder.show,
@@ -148,6 +163,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
       const run = await finder.show(said, ['call']);
       return (await queueOf(run).result(run.id)) as string;
     },
+    findSkill: (name) => openUntypedCaller(agent, { hint: () => undefined }).find(name),
     compare: (first, second) => compareBatches(results(first), results(second)),
 
     async cancel(said) {

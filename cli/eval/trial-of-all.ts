@@ -1,5 +1,4 @@
 /** `ampmesh trial --cases FILE` without names: scores every agent that bids, by subject. */
-import type { EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
@@ -8,11 +7,9 @@ import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeVerdict, verdictCasesMin } from '../../protocol/selection/index.ts';
 import { type AgentFlags, asAgent, findMembers } from '../connect/as-agent.ts';
 import { openLearnedRows } from '../labels/learned-rows.ts';
-import { readLabelCases } from '../labels/read-corrections.ts';
 import { isTableName } from '../labels/read-rows.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { json, note, print, table } from '../terminal/screen.ts';
-import { readCases } from './cases.ts';
 import { judgeTrialVote, type TriedCase } from './trial-verdict.ts';
 import { type AgentScore, tryAgents } from './try-agents.ts';
 

@@ -18,8 +18,9 @@ import { exitCodes } from '../terminal/exit.ts';
 import { block, command, json, note, print, progress, table } from '../terminal/screen.ts';
 import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
 import { printRun, printSteps, withRuns } from './explain-run.ts';
-import { checkOutFile, concludeBatch, followBatch, type ShownBatch, writeResults } from './follow-batch.ts';
+import { concludeBatch, deliverResults, followBatch, loadDatasets, type ShownBatch } from './follow-batch.ts';
 import { printComparison, printInput } from './show-batch.ts';
+import type { ScoreFlags } from './show-scores.ts';
 
 interface RunFlags extends PersonFlags, Readonly<Partial<Record<'out' | 'input' | 'budget', string>>> {
   readonly full?: boolean;
@@ -44,7 +45,7 @@ function withRun(
 ) {
   return withRuns(flags, async (runs, agent, init) => {
     const run = await runs.show(said, kinds);
-    if (run.kind === 'batch' && flags.out !== undefined) checkOutFile(flags.out);
+    if (run.kind === 'batch' && flags.out !== undefined) (await loadDatasets()).checkResultsFile(flags.out);
     await act(run, { runs, agent, init, flags });
   });
 }
@@ -74,10 +75,25 @@ export async function listRuns(flags: RunFlags): Promise<void> {
   });
 }
 
-export function showRun(said: string, other: string | undefined, flags: RunFlags): Promise<void> {
+export async function showRun(
+  [said = '', ...others]: readonly string[],
+  flags: RunFlags & ScoreFlags,
+): Promise<void> {
+  const { expect, judge, verdicts, min, field, by, budget } = flags;
   const number = readWhole('--input', flags.input);
-  if (number !== undefined && other !== undefined) throw new AmpError('AMP-1502', '--input takes one batch.');
+  const isScored = (expect ?? judge ?? verdicts) !== undefined;
+  const refuse = (what: string) => new AmpError('AMP-1502', what);
+  if (number !== undefined && others.length > 0) throw refuse('--input takes one batch.');
+  if (budget !== undefined && judge === undefined) throw refuse('--budget needs --judge.');
+  if (!isScored && (min ?? field ?? by ?? others[1]) !== undefined) {
+    throw refuse('--min, --field, --by and a third batch need --expect or --judge.');
+  }
 
+  if (isScored) {
+    const { showScores } = await import('./show-scores.ts');
+    return withRuns(flags, (runs) => showScores(runs, [said, ...others], flags));
+  }
+  const [other] = others;
   return withRun(
     said,
     flags,
@@ -134,7 +150,7 @@ async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opene
   if (kind === 'call') return followCall(id, opened);
 
   await followBatch(runs, id, async () => {
-    if (flags.out !== undefined) await writeResults(runs.results(id), flags.out);
+    if (flags.out !== undefined) await deliverResults(runs.results(id), flags.out);
     if (flags.json === true) print(json(await runs.show(id, ['batch'])));
   });
 }
@@ -159,7 +175,7 @@ export function printResult(said: string, flags: RunFlags): Promise<void> {
     }
     if (run.kind !== 'batch') return follow(run, opened);
 
-    await writeResults(
+    await deliverResults(
       runs.results(run.id, { states: flags.failed ? ['failed', 'unknown'] : undefined }),
       flags.out,
     );

@@ -1,6 +1,7 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
 
-import { payerFeature } from '../calls/index.ts';
+import { payerFeature, termsFeature } from '../calls/index.ts';
+import { itemListsFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
 import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
@@ -33,8 +34,10 @@ export const listFeatures = (embedder = 'builtin') => [
   ...documented,
   ...safeguards,
   directVotesFeature,
+  itemListsFeature,
   payerFeature,
   retractsFeature,
+  termsFeature,
   releaseFeature,
   `${embedderFeature}${embedder}`,
 ];

@@ -71,7 +71,8 @@ const descriptions: Descriptions = {
     'A list of MCP servers and other agents whose [tools](../agents.md#tools-mcp) this agent uses. You can also give the path of an `.mcp.json` file.',
   sharedTools:
     'If `false`, the agent does not use the [tools that the mesh shares](../sharing.md) with everybody.',
-  'tools.mcp': 'The URL of an MCP server, or the command that starts the server.',
+  'tools.mcp':
+    'The URL of an MCP server, or the command that starts the server. Quotation marks group its words, and a backslash escapes only those.',
   'tools.agent':
     'The name or id (DID) of another agent that shares its tools. Use this field instead of `tools.mcp`.',
   'tools.key':
@@ -122,7 +123,7 @@ const descriptions: Descriptions = {
   'budget.calls': 'Maximum number of LLM calls.',
   'budget.tokens': 'Maximum number of LLM tokens.',
   'budget.cost':
-    'Maximum cost of LLM calls and tool calls. A model or tool without a `price` counts as free, unless the mesh or the built-in catalogue of hosted models has a price for it.',
+    'Maximum cost of LLM calls and tool calls. A hosted model needs a `price`, unless the mesh or the built-in catalogue has one. A local model or a tool without one counts as free.',
   'budget.per':
     'When the budget resets: `day` (at midnight UTC), `job` (for each job or task) or `ever` (never). The default is `day`.',
   'budget.callsAtOnce': 'Maximum number of LLM calls that the agent makes at the same time.',

@@ -30,6 +30,7 @@ import {
   packetFaultCases,
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
+import { type ModelServerGroup, modelServersField } from '../services/scenario-services.ts';
 import {
   checkSteps,
   countFirstAgents,
@@ -69,6 +70,7 @@ export type PeersScenario = TeamScenario &
     readonly population?: Population;
     readonly topology?: TopologySettings;
     readonly languageModels?: Readonly<Record<string, SimModelSettings>>;
+    readonly modelServers?: readonly ModelServerGroup[];
     readonly answers?: string;
     readonly workload?: Partial<WorkloadSettings>;
     readonly phases: { readonly bootMs: number; readonly runMs: number; readonly settleMs: number };
@@ -99,11 +101,11 @@ export const knownPaths = [
 export const peersKeys: Readonly<Record<string, Field>> = {
   peers: {
     ...optional(integer(1, 1_000_000)),
-    note: 'the number of nodes, with one agent each; required unless the topology is an edge list',
+    note: 'the number of nodes, each with one agent of a `behaviour`; an edge list or `kinds` can give it instead',
   },
   mode: {
     ...optional({ type: 'text', oneOf: ['full', 'light', 'stepped'] }),
-    note: '`full` runs the real node runtime; `light` runs a behaviour without nodes, for large swarms; `stepped` runs a stepped model without delays',
+    note: '`full`, the default, runs the real node runtime; `light` runs a behaviour without nodes, for large swarms; `stepped` runs a stepped model without delays, and is its default',
   },
   until: {
     ...optional({
@@ -116,7 +118,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
         },
       ],
     }),
-    note: 'a condition that ends the run early: a name that the observer passes to `timeUntil`, or a bound such as `{ metric: reached, atLeast: 100 }`',
+    note: 'a condition that ends the run early: `finishedMs` for the end of every `onStart`, a name that the observer passes to `timeUntil`, or a bound such as `{ metric: reached, atLeast: 100 }`, which adds the metric `untilMs`',
   },
   network: networkField,
   connections: {
@@ -140,7 +142,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   },
   program: {
     ...optional(text),
-    note: 'instead of a behaviour: a file whose default export starts ordinary agents of `ampmesh/client`',
+    note: 'instead of a behaviour: a TypeScript or Python file of defined agents, which are spread over the nodes',
   },
   ...teamKeys,
   ...rulesKeys,
@@ -152,6 +154,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     ...optional(modelsShape),
     note: 'the LLMs that agents can call, such as `{ small: { url: http://127.0.0.1:11434/v1, name: qwen3 } }`',
   },
+  modelServers: modelServersField,
   answers: {
     ...optional(text),
     note: 'the file that records the LLM responses (default: next to the behaviour, such as `my-swarm.answers.jsonl`)',
@@ -174,10 +177,13 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     }),
     note: 'overrides for the standard workload; each rate applies to the whole mesh',
   },
-  phases: optional({
-    type: 'map',
-    keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
-  }),
+  phases: {
+    ...optional({
+      type: 'map',
+      keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
+    }),
+    note: 'agents join during `bootMs`, plots cover `runMs`, and the final metrics are read after `settleMs`',
+  },
   faults: {
     ...optional({
       type: 'list',
@@ -185,7 +191,10 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     }),
     note: 'the faults of machines and of the network, each with an optional start and end time',
   },
-  churn: { ...churnField, note: 'nodes that crash and then restart with their stored data' },
+  churn: {
+    ...churnField,
+    note: 'a `share` of the nodes is up for `session` and down for `absence`; the agents of a `program` survive, and move to other nodes',
+  },
   movesPerSecond: { ...rate, note: 'how many times per second an agent moves to another node' },
   undeliverablePerSecond: {
     ...rate,
@@ -274,6 +283,16 @@ function countPeers({ peers, topology, kinds }: Partial<PeersScenario>, fail: Fa
   return { peers: tryEdgeList(() => countNodes(topology.path!, (path) => readFileSync(path)), fail) };
 }
 
+function checkModelServers({ modelServers, program, peers }: PeersScenario, fail: Fail): void {
+  if (modelServers === undefined) return;
+  if (program === undefined || program.endsWith('.py')) {
+    fail('modelServers', '`modelServers` needs a `program` in TypeScript', 'Use `languageModels` instead.');
+  }
+  if (modelServers.some(({ node = 0 }) => node >= peers)) {
+    fail('modelServers', '`modelServers` names a node that does not exist', `Use 0 to ${peers - 1}.`);
+  }
+}
+
 /** Rejects contradictory settings and behaviours that cannot be loaded. */
 export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) => {
   checkFaults(settings, fail);
@@ -281,6 +300,7 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   checkMode(scenario, fail);
   checkMachineFaults(scenario, fail);
   checkTopology(scenario, fail);
+  checkModelServers(scenario, fail);
   loadScenarioRules(scenario);
   if (Object.keys(teamKeys).some((key) => key in settings)) return checkTeam(scenario, fail);
   const { program, behaviour = program, until } = scenario;

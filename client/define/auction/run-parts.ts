@@ -1,5 +1,6 @@
 /** Has a coalition run several skills as its parts. */
 
+import { causeOf } from '../../../protocol/calls/index.ts';
 import type { Origin } from '../../../protocol/calls/index.ts';
 import { originOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -100,7 +101,7 @@ async function runForOrigin(
   const { agent, signal } = caller;
   const { goal, budget, check, timeoutMs = timeoutMsDefault } = init;
   const scope = readScope(caller.scope);
-  const { tracestate, within, held, from, approvers } = scope ?? {};
+  const { terms: inherited, within, held, from, approvers } = scope ?? {};
   const traceparent = findParent(scope?.traceparent);
   const consent = readConsent(scope);
   const endsAt = Date.now() + timeoutMs;
@@ -140,7 +141,7 @@ async function runForOrigin(
   signal.throwIfAborted();
   caller.note(`→ call for bids: ${goal}`, { isDetail: true });
   const limitMs = origin?.listener?.takesQuestions ? askingTimeoutMs : undefined;
-  const own = await openAccount(agent, { tracestate, budget, signal, within, limitMs });
+  const own = await openAccount(agent, { outer: inherited?.account, budget, signal, within, limitMs });
   const { account } = own;
   onAccount?.(account);
   records.follow(own);
@@ -150,8 +151,7 @@ async function runForOrigin(
   const attempts = account.address.isLastTry ? 1 : init.attempts;
   const trace = {
     traceparent: traceparent ?? startSpan(undefined).trace,
-    tracestate: account.tracestate,
-    payer: scope?.payer,
+    terms: { ...inherited, account: account.address },
     consent,
   };
   const checks =
@@ -202,7 +202,7 @@ async function runForOrigin(
 
   const result = end.value;
   for (const outcome of resumed) {
-    if (outcome.status === 'rejected') result.failures.add(describeCause(outcome.reason));
+    if (outcome.status === 'rejected') result.failures.set(describeCause(outcome.reason), outcome.reason);
   }
   const absent = (await new Replies(agent, result.missing).listMissing()).map(describeMissing);
   if (workers.some(({ isAmongMore }) => isAmongMore)) {
@@ -216,7 +216,7 @@ async function runForOrigin(
   const done = collectResults(parts, records, failure, usage, writeReceipt(caller, goal, parts, records));
 
   if (account.hasRefused) absent.unshift(usedUp);
-  for (const reason of result.failures) {
+  for (const reason of result.failures.keys()) {
     caller.hint(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
   }
   if (absent.length > 0) caller.hint(`Not all agents bid for "${goal}": ${listSome(absent, '; ')}.`);
@@ -347,21 +347,22 @@ function explainFailure(
   { hasRefused, isUsedUp }: Account,
 ) {
   const refused = [...refusals].map(([name, reason]) => `${name}: ${reason}`);
-  const reasons = [...failures, ...(checks?.explain() ?? []), ...refused, ...absent];
+  const checked = checks?.explain() ?? [];
   const unwanted = withoutBids.length > 0 ? [`nobody bid for ${listSome(withoutBids, ', ')}`] : [];
   const unchecked = checks?.unchecked.size ? { unchecked: Object.fromEntries(checks.unchecked) } : undefined;
   if (!hasRefused) {
     const origin = originOf(checks?.outage);
-    const facts = { ...unchecked, ...(origin && { origin }) };
-    return { reasons: [...unwanted, ...reasons], todo: unchecked && adviceOnUnchecked, facts };
+    const cause = [...failures.values(), checks?.outage].map(causeOf).findLast(Boolean);
+    const facts = { ...unchecked, ...(origin && { origin }), ...(cause && { cause }) };
+    return { reasons: [...unwanted, ...failures.keys(), ...checked, ...refused, ...absent], todo: unchecked && adviceOnUnchecked, facts };
   }
 
   // Each bidder and worker would repeat it.
-  const others = reasons.filter((reason) => !reason.includes(usedUpReason));
+  const others = [...failures].flatMap(([reason, error]) => (originOf(error) === 'budget' ? [] : reason));
   return {
-    reasons: [usedUp, ...others],
+    reasons: [usedUp, ...others, ...checked, ...absent],
     todo: "Raise the coalition's `budget`. It also pays for the bids.",
-    facts: { ...unchecked, origin: 'budget', ...(isUsedUp && { isOwnBudget: true }) },
+    facts: { ...unchecked, origin: 'budget', cause: { fault: 'account' }, ...(isUsedUp && { isOwnBudget: true }) },
   };
 }
 

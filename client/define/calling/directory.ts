@@ -46,7 +46,6 @@ export interface SkillReplica extends Replica, MailWorker, Pick<AttachedAgent, '
   /** It has no such skill, but fits the description of a part. */
   readonly takesOnlyTasks?: boolean;
   readonly mustBeNamed?: boolean;
-  readonly guarantees?: readonly string[] | undefined;
   readonly reputation?: number | undefined;
   /** The search that found it left others out. */
   readonly isAmongMore?: boolean | undefined;
@@ -93,7 +92,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     const listed = near.map(({ name, skill, description }) => `${name} (${skill ?? description})`);
     const hint = near.length === 0 ? '' : ` The nearest: ${listed.join(', ')}.`;
     const todo = 'Start such an agent, or use words of its description. An agent never finds itself.';
-    return new AmpError('AMP-1406', `${what}${hint}`, {}, undefined, todo);
+    return new AmpError('AMP-1406', `${what}${hint}`, { outcome: 'not-started' }, undefined, todo);
   }
 
   async function skillNotFound({

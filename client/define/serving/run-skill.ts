@@ -1,32 +1,15 @@
 /** Runs one skill for one request, however that arrived: checks the caller and the input, waits for a place, and checks the output. */
 
+import { causeOf, markCause } from '../../../protocol/calls/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../../protocol/budget/amount.ts';
-import {
-  hasShowEntry,
-  markOrigin,
-  originOf,
-  readOrigin,
-  removeOrigin,
-  removeShowEntry,
-  writeChain,
-} from '../../../protocol/calls/index.ts';
+import { markOrigin, originOf, outliveAccount, toScopeTerms } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
-import { outliveAccount } from '../../../protocol/models/thinking.ts';
+
 import { credentialSchema, decide, type Identity } from '../../../protocol/privacy/index.ts';
-import {
-  acceptConsent,
-  CallRefusal,
-  type IncomingCall,
-  Limiter,
-  type Place,
-  ReportedError,
-  startSpan,
-  type TextConsent,
-  traceIdOf,
-} from '../../calls/index.ts';
+import { acceptConsent, CallRefusal, type IncomingCall, Limiter, type Place, ReportedError, startSpan, type TextConsent, traceIdOf } from '../../calls/index.ts';
 import { identify } from '../../connection/index.ts';
 import { maskSecrets } from '../../mask-secrets.ts';
 import type { Work } from '../../patterns/index.ts';
@@ -133,7 +116,7 @@ export function createSkillRunner(
   }
 
   async function awaitApproval(
-    { name, from, value, signal, onWaiting, keyed, step, tracestate }: SkillRequest,
+    { name, from, value, signal, onWaiting, keyed, step, terms }: SkillRequest,
     person = `…${from.slice(-8)}`,
   ) {
     const shown = showOutput(value);
@@ -152,7 +135,7 @@ export function createSkillRunner(
       throw new ReportedError(needsApproval, 'a person must approve it', asked);
     }
 
-    const { listener } = readOrigin(tracestate, { from, name }) ?? {};
+    const { listener } = terms.origin ?? {};
     const asksRequester =
       listener?.takesApprovals === true && !keyed && !skill.approvers && (await mayCallerAsk(listener.did));
     const askHere = (own: AbortSignal) => askAtNode(agent, asked, own);
@@ -241,9 +224,8 @@ export function createSkillRunner(
   }
 
   /** The texts of a skill with an audience are private. */
-  function takeConsent({ consent: ofCall, tracestate, from }: SkillRequest) {
-    const consent =
-      ofCall ?? (hasShowEntry(tracestate, from) ? acceptConsent(agent.nodeFeatures) : undefined);
+  function takeConsent({ consent: ofCall, terms }: SkillRequest) {
+    const consent = ofCall ?? (terms.consent ? acceptConsent(agent.nodeFeatures) : undefined);
     if (skill.audience !== undefined) consent?.withdraw();
     return consent?.watch();
   }
@@ -263,11 +245,10 @@ export function createSkillRunner(
     onError: (error: unknown) => void,
   ): Promise<unknown> {
     const { from: did, name, signal, deadlineAt, trace: traceparent, keyed } = request;
-    const origin = readOrigin(request.tracestate, request);
-    const given = removeShowEntry(removeOrigin(request.tracestate));
+    const { origin, account: given, tracestate } = request.terms;
     const consent = takeConsent(request);
     const arrivedAt = hasSdk() ? Date.now() : undefined;
-    const tracestate = keyed && !keyed.keepsAccount ? outliveAccount(given, keyed.isAwaited) : given;
+    const account = keyed && !keyed.keepsAccount ? outliveAccount(given, keyed.isAwaited) : given;
     if (skill.state !== undefined && keyed === undefined) {
       throw new CallRefusal('invalid', `it has the state ${skill.state.name}, so the call needs a \`key\``);
     }
@@ -308,8 +289,7 @@ export function createSkillRunner(
       signal,
       deadlineAt,
       traceparent: ownTrace,
-      tracestate,
-      payer: request.payer,
+      terms: toScopeTerms({ ...request.terms, account }),
       from: did,
       family: keyed?.journal,
       place: { freeDuring, lendDuring, isChosen },
@@ -323,7 +303,7 @@ export function createSkillRunner(
       scope: <Value>(job: () => Value) => enterRequest(scope, job),
       caller: { did: did as Did, name, person, groups, isLlm },
       traceparent: span?.traceparent ?? traceparent,
-      tracestate: writeChain(undefined, tracestate),
+      tracestate,
     });
     if (served?.reporter) showPartials(work, served.reporter);
     // The reader of a stream may wait for another skill that shares these places.
@@ -444,7 +424,9 @@ function toReported({ errors = [] }: SkillInit, error: unknown): Error {
   const message = maskSecrets(
     error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error),
   );
-  if (declared !== undefined) return new ReportedError(declared.name, message, fields);
+  if (declared !== undefined) {
+    return markCause(new ReportedError(declared.name, message, fields), causeOf(error));
+  }
   const { name = 'Error', constructor: own } = fieldsOf(error);
   const className = name === 'Error' && error instanceof Error ? own.name : String(name);
   const reported = Object.assign(new ReportedError(className, message, fields.data), { cause: error });

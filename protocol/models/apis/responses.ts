@@ -1,21 +1,8 @@
 /** OpenAI's Responses API. */
+import { withServiceTier } from './common-fields.ts';
 
 import { fieldsOf } from '../../fields-of.ts';
-import {
-  addCall,
-  isText,
-  limitAnswer,
-  listOf,
-  readCommonFacts,
-  readCost,
-  readSystemMessage,
-  readText,
-  textOf,
-  toCallPart,
-  toPrompt,
-  toResultPart,
-  toTextParts,
-} from './common-fields.ts';
+import { addCall, isText, limitAnswer, listOf, readCommonFacts, readCost, readSystemMessage, readText, textOf, toCallPart, toPrompt, toResultPart, toTextParts } from './common-fields.ts';
 import type { Completion, Json, Media, ModelApi, PromptMessage, RequestFields, Turn } from './model-api.ts';
 import { openAi, readFault, readUsage } from './openai.ts';
 
@@ -118,7 +105,7 @@ function readResponse(completion: Completion, response: Json, addText: (delta: s
     completion.id = response.id;
     completion.accountState.push(response.id);
   }
-  completion.usage = readUsage(response.usage) ?? completion.usage;
+  completion.usage = withServiceTier(readUsage(response.usage), response.service_tier) ?? completion.usage;
   completion.model ??= textOf(response.model);
   completion.cost = readCost(response.usage) ?? completion.cost;
   if (response.incomplete_details?.reason === 'content_filter') completion.isFiltered = true;

@@ -37,7 +37,9 @@ class Runs:
         budget: Budget | None = None,
         concurrency: int | None = None,
         keys: Sequence[str] | None = None,
-        kept: Sequence[dict[str, str]] | None = None,
+        kept: Sequence[dict[str, Any]] | None = None,
+        repeat: int | None = None,
+        reuse: str | None = None,
         timeout: float | None = None,
     ) -> str:
         """Store a batch that calls the skill for each input, and return its id. A bad input starts nothing."""
@@ -52,6 +54,8 @@ class Runs:
             "concurrency": concurrency,
             "keys": keys and [*keys],
             "kept": kept and [*kept],
+            "repeat": repeat,
+            "reuse": reuse,
             "timeoutMs": None if timeout is None else round(timeout * 1_000),
         }
         path = f"/skills/{quote(skill if isinstance(skill, str) else skill.name, safe='')}/batches"
@@ -84,6 +88,32 @@ class Runs:
             if len(page) < PAGE_SIZE:
                 return
             query["after"] = page[-1]["number"]
+
+    async def judge(
+        self,
+        batches: Sequence[str],
+        skill: str,
+        *,
+        expect: str | None = None,
+        field: str | None = None,
+        budget: Budget | None = None,
+    ) -> str:
+        """Start a batch in which the skill judges the results. Once it has ended, `score` takes its id as `verdicts`."""
+        body = {"runs": [*batches], "expect": expect, "field": field, "budget": budget}
+        return str(json.loads(await self._send("POST", f"/skills/{quote(skill, safe='')}/verdicts", body))["id"])
+
+    async def score(
+        self,
+        batches: Sequence[str],
+        *,
+        expect: str | None = None,
+        field: str | None = None,
+        by: str | None = None,
+        verdicts: str | None = None,
+    ) -> dict[str, Any]:
+        """Each batch's accuracy and its difference from the first, and the first 100 cases in which they differ."""
+        query = {"runs": ",".join(batches), "expect": expect, "field": field, "by": by, "verdicts": verdicts}
+        return dict(json.loads(await self._send("GET", "/scores", query=query)))
 
     async def cancel(self, run: str) -> None:
         """A batch keeps its results."""

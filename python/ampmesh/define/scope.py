@@ -12,10 +12,11 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ..calls.error_origin import mark_origin, origin_of
+from ..calls.error_origin import list_causes, mark_origin, origin_of
+from ..calls.failure_cause import cause_of, mark_cause
 from ..calls.text_consent import TextConsent
 from ..protocol.payer import Payer
-from ..protocol.trace_context import read_account
+from ..protocol.request_terms import RequestTerms
 from ..protocol.wire import now_ms
 
 if TYPE_CHECKING:
@@ -48,8 +49,8 @@ class Life:
     on_cancel: list[Callable[[], None]] = field(default_factory=list)
     refusal: Exception | None = None
     """A budget has refused an LLM call of a framework."""
-    is_llm_down: bool = False
-    """The provider has failed the latest such call."""
+    last_failure: BaseException | None = None
+    """The error of its latest wait for an LLM or an agent, until it begins another."""
     """It counts for the width of its chain."""
     span: "NoSpan | None" = None
     """That of a handler which is no skill."""
@@ -64,11 +65,9 @@ class Scope:
     ends_at: float | None = None
     """By `time.monotonic`. Without it, the handler's calls keep their own deadlines."""
     traceparent: str | None = None
-    tracestate: str | None = None
-    """It names the account and the chain, if there are any."""
+    terms: RequestTerms = field(default_factory=RequestTerms)
+    """They never have a user, a listener or consent."""
     sender: str | None = None
-    payer: Payer | None = None
-    """Who pays for its LLM calls."""
     is_reaction: bool = False
     """The handler reacts to an event, so nobody waits for it."""
     is_leftover: bool = False
@@ -135,7 +134,13 @@ def read_payer() -> Payer | None:
     """Who pays for the work that the running code gives."""
     scope = peek_scope()
     scope = scope.life.rest if scope is not None and scope.life.is_over else scope
-    return scope.payer if scope else None
+    return scope.terms.payer if scope else None
+
+
+def read_scope_terms() -> RequestTerms:
+    """The terms of the running handler. The agent's own work has empty ones."""
+    scope = read_scope()
+    return scope.terms if scope else RequestTerms()
 
 
 @contextmanager
@@ -164,8 +169,8 @@ def living(scope: Scope) -> Iterator[None]:
     finally:
         _running.reset(token)
         life.is_over = True
-        if life.has_failed and read_account(scope.tracestate):
-            life.rest = Scope(None, scope.traceparent, scope.tracestate, scope.sender, scope.payer, is_leftover=True)
+        if life.has_failed and scope.terms.account:
+            life.rest = Scope(None, scope.traceparent, scope.terms, scope.sender, is_leftover=True)
 
 
 @contextmanager
@@ -174,12 +179,21 @@ def raising_refusal(life: Life) -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        if life.is_llm_down and origin_of(error) is None:
-            mark_origin(error, "llm")
+        _inherit_failure(error, life.last_failure)
         if life.refusal is None:
             raise
     if life.refusal is not None:
         raise life.refusal
+
+
+def _inherit_failure(error: Exception, failure: BaseException | None) -> None:
+    """A handler or its framework may raise an error of its own in place of a failed call's."""
+    if failure is None or cause_of(error) is not None or failure in list_causes(error):
+        return
+
+    mark_cause(error, cause_of(failure))
+    if origin_of(failure) == "llm" and origin_of(error) is None:
+        mark_origin(error, "llm")
 
 
 @contextmanager
@@ -195,12 +209,14 @@ def waiting_in_scope(is_costly: bool = False) -> Iterator[None]:
     scope.life.wait_count += 1
     scope.life.has_asked_others = True
     scope.life.has_had_cost |= is_costly
+    scope.life.last_failure = None
     try:
         if on_cost is not None and on_cost(wait, True):
             raise asyncio.CancelledError
         yield
-    except BaseException:
+    except BaseException as error:
         scope.life.has_failed_wait = True
+        scope.life.last_failure = error
         raise
     finally:
         scope.life.wait_count -= 1

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
-from ..calls.limiter import Refusal
+from ..calls.limiter import UserRefusal
 from ..connection.connection import Connection
 from ..define.journal.journal import read_journal
 from ..protocol.origin import RUN_ID_LENGTH, Origin
@@ -17,7 +17,7 @@ from .users import find_pass_fault, key_of_user
 
 async def require_user(connection: Connection, task: Task, users_from: Sequence[str]) -> str:
     """Returns the verified user, or raises `Refusal`."""
-    origin = task._origin or Origin()
+    origin = task._terms.origin or Origin()
 
     async def check() -> list[str]:
         return [await find_pass_fault(connection, origin, users_from) or ""]
@@ -25,18 +25,18 @@ async def require_user(connection: Connection, task: Task, users_from: Sequence[
     # A call may wait for longer than its pass lasts.
     [fault] = await (journal.remember("the user", check) if (journal := read_journal()) else check())
     if fault or origin.user_pass is None:
-        raise Refusal("denied", fault)
+        raise UserRefusal(fault)
 
     user = origin.user_pass.user
     if task.key is not None and task.key != key_of_user(user, task.key):
-        raise Refusal("denied", "its `key` must begin with its `user` and a slash")
+        raise UserRefusal("its `key` must begin with its `user` and a slash")
     return user
 
 
 @asynccontextmanager
 async def serving_request(connection: Connection, task: Task, what: str) -> AsyncIterator[HandlerRequest | None]:
     """Wraps a handler. Its listener learns only that `what` has failed, because an error may hold secrets."""
-    origin = task._origin
+    origin = task._terms.origin
     if origin is None or origin.listener is None or not origin.listener.takes_events:
         yield HandlerRequest(origin, task.id) if origin else None
         return
