@@ -10,7 +10,7 @@ import {
 } from '../../client/internal.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toLimitedId } from '../../protocol/calls/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import type { BatchOrder, StoredInput } from './stored-batch.ts';
 
 /** What the calls of one batch share. */
@@ -84,6 +84,6 @@ async function retryStoredCall({ agent, caller, skill }: BatchCaller, call: stri
     await agent.queue(caller.queueOf(skill)).retry(call);
   } catch (error) {
     // It was never stored, still runs, or has succeeded.
-    if (!(error instanceof AmpError && ['AMP-2002', 'AMP-2004'].includes(error.code))) throw error;
+    if (!isErrorNamed(error, 'no-such-task', 'wrong-task-state')) throw error;
   }
 }

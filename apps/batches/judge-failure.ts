@@ -1,6 +1,6 @@
 /** Decides what a failed call means for its input and for its batch. */
 import { maskSecrets, reasonOf } from '../../client/internal.ts';
-import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { AmpError, type ErrorName, isCodeNamed } from '../../protocol/errors.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { BatchPause, InputState } from './stored-batch.ts';
 
@@ -26,13 +26,13 @@ export interface FailureVerdict {
 }
 
 /** A call that did not start with one of these would be refused again. */
-const refusals: readonly ErrorCode[] = [
-  'AMP-1002',
-  'AMP-1005',
-  'AMP-1009',
-  'AMP-1212',
-  'AMP-1502',
-  'AMP-2004',
+const refusals: readonly ErrorName[] = [
+  'too-large',
+  'schema',
+  'unknown-key',
+  'no-right',
+  'bad-usage',
+  'wrong-task-state',
 ];
 
 /** Only the code in a refusal's text survives the libraries of LLMs, and nested calls. */
@@ -54,7 +54,8 @@ export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdi
     return { ...verdict, state: 'waiting', error: 'It was cancelled while it ran.' };
   }
 
-  const isRefused = kind === 'invalid' || kind === 'denied' || (known && refusals.includes(known.code));
+  const isRefused =
+    kind === 'invalid' || kind === 'denied' || (known && isCodeNamed(known.code, ...refusals));
   if (!hasStarted && !isRefused) return { ...verdict, state: 'waiting', cause: 'worker' };
 
   if (mayRepeat && outcome === 'unknown' && !isServed) {

@@ -1,16 +1,16 @@
 /** Names a wrong clock in the errors that it can cause, and keeps its steps out of durable waits. The node reports it. */
-import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { AmpError, type ErrorName, isCodeNamed } from '../../protocol/errors.ts';
 import { clockSubscription } from '../../protocol/machines/clocks.ts';
 import type { Agent } from './agent-types.ts';
 
 /** An agent that is not found, does not answer or is too late. `python/ampmesh/connection/clock_problem.py` has them too. */
-const possibleCodes: readonly ErrorCode[] = [
-  'AMP-1406',
-  'AMP-1407',
-  'AMP-1408',
-  'AMP-1430',
-  'AMP-1505',
-  'AMP-1857',
+const possibleErrors: readonly ErrorName[] = [
+  'nobody-offered',
+  'task-not-done',
+  'task-not-delivered',
+  'outcome-unknown',
+  'timed-out',
+  'bad-decision',
 ];
 const advice = 'Correct that clock. `ampmesh doctor` shows all clocks.';
 
@@ -76,6 +76,6 @@ export function namingClock<Value>(agent: Agent, work: Promise<Value>): Promise<
 }
 
 function mayBeCaused(error: unknown): error is AmpError {
-  if (!(error instanceof AmpError) || !possibleCodes.includes(error.code)) return false;
+  if (!(error instanceof AmpError) || !isCodeNamed(error.code, ...possibleErrors)) return false;
   return error.facts.kind !== 'failed' && error.facts.clock === undefined;
 }

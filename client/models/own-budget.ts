@@ -1,5 +1,5 @@
 /** Admits the LLM calls of an agent under its own budget. `python/ampmesh/define/llm/own_budget.py` does the same. */
-import { causeOfBudget } from './agent-budget.ts';
+
 import { type CallDemand, type Grant, isCut, narrowGrant } from '../../protocol/budget/grants.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import {
@@ -9,10 +9,12 @@ import {
   settleIn,
   type Tally,
 } from '../../protocol/budget/tally.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { type Agent, makeId, reasonOf, sleep } from '../connection/index.ts';
 import { QueueLink } from '../queue/index.ts';
 import type { BudgetPeriod } from './agent-budget.ts';
+import { causeOfBudget } from './agent-budget.ts';
 
 export interface OwnBudgetInit {
   readonly budget: { readonly [Kind in keyof Spending]?: number | undefined } & {
@@ -67,7 +69,7 @@ export class OwnBudget {
   readonly #limit: Spending;
   readonly #per: BudgetPeriod;
   /** The latest used is last. */
-  readonly #tallies = new Map<string, Tally>();
+  readonly #tallies = new BoundedMap<string, Tally>(talliesMax);
   #isReplica: boolean | undefined;
 
   constructor(agent: Agent, init: OwnBudgetInit) {
@@ -185,7 +187,6 @@ export class OwnBudget {
     };
     tallies.delete(period);
     tallies.set(period, tally);
-    if (tallies.size > talliesMax) tallies.delete(tallies.keys().next().value!);
     return tally;
   }
 }

@@ -4,7 +4,7 @@ interface Dispatcher {
   dispatch(options: object, handler: object): boolean;
 }
 
-const undici: string = Object(globalThis).process?.versions?.undici ?? '0';
+const undici = globalThis.process?.versions?.undici ?? '0';
 /** Where undici keeps the dispatcher that `fetch` uses. Version 8 changed the interface. */
 const globalDispatcher = Symbol.for(`undici.globalDispatcher.${Number.parseInt(undici, 10) >= 8 ? 2 : 1}`);
 

@@ -3,6 +3,7 @@
  * `python/ampmesh/thinking/accounts.py` does the same.
  */
 import type { AccountAddress } from '../../protocol/calls/index.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import {
   type ThinkingReport,
   thinkingMark,
@@ -33,7 +34,7 @@ export class ReportRouter {
   readonly #agent: Agent;
   readonly #open = new Map<string, Answer>();
   /** The oldest is first. */
-  readonly #closed = new Map<string, Answer>();
+  readonly #closed = new BoundedMap<string, Answer>(endedMax);
   readonly #relays = new Map<string, Relay>();
 
   holdsUnknown = false;
@@ -68,7 +69,6 @@ export class ReportRouter {
     if (answer === undefined || !keepsAnswering) return;
 
     this.#closed.set(id, answer);
-    if (this.#closed.size > endedMax) this.#closed.delete(this.#closed.keys().next().value!);
   }
 
   relay(to: AccountAddress, listener: ThoughtListener): () => void {

@@ -1,6 +1,7 @@
 /** Finds out whether the requester of a bid, an offer or a ballot still waits for it. */
 import type { AccountAddress } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { factsOf } from '../../protocol/fields-of.ts';
 import { thinkingLimits } from '../../protocol/models/thinking.ts';
 import { type Agent, sleep, within } from '../connection/index.ts';
 import { type Delivery, sendReport } from './send-report.ts';
@@ -77,7 +78,7 @@ export async function hasRequesterLeft(
   { reason }: AbortSignal,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (Object(reason).facts?.isLost === true) return true;
+  if (factsOf(reason).isLost === true) return true;
   if (account === undefined) return false;
   return (await sendReport(agent, account, { step: 'watch', wantsCause: true }, signal)) === 'left';
 }

@@ -1,19 +1,19 @@
 /** Serializes an `error` message for an agent, including the advice for its error code. */
 
-import { adviceFor, type ErrorCode, type Refusal } from '../../../protocol/errors.ts';
+import { adviceFor, type ErrorName, isCodeNamed, type Refusal } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 
 /** The errors about the form or size of one field. */
-const fieldCodes = new Set<ErrorCode>([
-  'AMP-1001',
-  'AMP-1002',
-  'AMP-1003',
-  'AMP-1005',
-  'AMP-1008',
-  'AMP-1702',
-  'AMP-1705',
-]);
+const fieldErrors: readonly ErrorName[] = [
+  'not-json',
+  'too-large',
+  'too-deep',
+  'schema',
+  'bad-number',
+  'bad-edit',
+  'bad-claim',
+];
 
 export function renderError(
   refusal: Refusal,
@@ -22,7 +22,8 @@ export function renderError(
 ): string {
   const { code, path } = refusal;
   // Clients show only the message, so it must name the field too.
-  const lacksField = fieldCodes.has(code) && path !== '' && !refusal.message.includes(`\`${path}\``);
+  const lacksField =
+    isCodeNamed(code, ...fieldErrors) && path !== '' && !refusal.message.includes(`\`${path}\``);
   const field = lacksField ? `\`${cutText(path, limits.keyLengthMax)}\`: ` : '';
   const message = `${field}${refusal.message} ${adviceFor(code, path)}`;
   return JSON.stringify({

@@ -11,11 +11,15 @@ import { unpackRelease } from '../../package/unpack-release.ts';
 function copyToRelease(): string {
   const root = makeFolder({ 'package.json': '{ "type": "module" }' });
   unpackRelease('0.8.0', join(root, 'release'));
-  cpSync(import.meta.dirname, join(root, 'test/liveness'), { recursive: true });
-  for (const folder of ['client', 'testing', 'test/fleet', 'node_modules']) {
+
+  const copy = join(root, 'test/node/liveness');
+  cpSync(import.meta.dirname, copy, { recursive: true });
+  for (const folder of ['client', 'testing', 'node_modules']) {
     symlinkSync(join(root, 'release', folder), join(root, folder));
   }
-  return join(root, 'test/liveness');
+  // The release has these helpers under another name.
+  symlinkSync(join(root, 'release/test/fleet'), join(root, 'test/node/roster'));
+  return copy;
 }
 
 async function compare(figure: string, roundCount = 1): Promise<number> {
