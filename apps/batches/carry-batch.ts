@@ -11,7 +11,6 @@ import {
 import type { QueuedTask, QueueWorker } from '../../client/queue/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { findExcess } from '../../protocol/budget/spending.ts';
-import { isErrorNamed } from '../../protocol/errors.ts';
 import { qualify } from '../../protocol/identity/environment.ts';
 import { nothingSpent } from '../../protocol/models/thinking.ts';
 import { batchStage, flowsQueue, type TaskPayload } from '../../protocol/queue/requests.ts';
@@ -68,10 +67,6 @@ async function carryBatch(link: QueueLink, task: BatchTask, connect: Connect): P
 
   try {
     return await attempt.carry(connect);
-  } catch (error) {
-    // A leader of release 0.12.0 knows no records.
-    if (isErrorNamed(error, 'schema')) task.giveBack(15_000);
-    throw error;
   } finally {
     clearInterval(timer);
   }

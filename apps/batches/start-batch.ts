@@ -15,7 +15,7 @@ import {
 import type { QueueInit } from '../../client/queue/index.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { utf8, utf8Length } from '../../protocol/bytes.ts';
-import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { environmentOf } from '../../protocol/identity/environment.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -106,7 +106,6 @@ export async function startBatch(
   const { texts, reusedCount } = await writeInputs(contract, inputs, init, nameInput, takeResult);
   const link = new QueueLink(agent, flowsQueue, queueInit);
   const id = idOfBatch(init.name ?? makeId().slice(-8), (queueInit.owner ?? agent).did);
-  await requireRecords(link, id);
 
   const files: FileReference[] = [];
   for (const text of texts) files.push(await agent.blobs.put('inputs.json', 'application/json', utf8(text)));
@@ -217,24 +216,6 @@ async function writeInputs(
     );
   }
   return { texts, reusedCount };
-}
-
-/** A node or a leader of release 0.12.0 refuses a request for records. */
-async function requireRecords(link: QueueLink, id: string): Promise<void> {
-  try {
-    await link.call('history', { id, count: 1, isBrief: true });
-  } catch (error) {
-    if (!(error instanceof AmpError)) throw error;
-    if (isErrorNamed(error, 'no-such-task')) return;
-    if (!isErrorNamed(error, 'schema')) throw error;
-    throw new AmpError(
-      'AMP-1009',
-      'This node or the keepers cannot run a batch.',
-      {},
-      error,
-      'Upgrade them.',
-    );
-  }
 }
 
 /** The queue keeps the first task of an id, and ignores later ones. */

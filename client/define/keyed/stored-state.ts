@@ -7,7 +7,7 @@ import type { Agent } from '../../connection/index.ts';
 import type { StateInit } from '../types.ts';
 import { fromText, toText, writeText } from './texts.ts';
 
-/** The first entry of `types` in a stored state with a version. Release 0.12.0 expects it there. */
+/** The first entry of `types` in a stored state with a version. Release 0.13.0 expects it there. */
 const versionGuard = [['a state with a version needs ampmesh 0.7.0'], 'date'];
 
 export class NewerState extends CallRefusal {}

@@ -38,10 +38,6 @@ export interface Payer {
 /** No person's name has a colon. */
 export const tokenPayerPrefix = 'token:';
 
-/** The pass for a field of a message to a node, because one without the feature would refuse it. */
-export const showPass = (payer: Payer | undefined, nodeFeatures: readonly string[] | undefined) =>
-  payer !== undefined && nodeFeatures?.includes(payerFeature) ? payer.pass : undefined;
-
 export function toPayer(pass: unknown): Payer | undefined {
   return typeof pass === 'string' && payerPassForm.safeParse(pass).success ? { pass } : undefined;
 }

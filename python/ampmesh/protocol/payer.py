@@ -1,11 +1,10 @@
 """The pass of a request's payer, which an agent passes on unread. protocol/calls/terms/payer.ts describes it."""
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-PAYER_FEATURE = "payers"
 PAYER_MARK = "amp/payer"
 PAID_TYPES = ("award", "ballot", "broadcast", "cfp", "handoff", "invite")
 
@@ -24,6 +23,6 @@ def payer_of_message(message: Mapping[str, Any]) -> Payer | None:
     return to_payer(message.get("ext", {}).get(PAYER_MARK))
 
 
-def show_pass(payer: Payer | None, node_features: Collection[str]) -> str | None:
-    """The pass for a field of a message to a node, because one without the feature would refuse it."""
-    return payer.text if payer is not None and PAYER_FEATURE in node_features else None
+def show_pass(payer: Payer | None) -> str | None:
+    """The pass for a field of a message to a node."""
+    return payer.text if payer is not None else None

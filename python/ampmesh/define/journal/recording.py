@@ -33,7 +33,7 @@ NEVER_RECORDED = {
 # These arguments do not identify a step, so a new version may change them.
 UNIDENTIFYING = ("timeout", "attempts", "listener", "checking", "requesting")
 
-# Stored steps name these classes by their earlier modules. Release 0.12.0 reads only those names.
+# Stored steps name these classes by their earlier modules. Release 0.13.0 reads only those names.
 STORED_MODULES = {
     "ampmesh.thinking.account": "ampmesh.account",
     "ampmesh.apps.asking": "ampmesh.asking",

@@ -11,7 +11,7 @@ from ..running import call
 from ..typed import State
 from .texts import from_text, to_text, write_text
 
-# The first entry of `types` in a stored state with a version. Release 0.12.0 expects it there.
+# The first entry of `types` in a stored state with a version. Release 0.13.0 expects it there.
 VERSION_GUARD = [["a state with a version needs ampmesh 0.7.0"], "date"]
 
 
