@@ -11,14 +11,13 @@
  */
 
 export { ClassicView } from './classic/index.ts';
-export { compactUpdates } from './documents/index.ts';
+
 export {
   type Checkpoint,
   checkpointSignature,
   checkpointSigningBytes,
   decodeRun,
   type Edit,
-  encodeRun,
   type ForkProof,
   type Frame,
   type FrameContent,
@@ -38,7 +37,6 @@ export {
 } from './frames/index.ts';
 export {
   type AgentOwner,
-  askBelief,
   attestEdit,
   type CertifiedClaim,
   type ClaimConflict,

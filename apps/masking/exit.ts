@@ -45,8 +45,6 @@ export interface DeclaredShare extends AudienceRule {
   readonly exclude?: readonly string[] | undefined;
 }
 
-export type Exit = ReturnType<typeof openExit>;
-
 /** Reads the registry once, so open an exit for each listing or request. @throws Error if the exclusions of `share` are damaged */
 export function openExit(receivers: Receivers, init: ExitInit = {}) {
   const { agentFolder, exclude = [] } = init.share ?? {};

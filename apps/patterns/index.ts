@@ -7,7 +7,6 @@ export {
   type DebateInit,
   type DebateTurn,
   debate,
-  forgetDebate,
   onDebate,
 } from './debate.ts';
 export { type DecideTierInit, decideTier, type TierOutcome, type TierReport } from './decide-tier.ts';
@@ -30,7 +29,6 @@ export {
   type MergedResult,
   type MergePolicy,
   mergeResults,
-  synthesize,
 } from './merge-results.ts';
 export {
   announceIntention,

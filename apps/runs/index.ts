@@ -9,9 +9,9 @@
  *   for await (const { input, output } of runs.results(id)) console.log(input, output);
  */
 export type { BatchComparison } from '../batches/compare-batches.ts';
-export type { BatchInput, BatchShown, ListInputsInit } from '../batches/read-batch.ts';
+export type { BatchInput, BatchShown } from '../batches/read-batch.ts';
 export { batchShape, checkCount, type StartBatchInit } from '../batches/start-batch.ts';
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
-export { openRuns, type RetryRunInit, type Runs, type RunsInit } from './open-runs.ts';
-export { type RunKind, type RunShown, type RunState, type RunSummary, runKinds } from './summarize-run.ts';
+export { openRuns, type Runs } from './open-runs.ts';
+export type { RunKind, RunShown, RunState, RunSummary } from './summarize-run.ts';
 export { tabulateResults, toResultLine, toResultsCsv } from './write-results.ts';

@@ -8,13 +8,7 @@
  *   const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
  */
 
-export {
-  type CallHistory,
-  describeCall,
-  listRecentCalls,
-  listStateQueues,
-  readCallHistory,
-} from './call-history.ts';
+export type { CallHistory } from './call-history.ts';
 export { listApprovalWarnings, listIgnoredApprovals } from './definition/approval-gates.ts';
 export { type CheckFlowInit, checkFlow, checkRules, FlowMistakes } from './definition/check-flow.ts';
 export { mustAdvice, mustForm } from './definition/constraints.ts';
@@ -31,7 +25,7 @@ export {
   type WrittenStep,
 } from './definition/flow-fields.ts';
 export { fillIn, listPlaceholders, outputText } from './definition/placeholders.ts';
-export { hasEffect, isStrictStep, listSought } from './definition/step-references.ts';
+export { isStrictStep, listSought } from './definition/step-references.ts';
 export { describeFlowRun, describeFlowState, describeListedRun } from './describe-run.ts';
 export type { FlowReport, StepReport } from './flow-report.ts';
 export { carryFlows } from './flow-runner.ts';

@@ -40,6 +40,6 @@ export {
   type Plan,
 } from './monitor.ts';
 export { ownEntriesOf } from './own-entries.ts';
-export { type BindInit, type BoundDocument, bindDocument } from './shared-document.ts';
+export type { BindInit, BoundDocument } from './shared-document.ts';
 export type { Counter, HeldLease, Lease, Register, SharedSet } from './shared-values.ts';
 export { setWriteWarner, untilAnswered } from './writing.ts';

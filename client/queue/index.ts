@@ -1,6 +1,6 @@
 /** Durable task queues: add with `agent.queue('thumbnails').add(value)`, and process anywhere with `.serve(work)`. */
 export { describeTaskState, showMoment } from './describe-task.ts';
-export { type CheckpointInit, type KeptState, whileKeepingState } from './durable-state.ts';
+export { type KeptState, whileKeepingState } from './durable-state.ts';
 export { openQueue } from './open-queue.ts';
 export { areKeepersAway, isPassing, newTicket, type QueueInit, QueueLink } from './queue-link.ts';
 export type {

@@ -9,7 +9,6 @@
 export { type CallToolInit, callServer, callTool, requireServerOf } from './call-tool.ts';
 export { describeFoundTools, describeToolCommand, summariseTool, trimSchema } from './describe-tools.ts';
 export {
-  type FindToolsInit,
   type FoundTool,
   listTools,
   matchTools,

@@ -14,7 +14,6 @@ export {
   frameBucket,
   frameRowKey,
   newerFormatOf,
-  persistFrame,
   proofBucket,
   readCheckpointRow,
   readRow,

@@ -17,12 +17,8 @@ export {
   textBucket,
 } from './claim-texts.ts';
 export {
-  digestText,
   hasExpired,
   readSeal,
-  type Seal,
   saltBytes,
-  sealOf,
-  sealsIn,
   stubOf,
 } from './seal.ts';

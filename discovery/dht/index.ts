@@ -14,7 +14,6 @@
  * ```
  */
 
-export { createCodebookKeys } from './bucket-keys.ts';
 export { composeFound } from './compose-found.ts';
 export { createConceptCodebook, createConceptKeys } from './concept-codebook.ts';
 export { DhtIndex, type DhtIndexEffect, type DhtIndexInput } from './dht-index.ts';

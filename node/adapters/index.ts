@@ -10,16 +10,14 @@
  * transport.start((event) => console.log(event.type));
  * await transport.listening();
  */
-export { createEd25519Keys, type Ed25519Keys } from './ed25519-keys.ts';
-export { createLibp2pDirectory, type Libp2pDirectory } from './libp2p-directory.ts';
+export { createEd25519Keys } from './ed25519-keys.ts';
+export { createLibp2pDirectory } from './libp2p-directory.ts';
 export { createLibp2pTransport } from './libp2p-transport.ts';
 export type {
-  ConnectionFacts,
   Libp2pTransport,
   Libp2pTransportInit,
-  TransportCounts,
 } from './libp2p-transport-types.ts';
-export { toNodeId, toPeerId } from './node-id.ts';
+export { toNodeId } from './node-id.ts';
 export { createSecureRng } from './secure-rng.ts';
-export { openSqliteStore, type SqliteStore, type SqliteStoreInit } from './sqlite-store.ts';
-export { createSystemClock, type SystemClock } from './system-clock.ts';
+export { openSqliteStore } from './sqlite-store.ts';
+export { createSystemClock } from './system-clock.ts';

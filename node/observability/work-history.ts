@@ -20,8 +20,6 @@ import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { ServedCall } from '../runtime/messaging/index.ts';
 
-export type WorkHistory = ReturnType<typeof openWorkHistory>;
-
 const bucket = 'work-history-1';
 const keptMax = { skills: 500, entries: 20, olderFailures: 5, questions: 100 } as const;
 /** With these, a report to another machine stays below its limit of 1 MiB. */

@@ -17,7 +17,6 @@ export {
   type Right,
   readRights,
   rightNames,
-  rights,
   type TokenKey,
 } from './access.ts';
 export {
@@ -49,7 +48,6 @@ export {
 } from './token-terms.ts';
 export {
   type EventKind,
-  eventKinds,
   maySeeEvent,
   maySeeMessage,
   maySeeRequests,

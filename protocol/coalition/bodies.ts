@@ -3,7 +3,7 @@
  * `award`, `progress`, `result`, `failure`, `decline` and `review`.
  */
 import * as z from 'zod';
-import type { Did, MessageId } from '../brand.ts';
+import type { Did } from '../brand.ts';
 import { amountSchema } from '../budget/amount.ts';
 import { didField, fencingField, taskField } from '../contract-net/bodies.ts';
 import * as f from '../message-fields.ts';
@@ -71,9 +71,7 @@ export const coalitionBodies = {
 type Bodies = {
   [Type in keyof typeof coalitionBodies]: z.infer<z.ZodObject<(typeof coalitionBodies)[Type]>>;
 };
-export type Invite = Readonly<Bodies['invite']>;
 export type AcceptInvite = Readonly<Bodies['accept']>;
-export type Review = Readonly<Bodies['review']>;
 export type WorkItem = Readonly<z.infer<typeof itemSchema>>;
 
 /** A coalition's outcome, signed by its requester. Reputation and team history learn from it. */
@@ -114,4 +112,4 @@ export function outcomeSignature(record: TeamOutcome): SignatureClaim {
   return { signer: record.asker as Did, bytes: signingBytes(outcomeDomain, record), sig: record.sig };
 }
 
-export type { Did, MessageId };
+export type { Did };

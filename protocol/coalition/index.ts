@@ -6,7 +6,6 @@
  */
 export {
   coalitionSizeMax,
-  type Invite,
   outcomeDomain,
   outcomeSignature,
   type TeamOutcome,

@@ -113,5 +113,3 @@ export type Progress = Readonly<Bodies['progress']>;
 export type Partial = Readonly<Bodies['partial']>;
 export type Result = Readonly<Bodies['result']>;
 export type Failure = Readonly<Bodies['failure']>;
-export type Cancel = Readonly<Bodies['cancel']>;
-export type Content = z.infer<typeof f.content>;

@@ -17,7 +17,7 @@ export {
   unadmittedHosted,
   unlistedReader,
 } from './audience.ts';
-export { type AccessAction, accessActions, type Decision, decide, type Resource } from './decide.ts';
+export { type AccessAction, type Decision, decide, type Resource } from './decide.ts';
 export {
   audienceLabel,
   type Delegation,

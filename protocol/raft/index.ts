@@ -29,7 +29,6 @@ export type { LeaderRows } from './leader-rows.ts';
 export type { Gathering, ReplicatedService, ReplicatedServiceParts } from './leader-term.ts';
 export { keeperTickMs } from './leadership.ts';
 export {
-  type ExternalLog,
   isKeeperPacket,
   type KeeperGroup,
   type KeeperPacket,

@@ -10,7 +10,6 @@ export { formatEntry, isRoutine, type LoggedEvent, type TimelineEntry } from './
 export {
   type AwardReason,
   listedMax,
-  type ReportedBid,
   stepTextMax,
   type WorkStep,
 } from './work-step.ts';

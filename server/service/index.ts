@@ -6,5 +6,5 @@
  * const part = await addFolder('/srv/contracts', { with: ['legal'] });
  */
 export { addFolder, addPart, listParts, removePart, toPartName } from './manage-parts.ts';
-export type { PartContext, PartKind } from './part-kind.ts';
-export type { PartHealth, PartStatus } from './service-client.ts';
+
+export type { PartStatus } from './service-client.ts';

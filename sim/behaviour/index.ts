@@ -9,6 +9,6 @@ export { findFault, tryMaking } from './find-fault.ts';
 export { findHang } from './find-hang.ts';
 export { badBehaviour, FreshModule } from './fresh-module.ts';
 export { findChanged, type Outside, OutsideReader } from './outside.ts';
-export { type BehaviourProgram, type ReadProgram, readProgram } from './program.ts';
+export { type BehaviourProgram, readProgram } from './program.ts';
 export { createPulse, enterAgent, noAgent, reportProgress } from './pulse.ts';
 export { Realm, rejectPromise } from './realm.ts';

@@ -6,16 +6,10 @@
  * const calibration = await runCalibration(planGossip(scenario, 1), { workerCount: 2 });
  * for (const line of formatCalibration(calibration)) console.log(line);
  */
-export { type CalibrationInit, runCalibration } from './calibration.ts';
-export {
-  calibrateDecisions,
-  compareDecisions,
-  type DecisionComparison,
-  type DecisionRow,
-  type DecisionSide,
-} from './compare-decisions.ts';
-export { type Calibration, type CalibrationGoal, compareWithLive } from './compare-live.ts';
+export { runCalibration } from './calibration.ts';
+export { compareDecisions } from './compare-decisions.ts';
+export { compareWithLive } from './compare-live.ts';
 export { formatCalibration } from './format.ts';
 export { fitProcessorMs } from './processor-fit.ts';
 export { runVirtualDecisions } from './virtual-decisions.ts';
-export { runVirtualGossip, type VirtualGossip } from './virtual-gossip.ts';
+export { runVirtualGossip } from './virtual-gossip.ts';

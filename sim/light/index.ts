@@ -8,9 +8,7 @@
  *   world.run(600_000, () => false);
  */
 
-export { hashBytes } from '../shell/sim-keys.ts';
 export { LightWorld, type MailItem } from './light-world.ts';
 export { createOwnBook, type OwnBook } from './local-reputation.ts';
 export { MachineDriver } from './machine-driver.ts';
 export { SharedMemory } from './shared-memory.ts';
-export { taskId } from './task-id.ts';

@@ -24,7 +24,7 @@ export {
   silenceFirstProposer,
   warmUpCount,
 } from './decision-plan.ts';
-export { type LinkedMesh, startLinkedMesh } from './linked-mesh.ts';
+export { startLinkedMesh } from './linked-mesh.ts';
 export { type LiveDecisions, type LiveDecisionsInit, runLiveDecisions } from './live-decisions.ts';
 export {
   type GossipDelivery,
@@ -33,5 +33,5 @@ export {
   runLiveGossip,
 } from './live-gossip.ts';
 export type { LiveLateness } from './live-lateness.ts';
-export { type LiveMetric, measureLiveRun } from './live-metrics.ts';
+export { measureLiveRun } from './live-metrics.ts';
 export type { LivePlan } from './live-plan.ts';

@@ -7,10 +7,6 @@
  */
 export { isHosted, ModelServer } from './model-server.ts';
 export type {
-  ModelBill,
   ModelFailure,
-  ModelLogEntry,
-  SimulatedModel,
   SimulatedModelInit,
-  SimulatedRequest,
 } from './model-server-types.ts';

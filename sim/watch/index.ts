@@ -4,5 +4,5 @@
  * @example
  * filmModel(peersModel, (part) => parts.push(part)).run(settings, seed);
  */
-export type { FilmEnd, FilmFrame, FilmHead, FilmPart } from './film.ts';
+export type { FilmPart } from './film.ts';
 export { filmModel } from './film-model.ts';

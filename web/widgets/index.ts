@@ -6,5 +6,5 @@
 export { CurveView } from './curve-view.ts';
 export { EventList } from './event-list.ts';
 export { type Dot, type DotGroup, layOutDots, MeshView } from './mesh-view.ts';
-export { pageStyle } from './page-style.ts';
+
 export { TimeBar, usePlayer } from './time-bar.ts';

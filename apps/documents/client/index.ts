@@ -29,7 +29,6 @@ export {
   type Labelled,
   readLabel,
   selectAdmitted,
-  selectStores,
 } from './check-label.ts';
 export { documentFit } from './compare-choices.ts';
 export { declarations } from './declarations.ts';
@@ -79,7 +78,6 @@ export {
   downloadDocument,
   type ListResult,
   listDocuments,
-  type OwnedDocument,
   type OwnerAccess,
   queryTable,
   readDocument,
@@ -90,11 +88,9 @@ export {
   type FileChunk,
   type ListedDocument,
   originalBytesMax,
-  type QueryRequest,
   querySchema,
   type ReadRequest,
   readSchema,
-  resultRowsMax,
   type TableResult,
   tableName,
 } from './file-schemas.ts';
@@ -112,14 +108,13 @@ export { keepNotes } from './notes/keep-notes.ts';
 export type { Note } from './notes/note.ts';
 export { correctionPrefix, digestText, withdrawnNotice } from './notes/note.ts';
 export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
-export { askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
+export { candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
   copiesMax,
   type DocumentAccess,
   type DocumentChoice,
   type DocumentSource,
-  describeContext,
   type Excerpt,
   goodScore,
   isOpenSource,
@@ -141,7 +136,6 @@ export {
 export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
 export {
   type ListedSource,
-  nameSource,
   narrowDirectory,
   type Placement,
   readDirectory,
@@ -153,8 +147,8 @@ export {
   type SearchResult,
   searchDocuments,
 } from './search-documents.ts';
-export { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
+export { type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence, toWords } from './select-evidence.ts';
-export { identifyHost, identifyRequester, readSource, refreshSource } from './source-rules.ts';
+export { identifyRequester, readSource, refreshSource } from './source-rules.ts';
 export { describeUnreadReferences, withNamings } from './unread-references.ts';
 export { watchAudience } from './watch-audience.ts';

@@ -5,7 +5,7 @@
  *     const result = await askOrRecall(agent, { query, answers: createMemoryStore() });
  */
 
-export { type AnswerAuthor, listMakers, readMeshState } from './answer-authors.ts';
+export { type AnswerAuthor, readMeshState } from './answer-authors.ts';
 export { type BeliefInit, type BeliefResult, type Opinion, runBeliefRounds } from './belief-rounds.ts';
 export { type AnswerStore, pruneAnswers, type Remembered } from './cached-answers.ts';
 export type { RecallInit, SimilarAnswer } from './find-earlier.ts';

@@ -28,9 +28,9 @@ import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { notifyRequester, recordEnd, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
 import { withTaskFolder } from './task-folder.ts';
-import type { OutsideTask, OutsideWorker } from './worker-types.ts';
+import type { OutsideWorker } from './worker-types.ts';
 
-export type { OutsideTask, OutsideWorker };
+export type { OutsideWorker };
 
 export interface MemberInit {
   /** The least similarity of a request for an offer. */

@@ -11,7 +11,7 @@ export { askSource, type SourceAnswer } from './ask-source.ts';
 export { admitRequester } from './call-code-source.ts';
 export { describeCatalogue } from './catalogue.ts';
 export { citeRecords, groupRecords, narrowToRows } from './cite-records.ts';
-export { describeGapLines, describeLack, describeMachines, describeSources } from './describe-coverage.ts';
+export { describeGapLines, describeMachines, describeSources } from './describe-coverage.ts';
 export { describeSchema } from './describe-schema.ts';
 export { fanOut } from './fan-out.ts';
 export { foldPeers } from './fold-peers.ts';

@@ -6,13 +6,13 @@
  * const swarm = await startSwarm(agent, shortestTour, { data: cities, start: [...cities.keys()], attempts: 500 });
  * const { best } = await runSwarm(swarm, shortestTour, { workers: [antWorker()] });
  */
-export { chooseParent, type ParentOption, type ParentRule } from './choose.ts';
+export type { ParentOption, ParentRule } from './choose.ts';
 export type { Comparison } from './compare.ts';
-export type { Entry, Origin, SwarmTerms } from './entries.ts';
+export type { Entry, SwarmTerms } from './entries.ts';
 export { helpWith, joinSwarms, watchSwarms } from './join-swarms.ts';
-export { halfLifeAttempts, makeAttempts, readTrails, type WorkerPort } from './make-attempts.ts';
+export { readTrails } from './make-attempts.ts';
 export { measureGain } from './measure.ts';
-export { openWorkerPort } from './member.ts';
+
 export { runSwarm, type SwarmResult } from './run-swarm.ts';
 export { openRuns } from './runs.ts';
 export { showChange } from './show-change.ts';
@@ -29,5 +29,5 @@ export type {
   Trail,
 } from './types.ts';
 export { antWorker } from './workers/ant-colony.ts';
-export { particleWorker, type Vector } from './workers/particle-swarm.ts';
-export { type Cities, distanceIn, isTour, shortestTour, type Tour } from './workers/tours.ts';
+export { particleWorker } from './workers/particle-swarm.ts';
+export { type Cities, distanceIn, isTour, shortestTour } from './workers/tours.ts';

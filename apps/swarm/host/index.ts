@@ -12,9 +12,8 @@ export {
   repositoryProblems,
   repositoryTermsSchema,
 } from './repository-terms.ts';
-export { openSearchRepository, type SearchRepository } from './search-repository.ts';
+export { openSearchRepository } from './search-repository.ts';
 export {
-  type Contribution,
   joinRepositorySearches,
   openRepositorySearch,
   type RepositorySearch,

@@ -12,7 +12,6 @@ import { formInside } from './form-coalition.ts';
 export {
   type ContractEvent,
   type ContractInit,
-  type ContractOutcome,
   callForProposals,
   resumeContracts,
 } from './call-for-proposals.ts';

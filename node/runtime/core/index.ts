@@ -22,7 +22,6 @@ export {
   isCallPacket,
   type Packet,
   type PacketOf,
-  readPacket,
 } from './packets.ts';
 export { PeerCore, type PeerCoreComponents, type PeerCoreInit } from './peer-core.ts';
 export { blankTexts } from './private-spaces.ts';

@@ -2,5 +2,5 @@
 
 export { type DeliveryComponents, DeliveryModule } from './delivery-module.ts';
 export type { DeliveryService } from './delivery-service.ts';
-export { GossipService } from './gossip-service.ts';
+
 export { isLargeVote, isVoteOnly, noteVoteOnly } from './vote-only.ts';

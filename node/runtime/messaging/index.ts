@@ -7,5 +7,5 @@ export { livenessFilter } from './liveness-subscriptions.ts';
 export { listLoopWarnings } from './loop-warnings.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';
-export { type Moderation, releasesMax, removalsMax } from './moderation-service.ts';
+export { releasesMax, removalsMax } from './moderation-service.ts';
 export { subscriptionFilter } from './subscriptions.ts';

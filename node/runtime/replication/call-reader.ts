@@ -8,7 +8,7 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { readJsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
-import { type EdgeMessageOf, edgeSchemas } from '../../../protocol/messages.ts';
+import { edgeSchemas } from '../../../protocol/messages.ts';
 import { credentialSchema, type Identity } from '../../../protocol/privacy/index.ts';
 import {
   permitBytes,
@@ -44,12 +44,6 @@ const rememberedMax = 4_096;
 /** Encodes a request as one tab-separated line: the node's call id, the caller and the agent's message. */
 export function writeCallLine(id: string, caller: Caller, message: object): string {
   return `${id}\t${JSON.stringify(caller)}\t${JSON.stringify(message)}`;
-}
-
-/** Decodes a line that a call reader has accepted. */
-export function readCallLine(line: string): { caller: Caller; message: EdgeMessageOf<'queue'> } {
-  const [, caller, message] = line.split('\t', 3);
-  return { caller: JSON.parse(caller!), message: JSON.parse(message!) };
 }
 
 interface CallReaderParts {

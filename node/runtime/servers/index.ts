@@ -4,4 +4,4 @@
  */
 export { mayPassFrame } from './call-rules.ts';
 export { ServerBoundary } from './server-boundary.ts';
-export { type MachineName, machineRules, packetRules, ruleOfPacket, streamRules } from './traffic-rules.ts';
+export { type MachineName, machineRules, ruleOfPacket, streamRules } from './traffic-rules.ts';

@@ -3,11 +3,9 @@ export { type AdmissionChange, otherNodes } from './admissions.ts';
 export { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
 export type { Identities } from './identities.ts';
 export { operatorChangesMax } from './operator-log.ts';
-export { isMachineRecord, type NameChange, type NameRecord } from './people.ts';
+export type { NameChange, NameRecord } from './people.ts';
 export {
   type OperatorUpdate,
   type RequestObserver,
   TokenService,
-  type TokenServiceInit,
-  tokenBucket,
 } from './token-service.ts';

@@ -18,7 +18,6 @@ export type {
   PreparedRequest,
   Prompt,
   PromptMessage,
-  PromptPart,
   RequestFacts,
   RequestFields,
   RouteKind,

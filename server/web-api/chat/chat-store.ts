@@ -26,8 +26,6 @@ export interface KeptTurn extends ChatTurn {
   readonly verdict?: Pick<KeptAnswer, 'outcome' | 'lacks'> | undefined;
 }
 
-export type ChatStore = ReturnType<typeof openChatStore>;
-
 const heads = 'chats-1';
 const turnsOf = (chat: string) => `chat-1/${chat}`;
 

@@ -59,7 +59,6 @@ export const chatActSchema = z.discriminatedUnion('act', [
   z.object({ act: z.literal('rename'), chat, title: z.string().trim().min(1).max(200) }),
 ]);
 export type ChatAct = z.input<typeof chatActSchema>;
-export type Chats = ReturnType<typeof openChats>;
 
 const most = { chats: 2_000, turns: 100, running: 16 } as const;
 const titleChars = 80;
