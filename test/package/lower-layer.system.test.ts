@@ -36,8 +36,6 @@ describe.each<[Side, Side]>([
 ])('a requester of %s and a worker of %s', (asking, working) => {
   const requesting = clients[asking];
   const serving = clients[working];
-  // The lower `formCoalition` of the last release invites only workers of that release into its space.
-  const hasLowerSpace = asking === 'now';
 
   test('share a task, a contract, a team with its space, and a handoff', async () => {
     const skills = ['bakes bread'];
@@ -73,8 +71,8 @@ describe.each<[Side, Side]>([
     requester.on('message', (message) => message.type === 'proposal' && posts.push(message.content));
     const team = await requesting.formCoalition(requester, { ...terms, to, skills, goal: 'a roll' });
     const { content } = (await team.ended).results.get(skills[0]!)!;
-    expect(content).toMatch(hasLowerSpace ? /, baked in a team$/ : /, baked$/);
-    if (hasLowerSpace) await expect.poll(() => posts).toContain('The oven is hot');
+    expect(content).toMatch(/, baked in a team$/);
+    await expect.poll(() => posts).toContain('The oven is hot');
   });
 
   test('share a part whose defined agent uses its space', async () => {
@@ -102,8 +100,6 @@ describe.each<[Side, Side]>([
 
     const lower = { ...terms, to: [mixer.agent.did], goal: 'rye', skills: ['Mixes dough'] };
     const team = await requesting.formCoalition(cook.agent, lower);
-    expect((await team.ended).results.get('Mixes dough')?.content).toMatch(
-      hasLowerSpace ? /, mixed$/ : /^no space$/,
-    );
+    expect((await team.ended).results.get('Mixes dough')?.content).toMatch(/, mixed$/);
   });
 });
