@@ -9,7 +9,10 @@ import { unpackRelease } from '../../package/unpack-release.ts';
 
 /** A copy of this folder whose imports lead to the release. */
 function copyToRelease(): string {
-  const root = makeFolder({ 'package.json': '{ "type": "module" }' });
+  const root = makeFolder({
+    'package.json': '{ "type": "module" }',
+    'client.ts': "export * from './client/index.ts';",
+  });
   unpackRelease('0.8.0', join(root, 'release'));
 
   const copy = join(root, 'test/node/liveness');
