@@ -50,14 +50,15 @@ test.each([
   const handler = { consider: () => offer, work: () => '42' };
   const asker = await connect('asker');
   const member = await connect('member');
-  onTestFinished(serveCoalitions(member.agent, handler, { store: member.store }).stop);
+  const work = ({ goal, space }: { goal: string; space?: object | undefined }) => `${goal}: ${space && 42}`;
+  onTestFinished(serveCoalitions(member.agent, { ...handler, work }, { store: member.store }).stop);
   const [coalition] = await resumeCoalitions(asker.agent, { store: asker.store });
   const [contract] = resumeContracts(asker.agent, { store: asker.store });
   const contractor = await connect('contractor');
   onTestFinished(serveContracts(contractor.agent, handler, { store: contractor.store }));
 
   expect(await contract).toMatchObject({ kind: 'result', result: { content: '42' } });
-  expect((await coalition!.ended).results.get('sum')).toMatchObject({ content: '42' });
+  expect((await coalition!.ended).results.get('sum')).toMatchObject({ content: 'Add up: 42' });
   if (!hasQueues) return;
   member.agent.queue('sums').serve(handler.work);
   expect(await asker.agent.queue('sums').result('task')).toBe('42');

@@ -15,11 +15,15 @@ const nearestCount = 8;
 /** A capability that is less similar than another agent's by this factor matches by coincidence. */
 const nearerFactor = 2;
 
-/** @param named the agents that the requester chose. If none of them has announced a skill, that choice counts for all. */
+/**
+ * @param named the agents that the requester chose. If none of them has announced a skill, that choice counts for all.
+ * @param winner has won this work before, so it is called whatever it has announced
+ */
 export async function findBidders(
   agent: Agent,
   skills: readonly string[],
   named: readonly Did[] | undefined,
+  winner?: Did,
 ): Promise<FoundBidders> {
   const called = new Set(named);
   const announced = new Map<Did, readonly string[]>();
@@ -43,6 +47,10 @@ export async function findBidders(
     }
   }
 
+  if (winner !== undefined) {
+    called.add(winner);
+    announced.set(winner, skills);
+  }
   called.delete(agent.did);
   const listed = called.size === 0 ? [] : await agent.listAgents([...called]);
   const known = new Map(listed.map((attachedAgent) => [attachedAgent.did, attachedAgent]));
