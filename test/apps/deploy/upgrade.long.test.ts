@@ -57,7 +57,13 @@ test('no call fails or runs twice', async () => {
   moves.command = join(installed, 'cli/ampmesh.js');
 
   await stays.run('up', '--name', 'stays', ...(await ownPortFlags()));
-  await moves.run('up', (await stays.run('invite')).trim(), '--name', 'moves', ...(await ownPortFlags()));
+  await moves.run(
+    'up',
+    (await stays.run('invite', '--trusted')).trim(),
+    '--name',
+    'moves',
+    ...(await ownPortFlags()),
+  );
   const link = (await moves.run('deploy', 'invite')).trim();
   for (const machine of [stays, moves]) await machine.run('deploy', 'allow', link);
 

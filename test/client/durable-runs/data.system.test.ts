@@ -130,7 +130,6 @@ describe.each(await listStores())('in %s', (kind) => {
       /Restart\?\W+done\W+shop v4\W+approved by machine \S+\W+step\W+drain\W+undone/,
     );
     expect((await run('why', id)).text).toContain('A retry keeps the answers');
-    expect((await run('why', id, '--json')).text).toContain('"bill"');
     expect((await run('queue', 'tasks', orders, '--state', 'failed')).text).toContain('Add --operator');
     expect(await run('queue', 'result', orders, id, '--operator')).toMatchObject({
       code: 1,

@@ -80,7 +80,7 @@ export const createMachines = (folder: string) =>
 export async function startQuestionMesh(
   machines: ReadonlyMap<string, ServiceMachine>,
   central: Pick<DuckDBConnection, 'run'>,
-  { asker = machines.get('office')!, inviteFlags = ['--trusted'] } = {},
+  { asker = machines.get('office')! } = {},
 ) {
   const office = machines.get('office')!;
   await central.run(createTables);
@@ -100,7 +100,7 @@ export async function startQuestionMesh(
       }
     }
 
-    const link = machine === office ? [] : [(await office.run('invite', ...inviteFlags, name)).trim()];
+    const link = machine === office ? [] : [(await office.run('invite', '--trusted', name)).trim()];
     await machine.run('up', ...link, '--name', name, ...(await ownPortFlags()));
     await machine.run('add', 'data');
   }

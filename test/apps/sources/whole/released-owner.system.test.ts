@@ -26,7 +26,7 @@ test('among machines of 0.13.0 and of this release, a statement equals one datab
 
   const oracle = await openOracle();
   const asker = machines.get('web2')!;
-  await startQuestionMesh(machines, oracle, { asker, inviteFlags: [] });
+  await startQuestionMesh(machines, oracle, { asker });
 
   for (const name of ['web2', 'office']) {
     for (const sql of statements) {
