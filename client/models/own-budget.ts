@@ -9,6 +9,7 @@ import {
   settleIn,
   type Tally,
 } from '../../protocol/budget/tally.ts';
+import { BoundedMap } from '../../protocol/collections/bounded.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { type Agent, makeId, reasonOf, sleep } from '../connection/index.ts';
 import { QueueLink } from '../queue/index.ts';
@@ -68,7 +69,7 @@ export class OwnBudget {
   readonly #limit: Spending;
   readonly #per: BudgetPeriod;
   /** The latest used is last. */
-  readonly #tallies = new Map<string, Tally>();
+  readonly #tallies = new BoundedMap<string, Tally>(talliesMax);
   #isReplica: boolean | undefined;
 
   constructor(agent: Agent, init: OwnBudgetInit) {
@@ -186,7 +187,6 @@ export class OwnBudget {
     };
     tallies.delete(period);
     tallies.set(period, tally);
-    if (tallies.size > talliesMax) tallies.delete(tallies.keys().next().value!);
     return tally;
   }
 }

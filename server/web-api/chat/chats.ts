@@ -59,7 +59,6 @@ export const chatActSchema = z.discriminatedUnion('act', [
   z.object({ act: z.literal('rename'), chat, title: z.string().trim().min(1).max(200) }),
 ]);
 export type ChatAct = z.input<typeof chatActSchema>;
-export type Chats = ReturnType<typeof openChats>;
 
 const most = { chats: 2_000, turns: 100, running: 16 } as const;
 const titleChars = 80;
@@ -166,10 +165,7 @@ export function openChats(
     const erase = (space: string) =>
       moderateSpace(agent, space)
         .erase()
-        .then(
-          ({ unheard }) => (unheard.length > 0 ? 'a node is offline or runs an older release' : undefined),
-          reasonOf,
-        );
+        .then(({ unheard }) => (unheard.length > 0 ? 'a node is offline' : undefined), reasonOf);
     const problem = (await Promise.all(spaces.map(erase))).find((failure) => failure !== undefined);
     const warnings = [
       problem && `Deleted here, but its jobs may remain on other nodes: ${problem}.`,
