@@ -8,7 +8,15 @@ interface Cases {
   /** After a step, each payload travels in a message (`m`) or as a blob (`b`), or it waits (`?`). */
   budget: Record<
     string,
-    { at: number; send?: number[]; leftMs?: number; arrived?: number; room: number; decided: string }[]
+    {
+      at: number;
+      send?: number[];
+      leftMs?: number;
+      arrived?: number;
+      room: number;
+      isSlow?: boolean;
+      decided: string;
+    }[]
   >;
   /** Items arrive in groups, each when the reader has taken the previous one. */
   acks: Record<string, { arrived: number[]; itemMs: number; acks: number[] }>;
@@ -30,9 +38,9 @@ test.each(Object.entries(cases.budget))('%s', async (_, steps) => {
   const budget = new InlineBudget();
   const decisions: string[] = [];
 
-  for (const { at, send = [], leftMs = 60_000, arrived, room, decided } of steps) {
+  for (const { at, send = [], leftMs = 60_000, arrived, room, isSlow = false, decided } of steps) {
     await vi.advanceTimersByTimeAsync(startMs + at - performance.now());
-    if (arrived !== undefined) budget.noteArrivals({ count: arrived, roomBytes: room });
+    if (arrived !== undefined) budget.noteArrivals({ count: arrived, roomBytes: room, isSlow });
     for (const bytes of send) {
       const index = decisions.push('?') - 1;
       void budget.admit(bytes, leftMs).then((isInline) => decisions.splice(index, 1, isInline ? 'm' : 'b'));

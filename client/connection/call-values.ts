@@ -23,6 +23,7 @@ export function openCallValues(
   transfers: BlobTransfers,
   whileConnected: <Result>(work: () => Promise<Result>) => Promise<Result>,
   mayLoseNode: boolean,
+  reportsArrivals: () => boolean,
 ): CallValues & { noteArrivals(arrivals: Arrivals): void; restore(): Promise<void>; close(): void } {
   /** Each with the timer of its call's deadline. */
   const sent = new Map<SentValue, ReturnType<typeof setTimeout>>();
@@ -59,7 +60,8 @@ export function openCallValues(
     until: (endsAt) => ({ keep: (bytes) => keep(bytes, endsAt) }),
     async pace(json, endsAt) {
       const mayUpload = performance.now() - burstsRefusedAtMs > burstPauseMs;
-      if (!mayUpload || (await budget.admit(json.length, endsAt - Date.now()))) return undefined;
+      const leftMs = reportsArrivals() ? endsAt - Date.now() : 0;
+      if (!mayUpload || (await budget.admit(json.length, leftMs))) return undefined;
 
       // A node without room for values still passes messages.
       return keep(utf8(json), endsAt).catch(() => {

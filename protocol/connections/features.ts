@@ -1,6 +1,6 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
 
-import { itemListsFeature, payerFeature } from '../calls/index.ts';
+import { arrivalsFeature, itemListsFeature, payerFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
 import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
@@ -60,6 +60,7 @@ const features = [
 
 export const listFeatures = (embedder = 'builtin') => [
   ...features,
+  arrivalsFeature,
   directVotesFeature,
   itemListsFeature,
   payerFeature,

@@ -34,7 +34,7 @@ def test_the_budget_of_long_messages(name: str, monkeypatch: pytest.MonkeyPatch)
             monkeypatch.setattr(time, "monotonic", lambda at=step["at"]: at / 1000)
             await pass_turns()
             if "arrived" in step:
-                budget.note_arrivals(step["arrived"], step["room"])
+                budget.note_arrivals(step["arrived"], step["room"], step.get("isSlow", False))
             left_seconds = step.get("leftMs", 60_000) / 1000
             payloads += [asyncio.create_task(budget.admit(size, left_seconds)) for size in step.get("send", [])]
 

@@ -2,7 +2,10 @@
 import type { Did } from '../../../protocol/brand.ts';
 import { type Arrivals, arrivalsFeature, callLimits } from '../../../protocol/calls/index.ts';
 import type { AgentLink } from '../presence/index.ts';
+import type { LineState } from './call-window.ts';
 import type { MessagingComponents } from './messaging-components.ts';
+
+const localLine: LineState = { roomBytes: callLimits.roomBytesMin, isSlow: false };
 
 export class ArrivalReports {
   readonly #parts: Pick<MessagingComponents, 'core' | 'presence'>;
@@ -18,13 +21,13 @@ export class ArrivalReports {
     if (features.includes(arrivalsFeature)) this.#readers.add(link);
   }
 
-  /** Omit `roomBytes` for a frame that has not left this node. */
-  note(sender: Did, roomBytes: number = callLimits.roomBytesMin): void {
+  /** Omit `line` for a frame that has not left this node. */
+  note(sender: Did, line = localLine): void {
     const link = this.#parts.presence.local.get(sender)?.link;
     if (link === undefined || !this.#readers.has(link)) return;
 
     if (this.#due.size === 0) this.#parts.core.clock.defer(() => this.#send());
-    this.#due.set(link, { count: (this.#due.get(link)?.count ?? 0) + 1, roomBytes });
+    this.#due.set(link, { count: (this.#due.get(link)?.count ?? 0) + 1, ...line });
   }
 
   #send(): void {

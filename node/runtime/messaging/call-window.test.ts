@@ -14,7 +14,7 @@ function open() {
   const window = new CallWindow({
     pass: ({ frame }) => passed.push(frame),
     mark: (at) => marks.push(at),
-    report: (...report) => reports.push(report),
+    report: (sender, { roomBytes }) => reports.push([sender, roomBytes]),
   });
 
   function send(frame: CallFrame, chars = 100, atMs = 0, from = 'caller'): boolean {

@@ -3,7 +3,8 @@
  * window of them is under way, and the others wait here until that node has confirmed earlier ones.
  */
 import type { Did } from '../../../protocol/brand.ts';
-import { type CallFrame, callLimits, isBurstCall } from '../../../protocol/calls/index.ts';
+import { type Arrivals, type CallFrame, callLimits, isBurstCall } from '../../../protocol/calls/index.ts';
+import { LineSpeed } from './line-speed.ts';
 
 /** A shorter frame takes no room, and waits only for frames that it must follow. */
 const longCharsMin = 2 * 1024;
@@ -26,12 +27,14 @@ export interface OutgoingFrame {
   readonly text: string;
 }
 
+export type LineState = Omit<Arrivals, 'count'>;
+
 export interface WindowOutput {
   pass(frame: OutgoingFrame): void;
   /** Asks the node to confirm this number once it has the frames before it. */
   mark(sentChars: number): void;
   /** A frame that `isPaced` has arrived. `roomBytes` is its sender's share of the line. */
-  report(sender: Did, roomBytes: number): void;
+  report(sender: Did, line: LineState): void;
 }
 
 export class CallWindow {
@@ -39,6 +42,7 @@ export class CallWindow {
   readonly #held = new Set<OutgoingFrame>();
   /** The number of held frames of each pair of agents, and of each of their calls. */
   readonly #heldCounts = new Map<string, number>();
+  readonly #speed = new LineSpeed();
   #heldChars = 0;
   #sentChars = 0;
   #markedChars = 0;
@@ -78,10 +82,11 @@ export class CallWindow {
     this.#roundTripMs = Math.min(this.#roundTripMs, Math.max(0, atMs - markedAtMs));
     this.#moved = { chars: this.#readMovedChars(atMs) + chars - this.#confirmedChars, atMs };
 
-    const roomBytes = this.#shareRoom();
+    this.#speed.noteConfirmed(chars, markedAtMs, atMs);
+    const line = { roomBytes: this.#shareRoom(), isSlow: this.#speed.isSlow };
     for (const [mark, { sender }] of this.#marks) {
       if (mark > chars) break;
-      if (sender !== undefined) this.#output.report(sender, roomBytes);
+      if (sender !== undefined) this.#output.report(sender, line);
     }
     this.#free(chars, atMs);
   }

@@ -34,7 +34,8 @@ class _Sent:
 
 
 class CallValues:
-    def __init__(self, find_node: Callable[[], Node]) -> None:
+    def __init__(self, find_node: Callable[[], Node], reports_arrivals: Callable[[], bool]) -> None:
+        self._reports_arrivals = reports_arrivals
         self.budget = InlineBudget()
         self._bursts_refused_at = -math.inf
         # A slow download must not occupy the threads in which handlers run.
@@ -46,7 +47,8 @@ class CallValues:
     async def pace(self, text: str, ends_at: float) -> str | None:
         """Waits for the turn of a long payload. Returns its blob, or nothing if it should travel in its message."""
         may_upload = time.monotonic() - self._bursts_refused_at > BURST_PAUSE_SECONDS
-        if not may_upload or await self.budget.admit(len(text), ends_at - time.monotonic()):
+        left_seconds = ends_at - time.monotonic() if self._reports_arrivals() else 0
+        if not may_upload or await self.budget.admit(len(text), left_seconds):
             return None
 
         try:

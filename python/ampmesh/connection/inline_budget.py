@@ -11,8 +11,8 @@ INLINE_BYTES_MAX = 192 * 1024
 # On a slow line, a larger payload of a burst is a blob too.
 PACED_BYTES_MIN = 16 * 1024
 ROOM_BYTES_MIN = 256 * 1024
-SLOW_SECONDS = 0.25
-WAIT_SECONDS_MAX = 2
+STALLED_SECONDS = 1
+WAIT_SECONDS_MAX = 4
 ASSUMED_BYTES_PER_SECOND = 125_000
 ROOM_SECONDS = 1
 
@@ -36,6 +36,7 @@ class InlineBudget:
         self._under_way: deque[_UnderWay] = deque()
         self._waiting: deque[_Waiting] = deque()
         self._room_bytes = 0
+        self._is_slow = False
         self._room_until = -math.inf
         self._timer: asyncio.TimerHandle | None = None
 
@@ -50,10 +51,15 @@ class InlineBudget:
         self._review()
         return await waiting.is_inline
 
-    def note_arrivals(self, count: int, room_bytes: int) -> None:
+    def note_arrivals(self, count: int, room_bytes: int, is_slow: bool) -> None:
+        while is_slow and self._waiting:
+            if not (is_inline := self._waiting.popleft().is_inline).cancelled():
+                is_inline.set_result(False)
+
         for _ in range(min(count, len(self._under_way))):
             self._under_way.popleft()
         self._room_bytes = room_bytes
+        self._is_slow = is_slow
         self._room_until = time.monotonic() + ROOM_SECONDS
         self._review()
 
@@ -66,8 +72,9 @@ class InlineBudget:
             first = self._waiting[0]
             if not first.is_inline.cancelled():
                 has_room = self._take_room(first.size, now)
-                seconds = min(first.until, self._under_way[0].sent_at + SLOW_SECONDS) - now
-                if not has_room and seconds > 0:
+                seconds = min(first.until, self._under_way[0].sent_at + STALLED_SECONDS) - now
+                is_slow = self._is_slow and now < self._room_until
+                if not has_room and not is_slow and seconds > 0:
                     self._timer = asyncio.get_running_loop().call_later(max(0.001, seconds), self._review)
                     return
                 first.is_inline.set_result(has_room)
