@@ -2,8 +2,9 @@
 import { spawn } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../../client.ts';
+import { LineSpeed } from '../../../node/runtime/messaging/line-speed.ts';
 import { untilAble } from '../../harness/integration-mesh.ts';
 import { nodesAsProcesses, nodesInProcess, until } from '../../harness/nodes.ts';
 import { unpackRelease } from '../../package/unpack-release.ts';
@@ -51,6 +52,12 @@ async function callInBurst(caller: RunningAgent, language: string): Promise<void
   expect(outputs.every((output, at) => output === texts[at]!.repeat(2))).toBe(true);
 }
 
+/** The nodes of this process give that verdict on their lines until the test ends. */
+function slowLinesDown(): void {
+  const isSlow = vi.spyOn(LineSpeed.prototype, 'isSlow', 'get').mockReturnValue(true);
+  onTestFinished(() => isSlow.mockRestore());
+}
+
 describe('two nodes whose file stores hold no such value', () => {
   const mesh = nodesInProcess({ blobStoreBytesMax: 100_000 });
   const stops: (() => unknown)[] = [];
@@ -79,8 +86,9 @@ describe('two nodes whose file stores hold no such value', () => {
     expect(globSync('n*/{blobs,values}/*', { cwd: mesh.folder })).toEqual([]);
   }
 
-  /** It runs first, because calls that have just ended earn their agents a larger budget. */
-  test('a single long call travels in messages, and most of a burst as values', async () => {
+  /** It runs first, because calls that have just ended earn their agents more room. */
+  test('on a slow line, a single long call travels in messages, and most of a burst as values', async () => {
+    slowLinesDown();
     let valueCount = 0;
     mesh.nodes[1]!.peer.events.watch(({ kind }) => void (kind === 'blob-fetched' && valueCount++));
     await caller.call(twiceIn('typescript'), 'a'.repeat(90_000));
@@ -91,6 +99,16 @@ describe('two nodes whose file stores hold no such value', () => {
     await expectNothingLeft();
   });
 
+  test('on a quick line, most of a burst travels in messages', async () => {
+    let valueCount = 0;
+    mesh.nodes[1]!.peer.events.watch(({ kind }) => void (kind === 'blob-fetched' && valueCount++));
+    // Its report replaces the verdict of the previous test.
+    await caller.call(twiceIn('typescript'), 'a'.repeat(20_000));
+
+    await callInBurst(caller, 'python');
+    expect(valueCount).toBeLessThan(10);
+  });
+
   test.each(languages)('a worker in %s gets inputs, and returns outputs and items', async (language) => {
     await callAtOnce(caller, language);
     expect(
@@ -99,7 +117,8 @@ describe('two nodes whose file stores hold no such value', () => {
     await expectNothingLeft();
   });
 
-  test('a burst of calls to and from Python starts in its order', async () => {
+  test('a burst of calls to and from Python starts in its order on a slow line', async () => {
+    slowLinesDown();
     const appendIn = (language: string) =>
       defineSkill({ name: `append_${language}`, description: 'Appends a page, and returns its position' });
     const positions = Array.from({ length: 60 }, (_, at) => String(at));
