@@ -1,6 +1,6 @@
 /** What every node announces, real or simulated, in its `welcome` and to its neighbours. */
 
-import { itemListsFeature, payerFeature, termsFeature } from '../calls/index.ts';
+import { arrivalsFeature, itemListsFeature, payerFeature, termsFeature } from '../calls/index.ts';
 import { directVotesFeature } from '../decisions/terms.ts';
 import { retractsFeature } from '../message-types/graph.ts';
 import { embedderFeature } from '../own-marks.ts';
@@ -32,6 +32,7 @@ const safeguards = ['access', 'auction', 'erasable-claims', 'llm-use', 'privacy'
 export const listFeatures = (embedder = 'builtin') => [
   ...documented,
   ...safeguards,
+  arrivalsFeature,
   directVotesFeature,
   itemListsFeature,
   payerFeature,
