@@ -2,7 +2,7 @@
 import { AmpError } from '../errors.ts';
 
 /** The version in package.json; `test/node/cluster/upgrade.test.ts` keeps the two equal. */
-export const release = '0.13.0';
+export const release = '0.14.0';
 
 const releasePrefix = 'release/';
 

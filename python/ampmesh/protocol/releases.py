@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable
 
-RELEASE = "0.13.0"
+RELEASE = "0.14.0"
 OLDEST_RELEASE = "0.13.0"
 
 

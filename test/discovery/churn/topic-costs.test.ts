@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { connectAgent, createAgentKey, openTopic } from '../../../client.ts';
 import { addressOfPlace } from '../../../sim/programs/virtual-network.ts';
 import { createCostMeter } from '../../apps/jobs/job-costs.ts';
-import { inFlowWorld, pass } from '../../harness/flow-world.ts';
+import { inFlowWorld, pass } from '../../harness/flow-mesh.ts';
 
 test('single messages on a topic share a commit every half second, and wait for none', () => {
   const { makePeer, measure } = createCostMeter();
