@@ -1,5 +1,4 @@
 /** An LLM call to the agent's own node. In Node.js, `fetch` costs several times as much CPU time as `node:http`. */
-import type { IncomingMessage } from 'node:http';
 import { markCause } from '../../protocol/calls/index.ts';
 import { isOfNetwork } from '../../protocol/models/reply-cause.ts';
 import type { Agent } from '../connection/index.ts';
@@ -17,6 +16,8 @@ interface NodeRequest {
   readonly body: string | Uint8Array<ArrayBuffer> | null;
   readonly signal: AbortSignal;
 }
+
+type IncomingMessage = import('node:http').IncomingMessage;
 
 const platformFetch = globalThis.fetch;
 const http = globalThis.process?.getBuiltinModule?.('node:http');

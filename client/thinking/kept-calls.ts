@@ -14,9 +14,14 @@ import {
   type TabReport,
 } from '../../protocol/calls/index.ts';
 import { BoundedMap } from '../../protocol/collections/bounded.ts';
-import { CallRefusal, describeError } from '../calls/errors.ts';
-import { type CallHandler, delayMsMax, type IncomingCall } from '../calls/incoming-calls.ts';
-import { encodeValue } from '../calls/values.ts';
+import {
+  type CallHandler,
+  CallRefusal,
+  delayMsMax,
+  describeError,
+  encodeValue,
+  type IncomingCall,
+} from '../calls/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { Tab } from './tab.ts';
 

@@ -6,7 +6,7 @@ import { findCost, type TokenCounts } from '../../protocol/models/model-prices.t
 import { classifyRefusal, mayBeAboutSize } from '../../protocol/models/provider-refusals.ts';
 import { AnswerLimit } from './answer-limit.ts';
 import type { InferenceRequest } from './inference-request.ts';
-import type { Call } from './run-call.ts';
+import type { Call } from './served-call.ts';
 import { type Answer, readAnswer } from './upstream.ts';
 import type { Used } from './wire.ts';
 
@@ -140,7 +140,7 @@ export class ServerExchange {
       }
       if (isInvalid && prepared.adapt?.(body)) continue;
 
-      const refusal = { status, body, readHeader: (name: string) => headers[name] };
+      const refusal = { status, body, nowMs: Date.now(), readHeader: (name: string) => headers[name] };
       const cause = classifyRefusal(refusal);
       const isAboutSize =
         cause.fault === 'input' && cause.retryAfterMs === undefined && mayBeAboutSize(refusal);

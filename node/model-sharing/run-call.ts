@@ -5,37 +5,12 @@ import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { isDeepStrictEqual } from 'node:util';
 import type { FailureCause } from '../../protocol/calls/index.ts';
 import { apiOf } from '../../protocol/models/apis/index.ts';
-import type { InferenceRoute, ModelFacts, ModelServer } from '../../protocol/models/shared-models.ts';
-import type { Allowance } from './allowance.ts';
-import type { AnswerSizes } from './answer-limit.ts';
 import { ServerExchange, type ServerReply } from './ask-server.ts';
 import { toCauseHeaders } from './forwarded-reply.ts';
 import { type InferenceRequest, parseRequest, readRequest } from './inference-request.ts';
-import type { OnRefused } from './pacer.ts';
 import { end, isOpen, refuse } from './replies.ts';
-import type { Post } from './upstream.ts';
+import type { Call } from './served-call.ts';
 import { type CallHead, readAll, requestBytesMax, type Used, wireHeaders } from './wire.ts';
-
-export interface Call {
-  readonly stream: ServerHttp2Stream;
-  readonly route: InferenceRoute;
-  readonly head: CallHead;
-  readonly server: ModelServer;
-  readonly model: ModelFacts;
-  readonly allowance: Allowance;
-  readonly signal: AbortSignal;
-  readonly post: Post;
-  /** What earlier calls have shown of the model. */
-  readonly learned: AnswerSizes & { readonly refusedFields: Set<string> };
-  /** Stores the call's reservation, if it has a budget. */
-  readonly onSending: () => void;
-  readonly onLimited: OnRefused;
-  /** What it has used. It is absent if the LLM server was not called, or has refused for no fault of the input. */
-  used?: Used;
-  isComplete?: boolean;
-  /** The time until the LLM server began its reply. */
-  replyMs?: number | undefined;
-}
 
 /** A caller that neither sends its prompt nor reads its answer for this long loses its slot. */
 const stallMs = 120_000;

@@ -11,6 +11,7 @@ import { causeOfStatus, readPauseMs } from './reply-cause.ts';
 export interface ProviderReply {
   readonly status: number;
   readonly body: string;
+  readonly nowMs: number;
   readHeader(name: string): string | undefined;
 }
 
@@ -141,7 +142,7 @@ export function classifyRefusal(reply: ProviderReply): FailureCause {
   if (says('isOfAccount')) return account;
   if (says('isOfInput')) return { fault: 'input', isRefused: true };
   if (says('isAmbiguous')) return { fault: 'input' };
-  if (status === 429 && pauseMs > pauseMsMax) return { ...account, resetsAt: Date.now() + pauseMs };
+  if (status === 429 && pauseMs > pauseMsMax) return { ...account, resetsAt: reply.nowMs + pauseMs };
 
   const retryAfterMs =
     reply.readHeader('x-should-retry') === 'false' ? undefined : Math.min(pauseMs, pauseMsMax);
@@ -155,7 +156,7 @@ export function mayBeAboutSize(reply: ProviderReply): boolean {
   return /token/i.test(readRefusal(reply).message);
 }
 
-function readRefusal({ status, body, readHeader }: ProviderReply): Refusal {
+function readRefusal({ status, body, nowMs, readHeader }: ProviderReply): Refusal {
   // Gemini's OpenAI API puts its error into a list.
   const [top] = [parseJson(body) ?? { message: body }].flat() as Json[];
   const given = top?.error ?? top;
@@ -174,6 +175,6 @@ function readRefusal({ status, body, readHeader }: ProviderReply): Refusal {
       error.status,
       ...details.flatMap((detail) => [detail.error_code, detail.reason]),
     ],
-    pauseMs: readPauseMs(readHeader) ?? delaysMs.find(Number.isFinite),
+    pauseMs: readPauseMs(readHeader, nowMs) ?? delaysMs.find(Number.isFinite),
   };
 }

@@ -238,7 +238,7 @@ export async function openModel(
       const readHeader = (name: string) => responseHeaders?.[name];
       const cause = findCause(
         statusCode,
-        { body: hideSecrets(choice, key, responseBody), readHeader },
+        { body: hideSecrets(choice, key, responseBody), nowMs: Date.now(), readHeader },
         !!shared,
       );
       const facts = {
@@ -395,7 +395,9 @@ function findCause(
 ): FailureCause {
   if (status === undefined) return { fault: isShared ? 'mesh' : 'service', retryAfterMs: 0 };
   if (status < 300) return { fault: 'service', retryAfterMs: 0 };
-  return isShared ? causeOfReply(status, reply.readHeader) : classifyRefusal({ ...reply, status });
+  return isShared
+    ? causeOfReply(status, reply.readHeader, reply.nowMs)
+    : classifyRefusal({ ...reply, status });
 }
 
 /** What a shared model's node has booked for a failed call. */

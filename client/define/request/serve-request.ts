@@ -1,7 +1,7 @@
 /** The worker's side of a request: checks its user, and reports the handler's run to its listener. */
 
 import { type Origin, toRunId } from '../../../protocol/calls/index.ts';
-import { UserRefusal } from '../../calls/errors.ts';
+import { UserRefusal } from '../../calls/index.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import type { Work } from '../../patterns/index.ts';
 import { findPassFault, keyOfUser, RunReporter } from '../../request/index.ts';

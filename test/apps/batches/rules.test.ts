@@ -1,8 +1,9 @@
 /** The rules of a batch, each in a small mesh. Time is virtual. */
-import { markCause } from '../../../protocol/calls/index.ts';
+
 import { expect, test } from 'vitest';
 import { findPauseMs } from '../../../apps/batches/carry-batch.ts';
 import { createAgentKey, openRuns } from '../../../client.ts';
+import { markCause } from '../../../protocol/calls/index.ts';
 import { pass } from '../../harness/flow-mesh.ts';
 import { inBatchWorld, skillKinds } from './batch-world.ts';
 

@@ -1,9 +1,9 @@
 /** Where an error arose, and against whom it counts. `python/tests/test_recovery.py` has the same cases. */
 
 import { expect, test } from 'vitest';
+import { markProviderFailure } from '../../../client/define/llm/provider-failure.ts';
 import { type AmpError, defineAgent, defineSkill, type Self } from '../../../client.ts';
 import { isOutage, originOf } from '../../../protocol/calls/index.ts';
-import { markProviderFailure } from '../../../protocol/models/reply-cause.ts';
 import { testMesh } from '../../../testing/index.ts';
 
 const inner = defineSkill({ name: 'inner', description: 'Does the inner work' });

@@ -27,5 +27,5 @@ test('single messages on a topic share a commit every half second, and wait for 
     expect(heardCount).toBe(count);
     expect(commits).toBeLessThan(0.2);
   }
-  return inFlowWorld(play, { nodeCount: 2, makePeer, carriesFlows: false });
+  return inFlowWorld(play, { nodeCount: 2, makePeer });
 });
