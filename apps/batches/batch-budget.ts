@@ -1,8 +1,11 @@
 /**
- * A batch's budget, of which each running input leases a part. Leases are generous while together they hold at most a tenth
- * of what is left, so an input rarely asks again. After that, each LLM call leases only what it needs, in order of arrival.
+ * The slice that a batch has leased of its ledger, of which each running input leases a part. Those leases are generous while
+ * together they hold at most a tenth of the slice's rest. After that, each LLM call leases only what it needs, in order of arrival.
  * An input starts only if each running one can be as dear as the dearest. So a batch usually pauses between inputs.
  */
+import { sleep } from '../../client/internal.ts';
+import { smallestCall } from '../../protocol/budget/grants.ts';
+import { type Position, type SendSliceRequest, SliceHolder } from '../../protocol/budget/slice-holder.ts';
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
 import type { Lease, LeaseRequest, TabReport } from '../../protocol/calls/index.ts';
 import { nothingSpent, type SizeKind, type Spent } from '../../protocol/models/thinking.ts';
@@ -11,6 +14,15 @@ import { nothingSpent, type SizeKind, type Spent } from '../../protocol/models/t
 export interface Holding {
   ceiling: Spent;
   gone: Spent;
+}
+
+export interface BatchBudgetInit {
+  readonly limit: Spending;
+  /** What the batch's records count. */
+  readonly gone: Spending;
+  readonly send: SendSliceRequest;
+  /** Other batches lease from the same ledger. */
+  readonly isShared: boolean;
 }
 
 interface Waiter {
@@ -26,6 +38,10 @@ const leasedShare = { generous: 0.1, max: 0.5 };
 const heldMs = 5_000;
 /** Until an input has succeeded, nobody knows what one needs. So their number only doubles in this time. */
 const doublingMs = 5_000;
+/** Of what is left of a ledger that other batches share. */
+const sharedSpare = 0.25;
+/** How often such a batch reports to the ledger, and how often if its slice is too small. */
+const renewMs = { usual: 5_000, lacking: 500 };
 /** Costs are sums of floats. */
 const rounding = 1e-9;
 
@@ -40,6 +56,8 @@ export class BatchBudget {
   /** A limited kind that a model has not stated. No further call starts. */
   unstated: SizeKind | undefined;
   readonly #limit: Spending;
+  readonly #isShared: boolean;
+  readonly #holder: SliceHolder;
   readonly #limited: readonly (keyof Spent)[];
   readonly #waiters = new Set<Waiter>();
   /** With what the running inputs have reported. */
@@ -53,12 +71,29 @@ export class BatchBudget {
   #dearestInput = nothingSpent;
   #largestNeed: Spending = {};
   #callSize: Spending | undefined;
+  #renewingCount = 0;
+  #renewedAt = 0;
+  #isOver = false;
 
-  constructor(limit: Spending, gone: Spending) {
+  private constructor({ limit, gone, send, isShared }: BatchBudgetInit) {
     this.#limit = limit;
     this.#limited = kinds.filter((kind) => limit[kind] !== undefined);
     this.#gone = mapKinds((kind) => gone[kind] ?? 0);
+    this.#isShared = isShared;
+    this.#holder = new SliceHolder(send, () => this.#findPosition());
     this.isLimited = this.#limited.length > 0;
+  }
+
+  /** Takes over the slice of an earlier runner. Call `renew` once its running inputs are open. */
+  static async adopt(init: BatchBudgetInit): Promise<BatchBudget> {
+    const budget = new BatchBudget(init);
+    if (budget.#hasLedger) await budget.#holder.adopt();
+    return budget;
+  }
+
+  /** A batch without a limit still tells a shared ledger what it spends, because a retry may set one. */
+  get #hasLedger(): boolean {
+    return this.isLimited || this.#isShared;
   }
 
   /** Whether LLM calls wait for the leases of others. */
@@ -81,11 +116,40 @@ export class BatchBudget {
     const ageMs = Date.now() - (this.#firstStartAt ?? Date.now());
     if (!this.#hasSucceeded && this.#openCount >= 2 ** Math.floor(ageMs / doublingMs)) return false;
 
-    return this.#limited.every((kind) => {
-      const ofEnded = this.#gone[kind] - this.#goneOfOpen[kind];
-      const expected = ofEnded + (this.#openCount + 1) * this.#dearestInput[kind];
-      return expected <= this.#limit[kind]! + rounding && this.#findRest(kind) > rounding;
+    return this.#coversInput;
+  }
+
+  /** Reports to the ledger, and leases a new slice. */
+  async renew(): Promise<void> {
+    if (!this.#hasLedger) return;
+
+    this.#renewingCount += 1;
+    await this.#holder.update().finally(() => {
+      this.#renewingCount -= 1;
+      this.#renewedAt = Date.now();
     });
+    this.#serveWaiters(false);
+  }
+
+  /** Call it if no input runs and none may start. Resolves with `false` if the budget is used up. */
+  async extend(): Promise<boolean> {
+    await this.renew();
+    if (this.#holder.slice.state !== 'held') return this.mayStartInput();
+
+    await sleep(renewMs.lacking);
+    return true;
+  }
+
+  /** Other batches get only what this one has given back, and wait for it only while it reports. */
+  tick(): void {
+    const everyMs = this.isTight || !this.#coversInput ? renewMs.lacking : renewMs.usual;
+    if (this.#isShared && Date.now() - this.#renewedAt >= everyMs) this.#renewSoon();
+  }
+
+  /** Returns the slice to the ledger. Call it when no input is open. */
+  async giveBack(): Promise<void> {
+    this.#isOver = true;
+    await this.renew();
   }
 
   /** @param adopted the lease of an earlier runner. The budget has counted its `gone` already. */
@@ -154,18 +218,58 @@ export class BatchBudget {
     return gone;
   }
 
-  #serveWaiters(): void {
+  get #coversInput(): boolean {
+    const expected = this.#expect(this.#openCount + 1);
+    return this.#limited.every(
+      (kind) => expected[kind] <= this.#findCeiling(kind) + rounding && this.#findRest(kind) > rounding,
+    );
+  }
+
+  /** What is gone in the end if so many inputs run, and each is as dear as the dearest. */
+  #expect(inputCount: number): Spent {
+    return mapKinds(
+      (kind) => this.#gone[kind] - this.#goneOfOpen[kind] + inputCount * this.#dearestInput[kind],
+    );
+  }
+
+  #findPosition(): Position {
+    const base = { limit: this.#limit, used: this.#gone };
+    if (this.#isOver) return base;
+
+    const spare = this.#isShared ? sharedSpare : 1;
+    const leased = mapKinds((kind) => this.#gone[kind] + Math.max(0, this.#held[kind]));
+    const [waiter] = this.#waiters;
+    if (waiter !== undefined) {
+      const needs = addSpending(leased, findExcess(waiter.needs, waiter.holding.ceiling));
+      return { ...base, spare, needs, uses: leased };
+    }
+
+    // The running inputs keep what they are expected to need, so that another batch does not start inputs on it.
+    const expected = this.#expect(this.#openCount);
+    const kept = mapKinds((kind) => Math.min(expected[kind], this.#holder.slice.ceiling[kind] ?? 0));
+    const needs = maxSpending(this.#expect(this.#openCount + 1), addSpending(leased, smallestCall));
+    return { ...base, spare, needs, uses: maxSpending(leased, kept) };
+  }
+
+  #renewSoon(): void {
+    // If it fails, the runner has lost the batch, and its attempt ends.
+    if (this.#renewingCount === 0) void Promise.allSettled([this.renew()]);
+  }
+
+  #serveWaiters(mayRenew = true): void {
     for (const waiter of this.#waiters) {
       const lease = this.#grant(waiter);
-      if (lease === undefined) return;
+      if (lease === 'beyond-slice' && (mayRenew || this.#holder.slice.state !== 'held')) this.#renewSoon();
+      if (typeof lease === 'string') return;
 
       this.#waiters.delete(waiter);
       waiter.answer(lease);
     }
   }
 
-  #grant({ holding, needs }: Waiter): Lease | undefined {
+  #grant({ holding, needs }: Waiter): Lease | 'held' | 'beyond-slice' {
     if (this.unstated !== undefined) return this.#describe(holding, true);
+    if (this.#renewingCount > 0) return 'held';
 
     const doubled = mapKinds((kind) => 2 * (needs[kind] ?? 0));
     const generous = maxSpending(this.#largestNeed, doubled);
@@ -177,7 +281,8 @@ export class BatchBudget {
 
     // A call that does not fit waits for the running ones. Then it gets what is left, and runs alone.
     const isHeld = this.#limited.some((kind) => this.#findHeldByOthers(holding, kind) > rounding);
-    if (isHeld && !this.#hasRoom(holding, needs, leasedShare.max)) return undefined;
+    if (isHeld && !this.#hasRoom(holding, needs, leasedShare.max)) return 'held';
+    if (this.#holder.slice.state !== 'last' && !this.#hasRoom(holding, needs, 1)) return 'beyond-slice';
 
     const findMost = (kind: keyof Spent) => holding.gone[kind] + this.#findRest(kind);
     const ceiling = mapKinds((kind) => Math.min(needs[kind] ?? 0, findMost(kind)));
@@ -195,7 +300,12 @@ export class BatchBudget {
   }
 
   #findRest(kind: keyof Spent): number {
-    return Math.max(0, (this.#limit[kind] ?? Infinity) - this.#gone[kind]);
+    return Math.max(0, this.#findCeiling(kind) - this.#gone[kind]);
+  }
+
+  #findCeiling(kind: keyof Spent): number {
+    const limit = this.#limit[kind];
+    return limit === undefined ? Infinity : Math.min(limit, this.#holder.slice.ceiling[kind] ?? 0);
   }
 
   #findHeldByOthers({ ceiling, gone }: Holding, kind: keyof Spent): number {

@@ -103,6 +103,7 @@ export class BatchRun implements ServiceWatch {
 
     try {
       for (const [number, record] of tally.listUnfinished()) this.#adopt(number, record);
+      await budget.renew();
       await this.#callAll();
     } finally {
       ended.abort();
@@ -143,7 +144,9 @@ export class BatchRun implements ServiceWatch {
         next = undefined;
       } else if (this.#busyCount > 0) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
-      } else if (next !== undefined || !this.#mayStart() || this.#order.isEmpty) {
+      } else if (this.#isHalted || (next === undefined && this.#order.isEmpty)) {
+        return;
+      } else if (!this.#mayStart() && !(await this.#init.budget.extend())) {
         return;
       }
     }
@@ -161,12 +164,16 @@ export class BatchRun implements ServiceWatch {
     }
   }
 
+  get #isHalted(): boolean {
+    const { signal, isOutdated } = this.#init;
+    return this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+  }
+
   #mayStart(): boolean {
-    const { budget, window, signal, isOutdated } = this.#init;
-    const isHalted = this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+    const { budget, window } = this.#init;
     const size = this.#isProbing || this.pause?.cause === 'service' ? 1 : window.size;
 
-    return !isHalted && this.#busyCount - this.#parkedCount < size && budget.mayStartInput();
+    return !this.#isHalted && this.#busyCount - this.#parkedCount < size && budget.mayStartInput();
   }
 
   #start(number: number, input: StoredInput): void {
@@ -291,6 +298,7 @@ export class BatchRun implements ServiceWatch {
     for (;;) {
       await sleep(tickMs, signal);
       this.#parts.sync.tick();
+      this.#init.budget.tick();
       this.#init.window.tick(this.#busyCount - this.#parkedCount);
       this.#wake();
     }

@@ -117,6 +117,7 @@ class BatchAttempt {
 
     const mayCall = (counts.waiting > 0 && !this.#wish.isCancelled) || tally.listUnfinished().length > 0;
     const halt = mayCall ? await this.#connectAndCall(connect, budget) : undefined;
+    await budget.giveBack();
     if (this.#run?.endedCount && tally.bill?.unknown !== undefined) await this.#completeBill(saved);
 
     const lastPause = this.#last?.pause;

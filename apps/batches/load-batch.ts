@@ -2,6 +2,7 @@
 
 import { createAgentKey } from '../../client/connection/index.ts';
 import type { QueueLink } from '../../client/internal.ts';
+import { connectLedger } from '../../client/internal.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { addBills, shortenBill } from '../../protocol/models/bill.ts';
@@ -55,7 +56,13 @@ export async function loadBatch(link: QueueLink, task: BatchTask, tally: BatchTa
 
   const saved = await readCheckpoint(task, tally);
   const unbilled = maxSpending(addSpending(tally.forfeited, saved.forfeited ?? {}), saved.unrecorded ?? {});
-  const budget = new BatchBudget(wish.budget, addSpending(tally.bill ?? {}, unbilled));
+  const { ledger } = task.value;
+  const budget = await BatchBudget.adopt({
+    limit: wish.budget,
+    gone: addSpending(tally.bill ?? {}, unbilled),
+    send: connectLedger(link, task, ledger ?? task.id),
+    isShared: ledger !== undefined,
+  });
   if (dearest !== undefined) budget.noteInput(dearest);
   return { saved, budget };
 }

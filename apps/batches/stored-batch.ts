@@ -40,6 +40,8 @@ export const batchOrderForm = z.object({
   /** Nobody has chosen `concurrency`, so it is only where the batch begins. */
   grows: z.boolean().optional(),
   budget: z.strictObject({ calls: limit, tokens: limit, cost: limit }).optional(),
+  /** The batches of one owner that name the same ledger have one budget, which each of them states. @default its own */
+  ledger: z.string().optional(),
   timeoutMs: z.int().positive().optional(),
   /** With these, an audience sees the batch's owner. */
   mandates: z.object({ skill: credentialSchema, state: credentialSchema.optional() }).optional(),

@@ -1,13 +1,13 @@
 /**
- * What an agent has spent of its own budget in one period, and what its running calls hold. A single agent keeps it in
- * memory, and the keepers' leader keeps that of an agent with replicas. `python/ampmesh/protocol/tally.py` does the same.
+ * The ledger of one budget in one period: what is spent, and what its holders have leased. Together they never pass the limit.
+ * The keepers store it if the budget outlives a process. `python/ampmesh/protocol/tally.py` has the part for single calls.
  */
 import { decideGrant, type Grant, smallestCall } from './grants.ts';
 import { addSpending, findRemainder, type Spending } from './spending.ts';
 
 export interface Tally {
   spent: Spending;
-  /** By the id of a call. That of a crashed replica stays, so a crash never makes room. */
+  /** What each holder has leased and not yet spent. That of a lost holder stays, so a crash never makes room. */
   readonly holds: Record<string, { readonly amount: Spending; readonly atMs: number }>;
 }
 
@@ -23,12 +23,12 @@ export type HoldAnswer =
   | { readonly state: 'held' }
   | { readonly state: 'used-up'; readonly kind: keyof Spending };
 
-/** Nobody waits for an older hold, because its replica may have crashed. */
-const awaitedMs = 120_000;
+/** Nobody waits for an older hold, because its holder may have crashed. */
+export const awaitedMs = 120_000;
 /** The oldest of any more counts as spent. */
 const holdsMax = 1_000;
 
-/** A repetition gets the same answer. */
+/** Leases the grant of one LLM call. A repetition gets the same answer. */
 export function holdIn(tally: Tally, { id, limit, wants }: HoldRequest, nowMs: number): HoldAnswer {
   if (Object.hasOwn(tally.holds, id)) return toOpen(tally.holds[id]!.amount);
 

@@ -17,6 +17,7 @@ const needs: Partial<Record<QueueVerb, StorageNeed>> = {
   claim: 'work',
   checkpoint: 'work',
   record: 'work',
+  budget: 'work',
   suspend: 'work',
   finish: 'work',
   fail: 'work',

@@ -28,6 +28,7 @@ const reportVerbs: readonly QueueVerb[] = [
   'steps',
   'suspend',
   'emit',
+  'budget',
 ];
 /** What a batch does with its calls. */
 const callersVerbs: readonly QueueVerb[] = ['add', 'results', 'follow', 'cancel', 'retry'];

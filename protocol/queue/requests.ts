@@ -5,6 +5,7 @@
 
 import * as z from 'zod';
 import { grantForm } from '../budget/grants.ts';
+import { sliceRequestForm } from '../budget/slices.ts';
 import { utf8 } from '../bytes.ts';
 import { chainForm } from '../calls/index.ts';
 import { matchSchema } from '../decode.ts';
@@ -53,6 +54,8 @@ export const queueLimits = {
   historyBytesMax: 256 * 2 ** 20,
   /** A user's answer to a stored question, as JSON. With its escapes, it fits a request. */
   answerLengthMax: 16_000,
+  /** The ledgers of one task: one for each of its steps that has a budget. */
+  ledgersMax: 20_000,
   /** The approvals, and the other calls, that one call waits for at once. */
   waitsMax: 100,
   delayMsMax: 366 * 86_400_000,
@@ -317,6 +320,8 @@ export const queueRequests = {
     known: spending.optional(),
     used: spending.optional(),
   }),
+  /** Leases a slice of a ledger for a task. The tasks of one owner that name the same ledger share it. */
+  budget: z.strictObject({ ...fenced, ledger: word, ...sliceRequestForm.shape }),
   approvals: z.strictObject({ after: word.optional() }),
   approve: z.strictObject({
     id: word,

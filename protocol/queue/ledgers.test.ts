@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { LeaderRows } from '../raft/index.ts';
-import { spendBudget } from './agent-budgets.ts';
+import { spendBudget } from './ledgers.ts';
 import type { QueueCall } from './queue-call.ts';
 import type { QueueWith } from './requests.ts';
 

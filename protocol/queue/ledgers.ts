@@ -1,0 +1,99 @@
+/**
+ * The ledgers that the keepers store, one for each budget that outlives a process. The replicas of an agent lease each LLM
+ * call from theirs. A task leases slices, and its ledger lasts as long as any task that has leased from it.
+ */
+import { type HolderState, leaseIn, newHolder } from '../budget/slices.ts';
+import { holdIn, settleIn, type Tally } from '../budget/tally.ts';
+import { accept, type Checked, refuse } from '../errors.ts';
+import type { LeaderRows } from '../raft/index.ts';
+import type { QueueAnswer, QueueCall } from './queue-call.ts';
+import type { QueueRows } from './queue-rows.ts';
+import type { QueueStateMachine } from './queue-state.ts';
+import { type QueueWith, queueLimits } from './requests.ts';
+import type { TaskRecord } from './task-record.ts';
+
+interface BudgetRow extends Tally {
+  readonly period: string;
+}
+
+interface TaskLedger extends Tally {
+  holderCount: number;
+}
+
+const idOfLedgers = ({ owner }: TaskRecord) => `ledgers@${owner}`;
+const idOfHolder = ({ id, addedAt }: TaskRecord) => `holder@${id}@${addedAt}`;
+
+export function spendBudget(
+  rows: LeaderRows,
+  { identity }: QueueCall,
+  { id, period, limit = {}, wants, known = {}, used }: QueueWith<'spend'>,
+  atMs: number,
+): Checked<QueueAnswer> {
+  // A replica's proof may still be on its way, and its client repeats the request after this code.
+  if (identity === undefined) return refuse('AMP-1505', 'The keepers know no identity of this replica.');
+
+  const key = `b/${period === 'ever' ? 'ever' : 'day'}/${identity}`;
+  const stored = rows.get<BudgetRow>(key);
+  // Around midnight, a replica whose clock is behind counts for the new day.
+  const isCurrent = stored !== undefined && stored.period >= period;
+  const row = isCurrent ? { ...stored, holds: { ...stored.holds } } : { period, spent: known, holds: {} };
+
+  if (used !== undefined) settleIn(row, id, used);
+  const answer = used === undefined ? holdIn(row, { id, limit, wants }, atMs) : undefined;
+  if (answer === undefined || answer.state === 'open') rows.set(key, row);
+  return accept({ items: answer === undefined ? [] : [answer] });
+}
+
+/** Only the attempt that has the task may lease for it. */
+export function leaseForTask(
+  book: QueueStateMachine,
+  { agent }: QueueCall,
+  request: QueueWith<'budget'>,
+  atMs: number,
+): Checked<QueueAnswer> {
+  const task = book.findHeld(request, agent);
+  if (task === undefined) return accept({ items: [book.answerLate(request, agent)] });
+
+  const { rows } = book;
+  const part = `ledger-${request.ledger}` as const;
+  const earlier = rows.readPayload(idOfHolder(task), part).value as HolderState | undefined;
+  const ledger = readLedger(rows, task, part);
+  const slice = leaseIn(ledger, idOfHolder(task), earlier ?? newHolder, request, atMs);
+  if (slice.serial === (earlier ?? newHolder).serial) return accept({ items: [slice] });
+
+  if (earlier === undefined) {
+    if ((task.ledgerCount ?? 0) >= queueLimits.ledgersMax) {
+      return refuse('AMP-2005', `A task has at most ${queueLimits.ledgersMax} budgets.`);
+    }
+    ledger.holderCount += 1;
+    task.ledgerCount = (task.ledgerCount ?? 0) + 1;
+  }
+  rows.savePayload(idOfLedgers(task), part, { value: ledger as never });
+  rows.savePayload(idOfHolder(task), part, { value: { serial: slice.serial, used: slice.used } as never });
+  if (earlier === undefined) rows.saveOpen(task);
+  else rows.sealIfFull();
+  return accept({ items: [slice] });
+}
+
+/** Call it when the task is removed. What it has spent or still holds stays spent for the other holders. */
+export function leaveLedgers(rows: QueueRows, task: TaskRecord): void {
+  if (task.ledgerCount === undefined) return;
+
+  const holder = idOfHolder(task);
+  for (const { rest } of rows.scanPayloads(`${holder}/ledger-`, undefined, task.ledgerCount)) {
+    const part = `ledger-${rest}` as const;
+    const ledger = readLedger(rows, task, part);
+    settleIn(ledger, holder, ledger.holds[holder]?.amount ?? {});
+    ledger.holderCount -= 1;
+
+    rows.removePayload(holder, part);
+    if (ledger.holderCount > 0) rows.savePayload(idOfLedgers(task), part, { value: ledger as never });
+    else rows.removePayload(idOfLedgers(task), part);
+    rows.sealIfFull();
+  }
+}
+
+function readLedger(rows: QueueRows, task: TaskRecord, part: `ledger-${string}`): TaskLedger {
+  const { value } = rows.readPayload(idOfLedgers(task), part);
+  return (value as TaskLedger | undefined) ?? { spent: {}, holds: {}, holderCount: 0 };
+}
