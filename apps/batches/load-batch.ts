@@ -2,7 +2,7 @@
 
 import { createAgentKey } from '../../client/connection/index.ts';
 import type { QueueLink } from '../../client/internal.ts';
-import { connectLedger } from '../../client/internal.ts';
+import { TaskLedgers } from '../../client/internal.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { addBills, shortenBill } from '../../protocol/models/bill.ts';
@@ -60,7 +60,7 @@ export async function loadBatch(link: QueueLink, task: BatchTask, tally: BatchTa
   const budget = await BatchBudget.adopt({
     limit: wish.budget,
     gone: addSpending(tally.bill ?? {}, unbilled),
-    send: connectLedger(link, task, ledger ?? task.id),
+    send: new TaskLedgers(link, task).connect(ledger ?? task.id),
     isShared: ledger !== undefined,
   });
   if (dearest !== undefined) budget.noteInput(dearest);

@@ -14,4 +14,4 @@ export type {
 } from './queue-types.ts';
 export { serveQueue } from './serve-queue.ts';
 export { setTaskChains, type TaskChains } from './task-chains.ts';
-export { connectLedger } from './task-ledger.ts';
+export { TaskLedgers } from './task-ledgers.ts';

@@ -43,6 +43,14 @@ export class HeldGrants {
     return { count: this.#held.size, sum: grants.reduce(addSpending, {}) };
   }
 
+  /** `unseen`, if all running calls were given up `afterMs` from now. */
+  estimate(afterMs: number): Spending {
+    const running = this.#held
+      .values()
+      .map(({ demand, grant, sinceMs }) => estimateUnseen(demand, grant, Date.now() + afterMs - sinceMs));
+    return running.reduce<Spending>(addSpending, this.unseen);
+  }
+
   hold(holder: Holder, demand: CallDemand, grant: Grant): void {
     this.#held.set(holder, { demand, grant, sinceMs: Date.now() });
   }

@@ -70,7 +70,7 @@ export class TaskAccount {
 
   /** The outer accounts have had the reports of the earlier process. */
   resume(spent: Spending): void {
-    this.#account?.resume(addSpending(this.#account.spent, spent) as Spent, {});
+    this.#account?.resume(addSpending(this.#account.spent, spent));
   }
 
   /** Charges the total that the handler has spent by itself, even beyond the budget. */

@@ -1,4 +1,4 @@
-/** A holder's side of `slices.ts`. It sends one request at a time. `python/ampmesh/protocol/slice_holder.py` does the same. */
+/** A holder's side of `slices.ts`. It sends one request at a time. */
 import { newHolder, type Slice, type SliceRequest } from './slices.ts';
 import { maxSpending, type Spending } from './spending.ts';
 

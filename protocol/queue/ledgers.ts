@@ -20,6 +20,8 @@ interface TaskLedger extends Tally {
   holderCount: number;
 }
 
+type LedgerPart = `ledger-${string}`;
+
 const idOfLedgers = ({ owner }: TaskRecord) => `ledgers@${owner}`;
 const idOfHolder = ({ id, addedAt }: TaskRecord) => `holder@${id}@${addedAt}`;
 
@@ -59,7 +61,12 @@ export function leaseForTask(
   const earlier = rows.readPayload(idOfHolder(task), part).value as HolderState | undefined;
   const ledger = readLedger(rows, task, part);
   const slice = leaseIn(ledger, idOfHolder(task), earlier ?? newHolder, request, atMs);
-  if (slice.serial === (earlier ?? newHolder).serial) return accept({ items: [slice] });
+  if (request.leaves && earlier !== undefined) {
+    leaveLedger(rows, task, part);
+    task.ledgerCount! -= 1;
+    rows.saveOpen(task);
+  }
+  if (request.leaves || slice.serial === (earlier ?? newHolder).serial) return accept({ items: [slice] });
 
   if (earlier === undefined) {
     if ((task.ledgerCount ?? 0) >= queueLimits.ledgersMax) {
@@ -75,25 +82,29 @@ export function leaseForTask(
   return accept({ items: [slice] });
 }
 
-/** Call it when the task is removed. What it has spent or still holds stays spent for the other holders. */
+/** Call it when the task is removed. */
 export function leaveLedgers(rows: QueueRows, task: TaskRecord): void {
-  if (task.ledgerCount === undefined) return;
+  if (!task.ledgerCount) return;
 
-  const holder = idOfHolder(task);
-  for (const { rest } of rows.scanPayloads(`${holder}/ledger-`, undefined, task.ledgerCount)) {
-    const part = `ledger-${rest}` as const;
-    const ledger = readLedger(rows, task, part);
-    settleIn(ledger, holder, ledger.holds[holder]?.amount ?? {});
-    ledger.holderCount -= 1;
-
-    rows.removePayload(holder, part);
-    if (ledger.holderCount > 0) rows.savePayload(idOfLedgers(task), part, { value: ledger as never });
-    else rows.removePayload(idOfLedgers(task), part);
+  for (const { rest } of rows.scanPayloads(`${idOfHolder(task)}/ledger-`, undefined, task.ledgerCount)) {
+    leaveLedger(rows, task, `ledger-${rest}`);
     rows.sealIfFull();
   }
 }
 
-function readLedger(rows: QueueRows, task: TaskRecord, part: `ledger-${string}`): TaskLedger {
+/** What the task has spent or still holds stays spent for the other holders. */
+function leaveLedger(rows: QueueRows, task: TaskRecord, part: LedgerPart): void {
+  const holder = idOfHolder(task);
+  const ledger = readLedger(rows, task, part);
+  settleIn(ledger, holder, ledger.holds[holder]?.amount ?? {});
+  ledger.holderCount -= 1;
+
+  rows.removePayload(holder, part);
+  if (ledger.holderCount > 0) rows.savePayload(idOfLedgers(task), part, { value: ledger as never });
+  else rows.removePayload(idOfLedgers(task), part);
+}
+
+function readLedger(rows: QueueRows, task: TaskRecord, part: LedgerPart): TaskLedger {
   const { value } = rows.readPayload(idOfLedgers(task), part);
   return (value as TaskLedger | undefined) ?? { spent: {}, holds: {}, holderCount: 0 };
 }

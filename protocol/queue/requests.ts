@@ -321,7 +321,12 @@ export const queueRequests = {
     used: spending.optional(),
   }),
   /** Leases a slice of a ledger for a task. The tasks of one owner that name the same ledger share it. */
-  budget: z.strictObject({ ...fenced, ledger: word, ...sliceRequestForm.shape }),
+  budget: z.strictObject({
+    ...fenced,
+    ledger: word,
+    leaves: z.boolean().optional(),
+    ...sliceRequestForm.shape,
+  }),
   approvals: z.strictObject({ after: word.optional() }),
   approve: z.strictObject({
     id: word,

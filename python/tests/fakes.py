@@ -98,8 +98,16 @@ class StoredRecords:
     def __init__(self) -> None:
         self.retry = 0
         self.step = Mock(id="step")
-        self.journal = Mock(writer=AsyncMock())
+        attempt = Mock(fenced={"fencing": 2}, lease=self._lease)
+        self.journal = Mock(writer=AsyncMock(), attempt=attempt, connection=Mock(spawn=asyncio.ensure_future))
         self._values: dict[tuple[object, ...], Any] = {}
+        self._slices: dict[str, Any] = {}
+
+    async def _lease(self, ledger: str, request: Any) -> Any:
+        """A ledger with one holder."""
+        if request["serial"] > self._slices.setdefault(ledger, {"serial": 0})["serial"]:
+            self._slices[ledger] = {**request, "ceiling": request["uses"]}
+        return self._slices[ledger]
 
     async def read(self, *name: object) -> Any:
         return self._values.get(name)

@@ -140,7 +140,7 @@ async def test_wasted_runs_limit_only_the_work_below_a_repeated_part(
     [
         pytest.param(50, 29, 0, 21, id="a small budget loses nothing"),
         pytest.param(3, 3, 0, 0, id="a spent budget stays spent"),
-        pytest.param(200, 9, 0, 189, id="the begun step of 2 % counts as spent"),
+        pytest.param(200, 9, 0, 191, id="a large budget loses nothing"),
         pytest.param(3, 3, 1, 3, id="a retry gets the whole budget"),
     ],
 )
@@ -156,6 +156,17 @@ async def test_a_durable_run_continues_its_budget(limit: int, used: int, retry: 
     async with accounts.open({"calls": limit}, records) as second:
         assert [await think(accounts, second.id) for _ in range(limit)].count("open") == left
     assert second.usage.unknown == ([] if retry else ["own"])
+
+
+@pytest.mark.parametrize(("budget", "left"), [({"calls": 200}, 189), ({"tokens": 1000}, 90)])
+@with_fake_clock
+async def test_a_run_that_the_last_release_has_recorded_continues(budget: Message, left: int) -> None:
+    accounts = make_accounts()
+    records = StoredRecords()
+    await records.write({"calls": 8, "tokens": 80, "cost": 4}, "spent", 0, 2)
+
+    async with accounts.open(budget, records) as account:
+        assert [await think(accounts, account.id) for _ in range(200)].count("open") == left
 
 
 @with_fake_clock

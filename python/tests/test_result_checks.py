@@ -42,7 +42,7 @@ class Requester:
 
 async def resume(stored: StoredRecords) -> PartRecords:
     records = PartRecords(stored, Account(make_connection(), {}, None, None), None)
-    await records.load(["text"], {}, is_checked=True)
+    await records.load(["text"], is_checked=True)
     return records
 
 

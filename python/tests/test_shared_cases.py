@@ -19,6 +19,7 @@ from ampmesh.define.journal.step_order import StepOrder
 from ampmesh.define.journal.step_records import RecordedSteps
 from ampmesh.protocol.wire import Message
 from ampmesh.thinking.account import Account
+from ampmesh.thinking.account_lease import AccountLease
 from ampmesh.thinking.reports import Granted
 
 
@@ -102,11 +103,20 @@ async def test_outcomes_keep_their_order(row: Message) -> None:
 @with_fake_clock
 async def test_an_account_answers_and_bills(row: Message) -> None:
     account = Account(make_connection(), row["budget"], None, None)
-    if "resumed" in row:
-        account.resume(**row["resumed"])
+    send = AsyncMock(return_value=row.get("stored"))
+    if "stored" in row:
+        lease = AccountLease(send, row["budget"], asyncio.ensure_future)
+        account.keep_in(lease)
+        account.lasting_id = "lasting"
+        if (earlier := await lease.adopt()) is not None:
+            account.resume(earlier)
 
     for report in row["reports"]:
-        state = await account.answer({**report, "name": report["thought"], "account": account.id, "isLimited": True})
+        id = account.lasting_id or account.id
+        state = await account.answer({**report, "name": report["thought"], "account": id, "isLimited": True})
+        await asyncio.sleep(0.001)
+        for name, amounts in report.get("ledger", {}).items():
+            assert send.call_args.args[0][name] == {**amounts, "cost": 0}, report
         answer = {"state": state, "grant": state.grant} if isinstance(state, Granted) else state
         assert answer == report["answer"], report
     account.close("closed")

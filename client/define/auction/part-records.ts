@@ -2,10 +2,10 @@
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { nothingSpent, type Spent } from '../../../protocol/models/thinking.ts';
 import { makeId } from '../../connection/index.ts';
+import type { Account } from '../../thinking/index.ts';
 import type { RunningStep } from '../handlers/handler-scope.ts';
 import { InnerRecords } from '../journal/inner-records.ts';
 import { deriveId } from '../keyed/texts.ts';
-import type { OpenAccount } from '../llm/open-account.ts';
 import type { Author } from '../ratings/receipts.ts';
 import type { RefusedResult } from './coalition-types.ts';
 import type { OpenPart } from './open-part.ts';
@@ -60,7 +60,7 @@ export class PartRecords {
   readonly #onFinished: OnFinished | undefined;
   /** What earlier attempts had spent at each record. */
   readonly #spendings: Spent[] = [];
-  #account: OpenAccount | undefined;
+  #account: Account | undefined;
   #beginning: Promise<void> | undefined;
 
   constructor(within: RunningStep | undefined, onFinished: OnFinished | undefined) {
@@ -123,11 +123,11 @@ export class PartRecords {
   }
 
   get #sums(): Sums {
-    return { spent: this.#account?.account.spent, price: this.price };
+    return { spent: this.#account?.spent, price: this.price };
   }
 
   /** Continues the bill of earlier attempts, and stores the present one with each result. */
-  follow(account: OpenAccount): void {
+  follow(account: Account): void {
     this.#account = account;
     for (const spent of this.isResumed ? [nothingSpent, ...this.#spendings] : []) account.resume(spent);
   }

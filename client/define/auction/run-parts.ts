@@ -143,7 +143,7 @@ async function runForOrigin(
   const own = await openAccount(agent, { outer: inherited?.account, budget, signal, within, limitMs });
   const { account } = own;
   onAccount?.(account);
-  records.follow(own);
+  records.follow(own.account);
 
   const keyed = new KeyedParts(caller, { within, held, records, account: own });
   const limitAt = init.timeoutMs === undefined ? account.limitAt : endsAt;

@@ -5,6 +5,7 @@ import math
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ..calls.outgoing import OutgoingCalls
@@ -16,11 +17,14 @@ from ..define.scope import read_scope
 from ..define.tracing.own_consent import read_consent
 from ..define.tracing.span import find_parent
 from ..protocol.account import AccountAddress
+from ..protocol.grants import SIZE_KINDS
 from ..protocol.wire import THINKING_MARK, Message
 from .account import Account, AccountEnd
+from .account_lease import AccountLease
 from .reports import ENDED_MAX, Reporter, heir_of
+from .thinking import KINDS
 
-# Spending is recorded before the call that begins another such share of the budget. A crash forfeits one share.
+# Release 0.13.0 has recorded the spending among the run's own records, at each such share of the budget.
 SHARE_COUNT = 50
 # The time for a cancellation to reach a thinker before the answer does.
 OVERTAKE_SECONDS = 1
@@ -128,12 +132,6 @@ class Accounts:
             self._connection.spawn(self.answer(report))
 
 
-def find_share(budget: Mapping[str, Any]) -> dict[str, float]:
-    """The most that can be spent between two records."""
-    shares = {kind: limit / SHARE_COUNT for kind, limit in budget.items()}
-    return {**shares, "calls": max(0, math.ceil(shares.get("calls", 0)) - 1)}
-
-
 async def _has_changed_agent(records: InnerRecords, heir: str) -> bool:
     """The calls of an earlier attempt report to that agent's replicas, and to no other agent with its state."""
     first = await records.read("heir", records.retry)
@@ -144,22 +142,20 @@ async def _has_changed_agent(records: InnerRecords, heir: str) -> bool:
 
 async def _make_lasting(account: Account, budget: Mapping[str, Any], records: InnerRecords) -> None:
     """A retry begins with the whole budget."""
+    attempt = records.journal.attempt
     account.lasting_id = derive_id(records.step.id, "account", records.retry)
-    for share in range(SHARE_COUNT + 1):
-        if spent := await records.read("spent", records.retry, share):
-            account.resume(spent, find_share(budget))
+    lease = AccountLease(partial(attempt.lease, account.lasting_id), budget, records.journal.connection.spawn)
+    account.keep_in(lease)
+    if attempt.fenced["fencing"] == 1:
+        return
 
-    recorded_share = -1
+    if (leased := await lease.adopt()) is not None:
+        return account.resume(leased)
 
-    async def record_spending() -> None:
-        nonlocal recorded_share
-        spent = account.spent
-        used = max((spent[kind] / limit for kind, limit in budget.items()), default=0)
-        share = min(SHARE_COUNT, math.floor(SHARE_COUNT * used + 1e-9))
-
-        if share <= recorded_share:
-            return await records.journal.writer.flush()
-        recorded_share = share
-        await records.write(spent, "spent", records.retry, share)
-
-    account.on_admitted = record_spending
+    recorded = [await records.read("spent", records.retry, share) for share in range(SHARE_COUNT + 1)]
+    if any(recorded):
+        # Up to one share was spent after the last record.
+        spent = {kind: max(record[kind] for record in recorded if record) for kind in KINDS}
+        spent["calls"] += max(0, math.ceil(budget.get("calls", 0) / SHARE_COUNT) - 1)
+        lease.forfeit({kind: budget.get(kind, 0) / SHARE_COUNT for kind in SIZE_KINDS})
+        account.resume(spent)

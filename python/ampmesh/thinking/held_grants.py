@@ -25,6 +25,13 @@ class HeldGrants:
                 self.release(thought, is_counted=False)
         return [grant for _, grant, _ in self._held.values()]
 
+    def estimate(self, after_seconds: float) -> Amounts:
+        """`unseen`, if all running calls were given up so long from now."""
+        unseen = self.unseen.copy()
+        for demand, grant, since in self._held.values():
+            unseen.update(estimate_unseen(demand, grant, time.monotonic() + after_seconds - since))
+        return unseen
+
     def hold(self, thought: str, demand: Amounts, grant: Amounts) -> None:
         self._held[thought] = (demand, grant, time.monotonic())
 

@@ -188,7 +188,7 @@ async def _run_parts(
             # Stored results do not say whether they are private.
             if any(one.state_key is not None for one in opened):
                 withdraw(account.consent)
-            await records.load(parts, budget or {}, checking is not None)
+            await records.load(parts, checking is not None)
             unfinished = [one for one in opened if one.key not in records.done and one.key not in records.given_up]
             resumed_keys = {*records.awards, *records.unchecked}
             awarded = [one for one in unfinished if one.key in resumed_keys]

@@ -1,6 +1,6 @@
 """The finished parts of a coalition. A durable run records each, as in client/define/auction/part-records.ts."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass
 from itertools import count
 from typing import Any
@@ -8,7 +8,6 @@ from typing import Any
 from ...protocol.auction.machine import OpenPart
 from ...protocol.wire import Message, new_id
 from ...thinking.account import Account
-from ...thinking.accounts import find_share
 from ..journal.inner_records import InnerRecords
 from ..keyed.texts import derive_id, without_none
 
@@ -62,43 +61,43 @@ class PartRecords:
         """In a durable run, it is the same in each attempt."""
         return derive_id(self._records.step.id, "part", key) if self._records else new_id()
 
-    async def load(self, keys: Iterable[str], budget: Mapping[str, Any], is_checked: bool) -> None:
+    async def load(self, keys: Iterable[str], is_checked: bool) -> None:
         """Reads what earlier attempts have recorded, and continues their bill."""
         if (records := self._records) is None:
             return
         self.is_resumed = self._has_begun = await records.read("begun", self.retry) is not None
         if self.is_resumed:
-            self._account.resume({}, find_share(budget))
+            self._account.resume({})
 
         for key in keys:
             if result := await records.read("result", key):
                 if result["retry"] == self.retry:
-                    self._note_sums(result, budget)
+                    self._note_sums(result)
                 self.done[key] = {"name": result["name"], "value": result["value"]}
                 self.authors[key] = result["author"]
                 self._on_finished(key, result["name"], result["value"])
             elif is_checked:
-                await self._load_checks(records, key, budget)
+                await self._load_checks(records, key)
 
             for number in count(1):
                 if (award := await records.read("award", self.retry, key, number)) is None:
                     break
                 self.awards[key] = KeyedAward(**award)
 
-    async def _load_checks(self, records: InnerRecords, key: str, budget: Mapping[str, Any]) -> None:
+    async def _load_checks(self, records: InnerRecords, key: str) -> None:
         for number in count(1):
             if key in self.given_up or (record := await records.read("refusal", self.retry, key, number)) is None:
                 break
             self._add_refusal(key, record["refusal"], record["isLast"])
-            self._note_sums(record, budget)
+            self._note_sums(record)
 
         if key not in self.given_up and (held := await records.read("unchecked", self.retry, key)):
             self.unchecked[key] = held
             self.authors[key] = held["author"]
-            self._note_sums(held, budget)
+            self._note_sums(held)
 
-    def _note_sums(self, record: Message, budget: Mapping[str, Any]) -> None:
-        self._account.resume(record["spent"], find_share(budget))
+    def _note_sums(self, record: Message) -> None:
+        self._account.resume(record["spent"])
         if record.get("price") is not None:
             self.price = max(record["price"], self.price or 0)
 

@@ -1,13 +1,16 @@
 /** What the next attempt of a durable run knows about its coalition's parts and spending. */
+
 import { expect, test, vi } from 'vitest';
 import type { OpenPart } from '../../../../client/define/auction/open-part.ts';
 import { PartRecords } from '../../../../client/define/auction/part-records.ts';
 import { runParts } from '../../../../client/define/auction/run-parts.ts';
 import type { Caller } from '../../../../client/define/calling/call-skills.ts';
 import { openScope, type RunningStep } from '../../../../client/define/handlers/handler-scope.ts';
+import { InnerRecords } from '../../../../client/define/journal/inner-records.ts';
 import { openAccount } from '../../../../client/define/llm/open-account.ts';
 import { defineSkill } from '../../../../client.ts';
 import { useFakeTime } from '../../../harness/fake-time.ts';
+import { openMemoryLedgers } from '../../../harness/memory-ledgers.ts';
 import { partial } from '../../../harness/partial.ts';
 import { didOf, linkAgents } from './linked-agents.ts';
 
@@ -22,12 +25,18 @@ const award = (number: number) => ({ number, winner: didOf('worker'), name: 'wor
 /** Returns a function that starts the run's next attempt. `retry` counts the uses of `queue retry`. */
 function openRun(budget = {}) {
   const stored = new Map<string, string>();
+  const link = openMemoryLedgers();
+  let attempt = 0;
   const step = { id: '01900000-0000-7000-8000-000000000000' };
 
   return async (retry = 0) => {
     const { boss, think } = linkAgents();
     const journal = {
-      init: { recorded: { texts: new Map(stored), retried: new Map([[step.id, retry]]) } },
+      init: {
+        link,
+        task: { id: 'call', attempt: ++attempt },
+        recorded: { texts: new Map(stored), retried: new Map([[step.id, retry]]) },
+      },
       read: (text: string) => JSON.parse(text).value,
       addStart: () => undefined,
       writer: {
@@ -41,7 +50,7 @@ function openRun(budget = {}) {
     const records = new PartRecords(within, (key) => finished.push(key));
     const opened = await openAccount(boss, { budget, within, signal: undefined });
     await records.load([plain, keyed], true);
-    records.follow(opened);
+    records.follow(opened.account);
     await records.begin();
     return {
       boss,
@@ -153,14 +162,32 @@ test('a retry keeps only the finished parts, and has the whole budget', async ()
 test.each([
   [{ calls: 50 }, 29, 21],
   [{ calls: 50 }, 50, 0],
-  [{ calls: 200 }, 8, 189],
-  [{ calls: 200 }, 11, 189],
-  [{ tokens: 1_000 }, 5, 94],
-  [{ cost: 200 }, 5, 94],
-])('a crash forfeits only the begun step: of %o, %i calls leave %i', async (budget, count, leftCount) => {
-  const start = openRun(budget);
-  await (await start()).think(count);
+  [{ calls: 200 }, 8, 192],
+  [{ tokens: 1_000 }, 5, 95],
+  [{ cost: 200 }, 5, 95],
+])(
+  'a crash between LLM calls forfeits nothing: of %o, %i calls leave %i',
+  async (budget, count, leftCount) => {
+    const start = openRun(budget);
+    await (await start()).think(count);
 
-  const answers = await (await start()).think(leftCount + 1);
-  expect(answers.indexOf('used-up')).toBe(leftCount);
-});
+    const answers = await (await start()).think(leftCount + 1);
+    expect(answers.indexOf('used-up')).toBe(leftCount);
+  },
+);
+
+test.each([
+  [{ calls: 200 }, { calls: 8, tokens: 80, cost: 16 }, 189],
+  [{ tokens: 1_000 }, { calls: 5, tokens: 40, cost: 8 }, 94],
+  [{ cost: 200 }, { calls: 5, tokens: 40, cost: 8 }, 94],
+])(
+  'a run that 0.13.0 has recorded continues: of %o, %o leaves %i calls',
+  async (budget, spent, leftCount) => {
+    const start = openRun(budget);
+    await new InnerRecords((await start()).within).write(spent, 'spent', 0, 2);
+
+    await (await start()).think(1);
+    const answers = await (await start()).think(leftCount);
+    expect(answers.indexOf('used-up')).toBe(leftCount - 1);
+  },
+);

@@ -18,12 +18,7 @@ const poetsPlace = 3;
 
 const cases = Object.keys(steps).flatMap((kind) => [1, 2, 3].map((seed) => [kind, seed] as const));
 
-/** The next runner repeats a call beside the lost runner's, and both spend the same grant. The workflow spends 1,100 tokens. */
-const isKnownFailure = ([kind, seed]: (typeof cases)[number]) => kind === 'call' && seed === 1;
-const claim = 'the budget of %s steps holds while their runner moves, with seed %i';
-
-test.each(cases.filter((row) => !isKnownFailure(row)))(claim, play);
-test.fails.each(cases.filter(isKnownFailure))(claim, play);
+test.each(cases)('the budget of %s steps holds while their runner moves, with seed %i', play);
 
 function play(kind: string, seed: number): Promise<void> {
   return inFlowWorld(
@@ -52,17 +47,13 @@ function play(kind: string, seed: number): Promise<void> {
         await pass(40_000);
         await boot(place);
       }
-      const { end, spent, entries } = await flows.result(id);
+      const { end, spent } = await flows.result(id);
 
-      // The runner holds the account of a `call` step, and never learns the size of a call that is running when it is lost.
-      const lostMax = kind === 'call' ? 100 * poetsPlace : 0;
       expect({ end, spent: spent.tokens }).toEqual({
         end: expect.not.stringMatching('complete'),
         spent: 1_000,
       });
-      expect(logged).toBeGreaterThanOrEqual(1_000);
-      expect(logged).toBeLessThanOrEqual(1_000 + lostMax);
-      if (logged > 1_000) expect(JSON.stringify(entries)).toContain('its spending may lack');
+      expect(logged).toBe(1_000);
     },
     { seed, nodeCount: 4 },
   );
