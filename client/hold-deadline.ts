@@ -1,7 +1,8 @@
 /** Makes a deadline hold while the agent's own node is away. `python/ampmesh/connection/liveness.py` does the same. */
-import { AmpError, isErrorNamed } from '../protocol/errors.ts';
+import { AmpError } from '../protocol/errors.ts';
 
 interface NodeLink {
+  readonly isUp?: boolean;
   askNode(message: { readonly type: string } & Record<string, unknown>): Promise<unknown>;
 }
 
@@ -37,11 +38,11 @@ export function holdDeadline<Value>(
     let timer = setTimeout(check, Math.max(0, leftMs));
 
     function check(): void {
+      if (agent.isUp === false) return fail();
+
       timer = setTimeout(fail, answerMs);
-      // Without a connection this times out at once. A refusal is an answer too.
-      agent
-        .askNode({ type: 'query', what: 'agents', filter: { agents: [] } })
-        .then(checkAgain, (error) => (isErrorNamed(error, 'timed-out') ? fail() : checkAgain()));
+      // A refusal is an answer too.
+      agent.askNode({ type: 'query', what: 'agents', filter: { agents: [] } }).then(checkAgain, checkAgain);
     }
 
     function checkAgain(): void {

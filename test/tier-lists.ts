@@ -115,6 +115,7 @@ export const slowFiles = [
   'test/sim/peers/network-cost.test.ts',
   'test/sim/peers/own-swarm.test.ts',
   'test/sim/peers/peer-log.test.ts',
+  'test/node/liveness/requesters.test.ts',
   'test/node/liveness/sick.test.ts',
   'test/node/liveness/table.test.ts',
   'test/node/liveness/keepers.test.ts',

@@ -61,3 +61,13 @@ export function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T | u
     return [];
   });
 }
+
+/** Stops waiting for `promise` when `signal` aborts. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  // Its rejection may come later, when nobody waits.
+  promise.catch(() => undefined);
+  return waitFor<T>({ signal }, (resolve, reject) => {
+    promise.then(resolve, reject);
+    return [];
+  });
+}

@@ -2,7 +2,7 @@
 import type { SendSliceRequest } from '../../protocol/budget/slice-holder.ts';
 import { leaseIn, newHolder, type Slice } from '../../protocol/budget/slices.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
-import type { QueueWith } from '../../protocol/queue/index.ts';
+import type { QueueWith } from '../../protocol/queue/requests.ts';
 import type { QueueLink } from './queue-link.ts';
 
 interface HeldTask {

@@ -12,6 +12,7 @@ interface Waiting {
 }
 
 interface WaitingClaim extends Waiting {
+  readonly sinceMs: number;
   readonly count: number;
   readonly terms: ClaimTerms;
   readonly page: AnswerPage;
@@ -53,7 +54,8 @@ export class WaitingCalls {
     const claimed = this.#book.listClaimed(claimerOf(call), atMs);
     const untilMs = waitMs > 0 && this.#claims.size < waitingMax ? atMs + waitMs : 0;
     if (claimed.length === 0 && count > 0) {
-      return void this.#claims.set(key, { call, count, terms, untilMs, reports, page: new AnswerPage() });
+      const page = new AnswerPage();
+      return void this.#claims.set(key, { call, count, terms, sinceMs: atMs, untilMs, reports, page });
     }
     this.#claims.delete(key);
     this.#answer(call, [...reports, ...claimed]);
@@ -97,14 +99,14 @@ export class WaitingCalls {
     while (wanting.length > 0) {
       const unsatisfied: WaitingClaim[] = [];
       for (const claim of wanting) {
-        const { call, count, terms, page } = claim;
+        const { call, count, terms, sinceMs, page } = claim;
         if (emptyStages.has(terms.stage)) continue;
         const task = this.#book.claim(claimerOf(call), atMs, terms);
         if (task === undefined) {
           if (terms.id === undefined && !this.#book.line.hasReady(terms.stage)) emptyStages.add(terms.stage);
           continue;
         }
-        page.add(task);
+        page.add(task.keyState === undefined ? task : { ...task, waitedMs: atMs - sinceMs });
         if (page.items.length < count && !page.isFull) unsatisfied.push(claim);
       }
       wanting = unsatisfied;

@@ -16,7 +16,6 @@ from ampmesh.define.bill_call import CallBill
 from ampmesh.define.calling import CallOptions, SkillCaller
 from ampmesh.protocol.account import AccountAddress, to_account_address
 from ampmesh.protocol.request_terms import RequestTerms
-from ampmesh.protocol.trace_context import write_account
 from ampmesh.protocol.wire import Message, new_id
 from ampmesh.thinking.account import Account, Usage
 from ampmesh.thinking.accounts import Accounts
@@ -79,7 +78,7 @@ async def test_calls_in_flight_count_and_their_cost_is_unknown() -> None:
 async def test_a_lost_outer_account_matters_only_with_a_budget(is_limited: bool, outer_state: str, state: str) -> None:
     connection = make_connection()
     connection.reporter.send.return_value = outer_state
-    account = Account(connection, {}, None, write_account(AccountAddress("did:key:boss", "outer", is_limited)))
+    account = Account(connection, {}, None, AccountAddress("did:key:boss", "outer", is_limited))
 
     assert await account.answer(make_ask(account.id)) == state
     assert account.spent["calls"] == (1 if state == "open" else 0)

@@ -3,7 +3,7 @@ import type { QueueLink } from '../../client/queue/index.ts';
 import type { SendSliceRequest } from '../../protocol/budget/slice-holder.ts';
 import { type HolderState, leaseIn, newHolder } from '../../protocol/budget/slices.ts';
 import type { Tally } from '../../protocol/budget/tally.ts';
-import type { QueueWith } from '../../protocol/queue/index.ts';
+import type { QueueWith } from '../../protocol/queue/requests.ts';
 
 export function openMemoryLedger() {
   const tally: Tally = { spent: {}, holds: {} };

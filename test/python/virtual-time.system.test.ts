@@ -60,6 +60,7 @@ test.each([
   'nested_requests',
   'private_texts',
   'recovery',
+  'requesters',
   'shared_bids',
   'spans',
   'thinking',

@@ -12,22 +12,6 @@ export async function whenUp(agent: Agent, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Runs a query without side effects, and repeats it if the connection breaks before the answer. */
-export async function readSurely<Value>(
-  agent: Agent,
-  signal: AbortSignal,
-  read: () => Promise<Value>,
-): Promise<Value> {
-  for (;;) {
-    await whenUp(agent, signal);
-    const answer = await waitFor<{ value: Value } | undefined>({ signal }, (resolve, reject) => {
-      read().then((value) => resolve({ value }), reject);
-      return [agent.on('down', () => resolve(undefined))];
-    });
-    if (answer !== undefined) return answer.value;
-  }
-}
-
 /** Time for the socket to close too, after a request to the node has failed. */
 const noticeMs = 500;
 

@@ -1,9 +1,9 @@
 /** Chooses the one instance of an agent that handles an event. `python/ampmesh/connection/instances.py` does the same. */
+
 import type { Did } from '../../../protocol/brand.ts';
 import { hashShare } from '../../../protocol/collections/hash-share.ts';
-import { type AttachedAgent, listServing, type Query } from '../../connection/index.ts';
+import { type AttachedAgent, listServing, type Query, unlessAborted } from '../../connection/index.ts';
 import type { AgentDefinition, Self } from '../types.ts';
-import { readSurely } from './reconnect.ts';
 
 /** Whether an agent is online changes without a notice from the node. */
 const listAgeMsMax = 500;
@@ -49,5 +49,5 @@ export function readInstances({ agent, signal }: Self): Promise<readonly Attache
     return own?.identity === undefined ? [] : list(own.identity);
   }
 
-  return readSurely(agent, signal, () => agent.directory.read('instances', listInstances, listAgeMsMax));
+  return unlessAborted(agent.directory.read('instances', listInstances, listAgeMsMax), signal);
 }

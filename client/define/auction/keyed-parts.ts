@@ -1,6 +1,5 @@
 import { lostAfterMs } from '../../../protocol/machines/liveness.ts';
-import { makeId, sleep } from '../../connection/index.ts';
-import { readSurely } from '../agent/reconnect.ts';
+import { makeId, sleep, unlessAborted } from '../../connection/index.ts';
 import type { Caller } from '../calling/call-skills.ts';
 import type { SkillReplica } from '../calling/directory.ts';
 import type { RunningStep } from '../handlers/handler-scope.ts';
@@ -132,7 +131,7 @@ export class KeyedParts {
 
     for (let seenAt = Date.now(); ;) {
       await sleep(checkMs, signal);
-      const replicas = await readSurely(agent, signal, () => agent.listAgents([award.winner]));
+      const replicas = await unlessAborted(agent.listAgents([award.winner]), signal);
       if (replicas.some(({ isOnline, verdict }) => isOnline && verdict === undefined)) seenAt = Date.now();
       if (Date.now() - seenAt < lostAfterMs) continue;
 

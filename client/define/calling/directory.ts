@@ -27,9 +27,9 @@ import {
   type Query,
   readHealth,
   sleep,
+  unlessAborted,
 } from '../../connection/index.ts';
 import { fail } from '../agent/options.ts';
-import { readSurely } from '../agent/reconnect.ts';
 import { audienceTag, namedTag, tagOf } from '../skills/define-skill.ts';
 import type { JsonSchema } from '../skills/json-schema.ts';
 import { preferDefined } from '../skills/skill-contracts.ts';
@@ -80,15 +80,13 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     endsAt = Infinity,
   ): Promise<Value> {
     for (const untilMs = Math.min(endsAt, Date.now() + waitMs); ; await sleep(pollMs, signal)) {
-      const value = await readSurely(agent, signal, read);
+      const value = await unlessAborted(read(), signal);
       if (isEnough(value) || Date.now() >= untilMs) return value;
     }
   }
 
   async function notFound(what: string, text: string): Promise<AmpError> {
-    const near = await readSurely(agent, signal, () =>
-      findAgents(agent, text, { similarityMin: 0, limit: 3 }),
-    );
+    const near = await unlessAborted(findAgents(agent, text, { similarityMin: 0, limit: 3 }), signal);
     const listed = near.map(({ name, skill, description }) => `${name} (${skill ?? description})`);
     const hint = near.length === 0 ? '' : ` The nearest: ${listed.join(', ')}.`;
     const todo = 'Start such an agent, or use words of its description. An agent never finds itself.';
@@ -99,7 +97,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     name,
     description,
   }: Pick<SkillInit, 'name' | 'description'>): Promise<AmpError> {
-    const all = await readSurely(agent, signal, listAll);
+    const all = await unlessAborted(listAll(), signal);
     const silent = all.find(({ verdict, capabilities }) => verdict && capabilities.includes(description));
     const missed = silent === undefined ? '' : ` ${silent.name} had it, but ${describeSilence(silent)}.`;
     const isOwn = agent.capabilities.some(({ capability }) => capability === name);
@@ -121,7 +119,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const found = await find();
       if (found !== undefined) return found;
 
-      const worker = (await readSurely(agent, signal, listAll)).find(
+      const worker = (await unlessAborted(listAll(), signal)).find(
         ({ name, away }) =>
           away?.skills.includes(skill) &&
           environmentOf(name) === environment &&
@@ -237,11 +235,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
         };
       });
     };
-    return agent.directory.read(
-      `skill ${name}`,
-      (query) => readSurely(agent, signal, () => load(query)),
-      isFresh ? pollMs : undefined,
-    );
+    return unlessAborted(agent.directory.read(`skill ${name}`, load, isFresh ? pollMs : undefined), signal);
   }
 
   const directory = {
@@ -303,8 +297,9 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       if (typeof wanted !== 'string') fail('Name an agent by its name, its DID or one result of `find`.');
       if (isDid(wanted)) {
         // A recorded result of `find` can outlive its instance.
-        const listed = await readSurely(agent, signal, () =>
+        const listed = await unlessAborted(
           agent.listAgents([(fieldsOf(ref).instanceOf as Did | undefined) ?? wanted]),
+          signal,
         );
         const known = listServing(listed).find(({ did }) => did === wanted) ?? onePerAgent(listed)[0];
         return {

@@ -2,14 +2,15 @@
  * Reads and follows what the agents believe. The rules are in `crdt/graph/count-voices.ts`, and
  * `python/ampmesh/graph/beliefs.py` does the same.
  */
+
 import type { CountedBelief } from '../../../crdt/graph/index.ts';
 import type { AmpError } from '../../../protocol/errors.ts';
 import { isErrorNamed } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
-import { type Agent, sleep } from '../../connection/index.ts';
+import { type Agent, sleep, unlessAborted } from '../../connection/index.ts';
 import { type Known, openMemory } from '../../graph/index.ts';
-import { readSurely, whenUp } from '../agent/reconnect.ts';
+import { whenUp } from '../agent/reconnect.ts';
 import { readInstances } from '../agent/run-once.ts';
 import type { Self } from '../types.ts';
 import type { Belief, BeliefChange } from './graph-types.ts';
@@ -25,10 +26,8 @@ const takeoverMs = 5_000;
 const allSubjects = '';
 
 export async function readBelief(agent: Agent, signal: AbortSignal, { subject, predicate }: Topic) {
-  const { items } = await readSurely(agent, signal, async () => {
-    await whenUp(agent, signal);
-    return agent.askNode({ type: 'query', what: 'beliefs', filter: { space, subject, predicate } });
-  });
+  const asked = { type: 'query', what: 'beliefs', filter: { space, subject, predicate } };
+  const { items } = await unlessAborted(agent.askNode(asked), signal);
   return (items as CountedBelief[])[0];
 }
 
@@ -170,9 +169,7 @@ export class BeliefWatch {
     const subjects = new Set(this.#reported.keys());
     const query = { types, predicate: this.#predicate, statuses: standingStatuses, limit: pageClaimsMax };
     for (let cursor = {}; ;) {
-      const page = await readSurely(agent, signal, () =>
-        openMemory(agent, space).query({ ...query, ...cursor }),
-      );
+      const page = await unlessAborted(openMemory(agent, space).query({ ...query, ...cursor }), signal);
       for (const { body } of page) if (body.subject) subjects.add(body.subject);
       if (!page.isCut || page.length === 0) break;
       cursor = { after: page.at(-1)!.id };

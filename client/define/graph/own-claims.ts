@@ -4,10 +4,9 @@ import { type ErrorName, isErrorNamed } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { retractsMax } from '../../../protocol/message-types/graph.ts';
 import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
-import { type Agent, makeId } from '../../connection/index.ts';
+import { type Agent, makeId, unlessAborted } from '../../connection/index.ts';
 import { type Claim, type Known, type Memory, openMemory, ownEntriesOf } from '../../graph/index.ts';
 import type { NoteActivity } from '../agent/activity.ts';
-import { readSurely } from '../agent/reconnect.ts';
 import { claimStatuses } from './graph-types.ts';
 
 export const space = 'commons';
@@ -72,10 +71,7 @@ export async function isOwnClaim(
 
   // An agent can get its identity while it runs.
   if (identities.get(agent) === undefined) {
-    identities.set(
-      agent,
-      (await readSurely(agent, signal, () => agent.listAgents([agent.did])))[0]?.identity,
-    );
+    identities.set(agent, (await unlessAborted(agent.listAgents([agent.did]), signal))[0]?.identity);
   }
   return identities.get(agent) === identity;
 }
@@ -190,7 +186,7 @@ export class OwnClaims {
 
   async #query(filter: object): Promise<{ claims: Known[]; isCut: boolean }> {
     const asked = { type: 'query', what: 'graph', filter: { space, ...filter }, limit: pageClaimsMax };
-    const { items, explain } = await readSurely(this.#agent, this.#signal, () => this.#agent.askNode(asked));
+    const { items, explain } = await unlessAborted(this.#agent.askNode(asked), this.#signal);
     return { claims: items as Known[], isCut: fieldsOf(explain).isCut === true };
   }
 

@@ -10,13 +10,13 @@ import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
 import { mendTexts } from '../../../protocol/text/mend-texts.ts';
 import { delayMsMax } from '../../calls/index.ts';
-import { type Agent, senseTraces, sleep } from '../../connection/index.ts';
+import { type Agent, senseTraces, sleep, unlessAborted } from '../../connection/index.ts';
 import { type Known, openMemory, ownEntriesOf, setWriteWarner, toListed } from '../../graph/index.ts';
 import { signalIn } from '../../scope/index.ts';
 import { fitMin } from '../../work/index.ts';
 import type { NoteActivity } from '../agent/activity.ts';
 import { checkOptions, fail } from '../agent/options.ts';
-import { readSurely, whenUp } from '../agent/reconnect.ts';
+import { whenUp } from '../agent/reconnect.ts';
 import { describeNextEvent, noteClaimChain } from '../events/chains.ts';
 import { readScope, type Scope } from '../handlers/handler-scope.ts';
 import { waitIn } from '../handlers/wait-in.ts';
@@ -170,7 +170,7 @@ export function openGraph(
 
   async function explainDiscount(id: string): Promise<void> {
     await sleep(supportMs, signal);
-    const [known] = await readSurely(agent, signal, () => memory.query({ ids: [id] }));
+    const [known] = await unlessAborted(memory.query({ ids: [id] }), signal);
     if (!known?.lacks?.includes('another node')) return;
 
     const counted = Math.max(1, known.support);
@@ -179,7 +179,7 @@ export function openGraph(
       .map(({ author }) => author);
     if (authors.length <= counted) return;
 
-    const listed = await readSurely(agent, signal, () => agent.listAgents(authors.slice(0, 1_000) as Did[]));
+    const listed = await unlessAborted(agent.listAgents(authors.slice(0, 1_000) as Did[]), signal);
     const identities = new Map<string, string | undefined>(
       listed.map(({ did, identity }) => [did, identity]),
     );
@@ -249,7 +249,7 @@ export function openGraph(
     async attest(id, stance) {
       checkOptions('graph.attest', { stance }, { stance: z.enum(['support', 'dispute']) });
       const ids = [idOf(id)];
-      const [known] = await readSurely(agent, signal, () => memory.query({ ids }));
+      const [known] = await unlessAborted(memory.query({ ids }), signal);
       if (known?.author === agent.did) {
         fail('An agent cannot attest its own claim. To withdraw the claim, use `graph.retract`.');
       }
@@ -285,7 +285,7 @@ export function openGraph(
         statuses: init.status ? [init.status] : standingStatuses,
       };
       const asked = { type: 'query', what: 'graph', text: init.text, filter, limit };
-      const { items, explain } = await readSurely(agent, signal, () => agent.askNode(asked));
+      const { items, explain } = await unlessAborted(agent.askNode(asked), signal);
       const found = items as Known[];
       // The node's own filter `min` would turn off its embedding model.
       const matching = found.filter(({ similarity = 1, score = 0 }) => Math.max(similarity, score) >= fitMin);
@@ -316,7 +316,7 @@ export function openTraces(
       // Taking back a deposit that has faded a little is no mistake.
       const covers = (trace: { kind: string; amount: number }) =>
         trace.kind === kind && trace.amount > -amount / 2;
-      if (amount < 0 && !(await readSurely(agent, signal, () => memory.sense(location))).some(covers)) {
+      if (amount < 0 && !(await unlessAborted(memory.sense(location), signal)).some(covers)) {
         hint(overdraftHint);
       }
       await memory.deposit({
@@ -330,7 +330,7 @@ export function openTraces(
     },
     async sense(prefix) {
       if (prefix !== '') checkOptions('traces.sense', { prefix }, prefixShape);
-      const traces = await readSurely(agent, signal, () => senseTraces(agent, space, prefix, true));
+      const traces = await unlessAborted(senseTraces(agent, space, prefix, true), signal);
       if (traces.isCut) hint(cutHint);
       return traces.filter(({ amount }) => amount > 0).sort((a, b) => b.amount - a.amount);
     },
@@ -377,7 +377,7 @@ export function watchClaims(
     const memory = openMemory(agent, space);
 
     for (let cursor = {}; ;) {
-      const page = await readSurely(agent, signal, () => memory.query({ ...query, ...cursor }));
+      const page = await unlessAborted(memory.query({ ...query, ...cursor }), signal);
       for (const known of page) {
         see(known, !reported.has(`claim ${known.id}`), reported.has(`fact ${known.id}`));
       }

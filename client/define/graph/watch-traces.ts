@@ -1,9 +1,10 @@
 /** Follows the traces under a prefix. `python/ampmesh/graph/traces.py` does the same. */
+
 import type { Sensed } from '../../../crdt/traces/index.ts';
 import type { Chain } from '../../../protocol/calls/index.ts';
 import { isErrorNamed } from '../../../protocol/errors.ts';
-import { type DatedTrace, pageTraces, waitFor } from '../../connection/index.ts';
-import { readSurely, whenUp } from '../agent/reconnect.ts';
+import { type DatedTrace, pageTraces, unlessAborted, waitFor } from '../../connection/index.ts';
+import { whenUp } from '../agent/reconnect.ts';
 import { chainOfEvent } from '../events/chains.ts';
 import type { Self } from '../types.ts';
 
@@ -33,7 +34,7 @@ export async function watchTraces(
 
   async function readAll(): Promise<void> {
     const read = async () => pageTraces(agent, space, prefix);
-    const all = (await readSurely(agent, signal, read)).filter(({ amount }) => amount > 0);
+    const all = (await unlessAborted(read(), signal)).filter(({ amount }) => amount > 0);
     if (!isSkipping) all.forEach(reportIfNew);
     isSkipping = false;
     known = new Map(all.map((trace) => [keyOf(trace), trace]));

@@ -1,4 +1,5 @@
 /** `self.rate`: tells the node how good the results of a coalition, or the ballots of a vote, have turned out. */
+
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -6,7 +7,7 @@ import { environmentOf } from '../../../protocol/identity/environment.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { type RatedWork, ratingsPerMessageMax, subjectCharsMax } from '../../../protocol/selection/index.ts';
 import { cutText } from '../../../protocol/text/cut-text.ts';
-import { readSurely } from '../agent/reconnect.ts';
+import { unlessAborted } from '../../connection/index.ts';
 import type { Caller } from '../calling/call-skills.ts';
 import { receiptForm, receiptOf, type TeamReceipt, type VoteReceipt } from './receipts.ts';
 
@@ -33,9 +34,7 @@ export async function rateWork(caller: Caller, work: unknown, verdict: unknown):
   const batches = 'parts' in receipt ? scoreParts(receipt, verdict) : [scoreBallots(receipt, verdict)];
   // A repeated rating replaces itself.
   for (const batch of batches) {
-    await readSurely(agent, signal, async () => {
-      return agent.askNode({ type: 'rate_work', subject: receipt.subject, ...batch });
-    });
+    await unlessAborted(agent.askNode({ type: 'rate_work', subject: receipt.subject, ...batch }), signal);
   }
 }
 
@@ -82,9 +81,10 @@ export async function readWeights(
   voters: readonly Did[],
 ): Promise<Record<string, number>> {
   const filter = { agents: voters, record, optionCount: options.length };
-  const { items } = await readSurely(agent, signal, async () => {
-    return agent.query('experience', cutText(question, subjectCharsMax), filter);
-  });
+  const { items } = await unlessAborted(
+    agent.query('experience', cutText(question, subjectCharsMax), filter),
+    signal,
+  );
   return Object.fromEntries(voters.map((did, at) => [did, items[at] as number]));
 }
 

@@ -7,7 +7,7 @@ import { votersMax } from '../../../protocol/decisions/index.ts';
 import { factsOf } from '../../../protocol/fields-of.ts';
 import { environmentOf } from '../../../protocol/identity/environment.ts';
 import { ratedVotersMax, recordNameForm } from '../../../protocol/selection/index.ts';
-import { type Agent, identityOf, listSilentMachines } from '../../connection/index.ts';
+import { type Agent, identityOf, listSilentMachines, unlessAborted } from '../../connection/index.ts';
 import {
   checkVoteOptions,
   type DecideOutcome,
@@ -19,7 +19,6 @@ import {
 } from '../../decisions/index.ts';
 import type { Account } from '../../thinking/index.ts';
 import { checkOptions, fail, milliseconds, spendingLimit } from '../agent/options.ts';
-import { readSurely } from '../agent/reconnect.ts';
 import type { Caller } from '../calling/call-skills.ts';
 import { readScope } from '../handlers/handler-scope.ts';
 import { openAccount } from '../llm/open-account.ts';
@@ -88,7 +87,7 @@ export async function holdVote(
   const endsAt = Date.now() + (init.timeoutMs ?? voteMsDefault);
   const agents = Map.groupBy(await Promise.all(init.voters.map(directory.resolve)), identityOf);
   const distinct = [...agents.values()].map(([first]) => first!);
-  const chosen = await readSurely(agent, caller.signal, () => spreadVoters(agent, distinct, init.voters));
+  const chosen = await unlessAborted(spreadVoters(agent, distinct, init.voters), caller.signal);
   const areNamesUnique = new Set(chosen.map(({ name }) => name)).size === chosen.length;
   const voters = areNamesUnique
     ? chosen
@@ -282,8 +281,9 @@ async function readResult(
   });
 
   const roster = certificate.roster as RosterRecord | undefined;
-  const machines = await readSurely(agent, signal, () =>
+  const machines = await unlessAborted(
     judgeMachines(agent, didsOf(cast), voters.length, rule, roster),
+    signal,
   );
   // A voter may have moved since its ballot, so the certificate knows better.
   const { machineCount = machines.machineCount } = decided;

@@ -2,11 +2,17 @@
  * A vote fixes its voters' keys before the first ballot. So if an instance is lost, the vote is held again with another
  * instance in its place. The other voters repeat their ballots, and only the last round counts.
  */
+
 import type { Did } from '../../../protocol/brand.ts';
 import { evictOldest } from '../../../protocol/collections/bounded.ts';
-import { type AttachedAgent, listServing, sleep, watchIfSlow } from '../../connection/index.ts';
+import {
+  type AttachedAgent,
+  listServing,
+  sleep,
+  unlessAborted,
+  watchIfSlow,
+} from '../../connection/index.ts';
 import { type Question, voteMark } from '../../decisions/index.ts';
-import { readSurely } from '../agent/reconnect.ts';
 import type { Caller } from '../calling/call-skills.ts';
 import { MachineLoads, type Voter } from './vote-machines.ts';
 
@@ -37,7 +43,7 @@ export async function replaceVoters(
   silent: readonly Did[] = [],
 ): Promise<readonly Voter[] | undefined> {
   const identities = voters.map(({ did, identity = did }) => identity);
-  const listed = await readSurely(agent, signal, () => agent.listAgents(identities));
+  const listed = await unlessAborted(agent.listAgents(identities), signal);
   const byIdentity = Map.groupBy(listed, ({ identity }) => identity);
 
   const loads = new MachineLoads();

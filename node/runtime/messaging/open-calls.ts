@@ -1,5 +1,5 @@
 /** The calls that a node has forwarded in one direction and seen no end of. They exist only in memory. */
-import type { Did } from '../../../protocol/brand.ts';
+import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { callLimits, type FrameOf, listenSkill } from '../../../protocol/calls/index.ts';
 
 export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace' | 'parentSpan'> {
@@ -9,6 +9,8 @@ export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace'
   readonly deadlineAt: number;
   /** It belongs to an auction, whose requester tracks and rates it. */
   readonly part?: FrameOf<'call'>['part'];
+  /** Its caller's node when it began. It is absent for a call that outlives its caller. */
+  readonly callerNode?: NodeId | undefined;
 }
 
 export class OpenCalls {

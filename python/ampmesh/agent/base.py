@@ -12,7 +12,7 @@ from ..apps.jobs import Job, Space
 from ..apps.querying import post_to_sources
 from ..connection.connection import Connection
 from ..connection.keys import Key
-from ..connection.liveness import holding_deadline
+from ..connection.liveness import holding_deadline, repeat_if_node_lost
 from ..connection.node import Node, find_all_nodes, find_nodes
 from ..decisions.votes import CastBallots
 from ..define.calling import SkillCaller
@@ -182,7 +182,8 @@ class AgentBase(Handlers, Steps):
         ends_at = time.monotonic() + (request.get("timeoutMs") or math.inf) / 1000
         span = open_wait_span(f"sources {operation}", self._joined.name, read_consent())
         with span, holding_deadline(self._joined, f"The request `{operation}`", ends_at):
-            return await post_to_sources(self._joined.node, operation, request)
+            connection = self._joined
+            return await repeat_if_node_lost(connection, lambda: post_to_sources(connection.node, operation, request))
 
     @property
     def _connection(self) -> Connection:

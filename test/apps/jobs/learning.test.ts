@@ -111,7 +111,6 @@ test('what one node has learned lets a strong agent outvote three weak ones on a
       expect(before.text).toContain('too little evidence');
       await learn(world.owner, 32);
       await pass(3_000);
-      world.owner.close();
       for (const place of [0, 1]) {
         world.kill(place);
         await world.boot(place);

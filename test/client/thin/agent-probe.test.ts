@@ -28,7 +28,7 @@ test.for(['pong', 'message'])('an idle, silent agent gets one ping, and is froze
   expect(probe.isAwake()).toBe(true);
 });
 
-test.for([{ silenceMs: 999 }, { answersPings: false }, { isWorking: true }, { isPaused: true }])(
+test.for([{ silenceMs: 999 }, { answersPings: false }, { isPaused: true }])(
   'with %o, it counts as awake without a ping',
   (change) => {
     const { socket, probe } = open({ ...idle, ...change });
@@ -36,3 +36,33 @@ test.for([{ silenceMs: 999 }, { answersPings: false }, { isWorking: true }, { is
     expect(socket.ping).not.toHaveBeenCalled();
   },
 );
+
+test('a working agent that has never answered in its work may stay silent for any time', () => {
+  const { probe } = open({ ...idle, isWorking: true, silenceMs: 600_000 });
+  expect([probe.isAwake(), probe.isFrozen()]).toEqual([true, false]);
+});
+
+test('a pong behind the reply of a blocking handler is no answer in its work', () => {
+  const { socket, probe } = open({ ...idle, isWorking: true });
+  for (const event of ['message', 'pong']) socket.emit(event);
+  vi.advanceTimersByTime(600_000);
+  expect(probe.isFrozen()).toBe(false);
+});
+
+test('an agent that answers in its work is frozen after 20 s of silence, but only once', () => {
+  const { socket, probe, onAwake } = open({ ...idle, isWorking: true });
+  socket.emit('pong');
+  vi.advanceTimersByTime(19_999);
+  expect(probe.isFrozen()).toBe(false);
+  vi.advanceTimersByTime(1);
+  expect([probe.isAwake(), probe.isFrozen()]).toEqual([false, true]);
+
+  onAwake.mockClear();
+  socket.emit('message');
+  expect(onAwake).toHaveBeenCalledOnce();
+
+  vi.advanceTimersByTime(1_000);
+  socket.emit('pong');
+  vi.advanceTimersByTime(600_000);
+  expect(probe.isFrozen()).toBe(false);
+});

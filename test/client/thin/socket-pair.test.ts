@@ -14,6 +14,7 @@ function openPair() {
     onRefused: vi.fn(),
     onError: vi.fn(),
     mayDeliver: vi.fn(() => true),
+    isFrozen: vi.fn(() => false),
   };
   const pair = openSocketPair(init);
   const atSession: unknown[] = [];
@@ -123,4 +124,18 @@ test('while the agent is frozen, its library gets only pongs, and later the rest
   release();
   await nextTurn();
   expect(atLibrary).toEqual([pong, 'first', 'second']);
+});
+
+test('while the agent is frozen in its work, its library sends only pings, and later the rest in order', async () => {
+  const { library, isFrozen, release, atSession } = openPair();
+  const ping = JSON.stringify({ type: 'ping', nonce: 'n' });
+  isFrozen.mockReturnValue(true);
+  for (const text of ['renew', ping, 'claim']) library.send(text);
+  await nextTurn();
+  expect(atSession).toEqual([ping]);
+
+  isFrozen.mockReturnValue(false);
+  release();
+  await nextTurn();
+  expect(atSession).toEqual([ping, 'renew', 'claim']);
 });

@@ -313,7 +313,7 @@ class AuctionRun:
         elif cause in ("suspect", "lost"):
             self.report.note_failure(order, cause)
         else:
-            self.report.track(order, "abandoned")
+            self.report.track(order, "skipped")
 
     async def _serve_space(self) -> None:
         """The coalition's space exists only once a winner needs it. Then all winners are invited."""

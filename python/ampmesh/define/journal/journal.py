@@ -288,6 +288,7 @@ class Journal:
             self._add_undo(step)
         if step.request.undo is not None or self._has_cancelled:
             await self.writer.flush()
+        await self.attempt.confirm_lease()
         self._refuse_if_ended(step.note)
 
     async def _act(self, step: Step, act: Act) -> Any:

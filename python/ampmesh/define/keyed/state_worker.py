@@ -78,9 +78,10 @@ class StateWorker:
             if (pause := self._paused_until - time.monotonic()) > 0:
                 await asyncio.sleep(max(pause, 0.001))
                 continue
+            asked_at = now_ms()
             for claimed in await queue._claim(min(self._free, CLAIMED_AT_ONCE)):
                 self._count_free(-1)
-                attempt = Attempt(queue, claimed)
+                attempt = Attempt(queue, claimed, asked_at)
                 running.add(task := connection.spawn(attempt.run(partial(self._work, attempt))))
                 task.add_done_callback(running.discard)
                 task.add_done_callback(lambda _: self._count_free(1))
@@ -104,6 +105,7 @@ class StateWorker:
         failed = reply if now_ms() < until_at + PASS_ON_MS else None
         self._passed_on.pop(attempt.id, None)
 
+        await attempt.confirm_lease()
         heartbeat = attempt.claimed.get("heartbeat")
         with sending_heartbeats(self._connection.node, heartbeat) if heartbeat else nullcontext():
             reply, *changed = await self._take(attempt, failed)

@@ -115,7 +115,7 @@ test('a requester remembers the budgets of its latest 1,000 ended requests', asy
 test('a resumed account does not count the calls of a continuing thinker twice', async () => {
   const { worker, outer } = nest({ calls: 9 });
   const address = { ...outer.address, id: 'lasting' };
-  outer.resume({ calls: 2, tokens: 0, cost: 0 }, {});
+  outer.resume({ calls: 2, tokens: 0, cost: 0 });
   outer.openAs(address.id);
 
   const head = { thought: 'long', name: 'worker' };
