@@ -1,6 +1,6 @@
 /**
- * How many inputs of a batch may run at once. On local shared models, the window grows while the batch's LLM calls get their
- * slots at once, and shrinks when they wait: a waiting dialogue only pushes others out of the prompt caches. On overload,
+ * How many inputs of a batch may run at once. On local shared models, the window grows while more slots are free than the
+ * batch's calls wait, and shrinks otherwise: a waiting dialogue only pushes others out of the prompt caches. On overload,
  * any window shrinks, and then returns to its chosen size.
  */
 import type { RunLoad } from '../../protocol/models/run-load.ts';
@@ -19,21 +19,20 @@ export interface BatchWindowInit {
 /** So many inputs never count as a crowd. */
 const sizeMin = 16;
 const ticksOfLook = 2;
-/** The share of LLM calls that may wait for a slot. */
-const waitedShareMax = 0.2;
+/** The share of the missing or surplus calls that one look corrects. */
+const gain = 0.25;
 /** With a smaller share of the running inputs at an LLM, they wait for something else. */
 const thinkingShareMin = 0.25;
-const factors = { first: 1.3, later: 1.03, shrinking: 0.9 };
+const factors = { most: 2, recovering: 1.03, shrinking: 0.9 };
 
 export class BatchWindow {
   limit: BatchLimit = 'option';
   readonly #init: BatchWindowInit;
   #size: number;
-  #hasMetLimit = false;
   #tickCount = 0;
   #isLooking = false;
   #shrunkAt = -Infinity;
-  #last: RunLoad | undefined;
+  #limitedCount = 0;
 
   constructor(init: BatchWindowInit) {
     this.#init = init;
@@ -55,7 +54,7 @@ export class BatchWindow {
     if (this.#tickCount === this.#shrunkAt) return;
 
     this.#shrunkAt = this.#tickCount;
-    this.#scale(factors.shrinking, runningCount);
+    this.#scale(factors.shrinking, Math.min(this.#size, runningCount));
   }
 
   /** Call it once a second. */
@@ -72,39 +71,37 @@ export class BatchWindow {
 
   #adapt(load: RunLoad | undefined, runningCount: number): void {
     const { concurrency, grows } = this.#init;
-    const since = (field: 'granted' | 'waited' | 'limited') =>
-      Math.max(0, (load?.[field] ?? 0) - (this.#last?.[field] ?? 0));
-    const isLimited = since('limited') > 0;
-    const isWaiting =
-      since('waited') > waitedShareMax * since('granted') ||
-      (since('granted') === 0 && (load?.waiting ?? 0) > 0);
-    const isLocal = load !== undefined && load.slots > 0 && !load.isHosted;
-    const isThinking = (load?.running ?? 0) + (load?.waiting ?? 0) >= thinkingShareMin * runningCount;
+    const { running = 0, waiting = 0, free = 0, limited = this.#limitedCount } = load ?? {};
+    const isLimited = limited > this.#limitedCount;
+    const mayGrow = grows && load?.isLocal === true;
+    const isThinking = running + waiting >= thinkingShareMin * runningCount;
     const isOverloaded = this.#tickCount - this.#shrunkAt <= 2 * ticksOfLook;
-    this.#last = load ?? this.#last;
+    this.#limitedCount = limited;
 
     if (isLimited) this.limit = 'rate';
-    else if (isWaiting) this.limit = 'servers';
-    else if (isOverloaded || (grows && isLocal && !isThinking)) this.limit = 'workers';
-    else this.limit = grows && isLocal ? 'servers' : 'option';
+    else if (waiting > free) this.limit = 'servers';
+    else if (isOverloaded || (mayGrow && !isThinking)) this.limit = 'workers';
+    else this.limit = mayGrow ? 'servers' : 'option';
 
-    if (isOverloaded) return;
-    if (!grows || !isLocal) {
-      if (load !== undefined || !grows) this.#size = Math.min(concurrency, this.#size * factors.later + 1);
-    } else if (isWaiting || isLimited) {
-      this.#scale(factors.shrinking, runningCount);
-    } else if (isThinking && runningCount >= 0.9 * this.size) {
-      const isFar = !this.#hasMetLimit || load.running < load.slots / 2;
-      this.#size = Math.min(batchLimits.concurrencyMax, this.#size * factors[isFar ? 'first' : 'later']);
+    if (isOverloaded || (grows && load === undefined)) return;
+    const factor = 1 + (gain * (free - waiting)) / Math.max(1, running + waiting);
+
+    if (!mayGrow) {
+      this.#size = Math.min(concurrency, this.#size * factors.recovering + 1);
+    } else if (isLimited || factor < 1) {
+      this.#scale(isLimited ? factors.shrinking : factor, runningCount);
+    } else if (isThinking) {
+      // The added input lets a small batch gain on a large one.
+      const wanted = runningCount * Math.min(factors.most, factor) + 1;
+      this.#size = Math.min(batchLimits.concurrencyMax, Math.max(this.#size, wanted));
     }
   }
 
   /** No running input is stopped, so the window does not fall far below their number. */
   #scale(factor: number, runningCount: number): void {
-    this.#hasMetLimit = true;
     this.#size = Math.max(
       Math.min(sizeMin, this.#init.concurrency),
-      Math.min(this.#size, factor * runningCount),
+      factor * runningCount,
     );
   }
 }

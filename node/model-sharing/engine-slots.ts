@@ -14,11 +14,11 @@ export interface EngineLoad {
 }
 
 const slotLimits = { min: 4, first: 32, max: 1_000 };
-const usageTarget = 0.6;
-/** The weight of the latest reading. */
-const latestWeight = 0.3;
+const usageTarget = 0.7;
+/** The weight of the latest reading. Slots rise slowly, because dialogues that have just begun will still grow. */
+const latestWeights = { falling: 0.3, rising: 0.03 };
 /** After the server has queued calls, each reading allows it this many more. */
-const growth = 1.03;
+const growth = 1.1;
 /** Beyond its slots, a server takes this share for the calls of people, so that they never wait behind a batch. */
 const spareShare = 0.1;
 const readMs = 1_000;
@@ -65,7 +65,8 @@ export class SlotEstimate {
 
     const fitting = usage > 0 ? (running * usageTarget) / usage : Infinity;
     const wanted = Math.min(fitting, this.#accepted, 4 * this.#slots, slotLimits.max);
-    this.#slots = Math.max(slotLimits.min, this.#slots + latestWeight * (wanted - this.#slots));
+    const weight = latestWeights[wanted < this.#slots ? 'falling' : 'rising'];
+    this.#slots = Math.max(slotLimits.min, this.#slots + weight * (wanted - this.#slots));
   }
 }
 

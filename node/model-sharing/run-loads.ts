@@ -6,23 +6,20 @@ import { type RunLoad, runLoadSchema } from '../../protocol/models/run-load.ts';
 /** The run's id follows. */
 export const loadPath = '/load?';
 
-export const nodeLoadSchema = runLoadSchema.omit({ slots: true }).extend({
+export const nodeLoadSchema = runLoadSchema.omit({ free: true, isLocal: true }).extend({
+  isHosted: z.boolean(),
   /** The models that the run has called at this node. */
   called: z.array(z.string()),
-  /** The slots of each server of this node, with its models. */
-  servers: z.array(z.object({ slots: z.number(), models: z.array(z.string()) })),
+  /** The free slots of each server of this node, with its models. */
+  servers: z.array(z.object({ free: z.number(), models: z.array(z.string()) })),
 });
 type NodeLoad = z.infer<typeof nodeLoadSchema>;
 
 const runsMax = 1_000;
-/** A call that gets its slot within this time has not waited. */
-const promptMs = 100;
 
 const newCounts = () => ({
   running: 0,
   waiting: 0,
-  granted: 0,
-  waited: 0,
   limited: 0,
   isHosted: false,
   called: new Set<string>(),
@@ -34,7 +31,6 @@ export class RunLoads {
   /** Call it when a call begins to wait. */
   track(run: string, model: string, isHosted: boolean) {
     const counts = this.#runs.get(run, newCounts);
-    const askedAt = Date.now();
     let state: 'waiting' | 'running' = 'waiting';
     counts.called.add(model);
     counts.isHosted ||= isHosted;
@@ -46,8 +42,6 @@ export class RunLoads {
         state = 'running';
         counts.waiting -= 1;
         counts.running += 1;
-        counts.granted += 1;
-        counts.waited += Number(Date.now() - askedAt > promptMs);
         counts.limited += Number(wasPaced);
       },
       end(): void {
@@ -63,7 +57,7 @@ export class RunLoads {
 }
 
 export function sumLoads(loads: readonly NodeLoad[]): RunLoad {
-  const sum = (field: Exclude<keyof RunLoad, 'slots' | 'isHosted'>) =>
+  const sum = (field: 'running' | 'waiting' | 'limited') =>
     loads.reduce((total, load) => total + load[field], 0);
   const called = new Set(loads.flatMap((load) => load.called));
   const pool = loads
@@ -73,10 +67,8 @@ export function sumLoads(loads: readonly NodeLoad[]): RunLoad {
   return {
     running: sum('running'),
     waiting: sum('waiting'),
-    granted: sum('granted'),
-    waited: sum('waited'),
     limited: sum('limited'),
-    slots: pool.reduce((total, { slots }) => total + slots, 0),
-    isHosted: loads.some(({ isHosted }) => isHosted),
+    free: pool.reduce((total, { free }) => total + free, 0),
+    isLocal: pool.length > 0 && !loads.some(({ isHosted }) => isHosted),
   };
 }

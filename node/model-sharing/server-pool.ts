@@ -21,7 +21,7 @@ const openingChars = 2_000;
 const homesMax = 12;
 const openingsMax = 10_000;
 /** A home may have this many times the mean load, and so many calls more. */
-const loadBound = { factor: 1.15, calls: 2 };
+const loadBound = { factor: 1.5, calls: 2 };
 const meanFreshMs = 250;
 
 export class ServerPool {

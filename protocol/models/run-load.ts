@@ -7,14 +7,12 @@ export const runLoadSchema = z.object({
   /** Its calls that have a slot now, and those that wait for one. A call may wait at several servers. */
   running: count,
   waiting: count,
-  /** So far: its calls that have got a slot, those of them that had to wait, and those that a provider's rate has held up. */
-  granted: count,
-  waited: count,
+  /** Its calls that a provider's rate has held up so far. */
   limited: count,
-  /** Of all servers of the models that it has called. */
-  slots: count,
-  /** One of those servers is a provider's. */
-  isHosted: z.boolean(),
+  /** The free slots of all servers of the models that it has called. */
+  free: count,
+  /** It has called shared models, and none of a provider. */
+  isLocal: z.boolean(),
 });
 export type RunLoad = z.infer<typeof runLoadSchema>;
 

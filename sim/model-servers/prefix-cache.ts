@@ -47,12 +47,18 @@ export class PrefixCache {
     return this.#pins.size + this.#callCount;
   }
 
+  /** Returns how many of the first blocks are cached. */
+  countCached(keys: readonly number[]): number {
+    const firstMiss = keys.findIndex((key) => !this.#pins.has(key) && !this.#unpinned.has(key));
+    return firstMiss < 0 ? keys.length : firstMiss;
+  }
+
   /** Pins a call's blocks. Returns how many at its start were cached, or `undefined` if running calls leave no room. */
   pin(keys: readonly number[]): number | undefined {
     const addedCount = keys.reduce((count, key) => count + Number(!this.#pins.has(key)), 1);
     if (this.#pinnedCount + addedCount > this.#blocksMax) return undefined;
 
-    const firstMiss = keys.findIndex((key) => !this.#pins.has(key) && !this.#unpinned.has(key));
+    const cachedCount = this.countCached(keys);
     this.#callCount += 1;
     for (const key of keys) {
       this.#unpinned.delete(key);
@@ -63,7 +69,7 @@ export class PrefixCache {
       if (this.#pinnedCount + this.#unpinned.size <= this.#blocksMax) break;
       this.#unpinned.delete(oldest);
     }
-    return firstMiss < 0 ? keys.length : firstMiss;
+    return cachedCount;
   }
 
   /** Only the first `computedCount` blocks stay cached. */
