@@ -1,5 +1,5 @@
 #cloud-config
-# Joins a new machine to a mesh at its first boot: see docs/cluster.md. The image must have ampmesh installed.
+# Joins a new machine to a mesh at its first boot: see docs/fleet.md. The image must have ampmesh installed.
 # Such a machine only answers. Run the mesh's three trusted machines on hosts that serve no public traffic.
 users:
   - default

@@ -1,4 +1,4 @@
-# A node on every machine of a Kubernetes cluster, which shares the logs of its pods: see docs/cluster.md.
+# A node on every machine of a Kubernetes cluster, which shares the logs of its pods: see docs/fleet.md.
 #   ampmesh invite --serve-only --label cluster=kubernetes --uses 500 --until 90d | kubectl create secret generic ampmesh-hosts --from-file=link=/dev/stdin
 #   kubectl create configmap ampmesh-hosts --from-file=profile.yaml=profiles/kubernetes-node.yaml
 #   kubectl apply -f daemonset.yaml

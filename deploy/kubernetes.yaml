@@ -1,4 +1,4 @@
-# Nodes that join an existing mesh, each with a volume of its own: see docs/cluster.md.
+# Nodes that join an existing mesh, each with a volume of its own: see docs/fleet.md.
 #   ampmesh invite --trusted --uses 3 | kubectl create secret generic ampmesh --from-file=link=/dev/stdin
 #   kubectl apply -f kubernetes.yaml
 apiVersion: v1

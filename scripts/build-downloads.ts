@@ -17,9 +17,9 @@ import {
 } from 'node:fs';
 import { machine, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { prepareRelease } from '../apps/cluster/install/pack-release.ts';
 import { type ArchiveFile, packWheel } from '../cli/agent/dev/archives.ts';
 import { buildWheel } from '../cli/agent/dev/client-packages.ts';
-import { prepareRelease } from '../cli/cluster/install/pack-release.ts';
 import { readPackageInfo } from '../node/package-info.ts';
 
 /** PyPI's default limit for a file. */

@@ -1,7 +1,7 @@
 /** One supervised child process. It is started again with backoff when it ends, and killed when it hangs. */
 import { type ChildProcess, type Serializable, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { findNodeProgram, stopMs, supervisorVariable } from '../../node/internal.ts';
+import { findNodeProgram, readDrainMs, stopMs, supervisorVariable } from '../../node/internal.ts';
 import { Backoff, type CrashHistory, crashLoopCount, describeFailure, notResponding } from './backoff.ts';
 import { ipcChannel, type OutputStream, type ProcessChannel } from './process-channel.ts';
 
@@ -99,7 +99,7 @@ export class SupervisedProcess {
   }
 
   /** Gives the running work `drainMs`, and kills the process if it has not ended shortly after that. */
-  async stop(drainMs = stopMs / 2, graceMs = closeMs): Promise<void> {
+  async stop(drainMs = readDrainMs(), graceMs = closeMs): Promise<void> {
     this.#isStopped = true;
     clearTimeout(this.#retry);
     if (this.#child !== undefined) this.#channel.stop(this.#child, drainMs);

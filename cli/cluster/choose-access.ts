@@ -1,5 +1,6 @@
 /** What the hosts of a cluster may do, and who may read what they share. */
 import { isDeepStrictEqual } from 'node:util';
+import type { ClusterPlan } from '../../apps/cluster/cluster-plan.ts';
 import { languageOf } from '../../apps/launch/host/host-protocol.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { hasPeople } from '../../server/service/open-shares.ts';
@@ -7,18 +8,17 @@ import { isShare } from '../../server/service/part-kinds.ts';
 import type { Profile } from '../../server/service/profile/read-profile.ts';
 import { askForKind } from '../access/machine-kind.ts';
 import { findNodes } from '../connect/find-nodes.ts';
-import type { ClusterPlan } from './cluster-plan.ts';
 
 type Kind = Pick<ClusterPlan, 'serveOnly' | 'keepsMembers'>;
-type Wish = Pick<ClusterPlan, 'serveOnly' | 'agents' | 'allowDeploy' | 'profile' | 'add'>;
+type Wish = Pick<ClusterPlan, 'serveOnly' | 'agents' | 'allowDeploy' | 'profile' | 'add' | 'serve'>;
 
-const isAgentFile = (path: string) => /\.ya?ml$/i.test(path) || languageOf(path) !== undefined;
+export const isAgentFile = (path: string) => /\.ya?ml$/i.test(path) || languageOf(path) !== undefined;
 
 /** The kind that follows from the flags, or `undefined` if the user must name it. A stored cluster keeps its kind. */
 export function inferKind(wish: Wish, before: Kind | undefined, profile: Profile): Kind | undefined {
   if (wish.serveOnly !== undefined) return { serveOnly: wish.serveOnly, keepsMembers: undefined };
   if (before !== undefined) return { serveOnly: before.serveOnly, keepsMembers: before.keepsMembers };
-  if (wish.agents !== undefined || wish.allowDeploy) return { serveOnly: false };
+  if ((wish.agents ?? wish.serve) !== undefined || wish.allowDeploy) return { serveOnly: false };
 
   const onlyShares = Object.values(profile.parts).every(isShare) && !wish.add.some(isAgentFile);
   return wish.profile !== undefined && onlyShares ? { serveOnly: true, keepsMembers: true } : undefined;

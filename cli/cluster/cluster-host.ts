@@ -1,11 +1,18 @@
 /** One host's side of `ampmesh cluster`: joins the mesh, adds the parts, and reports its health. */
 
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, globSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { json as readJson } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { findConfinementProblem } from '../../apps/build/sandbox/confine.ts';
+import {
+  describeLostHost,
+  type HostHealth,
+  type HostOrder,
+  healthField,
+  hostOrderSchema,
+} from '../../apps/cluster/cluster-plan.ts';
+import { selectRelease } from '../../apps/cluster/install/installed-releases.ts';
 import { readPassLink } from '../../apps/deploy/plan/pass.ts';
 import { describeFailure } from '../../apps/host/backoff.ts';
 import { languageOf } from '../../apps/launch/host/host-protocol.ts';
@@ -14,30 +21,17 @@ import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { ownProgram } from '../../node/local/own-command.ts';
-import { writePrivateFile } from '../../node/local/private-file.ts';
 import { ownsSharedFolder } from '../../node/local/shared-home.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { findServiceManager } from '../../server/service/autostart.ts';
 import { listProfileParts } from '../../server/service/profile/applied-profiles.ts';
-import { askService, awaitService, listServiceFaults } from '../../server/service/service-client.ts';
-import { json, note, print } from '../terminal/screen.ts';
-import {
-  describeLostHost,
-  type HostHealth,
-  type HostOrder,
-  healthField,
-  hostOrderSchema,
-} from './cluster-plan.ts';
-import { selectRelease } from './install/installed-releases.ts';
+import { askService, listServiceFaults, type PartStatus } from '../../server/service/service-client.ts';
+import { json, print } from '../terminal/screen.ts';
 
-const reportMs = 5_000;
-const startMs = 120_000;
-
-export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folder = ''): Promise<void> {
-  if (action === 'task') return runTask(folder);
+export async function actAsHost(action: 'up' | 'status' | 'down'): Promise<void> {
   const report = (health: HostHealth) => print('', json({ [healthField]: health }));
   try {
-    if (action === 'status') return report(addWarning(await readHealth()));
+    if (action === 'status') return report(addWarning(await readHealth({ judgesReplicas: true })));
     const { up } = await import('../service/up.ts');
     if (action === 'down') {
       const { warnings } = await (await import('../service/retire.ts')).retireAndStop();
@@ -53,8 +47,11 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
     refuseLostProfile(order);
     const flags = { ...applyOrder(order, true), perHost: !ownsSharedFolder() };
     const applied = await up(order.link, flags, order.cluster).finally(() => recordRelease(order));
+    const { faults, cannotConfine } = await addParts(order);
     report({
-      ...addWarning(await readHealth(await addParts(order)), applied?.skipped),
+      // A failing replica must not keep the next version from this host.
+      ...addWarning(await readHealth({ faults, judgesReplicas: false }), applied?.skipped),
+      ...(cannotConfine && { cannotConfine }),
       changes: applied?.changes,
       ...(lacksAgents(order) && { lacksAgents: true }),
     });
@@ -65,11 +62,12 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
 
 /** Another machine may have started the cluster, and keeps its options. @throws AmpError AMP-1502 */
 function refuseLostProfile({ cluster }: HostOrder): void {
-  const parts = cluster?.lacksProfile ? listProfileParts(`cluster-${cluster.name}`) : [];
+  const applied = cluster?.lacksProfile ? listProfileParts(`cluster-${cluster.name}`) : [];
+  const parts = applied.filter((name) => !Object.hasOwn(cluster!.profile.parts, name));
   if (parts.length > 0) {
     throw new AmpError(
       'AMP-1502',
-      `Without its profile, this host would lose ${parts.join(', ')}. Add --profile.`,
+      `Without its profile, this host would lose ${parts.join(', ')}. Add --profile${parts.includes('models') ? ' or --serve' : ''}.`,
     );
   }
 }
@@ -82,7 +80,7 @@ async function recordRelease({ release }: HostOrder): Promise<void> {
 }
 
 /** @param isPermanent false for the nodes of a Slurm job, which lose their data with it */
-function applyOrder({ env, set, cluster }: HostOrder, isPermanent: boolean) {
+export function applyOrder({ env, set, cluster }: HostOrder, isPermanent: boolean) {
   Object.assign(process.env, env);
   const defaults = Object.entries(
     isPermanent ? { neverKeeper: false } : { neverKeeper: true, ephemeral: true },
@@ -96,7 +94,7 @@ const lacksAgents = ({ agents, isDeployed }: HostOrder) =>
   agents !== undefined && !isDeployed && listAgentFiles(agents).length === 0;
 
 /** Returns what could not be added. */
-async function addParts(order: HostOrder): Promise<string[]> {
+export async function addParts(order: HostOrder): Promise<{ faults: string[]; cannotConfine: boolean }> {
   const { agents, isDeployed, add: targets, pass } = order;
   const { add, remove } = await import('../service/add.ts');
   const faults = lacksAgents(order) ? [`${agents} has no agent file on this host.`] : [];
@@ -114,10 +112,19 @@ async function addParts(order: HostOrder): Promise<string[]> {
       json: true,
     }).catch(addFault);
   }
-  if (pass !== undefined) {
-    await (await import('../deploy/manage-hosts.ts')).allowLink(readPassLink(pass)).catch(addFault);
+  if (pass === undefined) return { faults, cannotConfine: false };
+
+  const { allowLink } = await import('../deploy/manage-hosts.ts');
+  // A head of release 0.13.0 cannot give its consent.
+  const unconfined = order.isUnconfined ?? (await findConfinementProblem()) !== undefined;
+  try {
+    await allowLink(readPassLink(pass), { unconfined, json: true }, order.hide);
+    return { faults, cannotConfine: false };
+  } catch (error) {
+    const cannotConfine = isErrorNamed(error, 'no-sandbox');
+    const advice = cannotConfine ? ' Install bubblewrap there, or add --unconfined.' : '';
+    return { faults: [...faults, describeFailure(error) + advice], cannotConfine };
   }
-  return faults;
 }
 
 export function listAgentFiles(folder: string | undefined): readonly string[] {
@@ -128,7 +135,14 @@ export function listAgentFiles(folder: string | undefined): readonly string[] {
         .map((name) => join(folder, name));
 }
 
-async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
+interface HealthInit {
+  /** Those that are known already. */
+  readonly faults?: readonly string[];
+  /** A failing replica counts as a fault. */
+  readonly judgesReplicas: boolean;
+}
+
+export async function readHealth({ faults = [], judgesReplicas }: HealthInit): Promise<HostHealth> {
   const service = await askService();
   const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
   type Status = Pick<HostHealth, 'did' | 'embeddingSpace'> & { problems: readonly Problem[] };
@@ -138,63 +152,38 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
   const grave = problems.filter(({ level }) => level === 'fault');
   // The host still answers, so these must not stop a rollout.
   const tolerated = grave.filter(({ kind }) => kind === 'disk' || kind === 'copy');
+
+  const parts = service?.parts ?? [];
+  const replicas = parts.flatMap((part) => part.replicas ?? []);
+  const failing = replicas.filter(({ state }) => state === 'failing');
+  const skills = [
+    ...parts.flatMap((part) => part.skills ?? []).map(({ name }) => name),
+    ...replicas.flatMap((replica) => replica.skills ?? []),
+  ];
   return {
     host: machineName(),
     machine: node?.name,
     release: service?.release,
     did: status?.did,
     embeddingSpace: status?.embeddingSpace,
-    // A deployer counts as the replicas that it runs.
-    parts: (service?.parts ?? []).flatMap((part) =>
-      (part.kind === 'deployer' ? (part.replicas ?? []) : [part]).map(({ name, state }) => ({ name, state })),
-    ),
-    faults: [...faults, ...grave.flatMap((problem) => (tolerated.includes(problem) ? [] : problem.what))],
+    parts: parts.flatMap(listMembers),
+    skills: [...new Set(skills)],
+    faults: [
+      ...faults,
+      ...grave.flatMap((problem) => (tolerated.includes(problem) ? [] : problem.what)),
+      ...(judgesReplicas ? new Set(failing.map(({ name, problem }) => `${name}: ${problem}`)) : []),
+    ],
     ...(tolerated.length > 0 && { warnings: tolerated.map(({ what }) => what) }),
   };
+}
+
+/** A deployer counts as the replicas that it runs, and a served model as its servers. */
+function listMembers({ name, kind, state, replicas = [], servers }: PartStatus): HostHealth['parts'] {
+  if (kind === 'deployer') return replicas.map((replica) => ({ name: replica.name, state: replica.state }));
+  return servers?.map((server) => ({ name, state: server.state })) ?? [{ name, state }];
 }
 
 function addWarning(health: HostHealth, skipped: readonly string[] = []): HostHealth {
   const warnings = [health.warnings ?? [], findServiceManager()?.findWarning?.() ?? [], skipped].flat();
   return warnings.length === 0 ? health : { ...health, warnings };
-}
-
-/** A task of a Slurm job. Its node keeps its data on the machine's own disk, and ends with the job. */
-async function runTask(folder: string): Promise<void> {
-  const { SLURM_RESTART_COUNT: run = '0', SLURMD_NODENAME: host = machineName() } = process.env;
-  const order = hostOrderSchema.parse(JSON.parse(readFileSync(join(folder, 'order.json'), 'utf8')));
-  const prefix = `ampmesh-job-${process.env.SLURM_JOB_ID}-${host}-`;
-  // A requeue kills the task before it can clean up.
-  for (const old of globSync(`${prefix}*`, { cwd: tmpdir() })) {
-    rmSync(join(tmpdir(), old), { recursive: true, force: true });
-  }
-  const home = mkdtempSync(join(tmpdir(), prefix));
-  // The job inherits the shell of its submitter, whose variables describe the head's node.
-  for (const name of ['AMPMESH_NODE', 'AMPMESH_DATA', 'AMPMESH_CONFIG', 'AMPMESH_NAME']) {
-    delete process.env[name];
-  }
-  process.env.AMPMESH_HOME = home;
-  process.once('exit', () => rmSync(home, { recursive: true, force: true }));
-  let reported = '';
-  function report(health: HostHealth): void {
-    const text = JSON.stringify({ ...health, host });
-    if (text !== reported) writePrivateFile(join(folder, 'health', run, `${host}.json`), text);
-    reported = text;
-  }
-  async function keepReporting(): Promise<never> {
-    await awaitService((status) => status?.node.httpUrl !== undefined, startMs);
-    const faults = await addParts(order);
-    for (; ; await sleep(reportMs)) report(await readHealth(faults));
-  }
-  const { up } = await import('../service/up.ts');
-  try {
-    await Promise.race([
-      up(order.link, { ...applyOrder(order, false), foreground: true }, order.cluster),
-      keepReporting(),
-    ]);
-    process.exit();
-  } catch (error) {
-    report(describeLostHost(host, describeFailure(error)));
-    note(describeFailure(error));
-    process.exit(1);
-  }
 }

@@ -1,6 +1,7 @@
 /** Admits a cluster's hosts for the user's deployments, and deploys `--agents` to them. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ClusterPlan, HostHealth } from '../../apps/cluster/cluster-plan.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { asDeployer, toName } from '../deploy/as-deployer.ts';
@@ -8,7 +9,6 @@ import { prepareDeployment } from '../deploy/deploy-project.ts';
 import { awaitRollout } from '../deploy/follow-rollout.ts';
 import { issuePass } from '../deploy/manage-hosts.ts';
 import { note } from '../terminal/screen.ts';
-import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
 
 /** Names the cluster's pass, and the deployment of its `--agents`. */
 const nameOf = (cluster: string) => toName(`cluster-${cluster}`);

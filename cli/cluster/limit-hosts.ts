@@ -1,11 +1,12 @@
 /** `cluster up --serve-only`: gives each host its role, and the labels that the plan has for it. */
+
+import type { ClusterPlan, HostHealth } from '../../apps/cluster/cluster-plan.ts';
 import type { MeshMember, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
 import { listLabels } from '../../server/service/profile/plan-profile.ts';
 import type { Profile } from '../../server/service/profile/read-profile.ts';
 import { describeOpenInvitations, makeServers } from '../access/serve-only.ts';
 import { describeWeakSpots } from '../access/tighten.ts';
-import { callAsOperator } from '../connect/operator-calls.ts';
-import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
+import { operator } from './open-cluster.ts';
 
 /** Silences the note that names the node. */
 const own = { json: true };
@@ -21,8 +22,8 @@ export function listCommonLabels({ set }: ClusterPlan, profile: Profile, cluster
 
 /** Returns the reports with what has changed, the plan's new `nodes`, and warnings about the whole mesh. */
 export async function limitHosts(plan: ClusterPlan, reports: readonly HostHealth[], invitation: string) {
-  const { nodes: members } = await callAsOperator<MeshMembers>(own, 'GET /members');
-  const invitations = await callAsOperator<ShownInvitation[]>(own, 'GET /invitations');
+  const { nodes: members } = await operator<MeshMembers>('GET /members');
+  const invitations = await operator<ShownInvitation[]>('GET /invitations');
   const { uses, serveOnly } = invitations.find(({ id }) => id === invitation)!;
   const nodes = { ...plan.nodes };
   const changed: MeshMember[] = [];

@@ -7,7 +7,7 @@ import { hasService } from '../../server/service/service-client.ts';
 import { addFolderFlags } from '../flags/folder-flags.ts';
 import { groupFlags } from '../flags/group-flags.ts';
 import { addNodeFlags } from '../flags/node-flags.ts';
-import { addModelFlags, addServerFlags, addToolFlags } from '../flags/share-flags.ts';
+import { addModelFlags, addServeFlags, addServerFlags, addToolFlags } from '../flags/share-flags.ts';
 import { note } from '../terminal/screen.ts';
 
 const collect = (value: string, before: readonly string[]) => [...before, value];
@@ -41,7 +41,7 @@ export function addServiceCommands(program: Command): void {
     )
     .option(
       '--profile <file>',
-      'apply the parts and settings of this file, or of the built-in "linux-server" (see docs/cluster.md)',
+      'apply the parts and settings of this file, or of the built-in "linux-server" (see docs/fleet.md)',
     )
     .option('--set <name=value>', 'set any setting of the node. You can repeat this flag', collect, [])
     .option(...envFlag, [])
@@ -125,6 +125,7 @@ export function addServiceCommands(program: Command): void {
   ampmesh add agents.ts
   ampmesh add ollama
   ampmesh add openai                      or anthropic, or gemini
+  ampmesh add --serve "vllm serve Qwen/Qwen3-8B --port {port}"
   ampmesh add --mcp "npx @acme/tickets-mcp" --with support
   ampmesh add queue serve shout -- tr a-z A-Z
   ampmesh add land --test "npm test"
@@ -160,13 +161,13 @@ export function addServiceCommands(program: Command): void {
     '--source <command>',
     'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)',
   );
-  addToolFlags(addModelFlags(addServerFlags(addPart)));
+  addToolFlags(addModelFlags(addServerFlags(addServeFlags(addPart))));
   groupFlags(addPart, {
     'What to share': 'name dry-run include exclude tables mask unmask files',
     'Who may use it': 'with open readers hosted daily keep-log',
     'How files are read':
       'encoding zone time-format log-format accept convert summary embeddings embeddings-model',
-    'Commands, tools and models': 'source mcp env key only',
+    'Commands, tools and models': 'source mcp serve gpus env key only',
   });
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' })) {
     addPart

@@ -1,6 +1,6 @@
 /** Flags and HTTP calls shared by the operator commands `token`, `mesh`, `space` and `quotas`. */
 import type { Command } from 'commander';
-import { readView } from '../../node/local/node-client.ts';
+import { callRoute } from '../../node/local/node-client.ts';
 import type { NamedMachine, UnconfirmedNode } from '../../node/operator/index.ts';
 import { addNodeFlags } from '../flags/node-flags.ts';
 import { print } from '../terminal/screen.ts';
@@ -18,10 +18,7 @@ export function withOperatorFlags(command: Command): Command {
 
 /** @param route as `POST /tokens` */
 export function callAsOperator<Answer>(flags: OperatorFlags, route: string, body?: object): Promise<Answer> {
-  const [method = '', path = ''] = route.split(' ');
-  const sent =
-    body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  return readView<Answer>(findNodes(flags, 'operator')[0]!, path, { method, ...sent });
+  return callRoute(findNodes(flags, 'operator')[0]!, route, body);
 }
 
 const reasons = {

@@ -1,5 +1,7 @@
 /** Who may deploy where: `deploy invite` and `dismiss` for a deployer, and `allow` and `revoke` for a machine's owner. */
+
 import { existsSync } from 'node:fs';
+import { findConfinementProblem } from '../../apps/build/sandbox/confine.ts';
 import { admitPass } from '../../apps/deploy/plan/change-plan.ts';
 import { openPass, type PassLink, readPassLink, writePassLink } from '../../apps/deploy/plan/pass.ts';
 import { readSavedText } from '../../apps/host/settings-file.ts';
@@ -11,10 +13,17 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/formatting/suggest.ts';
 import { addPart, listParts, type PartStatus, removePart } from '../../server/service/index.ts';
-import { passFileOf } from '../../server/service/parts/deployer-part.ts';
+import {
+  type DeployerSettings,
+  describeUnconfined,
+  passFileOf,
+} from '../../server/service/parts/deployer-part.ts';
 import { askService } from '../../server/service/service-client.ts';
+import { readServiceState } from '../../server/service/service-file.ts';
 import { defaultOwner } from '../../server/service/supervisor.ts';
 import type { NodeChoice } from '../connect/find-nodes.ts';
+import { mayAsk } from '../service/review-share.ts';
+import { confirm } from '../terminal/confirm.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { command, json, note, print } from '../terminal/screen.ts';
 import { asDeployer, checkName, type Deployer, toName } from './as-deployer.ts';
@@ -68,8 +77,35 @@ export async function dismissHosts(name: string, flags: NodeChoice): Promise<voi
   );
 }
 
-/** Lets the deployer of a link run code on this machine. Its earlier pass is replaced. @throws AmpError AMP-1502 */
-export async function allowLink(link: PassLink): Promise<PartStatus> {
+export interface ConfineFlags {
+  readonly unconfined?: boolean | undefined;
+  readonly json?: boolean | undefined;
+}
+
+/**
+ * Decides whether new deployed code is confined here. Where that cannot work, it asks in a terminal.
+ * @throws AmpError AMP-2107 in a script, or if the user declines
+ */
+export async function chooseConfinement(flags: ConfineFlags): Promise<boolean> {
+  if (flags.unconfined) return false;
+  const problem = await findConfinementProblem();
+  if (problem === undefined) return true;
+
+  const refusal = describeUnconfined(problem);
+  if (mayAsk(flags) && (await confirm(`${refusal.what} Run it unconfined?`))) return false;
+  throw refusal;
+}
+
+/**
+ * Lets the deployer of a link run code on this machine. Its earlier pass is replaced, and its confinement stays.
+ * @param hide further paths that its code must not read
+ * @throws AmpError AMP-1502, AMP-2107
+ */
+export async function allowLink(
+  link: PassLink,
+  flags: ConfineFlags,
+  hide?: readonly string[],
+): Promise<PartStatus> {
   const [parts, service] = await Promise.all([listParts(), askService()]);
   if (parts === undefined) {
     throw new AmpError('AMP-1502', 'This machine has no service yet. Run "ampmesh up" first.');
@@ -104,13 +140,27 @@ export async function allowLink(link: PassLink): Promise<PartStatus> {
   const name =
     parts.find(({ kind, target }) => kind === 'deployer' && target === link.deployer)?.name ??
     (parts.some((part) => part.name.toLowerCase() === usual) ? `${usual}-${link.deployer.slice(-6)}` : usual);
+  const earlier = readServiceState().parts[name] as DeployerSettings | undefined;
+  const confine =
+    earlier === undefined || flags.unconfined ? await chooseConfinement(flags) : earlier.confine;
+  const hidden = [...new Set([...(earlier?.hide ?? []), ...(hide ?? [])])];
+
   writePrivateFile(passFileOf(name), writePassLink(link));
   // A process of its own keeps a crash of another part away from the replicas.
-  return addPart(name, { deployer: link.deployer, pass: openPass(link.seed).did, isolate: true });
+  return addPart(name, {
+    deployer: link.deployer,
+    pass: openPass(link.seed).did,
+    isolate: true,
+    confine,
+    ...(hidden.length > 0 && { hide: hidden }),
+  });
 }
 
 /** Without a link, the user allows their own key. */
-export async function allowDeployer(given: string | undefined, flags: NodeChoice): Promise<void> {
+export async function allowDeployer(
+  given: string | undefined,
+  flags: NodeChoice & ConfineFlags,
+): Promise<void> {
   // Every user of a machine can read a command line, until the process writes over it.
   setTitle('deploy');
   let text: string;
@@ -123,12 +173,17 @@ export async function allowDeployer(given: string | undefined, flags: NodeChoice
   }
 
   const link = readPassLink(text);
-  const part = await allowLink(link);
+  const part = await allowLink(link, flags);
   if (part.problem !== undefined) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(part));
+
+  const isConfined =
+    readServiceState().parts[part.name]?.confine !== false && !(await findConfinementProblem());
   print(
     `${link.from} (${link.deployer}) may now run code on this machine.`,
-    'That code is not sandboxed. It can do all that your user can: read your files and keys, and use your network.',
+    isConfined
+      ? "That code cannot read ampmesh's keys or your parts' secrets. It is not sandboxed: it can use your other files and your network."
+      : 'That code is not sandboxed. It can do all that your user can: read your files and keys, and use your network.',
     ...(part.problem === undefined ? [] : [`The part ${part.name} fails: ${part.problem}`]),
     ...(part.state === 'stopped' ? ['It starts with the service: run "ampmesh up".'] : []),
     'To end this, run:',

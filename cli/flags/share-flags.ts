@@ -18,6 +18,7 @@ export type ShareFlags = Readonly<
       | 'per'
       | 'price'
       | 'window'
+      | 'gpus'
       | 'approve'
       | 'reads'
       | 'timeout',
@@ -68,6 +69,15 @@ export function addModelFlags(command: Command): Command {
     .option('--window <tokens>', 'context window, for a server that does not state it');
 }
 
+export function addServeFlags(command: Command): Command {
+  return command
+    .option(
+      '--serve <command>',
+      'run and share an OpenAI-compatible model server, once for each GPU. The command has {port} where its port belongs',
+    )
+    .option('--gpus <count>', 'with --serve, the GPUs of each server (default: 1)');
+}
+
 export function addToolFlags(command: Command): Command {
   return command
     .option(
@@ -91,7 +101,6 @@ const numberOf = (text: string | undefined) => (text === undefined ? undefined :
 /** Returns the settings, and a default name for the share. @throws AmpError AMP-1502 */
 export async function readModelShare(target: string, flags: ShareFlags) {
   const { modelShareSchema } = await import('../../apps/llm/sharing/share-settings.ts');
-  const { parseBudget } = await import('../ask/budget.ts');
   const ollama =
     target === 'ollama' && process.env.OLLAMA_HOST ? readOllamaHost(process.env.OLLAMA_HOST) : undefined;
   const provider = readHostedProvider(target);
@@ -99,9 +108,32 @@ export async function readModelShare(target: string, flags: ShareFlags) {
   const url = URL.parse(given)?.pathname === '/' ? `${given}/v1` : given;
   const settings = check(modelShareSchema, {
     url,
-    ...(await readCommon(flags)),
+    ...(await readModelOptions(flags)),
     ...(provider && { provider: provider.api }),
     ...(provider && flags.key === undefined && { key: provider.key }),
+  });
+  const { hostname, port } = new URL(url);
+  const host = /^(localhost|[\d.]+|\[.*\])$/.test(hostname) ? `models-${port || 80}` : hostname.slice(0, 56);
+  return {
+    name: knownServers.has(target) || provider ? target : host,
+    settings: settings as ModelShareSettings,
+  };
+}
+
+/** Returns the settings of the servers that this command starts. @throws AmpError AMP-1502 */
+export async function readServedShare(command: string, flags: ShareFlags) {
+  const { serveSchema } = await import('../../apps/llm/sharing/share-settings.ts');
+  return check(serveSchema, {
+    serve: command,
+    gpus: numberOf(flags.gpus),
+    ...(await readModelOptions(flags)),
+  });
+}
+
+async function readModelOptions(flags: ShareFlags) {
+  const { parseBudget } = await import('../ask/budget.ts');
+  return {
+    ...(await readCommon(flags)),
     concurrency: numberOf(flags.concurrency),
     budget: flags.budget === 'none' ? 'none' : flags.budget && parseBudget(flags.budget),
     personBudget: flags.personBudget && parseBudget(flags.personBudget, '--person-budget'),
@@ -109,12 +141,6 @@ export async function readModelShare(target: string, flags: ShareFlags) {
     price: readPrice(flags.price),
     window: numberOf(flags.window),
     hosted: flags.local ? false : undefined,
-  });
-  const { hostname, port } = new URL(url);
-  const host = /^(localhost|[\d.]+|\[.*\])$/.test(hostname) ? `models-${port || 80}` : hostname.slice(0, 56);
-  return {
-    name: knownServers.has(target) || provider ? target : host,
-    settings: settings as ModelShareSettings,
   };
 }
 

@@ -1,4 +1,4 @@
-/** `ampmesh add ollama`, `add openai`, `add URL` and `add --mcp`. */
+/** `ampmesh add ollama`, `add openai`, `add URL`, `add --serve` and `add --mcp`. */
 
 import { existsSync } from 'node:fs';
 import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
@@ -14,16 +14,22 @@ import {
   resolveStatePath,
 } from '../../server/service/service-file.ts';
 import { type RuleFlags, readDailyFlag } from '../access/rule-flags.ts';
-import { readModelShare, readToolShare, type ShareFlags } from '../flags/share-flags.ts';
+import { readModelShare, readServedShare, readToolShare, type ShareFlags } from '../flags/share-flags.ts';
 import { note } from '../terminal/screen.ts';
 
 const commonFlags = ['name', 'with', 'key', 'only', 'env', 'json'];
 const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'window', 'local'];
+const serveFlags = ['serve', 'gpus'];
 const toolFlags = ['mcp', 'approve', 'reads', 'timeout'];
 const toFlag = (name: string) => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 
 type ServerFlags = ShareFlags &
-  RuleFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean | undefined };
+  RuleFlags & {
+    readonly name?: string;
+    readonly mcp?: string;
+    readonly serve?: string;
+    readonly json?: boolean | undefined;
+  };
 
 export function listGiven(flags: object): string[] {
   return Object.entries(flags).flatMap(([name, value]) => ([value ?? []].flat().length > 0 ? name : []));
@@ -35,7 +41,7 @@ export function refuseFlag(name: string | undefined, what: string): void {
 }
 
 export function refuseServerFlags(flags: object): void {
-  const ofServers = ['key', 'only', ...modelFlags, ...toolFlags];
+  const ofServers = ['key', 'only', ...modelFlags, ...serveFlags, ...toolFlags];
   refuseFlag(
     listGiven(flags).find((name) => ofServers.includes(name)),
     'a folder or an agent file. To change a shared server, repeat its --mcp or its URL',
@@ -48,6 +54,7 @@ export function refuseServerFlags(flags: object): void {
  */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
   const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : [...toolFlags, 'daily'])];
+  if (flags.serve !== undefined && flags.mcp === undefined) own.push(...serveFlags);
   if (flags.mcp === undefined && flags.daily !== undefined) {
     refuseFlag('daily', 'a model server. Use --person-budget with --per day');
   }
@@ -55,15 +62,18 @@ export async function readServerPart(target: string | undefined, flags: ServerFl
     listGiven(flags).find((name) => !own.includes(name)),
     'this kind of server',
   );
-  if (flags.mcp !== undefined && target !== undefined) {
-    throw new AmpError('AMP-1502', 'Put the whole command after --mcp in quotes.');
+  if ((flags.mcp ?? flags.serve) !== undefined && target !== undefined) {
+    throw new AmpError(
+      'AMP-1502',
+      `Put the whole command after ${flags.mcp ? '--mcp' : '--serve'} in quotes.`,
+    );
   }
   const { usual, given } = await readGiven(target, flags);
   const [name, earlier] = findEarlier(given, flags.name) ?? [flags.name ?? usual];
   // A provider's usual variable must not replace a key that was named earlier.
   const keptKey = flags.key === undefined && earlier?.key !== undefined && { key: earlier.key };
   const entry = earlier === undefined ? given : keepOptions(name, earlier, { ...given, ...keptKey });
-  await tryServer(name, entry);
+  if (flags.serve === undefined) await tryServer(name, entry);
   const kept = Object.keys(earlier ?? {}).filter((field) => own.includes(field) && !(field in given));
   if (kept.length > 0 && flags.json !== true) {
     note(
@@ -88,9 +98,24 @@ async function readGiven(
       },
     };
   }
+  if (flags.serve !== undefined) {
+    const settings = await readServedShare(flags.serve, flags);
+    return { usual: 'models', given: { ...settings, cwd: process.cwd(), env: await readServerVariables() } };
+  }
   const { name, settings } = await readModelShare(target!, flags);
   const { url, ...options } = settings;
   return { usual: toPartName(name), given: { models: url, ...options } };
+}
+
+/** A server may need what this shell has activated, such as a virtual environment. A proxy's address may hold a password. */
+async function readServerVariables(): Promise<NodeJS.ProcessEnv> {
+  const { isServerVariable } = await import('../../apps/llm/sharing/serving/open-servers.ts');
+  const saved = readServiceVariables();
+  const isWanted = (name: string) =>
+    isServerVariable(name) && !/^(HOME|USER|LOGNAME|TMPDIR)$|_PROXY$/i.test(name);
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name, value]) => isWanted(name) && value !== saved[name]),
+  );
 }
 
 /** Finds the part that already shares this server. With a new `--name`, the server is shared a second time. */

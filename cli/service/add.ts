@@ -46,6 +46,7 @@ export interface AddFlags extends FolderFlags, ReviewFlags {
   readonly daily?: string;
   readonly budget?: string;
   readonly mcp?: string;
+  readonly serve?: string;
   readonly source?: string;
 
   readonly json?: boolean | undefined;
@@ -82,7 +83,8 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
   const isFile = statSync(target ?? '', { throwIfNoEntry: false })?.isFile() === true;
   const isAgent = isFile && (/\.ya?ml$/i.test(target!) || languageOf(target!) !== undefined);
   const isServer =
-    flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target));
+    (flags.mcp ?? flags.serve) !== undefined ||
+    (target !== undefined && isModelServer(target) && !existsSync(target));
   if (
     flags.source === undefined &&
     (isAgent || isServer) &&
@@ -109,12 +111,12 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
     const part = await addPart(name, { ...entry, secrets: flags.env });
     if (flags.budget !== undefined) settleGrants(part.name, { budget: true });
     if (typeof entry.provider === 'string' && part.state === 'running') await awaitProvider(entry.provider);
-    return report(part, flags);
+    return report(flags.serve === undefined ? part : await awaitServers(part), flags);
   }
   if (target === undefined) {
     throw new AmpError(
       'AMP-1502',
-      'Name a folder, a file, a database or a model server, or give --mcp or --source.',
+      'Name a folder, a file, a database or a model server, or give --serve, --mcp or --source.',
     );
   }
   refuseServerFlags(flags);
@@ -189,6 +191,13 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
   const notice = status?.parts.find(isRead)?.notice;
   if (notice !== undefined) note(notice);
   adviseOnTeam(added.name);
+}
+
+/** Loading may take many minutes, so this waits only for a command that fails at once. */
+async function awaitServers(added: PartStatus): Promise<PartStatus> {
+  const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
+  const isLoading = ({ servers = [] }: PartStatus) => servers.some(({ state }) => state === 'loading');
+  return find((await awaitService((now) => !isLoading(find(now?.parts)), trialMs))?.parts);
 }
 
 const exclusionsOf = (entry: PartEntry | undefined) => [entry?.exclude ?? []].flat().map(String);

@@ -10,6 +10,7 @@ import {
   unlinkSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isInstalledRelease, removeReleases } from '../../apps/cluster/install/installed-releases.ts';
 import { releaseModels } from '../../node/adapters/embedders/release-models.ts';
 import { homeFolder, hostFolder, machineName } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
@@ -17,7 +18,6 @@ import { readMachineMesh } from '../../node/local/machine-mesh.ts';
 import { hostMarkFile } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeNode } from '../../protocol/machines/local-node.ts';
-import { isInstalledRelease, removeReleases } from '../cluster/install/installed-releases.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { print } from '../terminal/screen.ts';
 import { retireAndStop } from './retire.ts';

@@ -1,4 +1,4 @@
-# What each pod of deploy/daemonset.yaml shares: see docs/cluster.md.
+# What each pod of deploy/daemonset.yaml shares: see docs/fleet.md.
 # Everybody in the mesh can read these sources. To limit that, give each part a line such as "with: [ops]".
 node:
   labels: [cluster=kubernetes]

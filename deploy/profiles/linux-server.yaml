@@ -1,4 +1,4 @@
-# What a Linux server shares: see docs/cluster.md. Copy this file to change it.
+# What a Linux server shares: see docs/fleet.md. Copy this file to change it.
 # Everybody in the mesh can read these sources. To limit that, give each part a line such as "with: [ops]".
 # The account needs the group adm to read the system's logs and its journal.
 node:

@@ -1,7 +1,7 @@
 /** Up to release 0.9.0, a cluster's plan named its built-in profile, but had no copy of it. The next plan stores one. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ClusterPlan, hostOrderSchema } from '../../cli/cluster/cluster-plan.ts';
+import { type ClusterPlan, hostOrderSchema } from '../../apps/cluster/cluster-plan.ts';
 import type { Profile } from '../../server/service/profile/read-profile.ts';
 
 /** `linux-server` of release 0.8.0. */

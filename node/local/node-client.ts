@@ -12,6 +12,14 @@ export async function readView<T>(node: NodeAccess, path: string, init: RequestI
   return (await response.json()) as T;
 }
 
+/** @param route as `POST /tokens` */
+export function callRoute<Answer>(node: NodeAccess, route: string, body?: object): Promise<Answer> {
+  const [method = '', path = ''] = route.split(' ');
+  const sent =
+    body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  return readView<Answer>(node, path, { method, ...sent });
+}
+
 /**
  * Like {@link readView}, for a node on this machine and a command that must start quickly: loading `fetch` takes as long
  * as starting Node.js. It posts `body`, if there is one. Returns `undefined` after any failure.

@@ -1,13 +1,13 @@
 /** A NATS JetStream cluster on loopback, for benchmarks and tests. It needs `nats-server` on the path. */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { AmpError } from '../../protocol/errors.ts';
+import { findFreePorts } from './free-ports.ts';
 
 export interface NatsCluster {
   /** The value for `--work-store`. */
@@ -97,25 +97,4 @@ export async function spawnNats(
     restart,
     stop: async () => void (await Promise.all(all.map((_, at) => kill(at)))),
   };
-}
-
-/**
- * Returns free ports below the ephemeral range. No `listen(0)` and no outgoing connection takes such a port before its
- * server starts, or while the server restarts.
- */
-export async function findFreePorts(count: number): Promise<readonly number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = randomInt(20_000, 32_000);
-    const server = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
-    try {
-      await once(server, 'listening');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') continue;
-      throw error;
-    }
-    await once(server.close(), 'close');
-    ports.add(port);
-  }
-  return [...ports];
 }

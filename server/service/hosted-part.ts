@@ -5,12 +5,12 @@ import { unwatchFile, watchFile } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff, crashLoopCount, describeFailure } from '../../apps/host/backoff.ts';
 import { runKind } from '../../apps/host/run-kind.ts';
-import { stopMs } from '../../node/local/follow-supervisor.ts';
+import { readDrainMs } from '../../node/local/follow-supervisor.ts';
 import { type NodeAccess, relocateNode } from '../../node/local/local-nodes.ts';
 import type { HostReport } from './host-messages.ts';
 import { refuseUndecidedShare } from './open-shares.ts';
 import type { PartContext } from './part-kind.ts';
-import { openPart } from './part-kinds.ts';
+import { openPart, sharesModels } from './part-kinds.ts';
 import { withPartRule } from './part-rule.ts';
 import type { PartHealth } from './service-client.ts';
 import type { PartEntry } from './service-file.ts';
@@ -26,8 +26,8 @@ type Opened = Awaited<ReturnType<typeof openPart>> & PartOrder;
 const pollMs = 2_000;
 /** Progress arrives with every file, and is sent at most this often. */
 const reportMs = 200;
-/** Running work may finish for this long, which leaves time to close files before the process is killed. */
-const drainMs = stopMs / 2;
+/** Other parts may keep this process busy while they load. */
+const reachMs = 10_000;
 
 /** Within a part's asynchronous calls, holds the function that fails this run of the part. */
 export const currentPart = new AsyncLocalStorage<(error: unknown) => void>();
@@ -52,6 +52,10 @@ export class HostedPart {
     this.#name = name;
     this.#node = node;
     this.#send = send;
+  }
+
+  get sharesModels(): boolean {
+    return this.#order !== undefined && sharesModels(this.#order.entry);
   }
 
   /** Without an order, the part stops. Resolves when the change is made. */
@@ -152,7 +156,7 @@ export class HostedPart {
     };
     const runAgents: PartContext['runAgents'] = async (kind, init) => {
       const force = new AbortController();
-      signal.addEventListener('abort', () => setTimeout(() => force.abort(), drainMs).unref());
+      signal.addEventListener('abort', () => setTimeout(() => force.abort(), readDrainMs()).unref());
       await runKind({
         kind,
         name,
@@ -169,8 +173,7 @@ export class HostedPart {
         onHealth: report,
         onWork: (skills) => report({ skills }),
         keepDays,
-        // Other parts may keep this process busy while they load.
-        reachMs: drainMs,
+        reachMs,
         progress: (task, done, total) =>
           report({
             progress:

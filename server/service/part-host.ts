@@ -5,7 +5,7 @@
 import module from 'node:module';
 import { cpuBudget } from '../../apps/sources/scan/cpu-budget.ts';
 import { indexing } from '../../node/adapters/embedders/indexing-policy.ts';
-import { followSupervisor } from '../../node/local/follow-supervisor.ts';
+import { followSupervisor, onTerminate } from '../../node/local/follow-supervisor.ts';
 import { accessOf } from '../../node/local/local-nodes.ts';
 import { setTitle } from '../../node/local/own-command.ts';
 import { hasLowMemory, shrinkWhenIdle } from '../../node/local/shrink-when-idle.ts';
@@ -49,8 +49,10 @@ setTitle('parts');
 module.enableCompileCache();
 indexing.isLowPriority = true;
 process.on('uncaughtException', blame).on('unhandledRejection', blame);
-process.on('SIGTERM', async () => {
-  await Promise.all([...parts.values()].map((part) => part.update(undefined)));
+onTerminate(async () => {
+  const stop = (all: readonly HostedPart[]) => Promise.all(all.map((part) => part.update(undefined)));
+  await stop([...parts.values()].filter((part) => !part.sharesModels));
+  await stop([...parts.values()]);
   process.exit();
 });
 process.on('message', (order: HostOrder | string) => typeof order === 'object' && follow(order));

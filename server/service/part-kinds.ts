@@ -8,10 +8,12 @@ export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>
   folder: async () => (await import('./parts/folder-part.ts')).folderPart,
   agent: async () => (await import('./parts/agent-part.ts')).agentPart,
   models: async () => (await import('./parts/models-part.ts')).modelsPart,
+  serve: async () => (await import('./parts/serve-part.ts')).servePart,
   mcp: async () => (await import('./parts/mcp-part.ts')).mcpPart,
   source: async () => (await import('./parts/source-part.ts')).sourcePart,
   postgres: async () => (await import('./parts/postgres-part.ts')).postgresPart,
   deployer: async () => (await import('./parts/deployer-part.ts')).deployerPart,
+  slurm: async () => (await import('./parts/slurm-part.ts')).slurmPart,
 };
 
 /** `run` is an `ampmesh` command, such as a queue worker. It has a process of its own. */
@@ -43,6 +45,9 @@ export function describeEffects({ run }: PartEntry): { readonly summary?: string
 /** Whether questions can read the part's data. */
 export const isShare = (entry: PartEntry) =>
   ['folder', 'source', 'postgres'].includes(describeEntry(entry).kind);
+
+/** Such a part stops after the others, because their last work may need its models. */
+export const sharesModels = (entry: PartEntry) => ['models', 'serve'].includes(describeEntry(entry).kind);
 
 /**
  * Loads the kind of an entry and checks its settings.

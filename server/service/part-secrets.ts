@@ -1,14 +1,18 @@
 /** Which variables of `service.env` a part gets: the plain settings, and the secrets that it names. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute } from 'node:path';
+import { isResourceVariable } from '../../apps/host/resource-variable.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { type PartEntry, readServiceVariables, resolveStatePath } from './service-file.ts';
 
-/** Saved variables that are settings. Parts mask the values of all others in their errors. */
-export const plainVariable =
+const settingVariable =
   /^(PATH|LANG|LC_ALL|TZ|NO_PROXY|(AMPMESH|HF|NODE|SSL|OTEL)_(?!\w*(KEY|TOKEN|HEADERS)$)\w+)$/i;
+
+/** Whether a saved variable is a setting. Parts mask the values of all others in their errors. */
+export const isPlainVariable = (name: string) => settingVariable.test(name) || isResourceVariable(name);
 
 /** The variables that a node reads. Others may change without restarting it. */
 export const nodeVariable = /^(AMPMESH_|HF_|NODE_|SSL_)|_PROXY$/i;
@@ -20,7 +24,7 @@ const scannedBytesMax = 2 ** 20;
 
 /** Every part needs the proxy and the collector of spans, although their settings may hold a password. */
 export function isSecret(name: string): boolean {
-  return !plainVariable.test(name) && !/_PROXY$|^OTEL_/i.test(name);
+  return !isPlainVariable(name) && !/_PROXY$|^OTEL_/i.test(name);
 }
 
 export function listSecrets(entry: PartEntry | undefined): readonly string[] {
@@ -56,7 +60,7 @@ export async function findNamedSecrets(entry: PartEntry): Promise<readonly strin
 
 const listOnce = (names: readonly string[]) => [...new Set(names)].sort();
 
-function readSmallFile(path: string): string {
+export function readSmallFile(path: string): string {
   const isSmall = existsSync(path) && statSync(path).isFile() && statSync(path).size <= scannedBytesMax;
   return isSmall ? readFileSync(path, 'utf8') : '';
 }

@@ -24,9 +24,10 @@ const pollMs = 2_000;
 
 /**
  * Runs until a signal or `ampmesh down`.
+ * @param ending also stops it, with the milliseconds that running work may still take
  * @throws AmpError AMP-1523 if the service runs already, AMP-1502 if it was never set up
  */
-export async function runService(onLine?: (line: string) => void): Promise<void> {
+export async function runService(onLine?: (line: string) => void, ending?: Promise<number>): Promise<void> {
   if (!hasService()) {
     throw new AmpError('AMP-1502', `${serviceFile()} does not exist. Run "ampmesh up" first.`);
   }
@@ -50,7 +51,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
     removed.remember();
     supervisor.reload(true);
   }
-  const asked = Promise.withResolvers<void>();
+  const asked = Promise.withResolvers<undefined>();
   const stopped = Promise.withResolvers<void>();
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
@@ -59,7 +60,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
       if (request === 'reload') reload();
       if (request.startsWith('restart ')) supervisor.restart(request.slice('restart '.length));
       if (request === 'stop') {
-        asked.resolve();
+        asked.resolve(undefined);
         await stopped.promise;
       }
       socket.end(JSON.stringify(supervisor.status()));
@@ -67,7 +68,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   });
   if (process.platform !== 'win32') rmSync(controlSocket(), { force: true });
   await once(server.listen(controlSocket()), 'listening');
-  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => asked.resolve());
+  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => asked.resolve(undefined));
   process.on('SIGHUP', reload);
   const files = [serviceFile(), environmentFile()];
   for (const file of files) watchFile(file, { interval: pollMs }, () => void upgrade().then(reload));
@@ -75,12 +76,12 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   supervisor.reload();
   if (supervisor.status().node.state === 'stopped') markStarted();
 
-  await asked.promise;
+  const drainMs = await Promise.race([ending ?? asked.promise, asked.promise]);
   log('service', 'Stopping.');
   for (const file of files) unwatchFile(file);
   removed.remember();
   removed.stop();
-  await supervisor.stop();
+  await supervisor.stop(drainMs);
   // An upgrade in place removes this module's file.
   await import('../../node/adapters/embedders/release-models.ts').then(
     ({ releaseModels }) => releaseModels(homeFolder()),

@@ -31,7 +31,12 @@ export interface PartHealth {
         readonly version: number;
         readonly state: string;
         readonly problem?: string | undefined;
+        readonly skills?: readonly string[];
       }[]
+    | undefined;
+  /** The model servers that it runs. */
+  readonly servers?:
+    | readonly { readonly state: 'loading' | 'serving' | 'failing'; readonly gpus: readonly string[] }[]
     | undefined;
   readonly restartCount?: number | undefined;
   readonly lastCrash?: { readonly reason: string; readonly atMs: number } | undefined;

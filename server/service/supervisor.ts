@@ -2,6 +2,7 @@
  * Keeps the processes of this machine equal to its state file: the node, one host for all folders, agents, models and
  * tools, and one process for each command or source file.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { dirname, extname, isAbsolute } from 'node:path';
@@ -17,6 +18,7 @@ import {
 import { describeHost } from '../../apps/launch/host/host-process.ts';
 import { languageOf } from '../../apps/launch/host/host-protocol.ts';
 import { SupervisedHost } from '../../apps/launch/host/supervised-host.ts';
+import { stopMs, toDrainMessage } from '../../node/local/follow-supervisor.ts';
 import { homeFolder, machineName } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { commandArguments, commandFile, commandFlags, ownProgram } from '../../node/local/own-command.ts';
@@ -30,14 +32,14 @@ import { describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { resolveSettings } from '../settings.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
-import { describeEffects, describeEntry } from './part-kinds.ts';
+import { describeEffects, describeEntry, sharesModels } from './part-kinds.ts';
 import { withCommandRule } from './part-rule.ts';
 import {
+  isPlainVariable,
   isSecret,
   listGrantedSecrets,
   listSecrets,
   nodeVariable,
-  plainVariable,
   readProjectStateKey,
   stateKeyVariable,
 } from './part-secrets.ts';
@@ -144,11 +146,25 @@ export class Supervisor {
     };
   }
 
-  /** Stops the parts first, so that they can report their last work through the node. */
-  async stop(): Promise<void> {
+  /** Gives running work `drainMs`. The agents stop first, then the models that they use, and last the node through which they report. */
+  async stop(drainMs = stopMs / 2): Promise<void> {
     this.#isStopped = true;
-    for (const key of this.#processes.keys()) if (key !== 'node') this.#stopProcess(key);
-    await Promise.all([...this.#stopping].flatMap(([key, stopped]) => (key === 'node' ? [] : [stopped])));
+    const endsAtMs = performance.now() + drainMs;
+    const stopInTurn = async (keys: readonly string[]) => {
+      const leftMs = Math.max(stopMs / 2, endsAtMs - performance.now());
+      for (const key of keys) this.#stopProcess(key, this.#agentHosts.has(key) ? drainMs : leftMs);
+      await Promise.all([...this.#stopping].flatMap(([key, stopped]) => (key === 'node' ? [] : [stopped])));
+    };
+
+    const keys = [...this.#processes.keys()].filter((key) => key !== 'node');
+    const withModels = keys.filter((key) => Object.values(this.#partsOf(key)).some(sharesModels));
+    for (const [key, running] of this.#processes) {
+      if (!this.#agentHosts.has(key)) running.send(toDrainMessage(drainMs));
+    }
+    for (const key of withModels) this.#order(key, false);
+
+    await stopInTurn(keys.filter((key) => !withModels.includes(key)));
+    await stopInTurn(withModels);
     this.#stopProcess('node');
     await Promise.all(this.#stopping.values());
   }
@@ -171,7 +187,9 @@ export class Supervisor {
 
   #keyOf(name: string, entry: PartEntry): string {
     if (describeEntry(entry).kind === 'run') return `run ${name}`;
-    if (entry.isolate === true || this.#isolated.has(name)) return `host ${name}`;
+    // The servers of a part end with its process, and may take many minutes to load again.
+    const isAlone = entry.isolate === true || describeEntry(entry).kind === 'serve';
+    if (isAlone || this.#isolated.has(name)) return `host ${name}`;
     return [sharedHost, ...this.#secrets.get(name)!].join(' ');
   }
 
@@ -258,7 +276,7 @@ export class Supervisor {
     const projectKey = hasMachineKey ? undefined : readProjectStateKey(dirname(file));
     if (projectKey !== undefined) variables[stateKeyVariable] = projectKey;
 
-    const secrets = Object.keys(variables).filter((name) => !plainVariable.test(name));
+    const secrets = Object.keys(variables).filter((name) => !isPlainVariable(name));
     return { ...variables, AMPMESH_SECRETS: secrets.join() };
   }
 
@@ -311,10 +329,10 @@ export class Supervisor {
     return host.process;
   }
 
-  #stopProcess(key: string): void {
+  #stopProcess(key: string, drainMs?: number): void {
     const stopped: Promise<void> = Promise.all([
       this.#stopping.get(key),
-      this.#processes.get(key)?.stop(),
+      this.#processes.get(key)?.stop(drainMs),
     ]).then(() => {
       if (this.#stopping.get(key) === stopped) this.#stopping.delete(key);
       this.#forgetReports(key);
@@ -344,8 +362,9 @@ export class Supervisor {
     const { node, owner = defaultOwner(), indexProcesses, cpuPercent } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
+    const parts = Object.entries(this.#partsOf(key));
     const order = {
-      parts: this.#partsOf(key),
+      parts: Object.fromEntries(this.#isStopped ? parts.filter(([, entry]) => sharesModels(entry)) : parts),
       node: this.#node!,
       variables: this.#partVariables(key),
       cpuPercent,

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { findFreePorts } from '../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../node/local/free-ports.ts';
 import { bin } from '../harness/command.ts';
 import { fromRoot } from '../harness/integration-mesh.ts';
 import { type ModelServer, startModelServer } from '../harness/model-server.ts';

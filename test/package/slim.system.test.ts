@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { placeLibraries } from '../../cli/cluster/install/pack-release.ts';
+import { placeLibraries } from '../../apps/cluster/install/pack-release.ts';
 import { optionalLibraries } from '../../node/optional-libraries.ts';
 import { fromRoot } from '../harness/integration-mesh.ts';
 import { ownPortFlags, ServiceMachine } from '../harness/service-machine.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { type Agent, type ModelAgentInit, openMemory, runExpert, serveModel } from '../../client.ts';
-import { findFreePorts } from '../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../node/local/free-ports.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { openIntegrations } from '../../server/integrations.ts';

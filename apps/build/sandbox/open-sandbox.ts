@@ -1,17 +1,14 @@
 /** The bubblewrap sandbox: which files and which network a command gets. */
 
-import { execFile } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { findNodeProgram } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { oneLine } from '../../../protocol/models/fence.ts';
 import type { networkChoices } from '../../host/network-choices.ts';
 import { createTaskFolder } from '../../host/watchdog.ts';
-import { findAppArmorAdvice } from './apparmor.ts';
 import { findToolchains } from './find-toolchains.ts';
+import { tryBubblewrap } from './try-bubblewrap.ts';
 
 export interface SandboxSettings {
   /** `false` is the owner's consent to run commands with the permissions of the user account. @default true */
@@ -140,19 +137,15 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
 async function probe(sandbox: Sandbox): Promise<void> {
   const cwd = createTaskFolder();
   const temporary = createTaskFolder();
-  const [program, ...args] = sandbox.wrap('true', { cwd, temporary, isSetup: false });
   try {
-    await promisify(execFile)(program!, args, { timeout: 30_000, env: sandbox.env });
-  } catch (cause) {
-    const { code, stderr = '' } = cause as { code?: unknown; stderr?: string };
-    const why = code === 'ENOENT' ? 'bubblewrap is not installed' : oneLine(stderr || String(code), 300);
-    throw new AmpError(
-      'AMP-2107',
-      `No sandbox starts on this machine (${why}), so nothing was run.`,
-      {},
-      cause,
-      code === 'ENOENT' ? undefined : findAppArmorAdvice(),
+    const problem = await tryBubblewrap(
+      sandbox.wrap('true', { cwd, temporary, isSetup: false }),
+      sandbox.env,
     );
+    if (problem === undefined) return;
+
+    const what = `No sandbox starts on this machine (${problem.why}), so nothing was run.`;
+    throw new AmpError('AMP-2107', what, {}, problem.cause, problem.advice);
   } finally {
     for (const folder of [cwd, temporary]) await rm(folder, { recursive: true, force: true });
   }

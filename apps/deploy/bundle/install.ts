@@ -1,14 +1,18 @@
 /** Installs the dependencies of an unpacked bundle from its lock files, into its own folder. */
 
-import { globSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { findNodeProgram } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { startMemberProcess } from '../../host/member-process.ts';
+import { isResourceVariable } from '../../host/resource-variable.ts';
 import { installerVariable } from './installer-variable.ts';
 import { type Layout, readLayout } from './layout.ts';
 import { ecosystems, findLock, type Lock } from './locks/managers.ts';
 import { packageJson, readFrom, readManifest } from './locks/manifests.ts';
+
+/** Returns the command that runs `command` in `cwd` without access to the host's secrets. */
+export type Confine = (command: readonly string[], cwd: string) => readonly string[];
 
 interface Step {
   readonly command: readonly string[];
@@ -41,7 +45,7 @@ const outputCharsMax = 300;
 /** The variables that deployed code gets from its host. */
 export function readHostVariables(): NodeJS.ProcessEnv {
   const variables = Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => installerVariable.test(name)),
+    Object.entries(process.env).filter(([name]) => installerVariable.test(name) || isResourceVariable(name)),
   );
   // npm is beside Node.js, which a service may run by its full path.
   return { ...variables, PATH: [process.env.PATH ?? [], dirname(findNodeProgram())].flat().join(delimiter) };
@@ -102,11 +106,16 @@ function hasInstallScript(folder: string): boolean {
   return installScripts.some((name) => name in scripts);
 }
 
+function isOnPath(program: string, cwd: string, { PATH = '' }: NodeJS.ProcessEnv): boolean {
+  return [cwd, ...PATH.split(delimiter)].some((folder) => existsSync(join(folder, program)));
+}
+
 /** The installers get no secret of the deployment. @throws AmpError AMP-2802 */
 export async function installDependencies(
   folder: string,
   stop: AbortSignal,
   log: (line: string) => void,
+  confine?: Confine,
 ): Promise<void> {
   const late = AbortSignal.timeout(installMs);
   const signal = AbortSignal.any([stop, late]);
@@ -114,10 +123,18 @@ export async function installDependencies(
 
   async function run(lock: Lock, { command, fallback }: Step): Promise<void> {
     log(command.join(' '));
-    const running = startMemberProcess(command, {
-      cwd: join(folder, lock.folder),
+    const cwd = join(folder, lock.folder);
+    const baseEnv = readHostVariables();
+    const lacking = `This host lacks ${command[0]}, which ${lock.name} needs. Install it on the PATH of the service.`;
+    // bubblewrap would report it like any other failure.
+    if (confine !== undefined && !isOnPath(command[0]!, cwd, baseEnv)) {
+      throw new AmpError('AMP-2802', lacking);
+    }
+
+    const running = startMemberProcess(confine?.(command, cwd) ?? command, {
+      cwd,
       signal,
-      baseEnv: readHostVariables(),
+      baseEnv,
       env: installVariables,
     });
     running.stdin.end();
@@ -132,12 +149,7 @@ export async function installDependencies(
 
     const failure = await running.failure;
     if (failure === undefined && !late.aborted) return;
-    if (running.startCode() === 'ENOENT') {
-      throw new AmpError(
-        'AMP-2802',
-        `This host lacks ${command[0]}, which ${lock.name} needs. Install it on the PATH of the service.`,
-      );
-    }
+    if (running.startCode() === 'ENOENT') throw new AmpError('AMP-2802', lacking);
     if (fallback !== undefined && !signal.aborted) return run(lock, { command: fallback });
 
     // pnpm reports its errors on stdout.

@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writePrivateFile } from '../../../node/internal.ts';
 import { unpackBundle } from '../bundle/archive.ts';
-import { installDependencies } from '../bundle/install.ts';
+import { type Confine, installDependencies } from '../bundle/install.ts';
 import type { Release } from '../plan/plan.ts';
 
 /** Written last. A bundle has no hidden file with this name, and a folder without it is installed again. */
@@ -13,10 +13,16 @@ const doneMark = '.installed';
 export class BundleFolders {
   readonly #root: string;
   readonly #fetch: (bundle: Release['bundle']) => Promise<Uint8Array>;
+  readonly #confine: ((bundle: string) => Confine) | undefined;
   /** The running installation or deletion of each bundle. */
   readonly #busy = new Map<string, { readonly done: Promise<unknown>; readonly stop: AbortController }>();
 
-  constructor(root: string, fetch: (bundle: Release['bundle']) => Promise<Uint8Array>) {
+  constructor(
+    root: string,
+    fetch: (bundle: Release['bundle']) => Promise<Uint8Array>,
+    confine?: (bundle: string) => Confine,
+  ) {
+    this.#confine = confine;
     this.#root = root;
     this.#fetch = fetch;
   }
@@ -32,7 +38,7 @@ export class BundleFolders {
       const packed = await this.#fetch(bundle);
       signal.throwIfAborted();
       await unpackBundle(packed, sha256, folder);
-      await installDependencies(folder, signal, log);
+      await installDependencies(folder, signal, log, this.#confine?.(folder));
       writePrivateFile(join(folder, doneMark), '');
     });
     return folder;

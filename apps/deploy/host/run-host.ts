@@ -11,6 +11,7 @@ import { deployHostPrefix } from '../../../protocol/own-marks.ts';
 import { readSmallFile } from '../../host/fetch-file.ts';
 import { findCapacity, listLacking, measureMachine } from '../../launch/autoscaler/host-capacity.ts';
 import { goneMs } from '../../launch/autoscaler/plan-scaling.ts';
+import type { Confine } from '../bundle/install.ts';
 import { createProof, openPass, type PassLink } from '../plan/pass.ts';
 import { checkPlan, createEmptyPlan, listAdmitted, listDeployments } from '../plan/plan.ts';
 import { PlanReader } from '../plan/plan-log.ts';
@@ -28,6 +29,8 @@ export interface HostInit extends Pick<ReplicaInit, 'launch'> {
   readonly folder: string;
   readonly node: NodeAccess;
   readonly signal: AbortSignal;
+  /** For the install scripts of the bundle in this folder. It is absent if deployed code runs unconfined. */
+  readonly confine?: ((bundle: string) => Confine) | undefined;
   log(line: string): void;
   /** Called when the report or the host's own problem changes. */
   onChange(report: HostReport, notice: string | undefined): void;
@@ -54,6 +57,7 @@ export async function runHost({
   node,
   signal,
   launch,
+  confine,
   log,
   onChange,
 }: HostInit): Promise<void> {
@@ -86,8 +90,10 @@ export async function runHost({
   let isRollCallWanted = true;
   let notice: string | undefined;
 
-  const bundles = new BundleFolders(join(folder, 'bundles'), ({ sha256, bytes }) =>
-    readSmallFile(agent, { sha256, from: deployer }, bytes),
+  const bundles = new BundleFolders(
+    join(folder, 'bundles'),
+    ({ sha256, bytes }) => readSmallFile(agent, { sha256, from: deployer }, bytes),
+    confine,
   );
   const listReaders = (name: string) => [
     deployer,
@@ -153,6 +159,7 @@ export async function runHost({
       serial: plan.serial,
       deployments,
       room: findCapacity(machine, reserved, replicaNeeds).capacity,
+      isConfined: confine !== undefined,
       hostCount: 1 + listPeers(plan.passes.map(({ did }) => did)).length,
     };
   }

@@ -82,6 +82,7 @@ export function startHost(
   language: Language,
   output: HostOutput,
   variables: NodeJS.ProcessEnv = {},
+  cwd = '.',
 ): HostProcess {
   const loaded = Promise.withResolvers<Loaded>();
   const started = Promise.withResolvers<boolean>();
@@ -94,7 +95,7 @@ export function startHost(
   }
 
   const supervised = new SupervisedProcess({
-    launch: () => describeHost(language, { cwd: '.', env: { ...variables, ...process.env } }),
+    launch: () => describeHost(language, { cwd, env: { ...variables, ...process.env } }),
     channel: hostChannel,
     runsOnce: true,
     isWatched: () => false,

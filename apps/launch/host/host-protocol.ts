@@ -54,6 +54,8 @@ export interface CallCounts extends WorkCounts {
 
 export interface LoadedSkill {
   readonly name: string;
+  /** A JSON Schema. It is absent for text. */
+  readonly input?: Readonly<Record<string, unknown>> | undefined;
   readonly state?: { readonly name: string; readonly version: number } | undefined;
 }
 

@@ -7,6 +7,8 @@ import type { CallCounts, Emit, HostCommand, HostedAgents } from './host-protoco
 const reportMs = 200;
 /** After a SIGTERM. */
 const terminateMs = 30_000;
+/** A scheduler signals the launcher too, which knows how much time is left. Its command arrives within this time. */
+const launcherMs = 2_000;
 
 export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
   // Ctrl-C reaches all processes of the terminal. The launcher decides how the agents stop.
@@ -96,7 +98,7 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
     return undefined;
   }
 
-  process.on('SIGTERM', () => stop(kind === 'yaml' ? Infinity : terminateMs));
+  process.on('SIGTERM', () => setTimeout(() => stop(kind === 'yaml' ? Infinity : terminateMs), launcherMs));
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', hosted.onRejection ?? fail);
   return {

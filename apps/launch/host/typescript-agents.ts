@@ -3,7 +3,7 @@ import { registerHooks } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
-import { describeUndecided, hasSdk } from '../../../client/internal.ts';
+import { describeUndecided, hasSdk, toJsonSchema } from '../../../client/internal.ts';
 import { listExportedAgents } from '../../../protocol/programs/study.ts';
 import type { Emit, HostedAgents } from './host-protocol.ts';
 import { loadExport, wantsExport } from './tracing/index.ts';
@@ -79,8 +79,9 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
         definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
       const skills = definitions
         .flatMap((definition) => definition.skills ?? [])
-        .map(({ skill: { name, state } }) => ({
+        .map(({ skill: { name, input, state } }) => ({
           name,
+          input: input && (toJsonSchema(input) ?? { type: 'object' }),
           state: state && { name: state.name, version: state.version ?? 1 },
         }));
       return {

@@ -32,6 +32,20 @@ export const modelShareSchema = z.strictObject({
 });
 export type ModelShareSettings = z.infer<typeof modelShareSchema>;
 
+/** In a server's command, it stands for the port on loopback that the server must open. */
+export const portMark = '{port}';
+
+export const serveSchema = z.strictObject({
+  /** The command of an OpenAI-compatible server. */
+  serve: z.string().includes(portMark, { error: `must have ${portMark} where the server’s port belongs` }),
+  /** The GPUs of each server. @default 1, or 0 on a machine without GPUs */
+  gpus: z.int().min(0).max(1_024).optional(),
+  cwd: z.string().optional(),
+  env: toolShape.env,
+  ...modelShareSchema.omit({ url: true, provider: true }).shape,
+});
+export type ServeSettings = z.infer<typeof serveSchema>;
+
 const { mcp, key, env, headers, only, may, reads, approve, timeout } = toolShape;
 
 export const toolShareSchema = z.strictObject({

@@ -28,7 +28,7 @@ export interface ServeAsSkillInit
 }
 
 /** `count-words-0~staging` has the skill `count-words`. */
-function nameSkillAfter(agentName: string): string {
+export function nameSkillAfter(agentName: string): string {
   const name = agentName
     .split('~')[0]!
     .replace(/-\d+$/, '')

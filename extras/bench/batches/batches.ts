@@ -7,7 +7,7 @@ import { extname, join, resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { fileURLToPath } from 'node:url';
 import { medianOf } from '../../../analysis/statistics.ts';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 import { spawnNode } from '../../../node/local/spawn-node.ts';
 import { type Endings, measureRound, requireLoopbackOnly, startParty, type Way } from '../parties.ts';
 import { atMost, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';

@@ -21,6 +21,8 @@ export const modelsPart: PartKind<z.infer<typeof schema>> = {
     report({
       summary: await readModelServer(name, settings, secrets).then(describeModelShare, () => undefined),
     });
-    await runAgents(createModelShareKind(name, settings, secrets, report));
+    await runAgents(
+      createModelShareKind(name, settings, secrets, ({ summary, problem }) => report({ summary, problem })),
+    );
   },
 };

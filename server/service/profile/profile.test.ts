@@ -96,6 +96,6 @@ test.each([
 
 test('the shipped profiles and that of the guide are valid', async () => {
   const shipped = globSync('deploy/profiles/*').map((file) => readProfile(basename(file, '.yaml')));
-  const guide = read(/```yaml\n(.*?)```/s.exec(readFileSync('docs/cluster.md', 'utf8'))![1]!);
+  const guide = read(/```yaml\n(.*?)```/s.exec(readFileSync('docs/fleet.md', 'utf8'))![1]!);
   expect(await Promise.all([...shipped, guide])).toHaveLength(3);
 });

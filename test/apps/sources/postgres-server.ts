@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { openPostgresShare } from '../../../apps/sources/kinds/postgres/postgres-share.ts';
 import type { Server } from '../../../apps/sources/kinds/postgres/session.ts';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 
 const [initdb] = globSync('/usr/lib/postgresql/*/bin/initdb');
 const pgBouncer = '/usr/sbin/pgbouncer';

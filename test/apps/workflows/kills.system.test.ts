@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, openFlows, serveWork } from '../../../client.ts';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
 import { nodesAsProcesses, until } from '../../harness/nodes.ts';
 import { listStores, openStore, untilRedundant } from '../../node/queues/stores.ts';

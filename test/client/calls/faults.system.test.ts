@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../../client.ts';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 import { bin } from '../../harness/command.ts';
 import { nodesAsProcesses, until } from '../../harness/nodes.ts';
 import { unpackRelease } from '../../package/unpack-release.ts';

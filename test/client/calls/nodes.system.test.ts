@@ -15,7 +15,7 @@ import {
   defineSkill,
   startAgents,
 } from '../../../client.ts';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 import type { NodeProcess } from '../../../node/local/spawn-node.ts';
 import { startAgentProxy } from '../../../testing/conformance/agent-proxy.ts';
 import { nodesAsProcesses, until } from '../../harness/nodes.ts';

@@ -160,6 +160,8 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     await head.run('cluster', 'down', ...name);
     expect(await listRemoved()).toEqual([...removed, ...first, ...second].sort());
     expect(readdirSync(join(head.home, '.ampmesh/clusters/head-batch'))).not.toContain('order.json');
-    expect(readdirSync(network.folder).filter((name) => name.includes('-node1-'))).toEqual([]);
+    expect(
+      readdirSync(join(network.folder, 'ampmesh-jobs-0')).filter((name) => name.includes('-node1-')),
+    ).toEqual([]);
   });
 });

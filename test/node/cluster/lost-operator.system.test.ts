@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 import { bin } from '../../harness/command.ts';
 import { until } from '../../harness/nodes.ts';
 

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { QueueLink } from '../../../client/queue/index.ts';
 import { connectAgent, createAgentKey, openJobs, readAgentKey } from '../../../client.ts';
-import { findFreePorts } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
 import type { WorkStoreKind } from '../../../protocol/raft/index.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
 import { bin } from '../../harness/command.ts';

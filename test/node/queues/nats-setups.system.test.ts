@@ -1,4 +1,5 @@
 /** The work store on NATS servers as sites really configure them: quotas, limits, leaf servers and TLS. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,7 +8,8 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AmpError, createAgentKey, type Queue } from '../../../client.ts';
-import { findFreePorts, type SpawnNatsInit, spawnNats } from '../../../node/local/spawn-nats.ts';
+import { findFreePorts } from '../../../node/local/free-ports.ts';
+import { type SpawnNatsInit, spawnNats } from '../../../node/local/spawn-nats.ts';
 import { partitionOf } from '../../../protocol/queue/partitions/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';

@@ -17,6 +17,7 @@ export async function configureServices(
   home: string,
   head: Namespace,
   addresses: Record<string, string>,
+  { gpuCount = 0, killWaitSeconds = 5 } = {},
 ) {
   const at = (name: string) => join(folder, name);
   const write = (name: string, text: string | Buffer) => writeFileSync(at(name), text, { mode: 0o600 });
@@ -41,6 +42,10 @@ export async function configureServices(
     `HostKey ${at('host-key')}\nAuthorizedKeysFile ${at('user-key.pub')}\nStrictModes no\nPasswordAuthentication no\nPidFile none\nSetEnv HOME=${home} NODE_COMPILE_CACHE=${process.env.NODE_COMPILE_CACHE}\n`,
   );
   write('munge.key', randomBytes(128));
+  // Slurm only declares these GPUs. Each has the numbers of /dev/null.
+  const gpus = Array.from({ length: gpuCount }, (_, index) => at(`gpu${index}`));
+  for (const gpu of gpus) execFileSync('mknod', [gpu, 'c', '1', '3']);
+  write('gres.conf', gpus.map((gpu) => `Name=gpu File=${gpu}\n`).join(''));
   const computeNodes = Object.keys(addresses).slice(1).join();
   write(
     'slurm.conf',
@@ -57,11 +62,14 @@ SlurmdLogFile=${at('slurmd-%n.log')}
 ProctrackType=proctrack/linuxproc
 MpiDefault=none
 MessageTimeout=60
-KillWait=5
+KillWait=${killWaitSeconds}
+GresTypes=gpu
+SelectType=select/cons_tres
+SelectTypeParameters=CR_CPU
 SchedulerParameters=sched_interval=2,bf_interval=2,batch_sched_delay=0
 SlurmdParameters=config_overrides
 ReturnToService=2
-NodeName=${computeNodes} CPUs=1
+NodeName=${computeNodes} CPUs=1 ${gpuCount > 0 ? `Gres=gpu:${gpuCount}` : ''}
 PartitionName=all Nodes=${computeNodes} Default=YES State=UP
 `,
   );

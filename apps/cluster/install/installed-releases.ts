@@ -13,8 +13,7 @@ import {
 } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { sharedFolder } from '../../../node/local/home-folder.ts';
-import { commandFlags } from '../../../node/local/own-command.ts';
+import { commandFlags, sharedFolder } from '../../../node/internal.ts';
 
 const place = '.local/share/ampmesh-releases';
 

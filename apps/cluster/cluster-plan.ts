@@ -1,11 +1,10 @@
 /** What a cluster's head stores, what it sends to each host, and what a host reports. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { findJobCluster } from '../../migrations/cli/slurm-job.ts';
-import { machineName, sharedFolder } from '../../node/local/home-folder.ts';
-import { writePrivateFile } from '../../node/local/private-file.ts';
+import { findJobCluster } from '../../migrations/apps/slurm-job.ts';
+import { machineName, sharedFolder, writePrivateFile } from '../../node/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 const namePattern = /^\w[\w.-]{0,39}$/;
@@ -18,7 +17,19 @@ const work = {
   isDeployed: z.boolean().optional(),
   add: words,
   set: words,
+  /** Deployed code may read the hosts' keys and secrets. */
+  isUnconfined: z.boolean().optional(),
+  /** How long running work may take after Slurm's notice of the time limit. */
+  graceMs: z.number().optional(),
 };
+
+/** What a batch must know of a skill to check and store its inputs. */
+const plannedSkillSchema = z.object({
+  name: z.string(),
+  input: fields.optional(),
+  state: z.object({ name: z.string() }).optional(),
+});
+export type PlannedSkill = z.infer<typeof plannedSkillSchema>;
 
 const planSchema = z.object({
   ...work,
@@ -40,10 +51,20 @@ const planSchema = z.object({
   nodes: z.record(z.string(), z.string()).optional(),
   /** By host. */
   labels: z.record(z.string(), words).optional(),
+  /** The command of the hosts' model servers, and the GPUs of each. */
+  serve: z.string().optional(),
+  gpus: z.int().optional(),
   slurm: z.int().optional(),
   sbatch: z.string().optional(),
   /** The Slurm job, and the invitation with which its nodes join. */
   job: z.object({ id: z.string(), cluster: z.string().optional(), invitation: z.string() }).optional(),
+  /** The last job, once it has ended by itself. Slurm may have forgotten its state. */
+  ended: z.object({ id: z.string(), state: z.string().optional() }).optional(),
+  /** How many further jobs may follow the first, and how many have. */
+  resubmit: z.int().optional(),
+  resubmitted: z.int().optional(),
+  /** Those of the job's agents, as far as the head could load them. */
+  skills: z.array(plannedSkillSchema).readonly().optional(),
 });
 export type ClusterPlan = z.infer<typeof planSchema>;
 
@@ -65,6 +86,8 @@ export const hostOrderSchema = z.object({
   release: z.string().optional(),
   /** The link that allows the head's user to deploy. */
   pass: z.string().optional(),
+  /** Where the head keeps its keys and secrets. A shared file system shows them to the hosts. */
+  hide: words.optional(),
   env: z.record(z.string(), z.string()),
 });
 export type HostOrder = z.infer<typeof hostOrderSchema>;
@@ -79,6 +102,12 @@ export const hostHealthSchema = z.object({
   faults: words,
   warnings: words.optional(),
   lacksAgents: z.boolean().optional(),
+  /** It takes no deployments, because it could not confine them. */
+  cannotConfine: z.boolean().optional(),
+  /** The names of its agents' skills. */
+  skills: words.optional(),
+  /** Why its task of a Slurm job stops: Slurm's notice of the time limit, any other signal, or one of its `faults`. */
+  end: z.enum(['notice', 'signal', 'fault']).optional(),
   release: z.string().optional(),
   /** What `cluster up` has changed. */
   changes: words.optional(),
@@ -102,6 +131,12 @@ export function clusterFolder(name: string): string {
     throw new AmpError('AMP-1502', '--name takes up to 40 letters, digits and ._-');
   }
   return join(sharedFolder(), 'clusters', `${machineName()}-${name}`);
+}
+
+/** The plans of all clusters that this machine heads. */
+export function listPlans(): ClusterPlan[] {
+  const cwd = join(sharedFolder(), 'clusters');
+  return globSync(`${machineName()}-*`, { cwd }).flatMap((name) => readPlan(join(cwd, name)) ?? []);
 }
 
 export function readPlan(folder: string): ClusterPlan | undefined {

@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process';
 import { pipeline, Readable } from 'node:stream';
 import { bulkhead, ExponentialBackoff, handleWhenResult, retry } from 'cockatiel';
-import { commandArguments, commandFile } from '../../node/local/own-command.ts';
-import { fieldsOf } from '../../protocol/fields-of.ts';
-import { oneLine } from '../../protocol/models/fence.ts';
+import { commandArguments, commandFile } from '../../../node/internal.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
+import { oneLine } from '../../../protocol/models/fence.ts';
 import {
   type ClusterPlan,
   describeLostHost,
@@ -13,8 +13,8 @@ import {
   healthField,
   hostHealthSchema,
   quoteForShell,
-} from './cluster-plan.ts';
-import { currentWord, releasesWord, toCommand } from './install/installed-releases.ts';
+} from '../cluster-plan.ts';
+import { currentWord, releasesWord, toCommand } from '../install/installed-releases.ts';
 
 const hostsAtOnce = 16;
 const limitMs = { up: 600_000, status: 60_000, down: 180_000 };

@@ -1,7 +1,7 @@
 /** Reads the hosts of a cluster from the command line and from a host file, with ranges as in Slurm and pdsh. */
 import { readFileSync } from 'node:fs';
-import { AmpError } from '../../protocol/errors.ts';
-import { decodeSavedText } from '../../protocol/text/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { decodeSavedText } from '../../../protocol/text/index.ts';
 
 const hostsMax = 10_000;
 const wrong = (what: string) => new AmpError('AMP-1502', what);

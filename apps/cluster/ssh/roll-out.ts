@@ -1,7 +1,7 @@
 /** Starts a cluster's SSH hosts. Upgrades go in batches, and stop after the first batch with a fault. */
-import { countOf } from '../../protocol/formatting/count-of.ts';
-import { describeLostHost } from './cluster-plan.ts';
-import type { Installation } from './install/install-hosts.ts';
+import { countOf } from '../../../protocol/formatting/count-of.ts';
+import { describeLostHost } from '../cluster-plan.ts';
+import type { Installation } from '../install/install-hosts.ts';
 import type { HostAnswer } from './ssh-hosts.ts';
 
 export interface Rollout {

@@ -15,8 +15,7 @@ import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { optionalLibraries } from '../../../node/optional-libraries.ts';
-import { readPackageInfo } from '../../../node/package-info.ts';
+import { optionalLibraries, readPackageInfo } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { toCommand } from './installed-releases.ts';
 

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { machine, type } from 'node:os';
 import { type ClusterPlan, describeLostHost } from '../cluster-plan.ts';
-import { type HostAnswer, mapHosts, runOverSsh } from '../ssh-hosts.ts';
+import { type HostAnswer, mapHosts, runOverSsh } from '../ssh/ssh-hosts.ts';
 import { currentWord, releasesWord, toCommand } from './installed-releases.ts';
 import type { Release } from './pack-release.ts';
 

@@ -1,25 +1,23 @@
 /** `cluster up` on a reinstalled host: removes the node that it had before. */
-import type { MeshMember, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
-import { callAsOperator } from '../connect/operator-calls.ts';
-import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
-
-/** Silences the note that names the node. */
-const own = { json: true };
+import type { MeshMember, MeshMembers, ShownInvitation } from '../../../node/internal.ts';
+import type { Operator } from '../cluster-members.ts';
+import type { ClusterPlan, HostHealth } from '../cluster-plan.ts';
 
 /**
  * Returns the reports with what has changed, and the plan's new `nodes`. A host's own word never selects the node that
  * is removed, and a node that answers stays.
  */
 export async function replaceHosts(
+  operator: Operator,
   plan: ClusterPlan,
   reports: readonly HostHealth[],
   { cluster, invitation }: { readonly cluster: string; readonly invitation: string },
 ) {
-  const invitations = await callAsOperator<ShownInvitation[]>(own, 'GET /invitations');
+  const invitations = await operator<ShownInvitation[]>('GET /invitations');
   const joined = new Set(invitations.find(({ id }) => id === invitation)!.uses.map(({ node }) => node));
   const nodes = { ...plan.nodes };
   if (joined.size === 0) return { reports, nodes };
-  const { nodes: members } = await callAsOperator<MeshMembers>(own, 'GET /members');
+  const { nodes: members } = await operator<MeshMembers>('GET /members');
 
   /** An earlier release, or another operator node, has recorded no DID. */
   function isPredecessor(host: string, { did, name, labels }: MeshMember): boolean {
@@ -45,8 +43,9 @@ export async function replaceHosts(
         continue;
       }
 
-      await callAsOperator(own, 'POST /members', { change: 'remove', node: old.did });
+      await operator('POST /members', { change: 'remove', node: old.did });
       await inheritName(
+        operator,
         members.find((member) => member.did === did),
         old,
       );
@@ -59,8 +58,12 @@ export async function replaceHosts(
 }
 
 /** A serve-only machine has got a longer name, because its own was still taken. */
-async function inheritName(member: MeshMember | undefined, { name }: MeshMember): Promise<void> {
+async function inheritName(
+  operator: Operator,
+  member: MeshMember | undefined,
+  { name }: MeshMember,
+): Promise<void> {
   if (!member?.isServeOnly || member.name !== `${name}-${member.did.slice(-8)}`) return;
   const machines = [{ node: member.did, name, labels: member.allowedLabels }];
-  await callAsOperator(own, 'POST /members', { change: 'serve-only', machines });
+  await operator('POST /members', { change: 'serve-only', machines });
 }
