@@ -8,7 +8,10 @@ import { observeQueues } from './queue-metrics.ts';
 export interface NodeMetrics {
   readonly registry: Registry;
   observe(peer: MeshPeer, transport: Libp2pTransport, connectionCount: () => number): void;
-  render(): Promise<{ readonly contentType: string; readonly text: string }>;
+  /** @param renderMore returns further metrics, in the same format */
+  render(
+    renderMore?: () => Promise<string>,
+  ): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
 export function createNodeMetrics(): NodeMetrics {
@@ -90,10 +93,11 @@ export function createNodeMetrics(): NodeMetrics {
         },
       });
     },
-    async render() {
+    async render(renderMore) {
       processMetrics ??= startProcessMetrics();
       await processMetrics;
-      return { contentType: registry.contentType, text: await registry.metrics() };
+      const text = (await registry.metrics()) + ((await renderMore?.()) ?? '');
+      return { contentType: registry.contentType, text };
     },
   };
 }
