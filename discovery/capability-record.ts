@@ -2,8 +2,10 @@
  * The signed record of an agent's capability. It holds text and no vectors. Each reader computes the vector, so an
  * agent cannot claim a meaning that its text lacks.
  */
+
 import * as z from 'zod';
 import type { Did } from '../protocol/brand.ts';
+import { callsTag, idempotentTag } from '../protocol/calls/frames.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
@@ -233,7 +235,14 @@ export function isDocumentSummary(record: Pick<CapabilityRecord, 'tags' | 'capab
   return isAboutDocuments(record) && isUnlisted(record);
 }
 
-/** Returns the text from which a capability's vector is computed. */
-export function capabilityText(record: Pick<CapabilityRecord, 'text' | 'tags'>): string {
-  return record.tags === undefined ? record.text : `${record.text} ${record.tags.join(' ')}`;
+/**
+ * Returns the text from which a capability's vector is computed. It leaves out the tags that state options, such as
+ * `readOnly`, which say nothing about the work. Every skill keeps its name and `callsTag`, because that is the text with
+ * which clients look skills up and list them.
+ */
+export function capabilityText({ text, tags = [] }: Pick<CapabilityRecord, 'text' | 'tags'>): string {
+  const isSkill = tags.includes(callsTag);
+  const isEmbedded = (tag: string) =>
+    isSkill ? tag === callsTag || tag.startsWith('skill:') : tag !== idempotentTag;
+  return [text, ...tags.filter(isEmbedded)].join(' ');
 }

@@ -172,9 +172,19 @@ function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
       process.exitCode = exitCodes.failure;
     }
     const text = words.join(' ').trim();
-    const tools = await (text === ''
+    const ofServers = await (text === ''
       ? shared.listTools(agent, { onProblem })
       : shared.searchTools(agent, text, { onProblem }));
+    const { listAgentSkills } = await import('../agent/list-agent-skills.ts');
+    const ofAgents = (await listAgentSkills(agent, text)).map(({ name, description, readOnly = false }) => ({
+      id: name,
+      name,
+      description,
+      isReadOnly: readOnly,
+      needsApproval: false,
+    }));
+
+    const tools = [...ofServers, ...ofAgents];
     if (flags.json === true) return print(json(tools));
     if (tools.length === 0) {
       return print('No tool is shared with you. To share some, run: ampmesh add --mcp "COMMAND"');

@@ -121,8 +121,13 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
     agents: staff.flatMap(({ step, found }) => (step === name ? found : [])),
   }));
   const lacks = staff.flatMap(({ lack }) => lack ?? []);
+  // An agent may still be started later, but a name that is nearly that of a running skill is a mistake.
+  const mistakes = staff.flatMap((entry) => ('isMisspelt' in entry && entry.isMisspelt ? entry.lack : []));
+  if (mistakes.length > 0) process.exitCode = exitCodes.failure;
   const warnings = [...file.warnings, ...unused, ...listApprovalWarnings(flow)];
-  if (flags.json === true) return print(json({ steps, lacks, warnings }));
+  if (flags.json === true) {
+    return print(json({ steps, lacks, warnings, ...(mistakes.length > 0 && { mistakes }) }));
+  }
   for (const { name } of flow.steps.filter((step) => 'each' in step)) {
     note(
       `${name} sends all its items at once, but an LLM agent works on one at a time unless you raise its \`budget.callsAtOnce\`.`,
@@ -136,10 +141,10 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   ]);
   print(
     table(['step', 'kind', 'after', 'would go to'], rows),
-    ...(warnings.length === 0
+    ...(warnings.length + mistakes.length === 0
       ? [`${path} has no mistakes.`]
       : warnings.map((warning) => `Warning: ${warning}`)),
-    ...lacks.map((lack) => `So far, ${lack}`),
+    ...lacks.map((lack) => (mistakes.includes(lack) ? `Mistake: ${lack}` : `So far, ${lack}`)),
   );
 }
 

@@ -117,10 +117,12 @@ async function listCalledSkills(agent: Agent, { steps }: Flow) {
     } catch (error) {
       if (!isErrorNamed(error, 'nobody-offered')) throw error;
       const known = (await caller.list()).contracts.map(({ name }) => name);
+      const hint = suggest(call, known);
       return {
         step,
         found: [],
-        lack: `${step} calls the skill ${call}, which no agent has.${suggest(call, known)}`,
+        lack: `${step} calls the skill ${call}, which no agent has.${hint}`,
+        isMisspelt: hint !== '',
       };
     }
   }

@@ -69,5 +69,6 @@ export async function findContracts(agent: Agent, name?: string, environment = e
       ...(state && { state: { name: state } }),
     };
   });
-  return { contracts, isComplete: hits.length < terms.limit };
+  const isAgentSkill = hits.some(({ record }) => record.tags?.includes(agentSkillTag));
+  return { contracts, isComplete: hits.length < terms.limit, isAgentSkill };
 }

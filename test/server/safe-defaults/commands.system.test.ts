@@ -57,12 +57,22 @@ test('`queue retry --dead` retries the calls that `--state failed` lists', async
   await expect.poll(() => list('done'), patience).toMatch(/done\W+(ada|bo).*done\W+(ada|bo)/s);
 });
 
-test('`flow check` names a skill that no agent has', async () => {
+test('`flow check` names a skill that no agent has, and fails for a misspelt one', async () => {
   const check = (skill: string) =>
-    office.run('flow', 'check', office.write('flow.yaml', `steps:\n  one: { call: ${skill}, key: ada }\n`));
+    office.try('flow', 'check', office.write('flow.yaml', `steps:\n  one: { call: ${skill}, key: ada }\n`));
 
-  expect(await check('analyse')).toMatch(/^(?!.*no agent).*analyst/s);
-  expect(await check('analyze')).toMatch(/calls the skill analyze, which no agent has.*analyse/);
+  expect(await check('analyse')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^(?!.*no agent).*analyst/s),
+  });
+  expect(await check('translate')).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('which no agent has'),
+  });
+  expect(await check('analyze')).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/^(?!.*no mistakes).*calls the skill analyze, which no agent has.*analyse/s),
+  });
 });
 
 test('`logs` refuses a name that it does not know', async () => {
