@@ -3,12 +3,14 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { findPlannedSkill } from '../../apps/cluster/planned-skills.ts';
 import { checkResultsFile, type DataFormat, type ReadInput, readInputs } from '../../apps/datasets/index.ts';
 import { batchLimits, checkCount, openRuns } from '../../apps/runs/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { openUntypedCaller, type SkillContract } from '../../client/define/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
-import { parseEnvironment } from '../../protocol/identity/environment.ts';
+import { environmentOf, parseEnvironment } from '../../protocol/identity/environment.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { readEncodingFlag } from '../flags/encoding-flag.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
@@ -54,7 +56,7 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     { ...flags, operator: cron !== undefined },
     async (agent, queueInit) => {
       const runs = openRuns(agent, queueInit);
-      const skill = await openUntypedCaller(agent, { hint: note }).find(name);
+      const skill = await findSkill(agent, name);
       const { inputs, notes, ...read } = await collectInputs(skill, flags);
       const beganAt = Date.now();
       const id = await runs.startBatch(skill, inputs, { ...init, ...read });
@@ -87,6 +89,20 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     },
     parseEnvironment(flags.environment),
   );
+}
+
+/** A Slurm job may wait in its queue for days, and its skills are known before it starts. */
+async function findSkill(agent: Agent, name: string): Promise<SkillContract> {
+  try {
+    return await openUntypedCaller(agent, { hint: note }).find(name);
+  } catch (error) {
+    const isAbsent = isErrorNamed(error, 'nobody-offered') && environmentOf(agent.name) === '';
+    const planned = isAbsent ? findPlannedSkill(name) : undefined;
+    if (planned === undefined) throw error;
+
+    note(`No agent has the skill ${name} yet, so the batch waits for the cluster's Slurm job.`);
+    return planned;
+  }
 }
 
 async function collectInputs(
