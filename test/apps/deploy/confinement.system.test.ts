@@ -1,14 +1,5 @@
 /** What deployed code can read on a real host, whose home folder is shared with another machine. */
-import {
-  chmodSync,
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs';
+import { chmodSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -51,11 +42,29 @@ agent.skill(Skill("python", "Lists files", read_only=True))(lambda _: subprocess
 };
 
 describe.skipIf(problem !== undefined)('a host', () => {
-  let secretFiles: string[];
-  let usable: string[];
+  // The last one stands for a GPU's device file.
+  const usable = [machine.write('data/inputs.txt', 'data'), '/dev/zero'];
   const probe = async (skill: string) => (await machine.run('call', skill, 'now')).trim().split('\n');
   const listNotes = async () =>
     JSON.stringify(JSON.parse((await machine.try('doctor', '--json')).out).problems);
+
+  /** Writes the paths that the probes try, and returns the secret ones. Some have the id of a process. */
+  async function writePaths(): Promise<string[]> {
+    const { pid } = (await machine.status()).service!;
+    const ofService = ['service.env', 'node/token', 'key', 'ampmesh-recovery.key', 'agents/state.key'];
+    const secretFiles = [
+      ...[...ofService, ...globSync(['running/*.json', 'deployers/*/pass'], { cwd: disk })].flatMap(
+        (file) => [join(own, file), join(disk, file)],
+      ),
+      machine.write('.ampmesh/node/token', 'the token of the login node'),
+      machine.write('.ampmesh/clusters/login-default/order.json', '{}'),
+      join(machine.home, 'provider.key'),
+      `/proc/${pid}/environ`,
+      `/proc/${pid}/root${disk}/service.env`,
+    ];
+    machine.write('../paths.txt', `${[...secretFiles, ...usable].join('\n')}\n`);
+    return secretFiles;
+  }
 
   beforeAll(async () => {
     mkdirSync(dirname(own), { recursive: true });
@@ -65,7 +74,7 @@ describe.skipIf(problem !== undefined)('a host', () => {
     Object.assign(machine.env, { PATH: `${dirname(python)}:${machine.env.PATH}`, HF_HOME: '/scratch/hf' });
     await machine.run('up', '--name', 'lab', ...(await ownPortFlags()));
 
-    const keyFile = machine.write('provider.key', 'a-key-in-a-file');
+    machine.write('provider.key', 'a-key-in-a-file');
     const model = (key: string) =>
       `can: Writes\nmodel: { url: http://127.0.0.1:1/v1, name: none, key: ${key} }\n`;
     Object.assign(machine.env, { LAB_KEY: 'key-of-another-part', OWN_KEY: 'key-of-the-deployment' });
@@ -73,21 +82,7 @@ describe.skipIf(problem !== undefined)('a host', () => {
     await machine.try('add', machine.write('editor.yaml', model('file:provider.key')));
     await machine.run('deploy', 'allow');
 
-    const { pid } = (await machine.status()).service!;
-    const ofService = ['service.env', 'node/token', 'key', 'ampmesh-recovery.key', 'agents/state.key'];
-    secretFiles = [
-      ...[...ofService, ...globSync(['running/*.json', 'deployers/*/pass'], { cwd: disk })].flatMap(
-        (file) => [join(own, file), join(disk, file)],
-      ),
-      machine.write('.ampmesh/node/token', 'the token of the login node'),
-      machine.write('.ampmesh/clusters/login-default/order.json', '{}'),
-      keyFile,
-      `/proc/${pid}/environ`,
-      `/proc/${pid}/root${disk}/service.env`,
-    ];
-    // The last one stands for a GPU's device file.
-    usable = [machine.write('data/inputs.txt', 'data'), '/dev/zero'];
-    machine.write('../paths.txt', `${[...secretFiles, ...usable].join('\n')}\n`);
+    await writePaths();
 
     for (const [name, text] of Object.entries(project)) machine.write(`app/${name}`, text);
     await machine.run('deploy', 'app', '--trial', '1s', '--env', 'OWN_KEY');
@@ -127,7 +122,7 @@ describe.skipIf(problem !== undefined)('a host', () => {
     machine.write('../disk/service.yaml', state.replace(/ *confine: true\n/, ''));
     await machine.untilOutput(/service\.env/, 'call', 'typescript', 'now');
     // This also shows that the probe can find each file.
-    expect(secretFiles.filter((file) => !existsSync(file))).toEqual([]);
+    const secretFiles = await writePaths();
     expect((await probe('python')).slice(0, -1)).toEqual([...secretFiles, ...usable]);
     expect(await listNotes()).toMatch(/Deployed code can read .* on lab/);
   });
