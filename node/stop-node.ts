@@ -60,6 +60,7 @@ export async function stopAll(parts: NodeParts, gateway: Gateway, servers: reado
   await finishCalls(parts.peer);
   await gateway.stop();
   await Promise.all(servers.map(closeServer));
+  await parts.models.handOver();
   await retireIfEphemeral(parts.peer);
   await stopParts(parts);
 }

@@ -1,6 +1,6 @@
 /** The ledgers at the keepers from which one attempt at a task leases. `Attempt.lease` does the same in Python. */
 import type { SendSliceRequest } from '../../protocol/budget/slice-holder.ts';
-import { leaseIn, newHolder, type Slice } from '../../protocol/budget/slices.ts';
+import { leaseAlone, type Slice } from '../../protocol/budget/slices.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { QueueWith } from '../../protocol/queue/requests.ts';
 import type { QueueLink } from './queue-link.ts';
@@ -41,8 +41,8 @@ export class TaskLedgers {
     } catch (error) {
       if (!(isErrorNamed(error, 'schema') && error.facts.path === 'do')) throw error;
 
-      // During an upgrade, the leader may not know this request yet. The attempt then counts for itself.
-      return leaseIn({ spent: {}, holds: {} }, id, newHolder, request, 0);
+      // During an upgrade, the leader may not know this request yet.
+      return leaseAlone(request);
     }
   }
 }

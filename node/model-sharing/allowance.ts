@@ -16,6 +16,8 @@ export interface Headroom {
   /** What running calls have reserved, and may give back. */
   readonly held: number;
   readonly isHeld: boolean;
+  /** Why the keepers, which count it, cannot be asked. */
+  readonly outage?: string | undefined;
   /** It is the grant of the request's own account. */
   readonly isGrant?: boolean;
   /** All callers share it. */

@@ -1,13 +1,18 @@
 /** Answers who has used the shared models: each serving node sums its own rows, and the asking node sums the answers. */
+
 import type { NodeId } from '../../protocol/brand.ts';
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import {
+  addUsage,
   type ModelUsage,
   type NodeUsage,
+  noUsage,
   type UsageQuery,
   type UsageReport,
   UsageTable,
 } from '../../protocol/models/usage-report.ts';
+import type { StoredUsage } from '../../protocol/queue/stored-usage.ts';
+import type { AskKeepers } from './ask-keepers.ts';
 import type { Ledger } from './ledger.ts';
 import type { UsageRow } from './usage-rows.ts';
 
@@ -19,75 +24,133 @@ export interface OwnUsageComponents {
   nameOf(payer: string): string;
 }
 
+export interface UsageQuestion extends UsageQuery, Pick<OwnUsageComponents, 'nameOf'> {
+  readonly since: string;
+  /** The payer who asks, unless that is the operator. */
+  readonly only: string | undefined;
+}
+
+/** What the keepers have of temporary machines, by node. */
+export type StoredUsageByNode = ReadonlyMap<string, readonly ModelUsage[]>;
+
 /** @param only the payer who asks, unless that is the operator */
 export async function readOwnUsage(
-  parts: OwnUsageComponents,
+  { ledger, servers, machine, nameOf }: OwnUsageComponents,
   query: UsageQuery & { readonly since: string },
   only: string | undefined,
 ): Promise<NodeUsage> {
-  const { ledger, servers, machine, nameOf } = parts;
+  const question = { ...query, only, nameOf };
   const by = new Set(query.by);
   const byName = new Map(servers.map((server) => [server.name, server]));
   const hasBudgets = by.size === 2 && by.has('server') && by.has('person');
 
-  const isWanted = (row: UsageRow) =>
-    (only ?? row.payer) === row.payer &&
-    (query.person ?? nameOf(row.payer)) === nameOf(row.payer) &&
-    (query.agent ?? row.agent) === row.agent &&
-    (query.run ?? row.run) === row.run;
-
-  function label({ day, server, payer, agent, model, run, ...sums }: UsageRow): ModelUsage {
-    const shared = byName.get(server);
-    return {
-      ...(by.has('day') && { day }),
-      ...(by.has('server') && { server, machine }),
-      ...(by.has('person') && { caller: nameOf(payer) }),
-      ...(by.has('agent') && { agent }),
-      ...(by.has('model') && { model }),
-      ...(by.has('run') && { run }),
-      ...sums,
-      ...(hasBudgets && { budgets: shared === undefined ? [] : ledger.readBudgets(shared, payer) }),
-    };
-  }
-
   ledger.flush();
   const table = new UsageTable();
-  for await (const row of readRows(ledger, query)) if (isWanted(row)) table.add(label(row));
+  const wanted: UsageRow[] = [];
+  for await (const row of readRows(ledger, query)) {
+    if (!isWanted(question, row)) continue;
+    if (hasBudgets) wanted.push(row);
+    else table.add(label(question, row, machine));
+  }
 
+  async function addWithBudgets(row: UsageRow): Promise<void> {
+    const shared = byName.get(row.server);
+    const budgets = shared === undefined ? [] : await ledger.readBudgets(shared, row.payer);
+    table.add({ ...label(question, row, machine), budgets });
+  }
+  const listed = servers.map(async (server) => ({
+    server: server.name,
+    machine,
+    budgets: await ledger.readBudgets(server, only),
+  }));
+  await Promise.all(wanted.map(addWithBudgets));
+
+  return { ...table.list(), servers: await Promise.all(listed), isEverybody: only === undefined };
+}
+
+/** @throws AmpError if the keepers cannot be asked */
+export async function readStoredUsage(
+  askKeepers: AskKeepers,
+  question: UsageQuestion,
+): Promise<StoredUsageByNode> {
+  const { since, run } = question;
+  const level = needsRuns(question) ? 'runs' : 'agents';
+  const tables = new Map<string, UsageTable>();
+
+  let after: string | undefined;
+  do {
+    const page = await askKeepers<StoredUsage, 'booked'>('booked', { level, since, run, after });
+    for (const row of page?.items ?? []) {
+      const table = tables.getOrInsertComputed(row.node, () => new UsageTable());
+      if (isWanted(question, row)) table.add(label(question, row, row.machine));
+    }
+    after = page?.next;
+  } while (after !== undefined);
+
+  return new Map(tables.entries().map(([node, table]) => [node, table.listAll()]));
+}
+
+/**
+ * @param ask resolves with `undefined` for a node that does not answer
+ * @param reading the usage of the nodes that may be gone
+ */
+export async function sumUsage(
+  machines: ReadonlyMap<NodeId, string>,
+  ask: (node: NodeId) => Promise<NodeUsage | undefined>,
+  reading: Promise<StoredUsageByNode>,
+): Promise<UsageReport> {
+  const stored = reading.catch(() => undefined);
+  const replies = new Map<string, NodeUsage | undefined>(
+    await Promise.all([...machines.keys()].map(async (node) => [node, await ask(node)] as const)),
+  );
+  const answers = [...replies.values()].filter((reply) => reply !== undefined);
+  const ofGone = await stored;
+
+  const table = new UsageTable();
+  for (const row of answers.flatMap(({ usage }) => usage)) table.add(row);
+  for (const [node, rows] of ofGone ?? []) {
+    for (const row of replies.get(node) === undefined ? rows : []) table.add(row);
+  }
+
+  const silent = [...machines].filter(([node]) => replies.get(node) === undefined && !ofGone?.has(node));
+  const { usage, isCut } = table.list();
   return {
-    ...table.list(),
-    servers: servers.map((server) => ({
-      server: server.name,
-      machine,
-      budgets: ledger.readBudgets(server, only),
-    })),
-    isEverybody: only === undefined,
+    usage,
+    servers: answers.flatMap(({ servers }) => servers),
+    missing: [...silent.map(([, machine]) => machine).sort(), ...(ofGone ? [] : ['any temporary machine'])],
+    isCut: isCut || answers.some((answer) => answer.isCut),
+    isEverybody: answers.every((answer) => answer.isEverybody),
   };
 }
 
-function readRows({ rows }: Ledger, { since, by, agent, run }: UsageQuery & { readonly since: string }) {
-  if (by.includes('run') || run !== undefined) return rows.readRuns(since);
+const needsRuns = ({ by, run }: UsageQuery) => by.includes('run') || run !== undefined;
+
+function readRows({ rows }: Ledger, query: UsageQuery & { readonly since: string }) {
+  const { since, by, agent } = query;
+  if (needsRuns(query)) return rows.readDetails('runs', since);
+
   const needsAgents = by.includes('agent') || by.includes('model') || agent !== undefined;
   return needsAgents ? rows.readAgents(since) : rows.readTotals(since);
 }
 
-/** @param ask resolves with `undefined` for a node that does not answer */
-export async function sumUsage(
-  machines: ReadonlyMap<NodeId, string>,
-  ask: (node: NodeId) => Promise<NodeUsage | undefined>,
-): Promise<UsageReport> {
-  const replies = await Promise.all([...machines.keys()].map(ask));
-  const answers = replies.filter((reply) => reply !== undefined);
+function isWanted({ only, person, agent, run, nameOf }: UsageQuestion, row: UsageRow): boolean {
+  return (
+    (only ?? row.payer) === row.payer &&
+    (person ?? nameOf(row.payer)) === nameOf(row.payer) &&
+    (agent ?? row.agent) === row.agent &&
+    (run ?? row.run) === row.run
+  );
+}
 
-  const table = new UsageTable();
-  for (const row of answers.flatMap(({ usage }) => usage)) table.add(row);
-  const { usage, isCut } = table.list();
-
+function label({ by, nameOf }: UsageQuestion, row: UsageRow, machine: string): ModelUsage {
+  const { day, server, payer, agent, model, run } = row;
   return {
-    usage,
-    servers: answers.flatMap(({ servers }) => servers),
-    missing: [...machines.values()].filter((_, at) => replies[at] === undefined).sort(),
-    isCut: isCut || answers.some((answer) => answer.isCut),
-    isEverybody: answers.every((answer) => answer.isEverybody),
+    ...(by.includes('day') && { day }),
+    ...(by.includes('server') && { server, machine }),
+    ...(by.includes('person') && { caller: nameOf(payer) }),
+    ...(by.includes('agent') && { agent }),
+    ...(by.includes('model') && { model }),
+    ...(by.includes('run') && { run }),
+    ...addUsage(noUsage, row),
   };
 }

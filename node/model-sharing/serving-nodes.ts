@@ -1,8 +1,9 @@
 /** Remembers which machines have shared models, because their ledgers still count when they are offline or share no more. */
+
 import type { NodeId } from '../../protocol/brand.ts';
+import { dayOf } from '../../protocol/models/usage-report.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { CatalogEntry } from './catalog.ts';
-import { dayOf } from './usage-rows.ts';
 
 interface Sighting {
   readonly machine: string;

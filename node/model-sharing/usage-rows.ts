@@ -3,7 +3,15 @@
  * agent and model; and also by run. So a question reads no more rows than it needs.
  */
 import { setImmediate } from 'node:timers/promises';
-import { addUsage, noUsage, type UsageSums } from '../../protocol/models/usage-report.ts';
+import {
+  addUsage,
+  dayOf,
+  type LevelRow,
+  noUsage,
+  type UsageLevel,
+  type UsageSums,
+  usageKeptDays,
+} from '../../protocol/models/usage-report.ts';
 import type { Store } from '../../protocol/ports.ts';
 
 export interface Booking {
@@ -24,11 +32,7 @@ export interface UsageRow extends Booking, UsageSums {
 const totalsBucket = 'model-usage-1';
 /** Its keys are `level, day, server, payer, agent, model, run`. */
 const detailsBucket = 'model-details-1';
-/** A busy mesh has a million runs a month. */
-const keptDays = { agents: 400, runs: 90 } as const;
 const pageRows = 5_000;
-
-export const dayOf = (atMs: number) => new Date(atMs).toISOString().slice(0, 10);
 
 const toKey = (...fields: readonly string[]) => fields.map((field) => field.replaceAll('\n', ' ')).join('\n');
 
@@ -56,8 +60,11 @@ export class UsageRows {
     if (run !== '') book(this.#changes[detailsBucket], toKey('runs', day, server, payer, agent, model, run));
   }
 
-  /** @param others are stored in the same transaction */
-  flush(others: Parameters<Store['commit']>[0] = []): void {
+  /**
+   * Returns the rows by agent and by run that have changed.
+   * @param others are stored in the same transaction
+   */
+  flush(others: Parameters<Store['commit']>[0] = []): LevelRow[] {
     const writes = Object.entries(this.#changes).flatMap(([bucket, changes]) =>
       [...changes].map(([key, change]) => {
         const stored = this.#store.get(bucket, key);
@@ -65,10 +72,13 @@ export class UsageRows {
         return { bucket, key, value: sums.calls === 0 ? null : JSON.stringify(sums) };
       }),
     );
-    if (writes.length + others.length === 0) return;
+    if (writes.length + others.length === 0) return [];
 
     this.#store.commit([...writes, ...others, ...this.#listOutdated()]);
     for (const changes of Object.values(this.#changes)) changes.clear();
+    return writes.flatMap(({ bucket, key, value }) =>
+      bucket === detailsBucket && value ? toRow(key, value) : [],
+    );
   }
 
   /** Once a day, and again while a page was full. */
@@ -77,10 +87,10 @@ export class UsageRows {
     if (this.#prunedOn === today) return [];
 
     const oldest = (days: number) => dayOf(this.#nowMs() - days * 86_400_000);
-    const details = Object.entries(keptDays).flatMap(([level, days]) =>
+    const details = Object.entries(usageKeptDays).flatMap(([level, days]) =>
       this.#store.scan(detailsBucket, toKey(level, ''), toKey(level, oldest(days)), pageRows),
     );
-    const totals = this.readTotals('').filter(({ day }) => day < oldest(keptDays.agents));
+    const totals = this.readTotals('').filter(({ day }) => day < oldest(usageKeptDays.agents));
     if (details.length < pageRows) this.#prunedOn = today;
 
     return [
@@ -109,7 +119,7 @@ export class UsageRows {
   async *readAgents(since: string): AsyncGenerator<UsageRow> {
     const totals = new Map(this.readTotals(since).map((row) => [toKey(row.server, row.day, row.payer), row]));
 
-    for await (const row of this.#readDetails('agents', since)) {
+    for await (const row of this.readDetails('agents', since)) {
       const key = toKey(row.server, row.day, row.payer);
       const total = totals.get(key);
       if (total !== undefined) totals.set(key, { ...total, ...addUsage(total, row, -1) });
@@ -118,20 +128,19 @@ export class UsageRows {
     yield* totals.values().filter(({ calls }) => calls > 0);
   }
 
-  /** Yields only the calls of runs. */
-  readRuns(since: string): AsyncGenerator<UsageRow> {
-    return this.#readDetails('runs', since);
-  }
-
-  async *#readDetails(level: keyof typeof keptDays, since: string): AsyncGenerator<UsageRow> {
+  /** The level `runs` has only the calls of runs. */
+  async *readDetails(level: UsageLevel, since: string): AsyncGenerator<LevelRow> {
     for (let from = toKey(level, since); ; await setImmediate()) {
       const page = this.#store.scan(detailsBucket, from, toKey(level, '~'), pageRows + 1);
-      for (const { key, value } of page.slice(0, pageRows)) {
-        const [, day = '', server = '', payer = '', agent = '', model = '', run = ''] = key.split('\n');
-        yield { day, server, payer, agent, model, run, ...(JSON.parse(value as string) as UsageSums) };
-      }
+      for (const { key, value } of page.slice(0, pageRows)) yield toRow(key, value as string);
       if (page.length <= pageRows) return;
       from = page.at(-1)!.key;
     }
   }
+}
+
+function toRow(key: string, value: string): LevelRow {
+  const [level, day = '', server = '', payer = '', agent = '', model = '', run = ''] = key.split('\n');
+  const labels = { level: level as UsageLevel, day, server, payer, agent, model, run };
+  return { ...labels, ...(JSON.parse(value) as UsageSums) };
 }

@@ -79,6 +79,11 @@ export function leaseIn(
   return { serial, used, ceiling: addSpending(used, held), state, spent: tally.spent };
 }
 
+/** The answer for a holder that has no keepers to ask, and so counts for itself. */
+export function leaseAlone(request: SliceRequest): Slice {
+  return leaseIn({ spent: {}, holds: {} }, '', newHolder, request, 0);
+}
+
 function findGrant(free: Spending, needed: Spending, spare: number): Spending {
   const granted = listKinds(free).map((kind) => {
     const base = Math.min(needed[kind] ?? 0, free[kind]!);

@@ -50,6 +50,31 @@ const usageSchema = z.object({
 export type ModelUsage = z.infer<typeof usageSchema>;
 export type UsageSums = Pick<ModelUsage, 'calls' | 'inputTokens' | 'outputTokens' | 'cost'>;
 
+/** Calls are booked by agent and model, and again by run. A busy mesh has a million runs a month. */
+export const usageKeptDays = { agents: 400, runs: 90 } as const;
+export type UsageLevel = keyof typeof usageKeptDays;
+
+const storedLabel = z.string().max(400);
+const sum = z.number().min(0).max(1e16);
+
+/** All calls of one node that have these labels. */
+export const usageRowSchema = z.object({
+  level: z.enum(['agents', 'runs']),
+  day: z.iso.date(),
+  server: storedLabel,
+  /** A person, `token:NAME`, or the DID of the calling node. */
+  payer: storedLabel,
+  agent: storedLabel,
+  model: storedLabel,
+  /** Empty outside a stored run. */
+  run: storedLabel,
+  calls: sum,
+  inputTokens: sum,
+  outputTokens: sum,
+  cost: sum,
+});
+export type LevelRow = z.infer<typeof usageRowSchema>;
+
 /** What one serving node reports. */
 export const nodeUsageSchema = z.object({
   /** `by` decides which labels a row has. The dearest is first. */
@@ -66,6 +91,8 @@ export interface UsageReport extends NodeUsage {
   /** The serving machines that have not answered, so that their usage is not in the sums. */
   readonly missing: readonly string[];
 }
+
+export const dayOf = (atMs: number) => new Date(atMs).toISOString().slice(0, 10);
 
 export const noUsage: UsageSums = { calls: 0, inputTokens: 0, outputTokens: 0, cost: 0 };
 
@@ -84,17 +111,22 @@ export class UsageTable {
 
   add(row: ModelUsage): void {
     const key = JSON.stringify([row.day, row.caller, row.agent, row.model, row.run, row.server, row.machine]);
-    this.#rows.set(key, { ...row, ...addUsage(this.#rows.get(key) ?? noUsage, row) });
+    this.#rows.set(key, { ...this.#rows.get(key), ...row, ...addUsage(this.#rows.get(key) ?? noUsage, row) });
   }
 
   list(): Pick<NodeUsage, 'usage' | 'isCut'> {
+    const rows = this.listAll();
+    return { usage: rows.slice(0, usageRowsMax), isCut: rows.length > usageRowsMax };
+  }
+
+  /** The dearest is first. */
+  listAll(): ModelUsage[] {
     const tokensOf = (row: ModelUsage) => row.inputTokens + row.outputTokens;
-    const rows = this.#rows
+    return this.#rows
       .values()
       .filter((row) => row.calls > 0)
       .map((row) => ({ ...row, cost: Math.max(0, Math.round(row.cost * 1e9) / 1e9) }))
       .toArray()
       .sort((a, b) => b.cost - a.cost || tokensOf(b) - tokensOf(a));
-    return { usage: rows.slice(0, usageRowsMax), isCut: rows.length > usageRowsMax };
   }
 }

@@ -1,15 +1,19 @@
 /**
  * The ledgers that the keepers store, one for each budget that outlives a process. The replicas of an agent lease each LLM
- * call from theirs. A task leases slices, and its ledger lasts as long as any task that has leased from it.
+ * call from theirs. A node leases slices for the models that it serves. So does a task, whose ledger lasts as long
+ * as any task that has leased from it.
  */
+
 import { type HolderState, leaseIn, newHolder } from '../budget/slices.ts';
 import { holdIn, settleIn, type Tally } from '../budget/tally.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
+import { dayOf } from '../models/usage-report.ts';
 import type { LeaderRows } from '../raft/index.ts';
 import type { QueueAnswer, QueueCall } from './queue-call.ts';
 import type { QueueRows } from './queue-rows.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
+import { bookUsage, hashLabels, listUsage, removeOlder } from './stored-usage.ts';
 import type { TaskRecord } from './task-record.ts';
 
 interface BudgetRow extends Tally {
@@ -22,10 +26,30 @@ interface TaskLedger extends Tally {
 
 type LedgerPart = `ledger-${string}`;
 
+/** The ledgers of a month are removed this long after its end. */
+const periodsKeptMs = 2 * 86_400_000;
+
 const idOfLedgers = ({ owner }: TaskRecord) => `ledgers@${owner}`;
 const idOfHolder = ({ id, addedAt }: TaskRecord) => `holder@${id}@${addedAt}`;
 
-export function spendBudget(
+/** Returns `undefined` for a request that is about a queue. */
+export function runAboutSpending(
+  rows: LeaderRows,
+  call: QueueCall,
+  atMs: number,
+): Checked<QueueAnswer> | undefined {
+  const { request } = call;
+  if (request.do === 'spend') return spendBudget(rows, call, request.with, atMs);
+  if (request.do !== 'serve' && request.do !== 'book' && request.do !== 'booked') return undefined;
+  if (!call.isNodeOperator) return refuse('AMP-1212', `Only a node itself may send "${request.do}".`, 'do');
+
+  if (request.do === 'serve') return leaseForNode(rows, call, request.with, atMs);
+  return request.do === 'book'
+    ? bookUsage(rows, call, request.with, atMs)
+    : listUsage(rows, call, request.with);
+}
+
+function spendBudget(
   rows: LeaderRows,
   { identity }: QueueCall,
   { id, period, limit = {}, wants, known = {}, used }: QueueWith<'spend'>,
@@ -44,6 +68,29 @@ export function spendBudget(
   const answer = used === undefined ? holdIn(row, { id, limit, wants }, atMs) : undefined;
   if (answer === undefined || answer.state === 'open') rows.set(key, row);
   return accept({ items: answer === undefined ? [] : [answer] });
+}
+
+/** The shares of one owner that have the same name have one ledger. All trusted machines count as one owner. */
+function leaseForNode(
+  rows: LeaderRows,
+  { node, isPersonal, identify }: QueueCall,
+  { server, payer, period, ...request }: QueueWith<'serve'>,
+  atMs: number,
+): Checked<QueueAnswer> {
+  const owner = server !== undefined && isPersonal ? (identify().machineOwner ?? node) : '';
+  const key = `b/${period}/${hashLabels([owner, server ?? '', payer])}`;
+  const stored = rows.get<Tally>(key);
+  const tally = stored ?? { spent: {}, holds: {} };
+  const earlier = rows.get<HolderState>(`${key}/${node}`) ?? newHolder;
+
+  const slice = leaseIn(tally, node, earlier, request, atMs);
+  if (slice.serial === earlier.serial) return accept({ items: [slice] });
+
+  // Periods sort by their month, and before the words `day` and `ever`.
+  if (stored === undefined) removeOlder(rows, 'b/', dayOf(atMs - periodsKeptMs).slice(0, 7));
+  rows.set(key, tally);
+  rows.set(`${key}/${node}`, { serial: slice.serial, used: slice.used });
+  return accept({ items: [slice] });
 }
 
 /** Only the attempt that has the task may lease for it. */

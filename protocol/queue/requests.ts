@@ -12,6 +12,7 @@ import { matchSchema } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import { selectorCharsMax } from '../machines/index.ts';
 import * as f from '../message-fields.ts';
+import { usageRowSchema } from '../models/usage-report.ts';
 import { partRuleFields } from '../privacy/part-token.ts';
 
 export const queueLimits = {
@@ -327,6 +328,23 @@ export const queueRequests = {
     leaves: z.boolean().optional(),
     ...sliceRequestForm.shape,
   }),
+  /** Leases a slice for the caller's node: of a token's budget, or with `server` of a share on temporary machines. */
+  serve: z.strictObject({
+    server: f.name.optional(),
+    /** Empty for the budget that all callers share. */
+    payer: usageRowSchema.shape.payer,
+    period: z.string().regex(/^\d{4}(-\d\d){1,2}$/),
+    ...sliceRequestForm.shape,
+  }),
+  /** Stores the usage of the shared models on the caller's node, which is temporary. */
+  book: z.strictObject({ machine: f.name, rows: z.array(usageRowSchema).max(queueLimits.batchMax) }),
+  /** Reads that usage. */
+  booked: z.strictObject({
+    level: usageRowSchema.shape.level,
+    since: z.string().max(10),
+    run: usageRowSchema.shape.run.optional(),
+    after: z.string().max(512).optional(),
+  }),
   approvals: z.strictObject({ after: word.optional() }),
   approve: z.strictObject({
     id: word,
@@ -357,6 +375,9 @@ const aboutAll: readonly string[] = [
   'approve',
   'redact',
   'spend',
+  'serve',
+  'book',
+  'booked',
 ];
 
 export function readQueueRequest(said: {

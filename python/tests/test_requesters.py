@@ -41,10 +41,11 @@ async def test_a_vote_outlives_the_node_of_its_requester(
         await mesh.start_on(node, make_agent(name))
     await mesh.start_on(2, chair := Agent("chair", failover=True))
 
-    voting = asyncio.ensure_future(chair.decide("Keep it?", ["keep", "revert"], voters=["ada", "bo"]))
+    voting = asyncio.ensure_future(chair.decide("Keep it?", ["keep", "revert"], voters=["ada", "bo"], timeout=30))
     await asyncio.sleep(1)
     await mesh.kill(2)
-    assert (await voting).outcome == "keep"
+    decision = await voting
+    assert (decision.outcome, decision.missing) == ("keep", [])
 
 
 @pytest.mark.mesh(nodes=2, seed=1)

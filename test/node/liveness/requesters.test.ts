@@ -135,7 +135,7 @@ test.each(['freeze', 'cut'] as const)(
     testMesh({ nodes: 4 }, async (mesh) => {
       const addresses = new Map<string, string>();
       const handler = note.handle(async (town, self, { key }) => {
-        await self.step('write', () => void addresses.set(key, town));
+        await self.step('write', () => void addresses.set(key!, town));
         return town;
       });
       await mesh.deploy(defineAgent({ name: 'clerk', skills: [handler] }), {});

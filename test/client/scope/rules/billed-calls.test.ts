@@ -1,4 +1,5 @@
 /** The bill that `onUsage` gets for one call. */
+
 import { expect, test } from 'vitest';
 import type { CallRequest } from '../../../../client/calls/index.ts';
 import { createBillStages } from '../../../../client/define/calling/bill-call.ts';
@@ -7,6 +8,7 @@ import type { CallOptions, CallOutput } from '../../../../client/define/keyed/ca
 import { AmpError } from '../../../../protocol/errors.ts';
 import { nothingSpent, type Usage } from '../../../../protocol/models/thinking.ts';
 import { useFakeTime } from '../../../harness/fake-time.ts';
+import { openMemoryLedgers } from '../../../harness/memory-ledgers.ts';
 import { partial } from '../../../harness/partial.ts';
 import { linkAgents } from './linked-agents.ts';
 
@@ -56,7 +58,11 @@ test.each([
   [2, 'order', []],
 ])('in attempt %i, a call with the key %s lists %j as unknown', async (attempt, key, unknown) => {
   const journal = {
-    init: { task: { attempt }, recorded: { texts: new Map(), retried: new Map() } },
+    init: {
+      link: openMemoryLedgers(),
+      task: { attempt },
+      recorded: { texts: new Map(), retried: new Map() },
+    },
     writer: { addInner: () => undefined, flush: () => undefined },
   };
   const within = { journal, step: { id: '01900000-0000-7000-8000-000000000000' } };
