@@ -36,8 +36,8 @@ export function createTries(): Tries {
 
 function findPauseMs(error: unknown, failureCount: number): number {
   const stated = causeOf(error)?.retryAfterMs ?? (error instanceof AmpError && error.facts.retryAfterMs);
-  const backOffMs = Math.min(pauseMs.max, pauseMs.first * 2 ** (failureCount - 1));
-  return Math.max(Number(stated) || 0, backOffMs);
+  const statedMs = Number(stated) || 0;
+  return statedMs >= pauseMs.first ? statedMs : Math.min(pauseMs.max, pauseMs.first * 2 ** (failureCount - 1));
 }
 
 interface RetryLimits {

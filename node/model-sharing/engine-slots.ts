@@ -13,12 +13,12 @@ export interface EngineLoad {
   readonly usage: number;
 }
 
-const slotLimits = { min: 4, first: 32, max: 1_000 };
-const usageTarget = 0.7;
-/** The weight of the latest reading. Slots rise slowly, because dialogues that have just begun will still grow. */
-const latestWeights = { falling: 0.3, rising: 0.03 };
-/** After the server has queued calls, each reading allows it this many more. */
-const growth = 1.1;
+const slotLimits = { min: 4, first: 24, max: 1_000 };
+const usageTarget = 0.6;
+/** The share of a surplus that one reading removes. */
+const fallingWeight = 0.2;
+/** The most that one reading adds. It is little, because dialogues that have just begun will still grow. */
+const rising = { slots: 0.4, share: 0.01 };
 /** Beyond its slots, a server takes this share for the calls of people, so that they never wait behind a batch. */
 const spareShare = 0.1;
 const readMs = 1_000;
@@ -50,7 +50,6 @@ export function readGauges(text: string): EngineLoad | undefined {
 /** The slots of one server, from its readings. */
 export class SlotEstimate {
   #slots = slotLimits.first;
-  #accepted = Infinity;
 
   get slots(): number {
     return Math.round(this.#slots);
@@ -61,12 +60,12 @@ export class SlotEstimate {
 
     // A few calls always wait, while the server reads the prompts before them.
     const isQueueing = waiting > 2 + running / 8;
-    this.#accepted = isQueueing ? 1.1 * running + 2 : this.#accepted * growth;
-
     const fitting = usage > 0 ? (running * usageTarget) / usage : Infinity;
-    const wanted = Math.min(fitting, this.#accepted, 4 * this.#slots, slotLimits.max);
-    const weight = latestWeights[wanted < this.#slots ? 'falling' : 'rising'];
-    this.#slots = Math.max(slotLimits.min, this.#slots + weight * (wanted - this.#slots));
+    const wanted = Math.min(fitting, isQueueing ? 1.1 * running + 2 : slotLimits.max);
+    const surplus = this.#slots - Math.max(slotLimits.min, wanted);
+
+    if (surplus > 0) this.#slots -= fallingWeight * surplus;
+    else if (running >= this.#slots / 2) this.#slots += Math.min(-surplus, rising.slots + rising.share * this.#slots);
   }
 }
 

@@ -32,7 +32,8 @@ function openLedger(): Ledger {
       output: 99,
     });
     ledger.flush();
-    settle({ input: payer === 'dana' ? 2 : 1, output: 0 });
+    const input = payer === 'dana' ? 2 : 1;
+    settle({ input, output: 0, cost: input });
   }
   ledger.flush();
   return new Ledger(parts);

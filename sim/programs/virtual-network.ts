@@ -159,6 +159,7 @@ export function createVirtualNetwork(parts: VirtualNetworkComponents) {
     return {
       status,
       ok: status === 200,
+      headers: { get: () => null },
       text: () => loop.settle(() => new TextDecoder().decode(bytes)),
       arrayBuffer: () => loop.settle(() => new Uint8Array(bytes).buffer),
     };

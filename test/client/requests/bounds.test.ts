@@ -48,7 +48,8 @@ test('of many texts of `partial` between two reports, only the last is compared 
 test.each([
   { status: 429, timeoutMs: 2 * minute, result: 'ok' },
   { status: 429, timeoutMs: 30_000, result: expect.stringContaining('AMP-') },
-  { status: 503, timeoutMs: 2 * minute, result: expect.stringContaining('AMP-1407') },
+  { status: 503, timeoutMs: 2 * minute, result: 'ok' },
+  { status: 500, timeoutMs: 2 * minute, result: expect.stringContaining('AMP-1407') },
 ])('a minute of status $status, with a deadline in $timeoutMs ms', async ({ status, timeoutMs, result }) => {
   let tries = 0;
   function llm(): string {

@@ -55,4 +55,4 @@ async def retry_while[Value](
 
 def _find_pause(error: Exception, failure_count: int) -> float:
     stated: float = (cause_of(error) or {}).get("retryAfterMs", 0) / 1000
-    return max(stated, min(PAUSE_SECONDS_MAX, 1 << (failure_count - 1)))
+    return stated if stated >= 1 else min(PAUSE_SECONDS_MAX, 1 << (failure_count - 1))

@@ -46,7 +46,7 @@ test.each([
     expect(await reply).toMatchObject({ text: 'yes', model });
 
     const { headers, body } = sent[0]!;
-    expect(body.model).toBe('small');
+    expect(body.model).toBe('model' in request ? 'small' : '');
     expect(headers[modelHeaders.checked]).toBe(checked);
     expect(headers[modelHeaders.priority]).toBe(priority);
   },
@@ -88,7 +88,7 @@ test.each([
   ['length', true],
   ['stop', false],
 ])('a reply that ends for the reason %s is cut off: %s', async (reason, isCutOff) => {
-  const { reply } = call({}, complete({ ...answer, finish_reason: reason }));
+  const { reply } = call({ model: 'small' }, complete({ ...answer, finish_reason: reason }));
   expect(await reply).toMatchObject({ model: 'small', text: 'yes', isCutOff });
 });
 
@@ -101,7 +101,7 @@ test.each([
   'a call at the machine %s, for which the node states %j, is billed as %j',
   async (machine, stated, bill) => {
     const headers = { [modelHeaders.machine]: machine, [modelHeaders.bill]: JSON.stringify(stated) };
-    const { tokens, cost, unstated } = await call({}, complete(answer, undefined, headers)).reply;
+    const { tokens, cost, unstated } = await call({ model: 'small' }, complete(answer, undefined, headers)).reply;
     expect({ tokens, cost, unstated }).toEqual(bill);
   },
 );
