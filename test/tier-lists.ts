@@ -157,6 +157,8 @@ export const slowFiles = [
   'test/apps/privacy/named-agents.test.ts',
   'test/client/auction/checked-parts.test.ts',
   'test/apps/batches/kills.test.ts',
+  'test/apps/batches/nights.test.ts',
+  'test/apps/batches/turns.test.ts',
   'test/client/scope/ways/moved-workflow.test.ts',
   'test/apps/jobs/cut-results.test.ts',
   'test/apps/jobs/direct-jobs.test.ts',

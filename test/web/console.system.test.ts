@@ -391,6 +391,50 @@ describe.runIf(hasChromium)('the console', () => {
     await page.getByText('Cancelled', { exact: true }).waitFor();
   });
 
+  test('a retry says that it leaves unknown inputs, and a batch is deleted', async () => {
+    let callCount = 0;
+    const mailing = defineSkill({ name: 'mail', description: 'Sends a mail' }).handle(async (_text, self) => {
+      if (++callCount === 1) await self.sleep(60_000);
+      return 'sent';
+    });
+    await scene.run(scene.office, [defineAgent({ name: 'mailer', skills: [mailing] })]);
+    scene.office.write('mails.txt', 'ada\n');
+    await scene.office.try('call', 'mail', '--each', 'mails.txt', '--name', 'mails', '--timeout', '2s');
+    await go('Runs');
+    await link('mails').click();
+
+    await press('Retry the failures');
+    await page.getByText(/It leaves 1\sinput/).waitFor();
+    await page.getByLabel('Also run the inputs that may have acted already').check();
+    await page.getByRole('dialog').getByRole('button', { name: 'Retry the failures' }).click();
+    await page.getByRole('status').getByText('1 done').waitFor();
+    expect(callCount).toBe(2);
+
+    await press('Delete');
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+    await page.waitForURL(/#\/runs$/);
+    expect(await scene.office.run('run', 'list')).not.toContain('mails');
+  });
+
+  test('the operator retries a workflow that was started in a terminal', async () => {
+    let isBroken = true;
+    const ordering = defineSkill({ name: 'reorder', description: 'Places an order' }).handle(() => {
+      if (isBroken) throw new Error('The shop is closed');
+      return 'placed';
+    });
+    await scene.run(scene.office, [defineAgent({ name: 'buyer', skills: [ordering] })]);
+    const text = 'name: Restock\nsteps:\n  order: { call: reorder, input: seeds }\n';
+    await scene.office.try('flow', 'run', scene.office.write('restock.yaml', text));
+
+    isBroken = false;
+    await go('Runs');
+    await link(/Restock/).click();
+    await press('Retry');
+    await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
+    await page.getByRole('status').getByText('Done').waitFor();
+    expect(await scene.office.run('run', 'result', 'Restock')).toContain('placed');
+  });
+
   test('a person without operate sees nobody else’s inputs, errors or costs, and her own budget', async () => {
     const dana = {
       ...scene.nodeOf(scene.office),

@@ -241,6 +241,7 @@ test('a schedule starts a new batch with a new budget each time, and skips a tim
     const id = await runs.startBatch('double', [{ id: 1 }], {
       name: 'often',
       cron: '* * * * *',
+      force: true,
       budget: { calls: 1 },
     });
     await pass(250_000);
