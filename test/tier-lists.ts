@@ -157,6 +157,7 @@ export const slowFiles = [
   'test/apps/privacy/named-agents.test.ts',
   'test/client/auction/checked-parts.test.ts',
   'test/apps/batches/kills.test.ts',
+  'test/apps/batches/exactly-once.test.ts',
   'test/apps/batches/nights.test.ts',
   'test/apps/batches/turns.test.ts',
   'test/client/scope/ways/moved-workflow.test.ts',
