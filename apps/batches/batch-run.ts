@@ -14,7 +14,7 @@ export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
   readonly window: BatchWindow;
   /** The pause that this attempt follows. */
   readonly lastPause: BatchPause | undefined;
-  /** Whether a newer note of the owner ends this attempt. */
+  /** Whether this attempt must end, because of a newer note of the owner or because other batches wait. */
   isOutdated(): boolean;
   readInput(number: number): Promise<StoredInput>;
 }
@@ -80,6 +80,11 @@ export class BatchRun implements ServiceWatch {
     return Date.now() - since >= outageMs ? { cause: 'service', reason: reason! } : this.#absence;
   }
 
+  /** Whether a stored call waits for a person, or sleeps. */
+  get hasLongWait(): boolean {
+    return this.#parkedCount > 0;
+  }
+
   describe(): Pick<BatchProgress, 'limit' | 'window' | 'slowest'> {
     const { window, budget, tally } = this.#init;
     const slowest = this.#running.values().take(slowestMax);
@@ -103,6 +108,7 @@ export class BatchRun implements ServiceWatch {
 
     try {
       for (const [number, record] of tally.listUnfinished()) this.#adopt(number, record);
+      await budget.renew();
       await this.#callAll();
     } finally {
       ended.abort();
@@ -143,7 +149,9 @@ export class BatchRun implements ServiceWatch {
         next = undefined;
       } else if (this.#busyCount > 0) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
-      } else if (next !== undefined || !this.#mayStart() || this.#order.isEmpty) {
+      } else if (this.#isHalted || (next === undefined && this.#order.isEmpty)) {
+        return;
+      } else if (!this.#mayStart() && !(await this.#init.budget.extend())) {
         return;
       }
     }
@@ -161,12 +169,16 @@ export class BatchRun implements ServiceWatch {
     }
   }
 
+  get #isHalted(): boolean {
+    const { signal, isOutdated } = this.#init;
+    return this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+  }
+
   #mayStart(): boolean {
-    const { budget, window, signal, isOutdated } = this.#init;
-    const isHalted = this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+    const { budget, window } = this.#init;
     const size = this.#isProbing || this.pause?.cause === 'service' ? 1 : window.size;
 
-    return !isHalted && this.#busyCount - this.#parkedCount < size && budget.mayStartInput();
+    return !this.#isHalted && this.#busyCount - this.#parkedCount < size && budget.mayStartInput();
   }
 
   #start(number: number, input: StoredInput): void {
@@ -201,8 +213,7 @@ export class BatchRun implements ServiceWatch {
   async #reuse(number: number, { output, ms }: NonNullable<StoredInput['reused']>): Promise<void> {
     const { tally, storeRecord, readRound } = this.#init;
     const record = { state: 'done', ms, serial: 1, tries: 0, round: readRound() } as const;
-    await storeRecord(number, record, JSON.stringify(output));
-    tally.set(number, record);
+    tally.set(number, await storeRecord(number, record, JSON.stringify(output)));
   }
 
   #track(work: Promise<void>): void {
@@ -291,6 +302,7 @@ export class BatchRun implements ServiceWatch {
     for (;;) {
       await sleep(tickMs, signal);
       this.#parts.sync.tick();
+      this.#init.budget.tick();
       this.#init.window.tick(this.#busyCount - this.#parkedCount);
       this.#wake();
     }
