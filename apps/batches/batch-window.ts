@@ -19,8 +19,8 @@ export interface BatchWindowInit {
 /** So many inputs never count as a crowd. */
 const sizeMin = 16;
 const ticksOfLook = 2;
-/** The share of the missing or surplus calls that one look corrects. */
-const gain = 0.25;
+/** The window changes slowly near its goal. Otherwise dialogues would begin in waves, and all grow long together. */
+const gains = { linear: 0.03, square: 0.06 };
 /** With a smaller share of the running inputs at an LLM, they wait for something else. */
 const thinkingShareMin = 0.25;
 const factors = { most: 2, recovering: 1.03, shrinking: 0.9 };
@@ -84,7 +84,8 @@ export class BatchWindow {
     else this.limit = mayGrow ? 'servers' : 'option';
 
     if (isOverloaded || (grows && load === undefined)) return;
-    const factor = 1 + (gain * (free - waiting)) / Math.max(1, running + waiting);
+    const room = (free - waiting) / Math.max(1, running + waiting);
+    const factor = 1 + room * (gains.linear + gains.square * Math.abs(room));
 
     if (!mayGrow) {
       this.#size = Math.min(concurrency, this.#size * factors.recovering + 1);

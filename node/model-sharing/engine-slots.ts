@@ -1,6 +1,6 @@
 /**
  * Finds how many calls a vLLM or SGLang server should run. No setting says that, because it depends on the lengths of the
- * prompts. Running calls may hold 60 % of the KV cache. The rest keeps the conversations that are between two calls.
+ * prompts. Running calls may hold 70 % of the KV cache. The rest keeps the conversations that are between two calls.
  * @see vLLM's `vllm/v1/metrics/loggers.py`, and SGLang's `metrics/collector.py` and `entrypoints/v1_loads.py`
  */
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
@@ -14,7 +14,7 @@ export interface EngineLoad {
 }
 
 const slotLimits = { min: 4, first: 24, max: 1_000 };
-const usageTarget = 0.6;
+const usageTarget = 0.7;
 /** The share of a surplus that one reading removes. */
 const fallingWeight = 0.2;
 /** The most that one reading adds. It is little, because dialogues that have just begun will still grow. */
