@@ -15,6 +15,7 @@ interface Flags {
   readonly data?: string;
   readonly release?: string;
   readonly part?: string;
+  readonly plot?: string;
   readonly examples?: string | true;
 }
 
@@ -54,8 +55,9 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "operations", "recorded" and "stepped" to run, separated by commas (default: all)',
+      'parts of the benchmarks "operations", "pool", "recorded" and "stepped" to run, separated by commas (default: all)',
     )
+    .option('--plot <file>', 'SVG file for the plot of the benchmark "pool"')
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);
 }
@@ -71,6 +73,7 @@ async function runBench(name: string, flags: Flags): Promise<void> {
     data: flags.data,
     release: flags.release,
     part: flags.part,
+    plot: flags.plot,
     examples: flags.examples,
     progress: (line) => note(line),
   };

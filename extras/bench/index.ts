@@ -19,7 +19,9 @@ export interface BenchFlags {
   readonly examples?: string | true | undefined;
   /** The folder of another release to compare with, for `teams`. */
   readonly release?: string | undefined;
-  /** The parts of `operations`, `recorded` or `stepped` to run, separated by commas. */
+  /** A file for the SVG plot of `pool`. */
+  readonly plot?: string | undefined;
+  /** The parts of `operations`, `pool`, `recorded` or `stepped` to run, separated by commas. */
   readonly part?: string | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
@@ -58,6 +60,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...flags,
         ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
       }),
+  },
+  pool: {
+    about: 'tokens a second of simulated GPUs under a batch with no option, against a central router',
+    run: async (flags) =>
+      (await import('./pool/pool.ts')).runPoolBench({ ...flags, ...ifTiny(flags, { part: 'agents' }) }),
   },
   queries: {
     about:

@@ -1,18 +1,20 @@
 /** A batch of dialogues with no option, on the real runner and routers, in virtual time. */
 import { defineAgent, defineSkill, type LlmMessage, openRuns, type RunShown } from '../../../index.ts';
 import { charsPerToken } from '../../../sim/model-servers/prefix-cache.ts';
-import { type SimulatedModel, type TestMesh, testMesh } from '../../../testing/index.ts';
+import { type TestMesh, testMesh } from '../../../testing/index.ts';
 import { describeGpu, planDialogue, type Trial } from './jobs.ts';
 
 const gpusPerMachine = 8;
 const converse = defineSkill({ name: 'converse', description: 'Holds a dialogue', readOnly: true });
 
-const toText = (start: string, tokens: number) => start.padEnd(tokens * charsPerToken, ' so it is');
+export const toText = (start: string, tokens: number) => start.padEnd(tokens * charsPerToken, ' so it is');
 
 function defineTalker(trial: Trial) {
   const handler = converse.handle(async (id, self) => {
     const { opening, turns } = planDialogue(trial, Number(id));
-    const messages: LlmMessage[] = [{ role: 'system', content: toText(`Text ${opening}.`, trial.job.opening) }];
+    const messages: LlmMessage[] = [
+      { role: 'system', content: toText(`Text ${opening}.`, trial.job.opening) },
+    ];
 
     for (const { asked, written, pauseMs } of turns) {
       if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -28,28 +30,36 @@ function defineTalker(trial: Trial) {
 async function startPool(mesh: TestMesh, trial: Trial) {
   const reply = ({ prompt }: { readonly prompt: string }) => Number.parseInt(prompt, 10);
   const nodes = Array.from({ length: trial.serverCount }, (_, at) => Math.floor(at / gpusPerMachine));
-  const servers = await Promise.all(nodes.map((node, at) => mesh.shareModel({ ...describeGpu(trial, at), node, reply })));
+  const servers = await Promise.all(
+    nodes.map((node, at) => mesh.shareModel({ ...describeGpu(trial, at), node, reply })),
+  );
   await mesh.deploy(defineTalker(trial), { replicas: nodes });
   return servers;
 }
 
 export interface MeshInit {
   readonly inputCount: number;
-  /** Runs beside the batch. */
-  readonly beside?: (mesh: TestMesh, batch: string, servers: readonly SimulatedModel[]) => Promise<void>;
+  /** They run before the batch, and beside it. */
+  before(mesh: TestMesh): Promise<void>;
+  beside(mesh: TestMesh): Promise<void>;
 }
 
 /** Resolves with the tokens for each GPU and second. @throws Error if an input fails, or the inputs run out */
-export function runOnMesh(trial: Trial, { inputCount, beside }: MeshInit): Promise<number[]> {
+export function runOnMesh(trial: Trial, { inputCount, before, beside }: MeshInit): Promise<number[]> {
   const { serverCount, seconds, seed } = trial;
   const machineCount = Math.ceil(serverCount / gpusPerMachine);
 
   return testMesh({ nodes: Math.max(3, machineCount), seed, roundTripMs: 1 }, async (mesh) => {
     const servers = await startPool(mesh, trial);
+    await before(mesh);
+
     const runs = openRuns(mesh.user.agent);
-    const id = await runs.startBatch(converse, Array.from({ length: inputCount }, (_, at) => String(at)));
+    const id = await runs.startBatch(
+      converse,
+      Array.from({ length: inputCount }, (_, at) => String(at)),
+    );
     const startedAtMs = Date.now();
-    await Promise.all([mesh.sleep(1_000 * seconds), beside?.(mesh, id, servers)]);
+    await Promise.all([mesh.sleep(1_000 * seconds), beside(mesh)]);
 
     const rates = Array.from({ length: seconds }, () => 0);
     for (const { endedAtMs, outputTokens } of servers.flatMap(({ log }) => log)) {

@@ -105,8 +105,8 @@ export function useScene(settings: Partial<NodeInit> = {}) {
       endings.push(agent.close);
       return agent;
     },
-    async serve(model: string) {
-      const server = await startHeldServer(model);
+    async serve(...models: string[]) {
+      const server = await startHeldServer(...models);
       endings.push(server.kill);
       return server;
     },
@@ -126,12 +126,12 @@ export interface HeldCall {
 export type HeldServer = Awaited<ReturnType<typeof startHeldServer>>;
 
 /** It answers at once, unless `onCall` is replaced. An answer uses all tokens that it may, or else 5. */
-export async function startHeldServer(model: string) {
+export async function startHeldServer(...models: string[]) {
   const calls: HeldCall[] = [];
   const server = createServer(async (request, response) => {
     const { url: path = '', method, headers } = request;
     if (path === '/v1/models') {
-      return void response.end(JSON.stringify({ data: [{ id: model, max_model_len: 32_768 }] }));
+      return void response.end(JSON.stringify({ data: models.map((id) => ({ id, max_model_len: 32_768 })) }));
     }
     if (method !== 'POST' || path === '/api/show') return void response.writeHead(404).end();
     const body: Json = await json(request);
