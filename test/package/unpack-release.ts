@@ -102,7 +102,13 @@ function prepareRelease(release: Release): string {
 /** Returns the `node_modules` of a release. All releases before 0.11.0 run with its libraries too. */
 export function installDependencies(release: Release): string {
   const project = prepareOnce(`dependencies-${release}`, (partial) => {
-    const files = ['package.json', 'package-lock.json', '.npmrc', 'scripts/own-node'];
+    const hasOwnNode = releases.indexOf(release) < releases.indexOf('0.13.0');
+    const files = [
+      'package.json',
+      'package-lock.json',
+      '.npmrc',
+      ...(hasOwnNode ? ['scripts/own-node'] : []),
+    ];
     unpackCommit(commits[release], partial, files);
     execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: partial });
   });
