@@ -32,8 +32,10 @@ export class Tab implements AccountPool {
   readonly #unstated = new Set<SizeKind>();
   #lease: Lease | undefined;
   #largestCall: Spending | undefined;
-  /** `last`: the ceiling is all that the budget has left. `away`: no runner has answered. */
-  #state: 'open' | 'asking' | 'last' | 'away' = 'open';
+  /** `away`: no runner has answered. */
+  #state: 'open' | 'asking' | 'away' = 'open';
+  /** The kinds in which the ceiling is all that the budget has left. */
+  #lastKinds: readonly string[] = [];
   #owesReport = false;
   #serial = 0;
   #isClosed = false;
@@ -75,9 +77,10 @@ export class Tab implements AccountPool {
 
     const wanted = demand ?? this.usualCall;
     const needs = addSpending(this.account.uses, maxSpending(smallestCall, wanted ?? {}));
-    if (this.#covers(needs)) return 'open';
+    const lacks = this.#listLacks(needs);
+    if (lacks.length === 0) return 'open';
 
-    if (this.#state === 'last') {
+    if (lacks.every((kind) => this.#lastKinds.includes(kind))) {
       // The account waits for its running calls, and gives the rest to a call that can be capped.
       const mayFit = demand !== undefined || wanted === unknownCall || this.account.callingCount > 0;
       return mayFit ? 'open' : 'used-up';
@@ -118,11 +121,11 @@ export class Tab implements AccountPool {
     return this.report;
   }
 
-  #covers(needs: Spending): boolean {
+  /** The kinds in which the ceiling is too low. */
+  #listLacks(needs: Spending): readonly string[] {
     const { ceiling } = this.#lease!;
-    return Object.entries(findExcess(needs, ceiling)).every(
-      ([kind, lack]) => !(kind in ceiling) || lack < 1e-9,
-    );
+    const lacks = Object.entries(findExcess(needs, ceiling));
+    return lacks.flatMap(([kind, lack]) => (kind in ceiling && lack >= 1e-9 ? kind : []));
   }
 
   async #request(needs?: Spending): Promise<void> {
@@ -130,6 +133,7 @@ export class Tab implements AccountPool {
     const limited = Object.keys(this.#lease!.ceiling) as (keyof Spending)[];
     this.#lease = { ...this.#lease, ceiling: Object.fromEntries(limited.map((kind) => [kind, uses[kind]])) };
     this.#state = 'asking';
+    this.#lastKinds = [];
     this.#owesReport = false;
     this.#serial += 1;
 
@@ -138,7 +142,8 @@ export class Tab implements AccountPool {
       this.#state = answer === 'wait' && needs !== undefined ? 'away' : 'open';
     } else {
       this.#lease = answer;
-      this.#state = needs === undefined || this.#covers(needs) ? 'open' : 'last';
+      this.#state = 'open';
+      this.#lastKinds = this.#listLacks(needs ?? {});
     }
 
     // A call that waits takes the lease, and gives it back at its own end.

@@ -28,8 +28,10 @@ class Tab:
         self._news = news
         self._unstated: set[str] = set()
         self._largest_call: dict[str, float] = {}
-        self._state: Literal["open", "asking", "last", "away"] = "open"
-        """With "last", the ceiling is all that the budget has left. With "away", no runner has answered."""
+        self._state: Literal["open", "asking", "away"] = "open"
+        """With "away", no runner has answered."""
+        self._last_kinds: set[str] = set()
+        """The kinds in which the ceiling is all that the budget has left."""
         self._owes_report = False
         self._serial = 0
         self._is_closed = False
@@ -63,10 +65,10 @@ class Tab:
 
         wanted = demand or self.usual_call or {}
         needs = {kind: used + max(SMALLEST_CALL[kind], wanted.get(kind, 0)) for kind, used in self.account.uses.items()}
-        if self._covers(needs):
+        if not (lacks := self._list_lacks(needs)):
             return "open"
 
-        if self._state == "last":
+        if lacks <= self._last_kinds:
             # The account waits for its running calls, and gives the rest to a call that can be capped.
             may_fit = demand is not None or wanted is UNKNOWN_CALL or self.account.is_calling
             return "open" if may_fit else "used-up"
@@ -105,13 +107,15 @@ class Tab:
         self.account.close("closed")
         return self.report
 
-    def _covers(self, needs: Amounts) -> bool:
-        return all(needs[kind] <= amount + ROUNDING for kind, amount in self.ceiling.items())
+    def _list_lacks(self, needs: Amounts) -> set[str]:
+        """The kinds in which the ceiling is too low."""
+        return {kind for kind, amount in self.ceiling.items() if needs.get(kind, 0) > amount + ROUNDING}
 
     def _request(self, needs: Amounts | None) -> None:
         uses = self.account.uses
         self._lease = {**(self._lease or {}), "ceiling": {kind: uses[kind] for kind in self.ceiling}}
         self._state = "asking"
+        self._last_kinds = set()
         self._owes_report = False
         self._serial += 1
 
@@ -124,7 +128,8 @@ class Tab:
             self._state = "away" if answer == "wait" and needs else "open"
         else:
             self._lease = answer
-            self._state = "open" if needs is None or self._covers(needs) else "last"
+            self._state = "open"
+            self._last_kinds = self._list_lacks(needs or {})
 
         # A call that waits takes the lease, and gives it back at its own end.
         if self._owes_report and needs is None:

@@ -1,7 +1,7 @@
 /** Generated faults and operations around a batch with effects. The oracles are the logs of the handlers and of the provider. */
 import { expect, test } from 'vitest';
 import { listSeeds } from '../../tiers.ts';
-import { below, countLlmCalls, inFaultWorld, listInvoices, pick } from './fault-world.ts';
+import { below, countLlmCalls, inFaultWorld, listInvoices, pick, writeReceipt } from './fault-world.ts';
 
 const byNumber = (a: string, b: string) => Number(a) - Number(b);
 
@@ -9,22 +9,27 @@ test.each(listSeeds(1, 2))(
   'under stops, kills and freezes of runners and keepers, each input is done once, and the bill is exact (seed %i)',
   (seed) =>
     inFaultWorld(seed, async (world) => {
-      const count = 60 + below(40);
+      const count = 90 + below(40);
       // With the second budget, one forfeited call would pause the batch.
       const budget = pick([undefined, { calls: countLlmCalls(count) + 1 }, { cost: 50, tokens: 5_000_000 }]);
       const id = await world.start(count, { budget, concurrency: pick([2, 6, 20]) });
 
-      while (world.paid.length < count - 10 && (await world.runs.show(id)).state !== 'paused') {
+      let hitCount = 0;
+      while (
+        (hitCount === 0 || world.paid.length < count - 10) &&
+        ['waiting', 'running'].includes((await world.runs.show(id)).state)
+      ) {
         await world.mesh.sleep(below(5_000));
-        await world.disturb(id);
+        if (await world.disturb(id)) hitCount += 1;
       }
 
       const { state, note, batch } = await world.follow(id);
       const { inputTokens, outputTokens, cost } = world.server.bill();
+      expect(hitCount).toBeGreaterThan(0);
       expect(state, note).toBe('done');
       expect(world.paid.toSorted(byNumber)).toEqual(listInvoices(count));
       expect((await world.results(id)).map(({ output }) => output)).toEqual(
-        listInvoices(count).map((invoice) => `paid ${invoice}`),
+        listInvoices(count).map(writeReceipt),
       );
       expect(world.server.log).toHaveLength(countLlmCalls(count));
       expect(batch.forfeited).toBeUndefined();
@@ -84,7 +89,7 @@ test.each(listSeeds(1, 2))(
       await world.follow(id);
       // An input that the budget has refused has failed before its effect.
       await retry();
-      const { batch } = await world.follow(id);
+      await world.follow(id);
 
       expectWithinLimits();
       const results = await world.results(id);
@@ -96,9 +101,18 @@ test.each(listSeeds(1, 2))(
         ]),
       ).toEqual(listInvoices(count).map((invoice) => [invoice, isLate(invoice) ? 'unknown' : 'done', false]));
       expect(world.paid.toSorted(byNumber)).toEqual(listInvoices(count));
-      const isOff = ({ input, bill }: (typeof results)[number]) =>
-        bill?.calls !== server.log.filter(({ prompt }) => prompt === input).length;
-      expect(results.filter(isOff)).toEqual([]);
-      expect(batch.bill?.calls).toBe(server.log.length);
+      // A call that its handler has abandoned counts, and is marked as unknown, even if it never reached the provider.
+      for (const { input, bill } of results) {
+        const { length } = server.log.filter(({ prompt }) => prompt === input);
+        if (bill!.unknown === undefined) expect(bill!.calls).toBe(length);
+        else expect(bill!.calls).toBeGreaterThanOrEqual(length);
+      }
     }),
 );
+
+test('two LLM calls at once fit a budget, although the first reserves all its tokens', () =>
+  inFaultWorld(1, async (world) => {
+    world.findRestMs = () => 0;
+    const run = await world.follow(await world.start(6, { budget: { calls: 25, tokens: 2_000 } }));
+    expect(run).toMatchObject({ state: 'done', spent: { calls: countLlmCalls(6) } });
+  }));

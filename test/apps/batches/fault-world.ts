@@ -41,7 +41,7 @@ async function openFaultWorld(mesh: TestMesh) {
     /** The invoices that have been paid, in that order. */
     paid: [] as string[],
     /** The time that an input takes after its effect. */
-    findRestMs: (_invoice: string) => below(6_000),
+    findRestMs: (_invoice: string): number => below(below(15) === 0 ? 90_000 : 6_000),
   };
 
   /** An invoice's number decides whether it makes one LLM call, two at once, or a second one in another agent. */
@@ -53,7 +53,7 @@ async function openFaultWorld(mesh: TestMesh) {
     await Promise.all([self.llm(invoice), second()]);
     world.paid.push(invoice);
     await self.sleep(world.findRestMs(invoice));
-    return `paid ${invoice}`;
+    return writeReceipt(invoice);
   });
   await mesh.startOn(
     0,
@@ -69,7 +69,7 @@ async function openFaultWorld(mesh: TestMesh) {
   async function fail(node: number): Promise<void> {
     const fault = pick(faults);
     await mesh[fault](node);
-    await mesh.sleep(pick([0, 3_000, 9_000, 20_000, 45_000]));
+    await mesh.sleep(pick([0, 3_000, 9_000, 20_000, 45_000, 150_000]));
     await (fault === 'freeze' ? mesh.thaw(node) : mesh.restart(node));
   }
 
@@ -96,4 +96,7 @@ async function openFaultWorld(mesh: TestMesh) {
 }
 
 export const listInvoices = (count: number) => Array.from({ length: count }, (_, at) => String(at + 1));
+/** Some are too long for a frame, and for a record. */
+export const writeReceipt = (invoice: string) =>
+  `paid ${invoice}`.padEnd(Number(invoice) % 13 === 0 ? 300_000 : 0);
 export const countLlmCalls = (count: number) => 2 * count - Math.floor(count / 3);

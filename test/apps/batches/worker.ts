@@ -9,6 +9,7 @@ const pay = defineSkill({ name: 'pay', description: 'Pays an invoice' }).handle(
   appendFileSync(log, `${invoice}\n`);
   if (invoice === 'endless') await self.sleep(600_000);
   await self.llm(invoice);
+  if (invoice.startsWith('slow')) await self.sleep(3_000);
   return `paid ${invoice}`;
 });
 
