@@ -45,6 +45,11 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
     return child;
   }
 
+  async function launchPython(...args: string[]) {
+    const { python } = await openSharedVenv();
+    return launch(args, { PYTHONPATH: join(import.meta.dirname, '../../../python') }, python);
+  }
+
   function begin(words: readonly string[], variables?: NodeJS.ProcessEnv) {
     const child = launch([bin, ...words], variables);
     const ending = Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
@@ -99,13 +104,15 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
       return child;
     },
 
+    /** It serves only `pay`. */
+    async startPythonWorker(): Promise<void> {
+      const child = await launchPython(join(import.meta.dirname, 'worker.py'), log);
+      await once(child.stdout, 'data');
+      child.stderr.resume();
+    },
+
     async runPython(program: string): Promise<string> {
-      const python = join((await openSharedVenv()).folder, 'bin/python');
-      const child = launch(
-        ['-c', program],
-        { PYTHONPATH: join(import.meta.dirname, '../../../python') },
-        python,
-      );
+      const child = await launchPython('-c', program);
       const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
       if (stderr !== '') throw new Error(stderr);
       return stdout;
