@@ -8,8 +8,10 @@
 
 export { convertCell } from './convert-cell.ts';
 export type { DataFormat } from './dataset.ts';
+export { listInputFiles } from './list-input-files.ts';
 export { formatOf, openDataset } from './open-dataset.ts';
 export { isRecord } from './open-fields.ts';
 export { type ReadInput, type ReadInputsInit, readInputs } from './read-inputs.ts';
 export { readRecords } from './read-records.ts';
+export { removeDrafts } from './replace-file.ts';
 export { checkResultsFile, writeResults } from './write-results.ts';

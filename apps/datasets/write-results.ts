@@ -1,29 +1,53 @@
 /** Writes the results of a batch to one file, in the format that its name ends with. */
 import { accessSync, constants, statSync } from 'node:fs';
-import { open, rm, writeFile } from 'node:fs/promises';
-import { dirname, extname, resolve } from 'node:path';
-import { renameFlushed } from '../../node/internal.ts';
-import { type BatchInput, tabulateResults, toResultLine, toResultsCsv } from '../runs/index.ts';
+import { writeFile } from 'node:fs/promises';
+import { dirname, extname } from 'node:path';
+import { type BatchInput, batchLimits, tabulateResults, toResultLine, toResultsCsv } from '../runs/index.ts';
 import { refuse } from './dataset.ts';
+import { replaceFile } from './replace-file.ts';
 import { writeParquet, writeWorkbook } from './write-table.ts';
 
 type Results = AsyncIterable<BatchInput> | Iterable<BatchInput>;
 type Writer = (path: string, results: Results) => Promise<void>;
 
+/** Each write is a system call. */
+const chunkCharsMin = 2 ** 16;
+
 async function writeLines(path: string, results: Results): Promise<void> {
-  async function* listLines() {
-    for await (const result of results) yield toResultLine(result);
+  async function* listChunks() {
+    let chunk = '';
+    for await (const result of results) {
+      chunk += toResultLine(result);
+      if (chunk.length < chunkCharsMin) continue;
+
+      yield chunk;
+      chunk = '';
+    }
+    yield chunk;
   }
-  await writeFile(path, listLines());
+  await writeFile(path, listChunks());
 }
 
 /** A table needs all rows at once, because any of them can add a column. */
+async function collectRows(results: Results): Promise<readonly BatchInput[]> {
+  const rows: BatchInput[] = [];
+  for await (const row of results) {
+    if (rows.push(row) > batchLimits.inputsMax) {
+      refuse(
+        `A table has at most ${batchLimits.inputsMax.toLocaleString('en')} results.`,
+        'Write JSON Lines.',
+      );
+    }
+  }
+  return rows;
+}
+
 const writers: Readonly<Record<string, Writer>> = {
   '.jsonl': writeLines,
   '.ndjson': writeLines,
-  '.csv': async (path, results) => writeFile(path, toResultsCsv(await Array.fromAsync(results))),
-  '.xlsx': async (path, results) => writeWorkbook(path, tabulateResults(await Array.fromAsync(results))),
-  '.parquet': async (path, results) => writeParquet(path, tabulateResults(await Array.fromAsync(results))),
+  '.csv': async (path, results) => writeFile(path, toResultsCsv(await collectRows(results))),
+  '.xlsx': async (path, results) => writeWorkbook(path, tabulateResults(await collectRows(results))),
+  '.parquet': async (path, results) => writeParquet(path, tabulateResults(await collectRows(results))),
 };
 
 const writerOf = (path: string) =>
@@ -42,13 +66,6 @@ export function checkResultsFile(path: string): void {
 
 /** The file is replaced only once it is whole. @throws AmpError AMP-1502 if its format cannot hold a value */
 export async function writeResults(path: string, results: Results): Promise<void> {
-  const draft = resolve(`${path}.${process.pid}.tmp`);
-  try {
-    await writerOf(path)(draft, results);
-    const file = await open(draft, 'r+');
-    await file.sync().finally(() => file.close());
-    renameFlushed(draft, path);
-  } finally {
-    await rm(draft, { force: true });
-  }
+  const write = writerOf(path);
+  await replaceFile(path, (draft) => write(draft, results));
 }
