@@ -14,7 +14,7 @@ export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
   readonly window: BatchWindow;
   /** The pause that this attempt follows. */
   readonly lastPause: BatchPause | undefined;
-  /** Whether a newer note of the owner ends this attempt. */
+  /** Whether this attempt must end, because of a newer note of the owner or because other batches wait. */
   isOutdated(): boolean;
   readInput(number: number): Promise<StoredInput>;
 }
@@ -78,6 +78,11 @@ export class BatchRun implements ServiceWatch {
   get pause(): Halt | undefined {
     const { reason, since = Infinity } = this.#outage ?? {};
     return Date.now() - since >= outageMs ? { cause: 'service', reason: reason! } : this.#absence;
+  }
+
+  /** Whether a stored call waits for a person, or sleeps. */
+  get hasLongWait(): boolean {
+    return this.#parkedCount > 0;
   }
 
   describe(): Pick<BatchProgress, 'limit' | 'window' | 'slowest'> {
@@ -201,8 +206,7 @@ export class BatchRun implements ServiceWatch {
   async #reuse(number: number, { output, ms }: NonNullable<StoredInput['reused']>): Promise<void> {
     const { tally, storeRecord, readRound } = this.#init;
     const record = { state: 'done', ms, serial: 1, tries: 0, round: readRound() } as const;
-    await storeRecord(number, record, JSON.stringify(output));
-    tally.set(number, record);
+    tally.set(number, await storeRecord(number, record, JSON.stringify(output)));
   }
 
   #track(work: Promise<void>): void {

@@ -9,6 +9,7 @@ import {
   QueueLink,
   readRunBill,
   reasonOf,
+  type SkillContract,
   serveQueue,
   sleep,
 } from '../../client/internal.ts';
@@ -23,13 +24,17 @@ import { BatchRun } from './batch-run.ts';
 import { BatchTally } from './batch-tally.ts';
 import { BatchWindow } from './batch-window.ts';
 import type { Halt } from './judge-failure.ts';
-import { type BatchTask, describeSpending, loadBatch, storeRecord } from './load-batch.ts';
+import { type BatchTask, describeSpending, loadBatch } from './load-batch.ts';
+import { needsOwner } from './read-batch.ts';
+import { RecordStore } from './record-store.ts';
+import { RunnerTurns, type Turn } from './runner-turns.ts';
 import {
   type BatchCheckpoint,
   type BatchPause,
   type BatchProgress,
   type BatchWish,
   batchOrderForm,
+  hasEffects,
   openInputs,
   readWish,
 } from './stored-batch.ts';
@@ -47,16 +52,24 @@ const dayMs = 86_400_000;
 
 export function carryBatches(runner: Agent, connect: Connect): QueueWorker {
   const link = new QueueLink(runner, flowsQueue);
-  const carry = (task: QueuedTask) => carryBatch(runner, link, task as BatchTask, connect);
-  return serveQueue(link, carry, { concurrency: batchesAtOnce, stage: batchStage });
+  const turns = new RunnerTurns({
+    slotCount: batchesAtOnce,
+    readStats: () => runner.queue(flowsQueue, { timeoutMs: 0 }).stats(),
+    freeDuring: (wait): Promise<unknown> => worker.freeDuring(wait),
+  });
+  const carry = (task: QueuedTask) =>
+    turns.run((turn) => carryBatch(runner, link, task as BatchTask, connect, turn));
+  const worker = serveQueue(link, carry, { concurrency: batchesAtOnce, stage: batchStage });
+  return worker;
 }
 
 /** How long a pause lasts, unless the owner ends it. After it, one input probes whether the fault has passed. */
-export function findPauseMs({ cause, count, resetsAt }: BatchPause, nowMs: number): number {
+export function findPauseMs(pause: BatchPause, nowMs: number): number {
+  const { cause, count, resetsAt } = pause;
   const backOff = (firstMs: number, maxMs: number) => Math.min(firstMs * 2 ** (count - 1), maxMs);
 
-  // Only the owner can raise the budget, so it then pauses again at once.
-  if (cause === 'budget') return 7 * dayMs;
+  // It then pauses again at once.
+  if (needsOwner(pause)) return 7 * dayMs;
   // The margin is for clocks that differ.
   if (resetsAt !== undefined) return Math.min(dayMs, Math.max(0, resetsAt - nowMs)) + 30_000;
   if (cause === 'service') return backOff(10_000, 120_000);
@@ -68,10 +81,11 @@ async function carryBatch(
   link: QueueLink,
   task: BatchTask,
   connect: Connect,
+  turn: Turn,
 ): Promise<unknown> {
   if (!batchOrderForm.safeParse(task.value).success) task.giveUp('It is no batch of this release.');
-  const attempt = new BatchAttempt(runner, link, task);
-  const timer = setInterval(() => attempt.report(), progressMs);
+  const attempt = new BatchAttempt(runner, link, task, turn);
+  const timer = setInterval(() => attempt.tick(), progressMs);
 
   try {
     return await attempt.carry(connect);
@@ -85,6 +99,8 @@ class BatchAttempt {
   readonly #runner: Agent;
   readonly #link: QueueLink;
   readonly #task: BatchTask;
+  readonly #turn: Turn;
+  readonly #records: RecordStore;
   readonly #wish: BatchWish;
   readonly #tally: BatchTally;
   readonly #last: BatchProgress | undefined;
@@ -95,11 +111,13 @@ class BatchAttempt {
   #startedAt = Date.now();
   #latestRound = 0;
 
-  constructor(runner: Agent, link: QueueLink, task: BatchTask) {
+  constructor(runner: Agent, link: QueueLink, task: BatchTask, turn: Turn) {
     const last = task.lastProgress as BatchProgress | undefined;
     this.#runner = runner;
     this.#link = link;
     this.#task = task;
+    this.#turn = turn;
+    this.#records = new RecordStore(link, task, this.#cancelled.signal);
     this.#wish = readWish(task.notes(), task.value);
     this.#tally = new BatchTally(task.value.count);
     this.#last = last?.round === this.#wish.round ? last : undefined;
@@ -126,8 +144,14 @@ class BatchAttempt {
 
     if (this.#isOutdated) return task.giveBack();
     if (pause !== undefined) return task.giveBack(findPauseMs(pause, Date.now()));
+    if (this.#turn.isOver && counts.waiting > 0 && !this.#cancelled.signal.aborted) return task.giveBack();
     if (counts.done < task.value.count) task.degrade();
     return { end: this.#cancelled.signal.aborted ? 'cancelled' : 'complete' };
+  }
+
+  tick(): void {
+    void this.#records.checkQuota();
+    this.report();
   }
 
   report(pause?: BatchPause, isOver = false): void {
@@ -137,7 +161,8 @@ class BatchAttempt {
     const run = isOver ? undefined : this.#run;
     const seconds = Math.max(1, Date.now() - this.#startedAt) / 1_000;
     const isSeeking = !isOver && run === undefined && this.#last?.pause?.cause === 'worker';
-    const standstill = isSeeking ? this.#last.pause : run?.pause && { ...run.pause, count: 1 };
+    const halt = run && (this.#records.pause ?? run.pause);
+    const standstill = isSeeking ? this.#last.pause : halt && { ...halt, count: 1 };
 
     this.#task.progress({
       ...this.#tally.summarize(),
@@ -221,7 +246,7 @@ class BatchAttempt {
       id: task.id,
       owner: task.owner as Did,
       fencing: task.attempt,
-      skill: found.status === 'fulfilled' ? found.value : { cause: 'worker', reason: reasonOf(found.reason) },
+      skill: this.#admit(found),
       tally: this.#tally,
       lastPause: this.#last?.pause,
       order,
@@ -232,10 +257,22 @@ class BatchAttempt {
       lost,
       signal: AbortSignal.any([lost, this.#cancelled.signal]),
       readRound: () => this.#latestRound,
-      isOutdated: () => this.#isOutdated,
+      // A wait for a person would keep the other inputs from their next turn.
+      isOutdated: () => this.#isOutdated || (this.#turn.isOver && !this.#run!.hasLongWait),
       readInput: openInputs(agent, task.files),
-      storeRecord: (number, record, output) => storeRecord(this.#link, task, number, record, output),
+      storeRecord: (number, record, output) => this.#records.store(number, record, output),
     });
     return this.#run.run();
+  }
+
+  /** Returns a halt if no input may start. */
+  #admit(found: PromiseSettledResult<SkillContract>): SkillContract | Halt {
+    const mayAct = found.status === 'fulfilled' ? hasEffects(found.value) : this.#task.value.hasEffects;
+    if (this.#wish.isRestored && mayAct) {
+      const reason =
+        'its store was restored from an earlier state, so the inputs that wait may have run already';
+      return { cause: 'restore', reason };
+    }
+    return found.status === 'fulfilled' ? found.value : { cause: 'worker', reason: reasonOf(found.reason) };
   }
 }

@@ -22,7 +22,8 @@ export interface TryParts extends Omit<BatchCaller, 'skill'> {
   readonly lost: AbortSignal;
   /** The number of the owner's latest retry. */
   readRound(): number;
-  storeRecord(number: number, record: InputRecord, output?: string): Promise<void>;
+  /** Resolves with what is stored, which is a failure if the output has found no room. */
+  storeRecord(number: number, record: InputRecord, output?: string): Promise<InputRecord>;
 }
 
 export interface TryInit {
@@ -175,9 +176,8 @@ export class InputTry implements CallKeeping {
   async finish(change: Partial<InputRecord> & Pick<InputRecord, 'state'>, output?: string): Promise<void> {
     const { tally, sync } = this.#parts;
     const facts = { ms: Date.now() - this.startedAt, tries: this.earlier.tries + 1, open: undefined };
-    await this.#store({ ...facts, ...change }, output);
+    tally.set(this.number, await this.#store({ ...facts, ...change }, output));
 
-    tally.set(this.number, this.#record);
     if (this.keeper !== undefined) sync.release(this.keeper.did, this.name);
   }
 
@@ -237,13 +237,13 @@ export class InputTry implements CallKeeping {
     this.#parts.tally.addBill(added);
   }
 
-  #storeOpen(): Promise<void> {
+  #storeOpen(): Promise<unknown> {
     const ceiling = this.#parts.budget.isLimited ? this.#holding.ceiling : undefined;
     this.#isCheap = false;
     return this.#store({ state: this.mayRepeat ? 'waiting' : 'running', open: { ...this.#open, ceiling } });
   }
 
-  #store(change: Partial<InputRecord>, output?: string): Promise<void> {
+  #store(change: Partial<InputRecord>, output?: string): Promise<InputRecord> {
     const { storeRecord, readRound } = this.#parts;
     const record = { ...this.#record, ...change, round: readRound(), serial: this.#record.serial + 1 };
     this.#record = record;

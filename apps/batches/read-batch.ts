@@ -53,18 +53,21 @@ export interface ListInputsInit {
   readonly states?: readonly InputState[] | undefined;
 }
 
-/** Whether a pause ends as soon as a worker or a model is back. */
-export const passesByItself = ({ cause }: BatchPause) => cause === 'worker' || cause === 'service';
+/** Whether a pause ends as soon as a worker, a model or free space is back. */
+export const passesByItself = ({ cause }: BatchPause) => ['worker', 'service', 'store'].includes(cause);
+
+/** Whether only the owner can end a pause. */
+export const needsOwner = ({ cause }: BatchPause) => cause === 'budget' || cause === 'restore';
 
 /** A pause holds only until the owner has answered it, or a runner has the batch again. */
 export function readPause({ state, dueAt, notes = [], progress }: TaskRecord): BatchShown['pause'] {
   const { pause, round } = (progress ?? {}) as Partial<BatchProgress>;
   const wish = readWish(notes, {});
-  if (pause === undefined || wish.round !== round || wish.isCancelled) return undefined;
+  if (pause === undefined || wish.isCancelled) return undefined;
+  // A retry makes no room.
+  if (wish.round !== round && pause.cause !== 'store') return undefined;
   if (state === 'working') return passesByItself(pause) ? pause : undefined;
-  return state === 'waiting'
-    ? { ...pause, untilAt: pause.cause === 'budget' ? undefined : dueAt }
-    : undefined;
+  return state === 'waiting' ? { ...pause, untilAt: needsOwner(pause) ? undefined : dueAt } : undefined;
 }
 
 export async function showBatch(link: QueueLink, task: TaskShown): Promise<BatchShown> {
@@ -94,7 +97,12 @@ export async function showBatch(link: QueueLink, task: TaskShown): Promise<Batch
   };
 }
 
-async function countRecords(link: QueueLink, { id }: TaskRecord, count: number, wish: BatchWish) {
+export async function countRecords(
+  link: QueueLink,
+  { id }: Pick<TaskRecord, 'id'>,
+  count: number,
+  wish: BatchWish,
+) {
   const tally = new BatchTally(count);
   for await (const { number, record } of readRecords(link, { id, isBrief: true })) {
     tally.load(number, applyRound(record, wish));

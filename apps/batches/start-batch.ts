@@ -22,10 +22,10 @@ import type { FileReference } from '../../protocol/messages.ts';
 import { batchStage, flowsQueue, queueLimits } from '../../protocol/queue/requests.ts';
 import { openInputCheck } from './check-inputs.ts';
 import { type EarlierBatch, openEarlierResults, type TakeResult } from './reuse-results.ts';
-import { type BatchOrder, batchFormat, batchLimits, batchOrderForm } from './stored-batch.ts';
+import { type BatchOrder, batchFormat, batchLimits, batchOrderForm, hasEffects } from './stored-batch.ts';
 
 export interface StartBatchInit {
-  /** It belongs to its owner. Starting the same batch under the same name again starts nothing. @default a random one */
+  /** It belongs to its owner. The batch then stays until it is deleted, and starting it again starts nothing. @default a random one */
   readonly name?: string | undefined;
   /** For all LLM calls of the batch. A spent budget pauses it. */
   readonly budget?: Spending | undefined;
@@ -41,10 +41,12 @@ export interface StartBatchInit {
   readonly reuse?: string | undefined;
   /** For each input. @default 600,000, not counting long waits */
   readonly timeoutMs?: number | undefined;
-  /** Starts a new batch at each of these times, unless the previous one has not ended. It needs `name`, and the permission "operate". */
+  /** Starts a new batch at each of these times, unless the previous one still runs. It needs `name`, and the permission "operate". */
   readonly cron?: string | undefined;
   /** @default 'UTC' */
   readonly timezone?: string | undefined;
+  /** With `cron`: accepts that a skill with effects acts on the same inputs each time. @default false */
+  readonly force?: boolean | undefined;
   /** Names an input in an error. @default its number */
   readonly nameInput?: ((at: number) => string) | undefined;
 }
@@ -67,6 +69,7 @@ export const batchShape = {
   timeoutMs,
   cron: z.string().optional(),
   timezone: z.string().optional(),
+  force: z.boolean().optional(),
 };
 
 /** As many as a worker runs by default. */
@@ -96,6 +99,13 @@ export async function startBatch(
 
   const caller = openUntypedCaller(agent, { hint: () => undefined });
   const contract = typeof skill === 'string' ? await caller.find(skill) : skill;
+  if (init.cron !== undefined && hasEffects(contract) && init.force !== true) {
+    refuse(
+      `A schedule keeps its inputs, so ${contract.name} would repeat its effects on them each time.`,
+      'Mark the skill `readOnly` or `idempotent`, or add --force (`force: true`).',
+    );
+  }
+
   const environment = environmentOf(agent.name);
   const earlier = init.reuse === undefined ? undefined : await findBatch(init.reuse);
   if (earlier !== undefined && (earlier.skill !== contract.name || earlier.environment !== environment)) {
@@ -119,6 +129,8 @@ export async function startBatch(
     grows: init.concurrency === undefined || undefined,
     budget: init.budget,
     timeoutMs: init.timeoutMs,
+    isNamed: init.name !== undefined && init.cron === undefined,
+    hasEffects: hasEffects(contract),
     mandates: await signMandates(caller, contract),
   };
   const task = { stage: batchStage, label: describeOrder(order), ...(await link.pack(order, files)) };
@@ -236,5 +248,11 @@ async function addOnce(
   if (identify(stored, input) === identify(order, task)) return;
 
   const what = `The batch ${id} has another skill, environment or inputs. Nothing was started.`;
-  throw new AmpError('AMP-2004', what, { id }, undefined, 'Give this one another name.');
+  throw new AmpError(
+    'AMP-2004',
+    what,
+    { id },
+    undefined,
+    'Give this one another name, or delete that batch.',
+  );
 }

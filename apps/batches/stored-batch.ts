@@ -5,7 +5,7 @@
 
 import * as z from 'zod';
 import type { Agent } from '../../client/connection/index.ts';
-import type { CallKeeper, QueueLink } from '../../client/internal.ts';
+import type { CallKeeper, QueueLink, SkillContract } from '../../client/internal.ts';
 import { readSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { readUtf8 } from '../../protocol/bytes.ts';
 import { parseJsonExactly, parseJsonObject } from '../../protocol/json.ts';
@@ -13,7 +13,7 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { Bill } from '../../protocol/models/bill.ts';
 import type { Spent } from '../../protocol/models/thinking.ts';
 import { credentialSchema } from '../../protocol/privacy/index.ts';
-import type { QueueWith, TaskPayload } from '../../protocol/queue/requests.ts';
+import { type QueueWith, restoredNote, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskNote } from '../../protocol/queue/task-record.ts';
 
 /** Workflows have format 1. */
@@ -41,6 +41,10 @@ export const batchOrderForm = z.object({
   grows: z.boolean().optional(),
   budget: z.strictObject({ calls: limit, tokens: limit, cost: limit }).optional(),
   timeoutMs: z.int().positive().optional(),
+  /** Its user has named it, so the keepers keep it until it is deleted. */
+  isNamed: z.boolean().optional(),
+  /** At its start, the skill was neither read-only nor idempotent. */
+  hasEffects: z.boolean().optional(),
   /** With these, an audience sees the batch's owner. */
   mandates: z.object({ skill: credentialSchema, state: credentialSchema.optional() }).optional(),
 });
@@ -123,9 +127,10 @@ export interface BatchCheckpoint {
 export interface BatchPause {
   /**
    * `budget`: its own. `model`: an account behind its LLM calls. `service`: a model or the mesh is unavailable.
-   * `worker`: no agent takes its calls. `failures`: many in a row.
+   * `worker`: no agent takes its calls. `failures`: many in a row. `store`: its outputs cannot be stored.
+   * `restore`: the keepers have returned to a backup.
    */
-  readonly cause: 'budget' | 'model' | 'service' | 'worker' | 'failures';
+  readonly cause: 'budget' | 'model' | 'service' | 'worker' | 'failures' | 'store' | 'restore';
   readonly reason: string;
   /** When the account's budget starts again, in Unix ms. */
   readonly resetsAt?: number | undefined;
@@ -169,6 +174,8 @@ export interface BatchWish {
   /** The latest round that repeats the inputs which may have acted. */
   readonly forcedRound: number;
   readonly isCancelled: boolean;
+  /** The keepers have returned to a backup, and no retry has been forced since. */
+  readonly isRestored: boolean;
   readonly budget: Spending;
   /** It replaces that of the order. */
   readonly concurrency?: number | undefined;
@@ -206,14 +213,18 @@ export function readWish(notes: readonly TaskNote[], order: Pick<BatchOrder, 'bu
     forcedRound = 0,
     concurrency,
   } = retryForm.safeParse(stated?.ok && stated.value).data ?? {};
+  const latestForced = isForced ? round : forcedRound;
   return {
     round,
     concurrency,
-    forcedRound: isForced ? round : forcedRound,
+    forcedRound: latestForced,
+    isRestored: notes.some(({ about, number }) => about === restoredNote && number > latestForced),
     isCancelled: (cancel?.number ?? 0) > round,
     budget: stated?.ok ? readSpending(stated.value) : (order.budget ?? {}),
   };
 }
+
+export const hasEffects = ({ readOnly, idempotent }: SkillContract) => !readOnly && !idempotent;
 
 export const hasFailed = ({ state }: Pick<InputRecord, 'state'>) => state === 'failed' || state === 'unknown';
 

@@ -6,7 +6,7 @@ import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError, type ErrorName, isErrorNamed } from '../../protocol/errors.ts';
 import { batchStage, flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
-import { showBatch } from '../batches/read-batch.ts';
+import { readPause, showBatch } from '../batches/read-batch.ts';
 import { openJobs } from '../jobs/detached/open-jobs.ts';
 import {
   type CallHistory,
@@ -16,6 +16,7 @@ import {
 } from '../workflows/call-history.ts';
 import { openFlows } from '../workflows/open-flows.ts';
 import {
+  nameLargest,
   type RunKind,
   type RunShown,
   type RunSummary,
@@ -37,6 +38,8 @@ export interface RunFinderInit {
 const readAtOnce = 16;
 /** A run that pauses during the listing would otherwise be missed. */
 const listedStates = ['waiting', 'working', 'waiting', 'done', 'dead', 'cancelled'] as const;
+
+const needsRoom = (task: TaskRecord) => readPause(task)?.cause === 'store';
 
 /** Resolves with `undefined` if the keepers refuse with one of these errors. */
 async function unless<Value>(
@@ -106,8 +109,11 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
       stage === batchStage ? 'batch' : 'workflow',
     );
 
+    const summarize = (task: TaskRecord) =>
+      needsRoom(task) ? nameLargest(summarizeBatch(task), batch) : summarizeBatch(task);
+
     const lists = await Promise.all([
-      wants('batch') ? batch.map((task) => summarizeBatch(task)) : [],
+      wants('batch') ? batch.map(summarize) : [],
       wants('workflow') ? listWorkflows(workflow) : [],
       wants('job') ? listTasks(jobsQueue).then((jobs) => jobs.map(summarizeJob)) : [],
       wants('call') ? listCalls() : [],
@@ -124,7 +130,8 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
 
     if (task.stage === batchStage) {
       const batch = await showBatch(link, task);
-      return { ...summarizeBatch(task, batch), batch };
+      const run = { ...summarizeBatch(task, batch), batch };
+      return needsRoom(task) ? nameLargest(run, await listTasks(flowsQueue)) : run;
     }
     const workflow = await flows.show(id);
     return { ...summarizeWorkflow(workflow.task, workflow), workflow };

@@ -12,6 +12,6 @@ export type { BatchComparison } from '../batches/compare-batches.ts';
 export type { BatchInput, BatchShown } from '../batches/read-batch.ts';
 export { batchShape, checkCount, type StartBatchInit } from '../batches/start-batch.ts';
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
-export { openRuns, type Runs } from './open-runs.ts';
+export { describeUnknown, openRuns, type Runs, retryShape } from './open-runs.ts';
 export type { RunKind, RunShown, RunState, RunSummary } from './summarize-run.ts';
 export { tabulateResults, toResultLine, toResultsCsv } from './write-results.ts';

@@ -1,4 +1,5 @@
 /** The client API for stored work of every kind. */
+
 import * as z from 'zod';
 import type { Agent } from '../../client/connection/index.ts';
 import {
@@ -14,10 +15,18 @@ import {
 import type { QueueInit } from '../../client/queue/index.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { countOf } from '../../protocol/formatting/count-of.ts';
 import type { Bill } from '../../protocol/models/bill.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
+import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { type BatchComparison, compareBatches } from '../batches/compare-batches.ts';
-import { type BatchInput, type ListInputsInit, listInputs, passesByItself } from '../batches/read-batch.ts';
+import {
+  type BatchInput,
+  countRecords,
+  type ListInputsInit,
+  listInputs,
+  passesByItself,
+} from '../batches/read-batch.ts';
 import type { EarlierBatch } from '../batches/reuse-results.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
 import { readWish, writeRetry } from '../batches/stored-batch.ts';
@@ -32,8 +41,10 @@ export interface RetryRunInit {
   readonly budget?: Spending | undefined;
   /** For a batch: the inputs that run at once from now on. */
   readonly concurrency?: number | undefined;
-  /** For a batch of a skill with effects: also repeats the inputs whose outcome is unknown. @default false */
+  /** Also repeats what may have acted: a batch's unknown inputs, or a workflow's steps with effects. @default false */
   readonly force?: boolean | undefined;
+  /** Gets the number of unknown inputs that the retry leaves, if there are any. @default a warning on the console */
+  readonly onUnknown?: ((count: number) => void) | undefined;
 }
 
 export interface FollowRunInit {
@@ -41,6 +52,13 @@ export interface FollowRunInit {
   /** Gets the run about once a second. */
   readonly onProgress?: ((run: RunShown) => void) | undefined;
 }
+
+/** The options of a retry that are data. */
+export const retryShape = {
+  budget: batchShape.budget,
+  concurrency: batchShape.concurrency,
+  force: z.boolean().optional(),
+};
 
 /** Each method takes a run's id, its name, or the start of its id. @throws AmpError AMP-2002 if there is no such run */
 export interface Runs {
@@ -53,7 +71,7 @@ export interface Runs {
   /** The latest first. Of the durable calls, it has those that wait and the latest 50 of each state. */
   list(kinds?: readonly RunKind[]): Promise<readonly RunSummary[]>;
   show(run: string, kinds?: readonly RunKind[]): Promise<RunShown>;
-  /** Resolves when the run has ended, or has paused for a reason that a returning worker or model would not remove. */
+  /** Resolves when the run has ended, or has paused for a reason that a returning worker, a model or free space would not remove. */
   follow(run: string, init?: FollowRunInit): Promise<RunShown>;
   /** By agent. Except for a batch, it has only the calls of shared models. It is `undefined` if there are none. */
   bill(run: string): Promise<Bill | undefined>;
@@ -68,6 +86,8 @@ export interface Runs {
   cancel(run: string): Promise<RunSummary>;
   /** Repeats what has failed, and continues after a pause. Resolves with the id under which the run continues. */
   retry(run: string, init?: RetryRunInit): Promise<string>;
+  /** Deletes a batch that has ended, with its inputs and results. It takes only an id, or the name of the caller's own batch. */
+  delete(batch: string): Promise<RunSummary>;
 }
 
 /** A queue notifies its clients only of a task's end, so the progress is polled. */
@@ -134,12 +154,42 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     return run.kind === 'batch' ? run.batch.bill : readRunBill(agent, run.id, run.startedAt);
   }
 
-  async function retryBatch(run: RunShown & { kind: 'batch' }, { force = false, ...changes }: RetryRunInit) {
-    if (run.state === 'done') return;
+  async function retryBatch(run: RunShown & { kind: 'batch' }, terms: RetryRunInit): Promise<void> {
+    const { id, state, batch } = run;
+    const { budget, concurrency, force = false, onUnknown = warnOfUnknown } = terms;
+    if (state === 'done') return;
 
-    const { notes = [] } = await agent.queue(flowsQueue, init).show(run.id);
-    const text = writeRetry(readWish(notes, run.batch), changes, force);
-    await link.call('tell', { id: run.id, about: 'retry', text });
+    requireRoom(budget ?? {}, batch.bill);
+    if (batch.pause?.cause === 'restore' && !force) {
+      const todo = 'Check that they may run again, and then add --force (`force: true`).';
+      throw new AmpError('AMP-2004', `${id} waits, because ${batch.pause.reason}.`, { id }, undefined, todo);
+    }
+
+    const { notes = [] } = await agent.queue(flowsQueue, init).show(id);
+    const text = writeRetry(readWish(notes, batch), { budget, concurrency }, force);
+    const [told] = (await link.call<TaskRecord>('tell', { id, about: 'retry', text })).items;
+    if (force || batch.counts.unknown === 0) return;
+
+    const { counts } = await countRecords(link, run, batch.count, readWish(told!.notes ?? [], batch));
+    if (counts.unknown > 0) onUnknown(counts.unknown);
+  }
+
+  /** A name or the start of an id could mean the batch of somebody else, or that of another night. */
+  async function deleteBatch(said: string): Promise<RunSummary> {
+    const run = await finder.show(said);
+    const { id, kind, endedAt } = run;
+    if (kind !== 'batch') {
+      const todo = kind === 'schedule' ? 'Cancel it instead.' : 'It goes by itself after its end.';
+      throw new AmpError('AMP-1502', `${id} is no batch, so it cannot be deleted.`, { id }, undefined, todo);
+    }
+    if (id !== said && id !== idOfBatch(said, (init.owner ?? agent).did)) {
+      const todo = `To delete ${id}, give that id.`;
+      throw new AmpError('AMP-2002', `You have no batch "${said}".`, { id: said }, undefined, todo);
+    }
+
+    const isKept = endedAt === undefined || (await link.call('remove', { ids: [id] })).items.length > 0;
+    if (isKept) throw new AmpError('AMP-2004', `${id} has not ended.`, { id }, undefined, 'Cancel it first.');
+    return run;
   }
 
   return {
@@ -176,23 +226,27 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
       return run;
     },
 
-    async retry(said, terms = {}) {
-      const { budget, concurrency } = batchShape;
-      checkOptions('retry', terms, { budget, concurrency, force: z.boolean().optional() });
+    delete: deleteBatch,
+
+    async retry(said, { onUnknown, ...terms } = {}) {
+      checkOptions('retry', terms, retryShape);
       const run = await finder.show(said, ['batch', 'call', 'workflow', 'job']);
       if (run.kind !== 'batch' && (terms.budget ?? terms.concurrency) !== undefined) {
         throw new AmpError('AMP-1502', `${run.id} is no batch, so a retry cannot change its limits.`);
       }
 
-      if (run.kind === 'batch' && run.state !== 'done') requireRoom(terms.budget ?? {}, run.batch.bill);
-
-      if (run.kind === 'workflow') return flows.retry(run.id);
-      if (run.kind === 'batch') await retryBatch(run, terms);
+      if (run.kind === 'workflow') return flows.retry(run.id, {}, { repeatsEffects: terms.force === true });
+      if (run.kind === 'batch') await retryBatch(run, { ...terms, onUnknown });
       else await queueOf(run).retry(run.id);
       return run.id;
     },
   };
 }
+
+export const describeUnknown = (count: number) =>
+  `The retry leaves ${countOf(count, 'input')} whose outcome is unknown, and which may have acted. Only --force (\`force: true\`) repeats those.`;
+
+const warnOfUnknown = (count: number) => console.warn(describeUnknown(count));
 
 function requireRoom(budget: Spending, bill: Bill | undefined): void {
   const kind = (['calls', 'tokens', 'cost'] as const).find(

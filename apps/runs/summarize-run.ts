@@ -37,6 +37,8 @@ export interface RunSummary {
   readonly spent?: Spending | undefined;
   /** For a batch that has begun. */
   readonly counts?: BatchProgress['counts'] | undefined;
+  /** For a batch that has begun: the size of its inputs and results. */
+  readonly bytes?: number | undefined;
 }
 
 export type RunShown = RunSummary &
@@ -47,6 +49,8 @@ export type RunShown = RunSummary &
     | { readonly kind: 'job'; readonly job: TaskShown }
     | { readonly kind: 'schedule'; readonly schedule: TaskSchedule }
   );
+
+const largestMax = 3;
 
 const nameOfBatch = (id: string) => id.split(':')[0];
 
@@ -83,7 +87,7 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
   const amounts = inputStates.flatMap((inputState) =>
     counts?.[inputState] ? `${counts[inputState].toLocaleString('en')} ${inputState}` : [],
   );
-  const reason = state === 'cancelled' ? state : task.reason;
+  const reason = state === 'cancelled' ? describeCancellation(task) : task.reason;
   const why = pause ? `paused, because ${describePause(pause)}` : reason;
   return {
     ...summarizeTask(task),
@@ -93,7 +97,26 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
     note: [amounts.join(', ') || describeTaskState(task), why].filter(Boolean).join('; '),
     spent: bill && { calls: bill.calls, tokens: bill.tokens, cost: bill.cost },
     counts,
+    bytes: task.storedBytes,
   } satisfies RunSummary;
+}
+
+/** Only the keepers give a reason. */
+function describeCancellation({ notes = [] }: TaskRecord): string {
+  const { text } = notes.find(({ about }) => about === 'cancel') ?? {};
+  return text ? `cancelled, because ${printableLine(text, 500)}` : 'cancelled';
+}
+
+/** Adds the largest of the viewer's batches to the note of one that waits for room. */
+export function nameLargest<Run extends RunSummary>(run: Run, tasks: readonly TaskRecord[]): Run {
+  const largest = tasks
+    .flatMap(({ id, storedBytes }) => (storedBytes === undefined ? [] : { id, storedBytes }))
+    .sort((a, b) => b.storedBytes - a.storedBytes)
+    .slice(0, largestMax)
+    .map(({ id, storedBytes }) => `${id} (${(storedBytes / 2 ** 20).toFixed(1)} MiB)`);
+  return largest.length === 0
+    ? run
+    : { ...run, note: `${run.note}. The largest runs: ${largest.join(', ')}` };
 }
 
 export const batchLimitTexts: Readonly<Record<BatchLimit, string>> = {
@@ -110,6 +133,7 @@ function describePause({ cause, reason, untilAt }: NonNullable<BatchShown['pause
   const last = printableLine(reason, 400).replace(/\.$/, '');
   if (cause === 'failures') return `its inputs keep failing (${last})${next}`;
   if (cause === 'model') return `an account refuses its LLM calls (${last})${next}`;
+  if (cause === 'store') return `the store has no room for its results (${last})`;
   if (cause === 'service') return `a service that it needs is unavailable (${last})${next}`;
   return cause === 'worker' ? `no agent takes its calls (${last})` : reason;
 }
@@ -152,7 +176,7 @@ export function summarizeSchedule({
   nextAt,
   skippedCount,
 }: TaskSchedule) {
-  const skipped = skippedCount ? `; skipped ${skippedCount} times, because a batch had not ended` : '';
+  const skipped = skippedCount ? `; skipped ${skippedCount} times, because a batch was still running` : '';
   return {
     id: name,
     kind: 'schedule',

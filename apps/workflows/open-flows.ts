@@ -68,7 +68,7 @@ export interface Flows {
   cancel(id: string): Promise<void>;
   /**
    * Restarts a failed or cancelled run, reusing finished steps that were not undone and use no changed value. Resolves
-   * with the new run's id.
+   * with the new run's id. That run has the same owner and payer, also if an operator has retried it.
    */
   retry(
     id: string,
@@ -84,16 +84,18 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
   const tell = async (id: string, about: string, text = '') =>
     void (await link.call('tell', { id, about, text }));
 
-  async function add(order: FlowOrder, id: string | undefined, isStored = false): Promise<string> {
+  /** @param retried the run that it continues, which may belong to somebody else */
+  async function add(order: FlowOrder, id: string | undefined, retried?: TaskRecord): Promise<string> {
     const { name, steps, on } = checkFlow(order.flow, {
       set: order.set,
       rules: await followRules(agent)(),
-      isStored,
+      isStored: retried !== undefined,
     });
     const running =
       on && name !== undefined && id === undefined ? await findRecurring(name, order) : undefined;
-    const added =
-      running ?? (await queue.add(order, { id, files: order.files, label: name ?? steps[0]!.name }));
+    const continues = retried?.owner === (init.owner ?? agent).did ? undefined : retried?.id;
+    const terms = { id, files: order.files, label: name ?? steps[0]!.name, continues };
+    const added = running ?? (await queue.add(order, terms));
     if ((running ?? id) === undefined) return added;
     // The queue keeps the first task of an id and ignores later ones.
     const stored = await queue.show(added);
@@ -232,14 +234,14 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       if (repeated.length > 0 && !repeatsEffects) {
         throw new AmpError(
           'AMP-2004',
-          `Nothing was started: a retry would run ${repeated.join(', ')} again, whose side effect may already have happened. Check that first, then retry with --repeat-effects.`,
+          `Nothing was started: a retry would run ${repeated.join(', ')} again, whose side effect may already have happened. Check that first, then use "run retry --force" or "flow retry --repeat-effects".`,
         );
       }
       // The new id is derived from the old one, so repeating the call starts only one run.
       return add(
         { ...order, set: { ...order.set, ...set }, from: { id, steps: standing.map(({ name }) => name) } },
         markOfFacts('retry', id, set),
-        true,
+        task,
       );
     },
   };

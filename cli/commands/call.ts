@@ -23,6 +23,7 @@ const batchOnly = [
   'out',
   'cron',
   'timezone',
+  'force',
   'column',
   'keep',
   'format',
@@ -72,6 +73,7 @@ export function addCallCommand(parent: Command): void {
       'start it at these times instead of now, such as "0 2 * * *". It needs --name',
     )
     .option('--timezone <zone>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
+    .option('--force', 'with --cron: accept that a skill with effects acts on the same inputs each time')
     .option('--column <name>', 'the column that has the whole input. Name a nested field as in output.text')
     .option(
       '--keep <columns>',

@@ -140,6 +140,7 @@ async function restore(
   print(
     `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
     'Until it reaches another node, the restored node accepts tokens that were revoked after the backup. Revoke again those that no other node knows.',
+    'If it was the only keeper, unfinished tasks and workflow steps run again. A batch with effects waits for "ampmesh run retry --force".',
     `The restored node has the same identity as the original, so never run both. Start it with this command${isServiceReady ? '' : ', and add any flags that the original had'}:`,
     isServiceReady ? command('ampmesh', 'up') : command('ampmesh', 'node', ...config, '--data', data),
   );

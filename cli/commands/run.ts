@@ -23,13 +23,13 @@ const out = [
 export function addRunCommand(program: Command): void {
   const parent = program
     .command('run')
-    .summary('show, follow, cancel and retry batches, durable calls, workflows and jobs')
+    .summary('show, follow, cancel, retry and delete batches, durable calls, workflows and jobs')
     .addHelpText('before', examples);
   const add = (usage: string, summary: string) =>
     addNodeFlags(parent.command(usage, { isDefault: usage === 'list' }).summary(summary));
 
-  add('list', 'list the runs of the last seven days, and the schedules of batches').action(async (flags) =>
-    (await load()).listRuns(flags),
+  add('list', 'list the runs of the last seven days, the named batches and the schedules').action(
+    async (flags) => (await load()).listRuns(flags),
   );
   add('show <run...>', 'show the steps, failures and bill of a run, or compare and score batches')
     .option('--input <number>', 'show this input of a batch. The first is 1')
@@ -62,8 +62,14 @@ export function addRunCommand(program: Command): void {
   add('retry <run>', 'repeat what has failed, and continue after a pause')
     .option('--budget <limits>', 'for a batch: new totals, such as cost=40. Other limits stay')
     .option('--concurrency <count>', 'for a batch: the inputs that run at once from now on')
-    .option('--force', 'for a batch of a skill with effects: also repeat the inputs whose outcome is unknown')
+    .option(
+      '--force',
+      "also repeat what may have acted: a batch's unknown inputs, or a workflow's steps with effects",
+    )
     .option('--detach', 'print the id, and do not wait')
     .option(...out)
     .action(async (run, flags) => (await load()).retryRun(run, flags));
+  add('delete <batch>', 'delete a batch that has ended, with its inputs and results').action(
+    async (run, flags) => (await load()).deleteRun(run, flags),
+  );
 }

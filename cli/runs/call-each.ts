@@ -34,6 +34,7 @@ export interface BatchFlags
   readonly each: string;
   readonly format?: DataFormat;
   readonly detach?: boolean;
+  readonly force?: boolean;
 }
 
 export async function callEach(name: string, flags: BatchFlags): Promise<void> {
@@ -47,6 +48,7 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     reuse: flags.reuse,
     cron,
     timezone,
+    force: flags.force,
   };
   checkFlags(flags);
 

@@ -17,9 +17,14 @@ const logMs = 60_000;
 /** @param deliver writes the results, before the summary */
 export async function followBatch(runs: Runs, id: string, deliver: () => Promise<void>): Promise<void> {
   let loggedAt = Date.now();
+  let wasFull = false;
 
   function onProgress(run: RunShown): void {
     const line = describeProgress(run as ShownBatch);
+    const isFull = (run as ShownBatch).batch.pause?.cause === 'store';
+    if (isFull && !wasFull) note(run.note, ...adviseOnBatch(run as ShownBatch));
+    wasFull = isFull;
+
     progress(line);
     if (process.stderr.isTTY || Date.now() - loggedAt < logMs) return;
     loggedAt = Date.now();
@@ -87,6 +92,12 @@ export function adviseOnBatch({ id, state, batch }: ShownBatch) {
   }
   if (batch.pause?.cause === 'budget') {
     return [...unknown, 'To continue with a larger budget:', command(...retry, '--budget', limits.join())];
+  }
+  if (batch.pause?.cause === 'restore') {
+    return ['To run them although they may act twice:', command(...retry, '--force')];
+  }
+  if (batch.pause?.cause === 'store') {
+    return ['It continues when there is room. To delete a batch:', command('ampmesh', 'run', 'delete', 'ID')];
   }
   if (state === 'paused') {
     return [

@@ -1,6 +1,6 @@
 /** The subcommands of `ampmesh run`. For a workflow or a job, they do what `ampmesh flow` and `ampmesh jobs` do. */
 import { openJobs } from '../../apps/jobs/detached/index.ts';
-import type { RunKind, RunShown, Runs } from '../../apps/runs/index.ts';
+import { describeUnknown, type RunKind, type RunShown, type Runs } from '../../apps/runs/index.ts';
 import { openFlows, outputText } from '../../apps/workflows/index.ts';
 import { encodeValue } from '../../client/calls/index.ts';
 import { fromText } from '../../client/define/index.ts';
@@ -211,10 +211,18 @@ export function retryRun(said: string, flags: RunFlags): Promise<void> {
       budget,
       concurrency,
       force: flags.force,
+      onUnknown: (count) => note(describeUnknown(count)),
     });
     if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
 
     if (id !== run.id) note(`It continues as run ${id}.`);
     await follow({ id, kind: run.kind }, opened);
+  });
+}
+
+export function deleteRun(said: string, flags: RunFlags): Promise<void> {
+  return withRuns(flags, async (runs) => {
+    const { id } = await runs.delete(said);
+    print(flags.json === true ? json({ id }) : `The batch ${id} is deleted.`);
   });
 }

@@ -19,6 +19,8 @@ import type { KeptState } from './durable-state.ts';
 export interface AddTaskInit {
   /** An idempotency key: adding the same id again creates no second task. @default a new one */
   readonly id?: string | undefined;
+  /** @internal For an operator: the task whose owner and payer this one gets. */
+  readonly continues?: string | undefined;
   /** A display name. */
   readonly label?: string | undefined;
   /** The priority, from -1,000 to 1,000. Higher values start first. @default 0 */

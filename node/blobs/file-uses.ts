@@ -34,7 +34,11 @@ const absentMs = 7 * 86_400_000;
 export function openFileUses({ store, peer, blobs, values }: FileUsesComponents) {
   const read = (sha256: string): FileUse => JSON.parse(String(store.get(fileUsesBucket, sha256) ?? '{}'));
 
+  const runFileListeners = new Set<(sha256: string) => void>();
+
   function note(sha256: string, change: FileUse): void {
+    if (change.isOfRun) for (const listener of runFileListeners) listener(sha256);
+
     const before = read(sha256);
     const readers =
       change.readers && [...new Set([...(before.readers ?? []), ...change.readers])].slice(-readersMax);
@@ -96,7 +100,7 @@ export function openFileUses({ store, peer, blobs, values }: FileUsesComponents)
 
   return {
     note,
-    isGuarded: (sha256: string) => read(sha256).isGuarded === true,
+    read,
     maySend: (sha256: string, node: NodeId) =>
       !read(sha256).isGuarded || isTrusted(node) || isReader(sha256, node),
     /** Whether this node has given a personal machine a file, which the other holders may refuse it. */
@@ -112,6 +116,14 @@ export function openFileUses({ store, peer, blobs, values }: FileUsesComponents)
     mayExpire(sha256: string): boolean {
       const { isTemporary, isNamed } = read(sha256);
       return isTemporary === true && !isNamed;
+    },
+
+    /** Calls the listener for each file that is a part of a run, now and from now on. */
+    watchRunFiles(listener: (sha256: string) => void): void {
+      runFileListeners.add(listener);
+      for (const { key, value } of store.scan(fileUsesBucket, '', '', Number.MAX_SAFE_INTEGER)) {
+        if (JSON.parse(String(value)).isOfRun) listener(key);
+      }
     },
 
     /** Deletes this node's copy. Returns whether it had one. @throws AmpError AMP-1502 while stored work needs it */

@@ -9,8 +9,10 @@ const task = (queue: string, verb = 'add') => ({
   queue,
   with: { tasks: [{ files: attachments }] },
 });
+const ofRun = (part: object) => ({ ...task('@flows'), with: { tasks: [part] } });
+const partOfRun = { isTemporary: true, isOfRun: true };
 const question = { type: 'broadcast', job: true, attachments };
-const temporary = (more: object = {}) => ({ isTemporary: true, ...more });
+const temporary = (more: object = {}) => ({ isTemporary: true, isSent: true, ...more });
 
 test.for([
   ['a question guards it', question, temporary({ isGuarded: true })],
@@ -38,7 +40,9 @@ test.for([
   ],
   ['a mention is no attachment', { type: 'answer', content: attachments }, temporary()],
   ['a stored job guards it', task('@jobs'), temporary({ isGuarded: true })],
-  ['a workflow run guards it', task('@flows'), temporary({ isGuarded: true })],
+  ['a workflow run guards it', task('@flows'), { isTemporary: true, isGuarded: true }],
+  ["a batch's inputs go with its rows", ofRun({ stage: 'batch', files: attachments }), partOfRun],
+  ['so does a long value of a run', ofRun({ long: attachments[0] }), partOfRun],
   ["a stored job's answer does not", task('@jobs', 'finish'), temporary()],
   ['a deployment guards it', task('@deployments'), temporary({ isGuarded: true })],
   ['an ordinary task gives it to all workers', task('thumbnails'), temporary({ isGuarded: false })],

@@ -1,5 +1,7 @@
 /** Decides what an agent's message means for the files that it names. `file-uses.ts` stores the result. */
+import { fieldsOf } from '../../protocol/fields-of.ts';
 import {
+  batchStage,
   deploymentsQueue,
   flowsQueue,
   isMeshQueue,
@@ -10,6 +12,10 @@ import {
 export interface FileUse {
   /** A job or a message has used the file, so it may be deleted by age. */
   readonly isTemporary?: boolean;
+  /** It is a part of a batch or a workflow run, so this node needs it only while one of its rows names it. */
+  readonly isOfRun?: boolean;
+  /** Something else has used it, so it does not go with a run. */
+  readonly isSent?: boolean;
   /** The knowledge graph names the file, so it is never deleted by age. */
   readonly isNamed?: boolean;
   /** Everybody can learn its hash, so a personal machine gets it only through `readers`. */
@@ -47,7 +53,13 @@ export function readFileUses(message: FileMessage, text: string): readonly (read
   if (references.length === 0) return [];
 
   const { files, use } = message.type === 'queue' ? readQueueUse(message) : readMessageUse(message);
-  return references.map((file) => [file, { isTemporary: true, ...(files.includes(file) && use) }]);
+  const isForRun = message.type === 'queue' && message.queue === flowsQueue;
+  const other = isForRun ? { isOfRun: true } : { isSent: true };
+  const attached = isForRun ? use : { ...other, ...use };
+  return references.map((file) => [
+    file,
+    { isTemporary: true, ...(files.includes(file) ? attached : other) },
+  ]);
 }
 
 function readMessageUse({ type, to, space, job, attachments }: FileMessage) {
@@ -68,6 +80,10 @@ function readQueueUse(request: FileMessage) {
     .flat()
     .flatMap((task) => listReferences(JSON.stringify((task as { files?: unknown } | null)?.files)));
   const queue = String(request.queue);
+
+  // Only its owner and operators learn the hashes of a batch's inputs.
+  const isBatch = queue === flowsQueue && [tasks].flat().every((task) => fieldsOf(task).stage === batchStage);
+  if (isBatch) return { files, use: { isOfRun: true } };
 
   const isStoredQuestion = request.do === 'add' && [jobsQueue, flowsQueue].includes(queue);
   if (isStoredQuestion || queue === deploymentsQueue) return { files, use: { isGuarded: true } };

@@ -1,20 +1,16 @@
-/** Frees the files of replaced states, and removes erased keys from this node's log and database. */
+/** Frees the files of replaced states and of deleted runs, and removes erased keys from this node's log and database. */
 
 import { isEarlierStateFile } from '../../migrations/node/state-files.ts';
 import { singleUseMark } from '../../protocol/calls/index.ts';
-import type { Clock } from '../../protocol/ports.ts';
 import { erasureKey, keeperBuckets, scrubbedKey } from '../../protocol/raft/index.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
 import { type BlobStore, sha256Pattern } from '../blobs/blob-store.ts';
 import { forgetDeletedBlobs } from '../quotas/index.ts';
-import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { fileGraceMs } from '../runtime/replication/index.ts';
+import { openRunFiles, type RunFilesParts } from './run-files.ts';
 
-export interface StateCleanupParts {
-  readonly clock: Clock;
+export interface StateCleanupParts extends RunFilesParts {
   readonly store: SqliteStore;
-  readonly peer: MeshPeer;
-  readonly blobs: BlobStore;
   /** @throws AmpError AMP-2304 */
   readonly requireDiskSpace: (bytes: number) => void;
 }
@@ -27,7 +23,9 @@ const scrubShare = 0.05;
 const loggedMs = 3_600_000;
 const otherFilesMax = 100_000;
 
-export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace }: StateCleanupParts) {
+export function startStateCleanup(parts: StateCleanupParts) {
+  const { clock, store, peer, blobs, requireDiskSpace } = parts;
+  const runFiles = openRunFiles(parts);
   const { keeping } = peer;
   const { files } = keeping.keyed;
   /** The files of the last sweep that are known to belong to no state queue. */
@@ -39,14 +37,17 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
   /** The entries up to `index` are deleted at `atMs`. */
   let expiry = { index: 0, atMs: 0 };
 
-  files.onReleased = (sha256) => {
+  files.onReleased = (sha256) => reportErrors(() => release(sha256));
+  files.onRunReleased = (sha256) => reportErrors(() => runFiles.release(sha256));
+  lookLater(lookMs);
+
+  function reportErrors(chore: () => void): void {
     try {
-      release(sha256);
+      chore();
     } catch (error) {
       report(error);
     }
-  };
-  lookLater(lookMs);
+  }
 
   function report(error: unknown): void {
     peer.events.note({ kind: 'upkeep', chore: 'states', problem: String(error) });
@@ -75,10 +76,10 @@ export function startStateCleanup({ clock, store, peer, blobs, requireDiskSpace 
     return blobs.removeOlder(clock.nowMs() - fileGraceMs, (sha256) => isNeeded(sha256, knownFiles));
   }
 
-  /** Deletes the files of state queues that no row names. Returns their number. */
+  /** Deletes the files of state queues and runs that no row names. Returns their number. */
   function sweep(): number {
     sweepAtMs = clock.nowMs() + fileGraceMs;
-    const count = keeping.maySweepStates ? removeUnneeded() : 0;
+    const count = runFiles.sweep() + (keeping.maySweepStates ? removeUnneeded() : 0);
 
     if (blobs.removedCount > sweptAtCount) forgetDeletedBlobs({ blobs, store });
     sweptAtCount = blobs.removedCount;

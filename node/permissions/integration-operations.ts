@@ -35,6 +35,7 @@ export const integrationRoutes = {
   'GET /scores': { ...ask, integration: 'skills' },
   'GET /runs': { ...ask, integration: 'skills' },
   'GET /runs/:run': { ...ask, integration: 'skills' },
+  'DELETE /runs/:run': { ...ask, integration: 'skills' },
   'GET /runs/:run/results': { ...ask, integration: 'skills' },
   'POST /runs/:run/cancel': { ...ask, integration: 'skills' },
   'POST /runs/:run/retry': { ...ask, integration: 'skills' },

@@ -1,7 +1,7 @@
 /** The records of a batch in `@flows`: one for each input. Its runner writes them, its owner reads them, and they go with the batch. */
 import { accept, type Checked, refuse } from '../errors.ts';
 import { AnswerPage, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
-import { idOfRecords } from './queue-rows.ts';
+import { idOfRecords, measurePayload } from './queue-rows.ts';
 import type { Part, QueueStateMachine } from './queue-state.ts';
 import { batchStage, type QueueWith, type TaskPayload } from './requests.ts';
 import type { ReportAnswer } from './task-record.ts';
@@ -36,6 +36,13 @@ function saveRecord(book: QueueStateMachine, record: Part<'record'>, worker: str
   const part = `step-${record.step}` as const;
   const earlier = rows.readPayload(id, part);
   if (Number(headOf(earlier).serial) >= Number(headOf(record).serial)) return { id: task.id };
+
+  const replacedBytes = earlier.value === undefined ? 0 : measurePayload(earlier);
+  task.storedBytes ??= (rows.readPayload(task.id, 'input').files ?? []).reduce(
+    (sum, { bytes }) => sum + bytes,
+    0,
+  );
+  task.storedBytes += measurePayload(record) - replacedBytes;
 
   if (earlier.long !== undefined) rows.removePayload(id, part);
   rows.savePayload(id, part, record);

@@ -6,7 +6,15 @@ import { releaseSteps } from './keyed/prepare-retry.ts';
 import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { EndedState } from './queue-rows.ts';
 import { addNote, type QueueStateMachine } from './queue-state.ts';
-import { batchStage, flowsQueue, isMeshQueue, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
+import {
+  batchStage,
+  flowsQueue,
+  isBatch,
+  isMeshQueue,
+  jobsQueue,
+  type QueueWith,
+  queueLimits,
+} from './requests.ts';
 import { isStateOwner } from './state-queues.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 
@@ -44,7 +52,7 @@ export function answerAboutTask(
     result: task.state === 'done' ? book.rows.readPayload(id, `result-${task.fencing}`) : undefined,
     saved: saved && book.rows.readPayload(id, `checkpoint-${saved.number}`),
     keptUntil:
-      task.endedAt === undefined
+      task.endedAt === undefined || book.rows.isKeptBatch(task)
         ? undefined
         : task.endedAt + (book.rows.isArchivable(task) ? queueLimits.historyMs : book.settings.keepMs),
   };
@@ -184,7 +192,9 @@ export function removeTasks(
   const kept = ids.filter((id) => {
     const task = book.find(id);
     if (task === undefined) return false;
-    if (task.state !== 'done' || (!isOwnTask(call, { owner: task.owner }) && !mayForAll(call))) {
+    const isOver =
+      book.name === flowsQueue ? isBatch(task) && task.endedAt !== undefined : task.state === 'done';
+    if (!isOver || (!isOwnTask(call, { owner: task.owner }) && !mayForAll(call))) {
       return maySee(call, task);
     }
     book.rows.forget(task);

@@ -3,7 +3,7 @@
 import { accept, type Checked, refuse } from '../errors.ts';
 import { noteRepetition } from './keyed/other-callers.ts';
 import { StepRows } from './keyed/step-rows.ts';
-import { isOwnTask, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import type { OpenQueue } from './queue-stats.ts';
 import { isStateQueue, type QueueWith, queueLimits, type TaskConstraints } from './requests.ts';
@@ -52,7 +52,18 @@ export function addTasks(
     );
   }
 
-  const items = named.map((task, at) => {
+  const mayContinue = (id: string) => mayForAll(call, 'retry') && book.find(id) !== undefined;
+  if (tasks.some(({ continues }) => continues !== undefined && !mayContinue(continues))) {
+    return refuse('AMP-1212', 'Only an operator can continue a task, and it must exist.', 'with.continues');
+  }
+
+  const items = named.map(({ continues, ...task }, at) => {
+    if (continues !== undefined) {
+      const { owner, outsider, payer } = book.find(continues)!;
+      const own = { ...task, outsider, payer: payer && { name: payer.name } };
+      return { id: task.id, isNew: book.add(own, owner, atMs) };
+    }
+
     const outsider = findOutsider(book, call, task.outsider);
     const isNew = book.add({ ...task, outsider, payer: call.findPayer(at) }, call.owner, atMs);
     const known = isNew || task.fingerprint === undefined ? undefined : book.find(task.id)!;
@@ -108,7 +119,8 @@ export function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
   const count = book.openCount + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
   // Every new state is closed, so that is nobody's choice.
   const hasSettings = Object.entries(settings).some(([name, value]) => name !== 'isOpen' || value);
-  const isIdle = count === 0 && !hasSettings && waiting.idleWorkers.length === 0;
+  const isIdle =
+    count === 0 && !hasSettings && !book.rows.hasForgottenRecords && waiting.idleWorkers.length === 0;
   return isIdle && !book.rows.head.retainedCount && !(isStateQueue(book.name) && book.rows.hasStates());
 }
 

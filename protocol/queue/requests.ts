@@ -72,6 +72,10 @@ export const jobsQueue = '@jobs';
 export const flowsQueue = '@flows';
 /** The stage of the batches in `@flows`. Only a runner that asks for it gets one. */
 export const batchStage = 'batch';
+export const isBatch = (task: { readonly queue: string; readonly stage?: string | undefined }) =>
+  task.queue === flowsQueue && task.stage === batchStage;
+/** The subject of the note that each open batch gets when the keepers have returned to a backup. */
+export const restoredNote = 'restored';
 /** The queue that stores the mesh-wide workflow rules. Operators add to it, and no worker consumes it. */
 export const rulesQueue = '@rules';
 /** The queue that stores the signed plan of each deployer. No worker consumes it. */
@@ -167,6 +171,8 @@ export const queueRequests = {
     delayMs,
     /** The chain of events that has caused the task. */
     chain: z.string().regex(chainForm).optional(),
+    /** For an operator: the task that this one continues. It gets that task's owner and payer. */
+    continues: word.optional(),
     ...callTerms,
     ...terms,
     ...constraints,
@@ -207,7 +213,7 @@ export const queueRequests = {
   cancel: z.strictObject({ id: word }),
   /** Cancels one page of open tasks, or deletes one page of ended ones. Only the caller's own, unless it is an operator. */
   clear: z.strictObject({ state: z.enum(taskStates), after: f.line.optional() }),
-  /** Deletes those of these tasks that are done and that the caller may clear. The answer lists the ids that remain. */
+  /** Deletes those that are done, or are batches that have ended, if the caller may clear them. The answer lists the ids that remain. */
   remove: z.strictObject({ ids: z.array(word).min(1).max(queueLimits.batchMax) }),
   /** Removes the schedules and settings of a queue that has no tasks. */
   delete: z.strictObject({}),

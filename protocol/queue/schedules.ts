@@ -3,6 +3,7 @@
 import { Cron } from 'croner';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { LeaderRows } from '../raft/index.ts';
+import { endIfPaused } from './batch-rules.ts';
 import type { QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
@@ -74,7 +75,8 @@ export class Schedules {
       const payer = schedule.payer === undefined ? undefined : { name: schedule.payer };
       const last = overlap === undefined ? undefined : this.#book.find(lastTask);
       const previous = last?.endedAt === undefined ? last : undefined;
-      const isSkipped = overlap === 'skip' && previous !== undefined;
+      const isSkipped =
+        overlap === 'skip' && previous !== undefined && !endIfPaused(this.#book, previous, atMs);
       if (overlap === 'replace' && previous?.state === 'waiting') {
         this.#book.stop(this.#book.load(previous), 'cancelled', atMs);
       }

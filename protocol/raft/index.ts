@@ -21,6 +21,7 @@ export {
   keeperBuckets,
   keyBeyond,
   restoreMarker,
+  rolledBackKey,
   type StoreReader,
   scrubbedKey,
 } from './keeper-disk.ts';

@@ -20,6 +20,8 @@ export const fileRowPrefix = 'f/';
 /** Rows that hold a group's id once it has stopped serving: `moving` for any reason, `migrating` for a migration. */
 export const controlKeys = { moving: 'moving', migrating: 'migrating' } as const;
 
+/** A row that tells the next leader that the rows may lack committed changes: they are from a backup or a forced recovery. */
+export const rolledBackKey = 'rolled-back';
 /** A row that changes whenever deleted rows must also disappear from logs and files. */
 export const erasureKey = 'erased';
 /** In the bucket `state`: the value of that row for which this node has last rewritten its files. */

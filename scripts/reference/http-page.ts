@@ -75,6 +75,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /scores': 'Compare the [accuracy](runs.md#scores) of batches.',
   'GET /runs': "List the token's batches, durable calls, workflow runs and jobs.",
   'GET /runs/:run': 'Show a run, or wait for its end.',
+  'DELETE /runs/:run': 'Delete a batch that has ended, with its inputs and results.',
   'GET /runs/:run/results': "Read a batch's inputs with their results, as JSON Lines or CSV.",
   'POST /runs/:run/cancel': 'Cancel a run.',
   'POST /runs/:run/retry': 'Repeat what has failed in a run, or continue it after a pause.',

@@ -8,6 +8,7 @@ import {
   inputStates,
   type RunShown,
   type Runs,
+  retryShape,
   toResultLine,
   toResultsCsv,
 } from '../../apps/runs/index.ts';
@@ -90,11 +91,18 @@ export async function serveRuns(runs: Runs, query: RunQuery, exchange: Exchange)
     case '/runs/:run/cancel':
       await runs.cancel(run);
       return response.status(202).end();
-    case '/runs/:run/retry':
-      return response
-        .status(202)
-        .json({ id: await runs.retry(run, (await readInput(request, response, true)) as never) });
+    case '/runs/:run/retry': {
+      const body = await readInput(request, response, true);
+      checkOptions('The body', body, retryShape);
+      let unknownCount = 0;
+      const id = await runs.retry(run, { ...(body as object), onUnknown: (count) => (unknownCount = count) });
+      return response.status(202).json({ id, unknownCount });
+    }
     default: {
+      if (request.method === 'DELETE') {
+        await runs.delete(run);
+        return response.status(204).end();
+      }
       const shown = await showAfterWait(runs, run, query.waitMs, exchange.signal);
       return response.json({ ...shown, bill: await runs.bill(shown.id) });
     }

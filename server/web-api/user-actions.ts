@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { askOrRecall, startJob } from '../../apps/jobs/ask/index.ts';
 import { castVote } from '../../apps/launch/adapters/ballots.ts';
-import { batchShape } from '../../apps/runs/index.ts';
+import { retryShape } from '../../apps/runs/index.ts';
 import { openFlows } from '../../apps/workflows/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
@@ -48,8 +48,8 @@ export const actSchema = z.discriminatedUnion('act', [
   askAct,
   answerAct,
   z.object({ act: z.enum(['approve', 'deny']), run: f.line, question: f.line, text: text.optional() }),
-  z.object({ act: z.literal('retry'), run: f.line, budget: batchShape.budget }),
-  z.object({ act: z.literal('cancel'), run: f.line }),
+  z.object({ act: z.literal('retry'), run: f.line, ...retryShape }),
+  z.object({ act: z.enum(['cancel', 'delete-run']), run: f.line }),
   z.object({ act: z.literal('pass'), item: f.messageId }),
   z.object({ act: z.enum(['stop', 'join', 'delete']), job: f.messageId }),
   z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
@@ -146,12 +146,19 @@ export async function perform(
     case 'approve':
     case 'deny':
       return openFlows(agent, runsInit).answer(wanted.run, wanted.question, wanted.act, wanted.text);
-    case 'retry':
-      return {
-        id: await (await runsOf(observability, viewer)).retry(wanted.run, {
-          budget: wanted.budget as Spending | undefined,
-        }),
+    case 'retry': {
+      const { run, budget, concurrency, force } = wanted;
+      // The run's page counts the inputs that stay unknown.
+      const terms = {
+        budget: budget as Spending | undefined,
+        concurrency,
+        force,
+        onUnknown: () => undefined,
       };
+      return { id: await (await runsOf(observability, viewer)).retry(run, terms) };
+    }
+    case 'delete-run':
+      return (await runsOf(observability, viewer)).delete(wanted.run);
     case 'cancel':
       return (await runsOf(observability, viewer)).cancel(wanted.run);
     case 'skill':

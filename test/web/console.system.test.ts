@@ -391,6 +391,34 @@ describe.runIf(hasChromium)('the console', () => {
     await page.getByText('Cancelled', { exact: true }).waitFor();
   });
 
+  test('a retry says that it leaves unknown inputs, and a batch is deleted', async () => {
+    let callCount = 0;
+    const mailing = defineSkill({ name: 'mail', description: 'Sends a mail' }).handle(async (_text, self) => {
+      if (++callCount === 1) await self.sleep(60_000);
+      return 'sent';
+    });
+    const [mailer] = await startAgents([defineAgent({ name: 'mailer', skills: [mailing] })], {
+      connect: async () => ({ nodes: [scene.nodeOf(scene.office)], key: await createAgentKey() }),
+    });
+    writeFileSync(join(scene.office.home, 'mails.txt'), 'ada\n');
+    await scene.office.try('call', 'mail', '--each', 'mails.txt', '--name', 'mails', '--timeout', '2s');
+    await go('Runs');
+    await link('mails').click();
+
+    await press('Retry the failures');
+    await page.getByText(/It leaves 1\sinput/).waitFor();
+    await page.getByLabel('Also run the inputs that may have acted already').check();
+    await page.getByRole('dialog').getByRole('button', { name: 'Retry the failures' }).click();
+    await page.getByRole('status').getByText('1 done').waitFor();
+    expect(callCount).toBe(2);
+    await mailer!.stop();
+
+    await press('Delete');
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+    await page.waitForURL(/#\/runs$/);
+    expect(await scene.office.run('run', 'list')).not.toContain('mails');
+  });
+
   test('a person without operate sees nobody else’s inputs, errors or costs, and her own budget', async () => {
     const dana = {
       ...scene.nodeOf(scene.office),

@@ -284,7 +284,7 @@ export function createSkillRunner(
     const awaitPlace = () => overflow.awaitPlace(request, moveScope);
     const place =
       request.takePlace?.() ??
-      (await (limiter.isFull ? waiting.hold(request.value, awaitPlace) : awaitPlace()));
+      (await (limiter.isFull ? waiting.hold(did, request.value, awaitPlace) : awaitPlace()));
     try {
       if (request.fetchValue) input = await readInput(await fetchInput(request));
     } catch (error) {

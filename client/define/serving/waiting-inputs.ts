@@ -2,21 +2,31 @@
 import { callLimits } from '../../../protocol/calls/index.ts';
 import { CallRefusal } from '../../calls/index.ts';
 
+/** Of the limit. A caller whose inputs wait already leaves the rest to others. */
+const repeatedShare = 7 / 8;
+
 export class WaitingInputs {
   #bytes = 0;
+  readonly #countByCaller = new Map<string, number>();
 
   /** Counts `input` while `wait` runs. @throws CallRefusal if the other inputs leave no room for it */
-  async hold<Value>(input: unknown, wait: () => Promise<Value>): Promise<Value> {
+  async hold<Value>(caller: string, input: unknown, wait: () => Promise<Value>): Promise<Value> {
     const bytes = measureValue(input);
-    if (this.#bytes > 0 && this.#bytes + bytes > callLimits.waitingBytesMax) {
+    const count = this.#countByCaller.get(caller) ?? 0;
+    const bytesMax = callLimits.waitingBytesMax * (count > 0 ? repeatedShare : 1);
+    if (this.#bytes > 0 && this.#bytes + bytes > bytesMax) {
       throw new CallRefusal('overloaded', `${Math.round(this.#bytes / 2 ** 20)} MiB of inputs are waiting`);
     }
 
     this.#bytes += bytes;
+    this.#countByCaller.set(caller, count + 1);
     try {
       return await wait();
     } finally {
       this.#bytes -= bytes;
+      const leftCount = this.#countByCaller.get(caller)! - 1;
+      if (leftCount > 0) this.#countByCaller.set(caller, leftCount);
+      else this.#countByCaller.delete(caller);
     }
   }
 }

@@ -115,15 +115,21 @@ export class ReplicationModule {
     return this.holdsFile(sha256) || this.made.machine.disk.unfolded.some((entry) => entry.includes(sha256));
   }
 
-  /** Whether this node has had to do with states, and is not a keeper whose rows may be outdated. */
-  get maySweepStates(): boolean {
-    const { self, transport, store } = this.#core;
+  /** Whether this node knows a leader, and is not a keeper whose rows may be outdated. */
+  get maySweepFiles(): boolean {
+    const { self, transport } = this.#core;
     const { group, isStale, disk } = this.made?.machine ?? {};
     if (group?.leader === undefined || isStale) return false;
 
     const isFollowing = disk!.hasCopy && [self, ...transport.peers()].includes(group.leader);
-    if (group.keepers.includes(self) && !isFollowing) return false;
+    return isFollowing || !group.keepers.includes(self);
+  }
 
+  /** Whether it has also had to do with states. */
+  get maySweepStates(): boolean {
+    if (!this.maySweepFiles) return false;
+
+    const { store } = this.#core;
     const hasErased = this.#hasRow(erasureKey) || store.get(keeperBuckets.state, scrubbedKey) !== undefined;
     return this.keyed.files.isInUse || hasErased || this.#hasRow(`${rowPrefixes.queue}${stateQueuePrefix}`);
   }

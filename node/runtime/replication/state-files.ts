@@ -1,7 +1,7 @@
-/** Tracks when the files of state queues are needed, so that the shell can delete the others. */
+/** Tracks when the files of state queues and of `@flows` are needed, so that the shell can delete the others. */
 import type { Clock, Write } from '../../../protocol/ports.ts';
 import { rowPrefixes } from '../../../protocol/queue/index.ts';
-import { stateQueuePrefix } from '../../../protocol/queue/requests.ts';
+import { flowsQueue, stateQueuePrefix } from '../../../protocol/queue/requests.ts';
 import { fileRowPrefix, keeperBuckets } from '../../../protocol/raft/index.ts';
 
 /** A request that names a file is answered, or sent again, within 15 s. */
@@ -13,8 +13,10 @@ export class StateFiles {
   readonly #namedAtMs = new Map<string, number>();
   /** Whether a local agent has used a state queue since the node started. */
   isInUse = false;
-  /** Set by the shell. Called after a row that named the file has been deleted. */
+  /** Set by the shell. Called after a row of a state queue that named the file has been deleted. */
   onReleased: ((sha256: string) => void) | undefined;
+  /** The same for a row of a batch or a workflow run. */
+  onRunReleased: ((sha256: string) => void) | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -38,12 +40,12 @@ export class StateFiles {
   }
 }
 
-/** Returns the file that a state queue gives up with this write, if any. */
-export function findReleasedFile({ bucket, key, value }: Write): string | undefined {
+/** Returns the file that a state queue or a run gives up with this write, if any. */
+export function findReleasedFile({ bucket, key, value }: Write) {
   if (value !== null || bucket !== keeperBuckets.rows || !key.startsWith(fileRowPrefix)) return undefined;
 
   const file = key.split('/')[1]!;
-  return key.startsWith(`${fileRowPrefix}${file}/${rowPrefixes.payload}${stateQueuePrefix}`)
-    ? file
-    : undefined;
+  const isOf = (queue: string) => key.startsWith(`${fileRowPrefix}${file}/${rowPrefixes.payload}${queue}`);
+  if (isOf(stateQueuePrefix)) return { file, listener: 'onReleased' } as const;
+  return isOf(`${flowsQueue}/`) ? ({ file, listener: 'onRunReleased' } as const) : undefined;
 }

@@ -10,6 +10,7 @@ from ..calls.values import to_plain_json
 from ..connection.node import Node
 from ..define.typed import Skill, dump, misuse
 from ..protocol.environment import read_environment
+from ..protocol.wire import log
 from .asking import Budget
 
 Run = dict[str, Any]
@@ -20,6 +21,8 @@ WAIT_MS = 50_000
 PAGE_SIZE = 2_000
 # Storing 100,000 large inputs takes a while.
 TIMEOUT_SECONDS = 600
+# These pauses end as soon as a worker, a model or free space is back.
+PASSING_CAUSES = ("worker", "service", "store")
 
 
 class Runs:
@@ -41,8 +44,14 @@ class Runs:
         repeat: int | None = None,
         reuse: str | None = None,
         timeout: float | None = None,
+        cron: str | None = None,
+        timezone: str | None = None,
+        force: bool = False,
     ) -> str:
-        """Store a batch that calls the skill for each input, and return its id. A bad input starts nothing."""
+        """Store a batch that calls the skill for each input, and return its id. A bad input starts nothing.
+
+        With `cron`, it stores a schedule. That keeps its inputs, so a skill with effects needs `force`.
+        """
         if isinstance(inputs, str | bytes | dict):
             raise misuse("`start_batch` takes a skill, and then a list.", "batches")
 
@@ -57,6 +66,9 @@ class Runs:
             "repeat": repeat,
             "reuse": reuse,
             "timeoutMs": None if timeout is None else round(timeout * 1_000),
+            "cron": cron,
+            "timezone": timezone,
+            "force": force or None,
         }
         path = f"/skills/{quote(skill if isinstance(skill, str) else skill.name, safe='')}/batches"
         return str(json.loads(await self._send("POST", path, body))["id"])
@@ -69,11 +81,11 @@ class Runs:
         return dict(json.loads(await self._send("GET", _path_of(run))))
 
     async def follow(self, run: str) -> Run:
-        """Wait until the run has ended, or has paused for a reason that more workers would not remove."""
+        """Wait until the run has ended, or has paused for a reason that does not pass by itself."""
         while True:
             shown = dict(json.loads(await self._send("GET", _path_of(run), query={"waitMs": WAIT_MS})))
-            waits_for_worker = shown.get("batch", {}).get("pause", {}).get("cause") == "worker"
-            if "endedAt" in shown or (shown["state"] == "paused" and not waits_for_worker):
+            will_pass = shown.get("batch", {}).get("pause", {}).get("cause") in PASSING_CAUSES
+            if "endedAt" in shown or (shown["state"] == "paused" and not will_pass):
                 return shown
             run = shown["id"]
 
@@ -127,7 +139,14 @@ class Runs:
         A batch keeps the limits that are not named. With effects, only `force` repeats an unknown input.
         """
         changes = {"budget": budget, "concurrency": concurrency, "force": force or None}
-        return str(json.loads(await self._send("POST", f"{_path_of(run)}/retry", changes))["id"])
+        reply = json.loads(await self._send("POST", f"{_path_of(run)}/retry", changes))
+        if count := reply.get("unknownCount"):
+            log.warning("The retry leaves inputs whose outcome is unknown: %d. Only `force=True` repeats those.", count)
+        return str(reply["id"])
+
+    async def delete(self, batch: str) -> None:
+        """Delete a batch that has ended, with its inputs and results. It takes an id, or the name of an own batch."""
+        await self._send("DELETE", _path_of(batch))
 
     async def _send(
         self, method: str, path: str, body: Mapping[str, Any] | None = None, query: Mapping[str, object] | None = None

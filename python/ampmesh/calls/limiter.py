@@ -13,6 +13,7 @@ from typing import Protocol
 from ..protocol.auction.assign_parts import UNKNOWN_TASK_MS
 from ..protocol.wire import Message, now_ms
 from .place_claim import Claim
+from .turn_queue import TurnQueue
 
 # The weight of the latest duration in the moving averages.
 LATEST_WEIGHT = 0.2
@@ -85,7 +86,7 @@ class _Durations:
 
 
 class Limiter:
-    """A concurrency limit, a bounded queue, and the refusal of work that would end too late."""
+    """A concurrency limit, a bounded queue in which callers take turns, and the refusal of work that would be late."""
 
     def __init__(self, concurrency: int, is_shared: bool = False, is_chosen: bool = True) -> None:
         self.concurrency = concurrency
@@ -100,6 +101,7 @@ class Limiter:
         self.watchers: list[PlaceWatcher] = []
         """They learn when work takes a place, and when a place is free that nothing waits for."""
         self._queue: dict[asyncio.Future[None], Claim] = {}
+        self._turns: TurnQueue[asyncio.Future[None]] = TurnQueue()
         # Handlers that have finished waiting. They go before the queue.
         self._resuming: dict[asyncio.Future[None], Claim] = {}
         self._on_left: dict[asyncio.Future[None], Callable[[], None]] = {}
@@ -144,6 +146,8 @@ class Limiter:
 
         turn = asyncio.get_running_loop().create_future()
         (self._resuming if is_resuming else self._queue)[turn] = claim
+        if not is_resuming:
+            self._turns.add(claim.caller, turn)
         self._count(claim, 1)
         if claim.on_queued is not None:
             self._on_left[turn] = claim.on_queued(partial(self._refuse, turn))
@@ -162,6 +166,7 @@ class Limiter:
 
     def _dequeue(self, turn: asyncio.Future[None]) -> None:
         if claim := self._queue.pop(turn, None) or self._resuming.pop(turn, None):
+            self._turns.delete(claim.caller, turn)
             self._count(claim, -1)
         if on_left := self._on_left.pop(turn, None):
             on_left()
@@ -174,14 +179,14 @@ class Limiter:
     def admit(self) -> None:
         """Gives free places to the work that waits."""
         while not self.is_full:
-            waiting = chain(self._resuming.items(), self._queue.items())
-            turn, claim = next((one for one in waiting if self._has_room(one[1])), (None, None))
-            if turn is None or claim is None:
+            turn = next((turn for turn, claim in self._resuming.items() if self._has_room(claim)), None)
+            turn = turn or self._turns.take(lambda queued: self._has_room(self._queue[queued]))
+            if turn is None:
                 for watcher in self.watchers:
                     watcher.note_free()
                 return
 
-            self._grant(turn, claim)
+            self._grant(turn, self._resuming.get(turn) or self._queue[turn])
 
     def _grant(self, turn: asyncio.Future[None], claim: Claim) -> None:
         self._dequeue(turn)
@@ -229,6 +234,7 @@ class Limiter:
         """
         arrived_at = time.monotonic()
         claim.ends_at = ends_at
+        claim.may_give_way = queue_max < math.inf
         waits = not self._has_room(claim) and queue_max < math.inf
         usual = self._usual_by_skill[claim.skill]
 
@@ -238,10 +244,12 @@ class Limiter:
                 self.release(claim)
                 raise Refusal("overloaded", f"it would need about {round(1000 * need)} ms, which is too late")
 
-        if waits and len(self._queue) >= queue_max:
-            raise Refusal("overloaded", "its queue is full")
-        ahead = self._sum_queued_seconds(0) + min(usual.held, self._usual.held)
+        surplus = self._find_surplus(claim, queue_max) if waits and len(self._queue) >= queue_max else None
+        share_ahead = self._turns.count_ahead(claim.caller) / max(1, len(self._queue))
+        ahead = share_ahead * self._sum_queued_seconds(0) + min(usual.held, self._usual.held)
         check_time(ahead / self.concurrency, SHARE_ON_ARRIVAL)
+        if surplus is not None:
+            self._refuse(surplus, Refusal("overloaded", "its queue is full"))
 
         timers = self._watch_pauses(claim, ends_at - arrived_at) if waits and ends_at < math.inf else []
         try:
@@ -250,6 +258,13 @@ class Limiter:
             for timer in timers:
                 timer.cancel()
         check_time(time.monotonic() - arrived_at, SHARE_AT_ITS_TURN, margin if self._queue else 1)
+
+    def _find_surplus(self, claim: Claim, queue_max: float) -> asyncio.Future[None]:
+        """The work that leaves a full queue for this claim. Raises `Refusal` if there is none."""
+        surplus = self._turns.find_surplus(claim.caller)
+        if queue_max == 0 or surplus is None or not self._queue[surplus].may_give_way:
+            raise Refusal("overloaded", "its queue is full")
+        return surplus
 
     def _watch_pauses(self, claim: Claim, seconds: float) -> list[asyncio.TimerHandle]:
         """A paused stream's reader may wait for this work. So the work borrows in time, or its refusal says why not."""

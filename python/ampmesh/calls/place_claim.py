@@ -28,3 +28,9 @@ class Claim:
     """It resumes on the place that it has lent."""
     ends_at: float = math.inf
     """Its deadline, on the monotonic clock."""
+    may_give_way: bool = False
+    """A full queue may refuse it for the sake of another caller's work."""
+
+    @property
+    def caller(self) -> str | None:
+        return self.origins[0] if self.origins else None

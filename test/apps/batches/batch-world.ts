@@ -40,7 +40,7 @@ async function openBatchWorld(world: FlowWorld, kind: SkillKind) {
     name: 'double',
     description: 'Doubles a number',
     input: z.object({ id: z.int() }),
-    output: z.object({ twice: z.int(), commits: z.int().optional() }),
+    output: z.object({ twice: z.int(), commits: z.int().optional(), padding: z.string().optional() }),
     ...(kind === 'safe' && { idempotent: true }),
     ...(kind === 'stateful' && { state: { name: 'doubles', initial: { commits: 0 } } }),
   });
@@ -49,6 +49,8 @@ async function openBatchWorld(world: FlowWorld, kind: SkillKind) {
     begun: [] as number[],
     prompts: [] as string[],
     behave: (() => undefined) as Behave,
+    /** Makes an output long. */
+    padding: () => '',
     refusal: undefined as Error | undefined,
   };
 
@@ -56,7 +58,8 @@ async function openBatchWorld(world: FlowWorld, kind: SkillKind) {
     own.begun.push(id);
     await own.behave(id, self);
     const { state } = work as { state?: { commits: number } };
-    return { twice: 2 * id, ...(state && { commits: ++state.commits }) };
+    const padding = own.padding();
+    return { twice: 2 * id, ...(state && { commits: ++state.commits }), ...(padding && { padding }) };
   });
 
   async function llm({ prompt }: { readonly prompt: string }) {

@@ -133,12 +133,49 @@ test('over HTTP, a token starts and reads its own batch, and no other', async ()
     `GET ${path}/results`,
     `POST ${path}/cancel`,
     `POST ${path}/retry`,
+    `DELETE ${path}`,
     'GET /runs/night',
   ]) {
     expect([route, (await as(bob, route)).status]).toEqual([route, 404]);
   }
   expect(await (await as(bob, 'GET /runs')).json()).toEqual({ runs: [] });
   expect(await ampmesh('run show night', bob)).toMatchObject({ code: 1 });
+
+  expect((await as(ada, 'DELETE /runs/web')).status).toBe(204);
+  expect((await as(ada, `GET ${path}`)).status).toBe(404);
+});
+
+test('over HTTP, a retry changes only what it names, and repeats an unknown input only with force', async () => {
+  const ask = async (route: string, body?: unknown) =>
+    (await office.request(route, people.ada.AMPMESH_TOKEN, body)).json();
+  const follow = () => ask('GET /runs/late?waitMs=50000');
+  const countStarts = () => office.listStarts().filter((invoice) => invoice === 'endless').length;
+  const terms = { name: 'late', timeoutMs: 2_000, budget: { calls: 5, cost: 3 } };
+  await ask('POST /skills/pay/batches', { inputs: ['endless'], ...terms });
+  await follow();
+
+  const changes = { budget: { calls: 9 }, concurrency: 2 };
+  expect(await ask('POST /runs/late/retry', changes)).toMatchObject({ unknownCount: 1 });
+  expect((await follow()).batch).toMatchObject({ budget: { calls: 9, cost: 3 }, concurrency: 2 });
+  expect(countStarts()).toBe(1);
+
+  expect(await ask('POST /runs/late/retry', { force: true })).toMatchObject({ unknownCount: 0 });
+  await follow();
+  expect(countStarts()).toBe(2);
+});
+
+test('the command says what a retry leaves, refuses a schedule with effects, and deletes a batch', async () => {
+  const operator = { AMPMESH_TOKEN: office.mesh.nodes[0]!.token };
+  office.write('endless.txt', 'endless\n');
+  await ampmesh('call pay --each endless.txt --name slow --timeout 1s');
+  expect((await ampmesh('run retry slow --detach')).stderr).toContain('leaves 1 input');
+
+  const words = ['call', 'pay', '--each', 'endless.txt', '--name', 'mails', '--cron', '0 2 1 1 *'];
+  expect(await office.ampmesh(words, operator)).toMatchObject({ stderr: expect.stringContaining('--force') });
+  expect(await office.ampmesh([...words, '--force'], operator)).toMatchObject({ code: 0 });
+
+  expect(await ampmesh('run delete slow')).toMatchObject({ code: 0 });
+  expect((await ampmesh('run list')).stdout).not.toContain('slow');
 });
 
 test('a schedule is listed, and removed by its name', async () => {
@@ -179,13 +216,12 @@ async def main():
     states = [(await runs.follow("py"))["state"]]
     await runs.retry("py", budget={"calls": 3})
     states += [(await runs.follow("py"))["state"]]
-    print(json.dumps([states, [one["output"]["twice"] async for one in runs.results("py")]]))
+    outputs = [one["output"]["twice"] async for one in runs.results("py")]
+    await runs.delete("py")
+    print(json.dumps([states, outputs, [run["name"] for run in await runs.list()]]))
 asyncio.run(main())`;
 
-  expect(JSON.parse(await office.runPython(program))).toEqual([
-    ['paused', 'done'],
-    [0, 2, 4],
-  ]);
+  expect(JSON.parse(await office.runPython(program))).toEqual([['paused', 'done'], [0, 2, 4], []]);
 });
 
 test('approvals lists more waiting workflows than ask at a node, and approve reaches each', async () => {

@@ -1,8 +1,9 @@
 /** The rules of a batch, each in a small mesh. Time is virtual. */
-import { markCause } from '../../../protocol/calls/index.ts';
+
 import { expect, test } from 'vitest';
 import { findPauseMs } from '../../../apps/batches/carry-batch.ts';
 import { createAgentKey, openRuns } from '../../../client.ts';
+import { markCause } from '../../../protocol/calls/index.ts';
 import { pass } from '../../harness/flow-mesh.ts';
 import { inBatchWorld, skillKinds } from './batch-world.ts';
 
@@ -240,6 +241,7 @@ test('a schedule starts a new batch with a new budget each time, and skips a tim
     const id = await runs.startBatch('double', [{ id: 1 }], {
       name: 'often',
       cron: '* * * * *',
+      force: true,
       budget: { calls: 1 },
     });
     await pass(250_000);

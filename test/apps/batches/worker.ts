@@ -7,6 +7,7 @@ const [log = '', style = ''] = process.argv.slice(2);
 
 const pay = defineSkill({ name: 'pay', description: 'Pays an invoice' }).handle(async (invoice, self) => {
   appendFileSync(log, `${invoice}\n`);
+  if (invoice === 'endless') await self.sleep(600_000);
   await self.llm(invoice);
   return `paid ${invoice}`;
 });

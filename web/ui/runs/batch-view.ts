@@ -8,6 +8,7 @@ import { useNode } from '../parts/node-data.ts';
 import { errorText, figure, linkTabs } from '../parts/page-parts.ts';
 import {
   card,
+  checkable,
   div,
   failure,
   labelled,
@@ -183,18 +184,36 @@ export function BatchActions({ run }: { readonly run: BatchDetail }) {
   return [
     h(ActForm, { isQuiet: true, buttons: { csv: 'Download CSV', jsonl: 'JSON Lines' }, onSend: download }),
     ['failed', 'paused', 'cancelled'].includes(run.state) && drawRetry(run),
+    run.endedAt !== undefined && drawDelete(run),
   ];
 }
 
+function drawDelete(run: BatchDetail) {
+  async function onConfirm(): Promise<void> {
+    await doAct({ act: 'delete-run', run: run.id });
+    location.assign('#/runs');
+  }
+
+  return h(
+    ConfirmButton,
+    { key: 'delete', words: 'Delete', question: `Delete ${titleOf(run)}?`, onConfirm },
+    para('', 'Its inputs and results are deleted for good. Its command would then run every input again.'),
+  );
+}
+
 function drawRetry(run: BatchDetail) {
-  const { skill, count, bill, forfeited, budget, counts, pause } = run.batch;
+  const { skill, count, bill, forfeited, budget, counts, pause, hasEffects } = run.batch;
   const kinds = (['cost', 'tokens', 'calls'] as const).filter((kind) => budget[kind] !== undefined);
-  const openCount = countFailed(run) + counts.waiting + counts.running;
+  const heldCount = hasEffects === false ? 0 : counts.unknown;
+  const openCount = countFailed(run) - heldCount + counts.waiting + counts.running;
+  const isRestored = pause?.cause === 'restore';
   const onConfirm = (fields: FormData) =>
     doAct({
       act: 'retry',
       run: run.id,
       budget: Object.fromEntries(kinds.map((kind) => [kind, numberIn(fields, kind)])),
+      concurrency: fields.get('concurrency') ? numberIn(fields, 'concurrency') : undefined,
+      force: fields.has('force'),
     });
   /** Once the budget is spent: the total at the cost of the finished inputs, and a tenth more. */
   function suggest(kind: (typeof kinds)[number]): number {
@@ -210,8 +229,13 @@ function drawRetry(run: BatchDetail) {
     ConfirmButton,
     { key: 'retry', words, question: `${words}?`, look: 'primary', onConfirm },
     para('', `This calls the skill “${skill}” for the ${counted(openCount, 'input')} without a result.`),
-    counts.unknown > 0 &&
-      para('', `${counted(counts.unknown, 'input')} may have run already, and would then run twice.`),
+    heldCount > 0 && para('', `It leaves ${counted(heldCount, 'input')} with an unknown outcome.`),
+    (heldCount > 0 || isRestored) &&
+      checkable('Also run the inputs that may have acted already', {
+        name: 'force',
+        type: 'checkbox',
+        required: isRestored,
+      }),
     pause?.cause === 'budget' &&
       para('', `Its budget (${limits}) is spent. The suggested total is an estimate for all inputs.`),
     kinds.map((kind) =>
@@ -224,5 +248,6 @@ function drawRetry(run: BatchDetail) {
         defaultValue: suggest(kind),
       }),
     ),
+    labelled('Inputs at once', { name: 'concurrency', type: 'number', min: 1, placeholder: 'As before' }),
   );
 }

@@ -8,7 +8,7 @@ import { durationText, momentText } from '../parts/format.ts';
 import { doAct } from '../parts/node-calls.ts';
 import { readAgain, useNode } from '../parts/node-data.ts';
 import { errorText, pageHead, valueBlock } from '../parts/page-parts.ts';
-import { badge, card, failure, loading, para, span } from '../parts/tags.ts';
+import { badge, card, checkable, failure, loading, para, span } from '../parts/tags.ts';
 import { ConfirmButton } from '../parts/widgets.ts';
 import { BatchActions, BatchView } from './batch-view.ts';
 import { InputPage } from './input-page.ts';
@@ -87,9 +87,9 @@ export function RunPage({ now, id, query }: RunProps) {
 
 function drawRetry(run: RunDetail) {
   const mayRetry = run.kind === 'call' ? run.mayRetry : run.state === 'failed' || run.state === 'cancelled';
-  async function onConfirm(): Promise<void> {
+  async function onConfirm(fields: FormData): Promise<void> {
     // A workflow continues under a new id.
-    const { id = run.id } = await doAct({ act: 'retry', run: run.id });
+    const { id = run.id } = await doAct({ act: 'retry', run: run.id, force: fields.has('force') });
     if (id !== run.id) location.assign(`#/${runPlace(id)}`);
   }
 
@@ -99,6 +99,11 @@ function drawRetry(run: RunDetail) {
       ConfirmButton,
       { key: 'retry', words: 'Retry', question: `Retry ${titleOf(run)}?`, onConfirm },
       para('', 'It runs again from the step that has failed.'),
+      run.kind === 'workflow' &&
+        checkable('Also repeat steps whose side effect may have happened', {
+          name: 'force',
+          type: 'checkbox',
+        }),
     )
   );
 }
