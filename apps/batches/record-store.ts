@@ -81,4 +81,6 @@ export class RecordStore {
   }
 }
 
-const describeRefusal = ({ what }: AmpError) => what.slice(0, 400).toWellFormed();
+/** The hash of an output means nothing to the owner. */
+const describeRefusal = ({ what, facts }: AmpError) =>
+  what.replace(` ${facts.sha256}`, '').slice(0, 400).toWellFormed();

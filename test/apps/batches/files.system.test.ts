@@ -13,7 +13,7 @@ test('files go with a deleted or an expired batch, and those of a named one stay
   const mesh = nodesAsProcesses();
   onTestFinished(mesh.stop);
   const keeper = await mesh.start();
-  const laptop = await mesh.start({ flags: ['--keeper', 'never', '--operators', keeper.did] });
+  const laptop = await mesh.start({ flags: ['--keepers', keeper.did, '--operators', keeper.did] });
   const listFiles = ({ name }: typeof keeper) => readdirSync(join(mesh.folder, name, 'blobs'));
 
   const nodes = [{ url: keeper.agentUrl, token: keeper.agentToken }];

@@ -27,7 +27,7 @@ test.each([
       await world.startWorker();
       const runs = openRuns(await world.join('keeper'));
       spoil(world);
-      await runs.startBatch('double', inputsOf(30), { name: 'nightly', cron: '*/2 * * * *', budget });
+      await runs.startBatch('double', inputsOf(50), { name: 'nightly', cron: '*/2 * * * *', budget });
       await pass(150_000);
       const [first] = await runs.list(['batch']);
       expect(first!.state).toBe('paused');
@@ -163,7 +163,8 @@ test('sixty nights of a schedule leave the store no larger than the first ten di
 
       const findMost = (nights: typeof sizes, kind: keyof (typeof sizes)[number]) =>
         Math.max(...nights.map((size) => size[kind]));
-      const [first, later] = [sizes.slice(0, 10), sizes.slice(10)];
+      const first = sizes.slice(0, 10);
+      const later = sizes.slice(10);
       expect(findMost(first, 'fileCount')).toBeGreaterThan(4);
       expect(findMost(later, 'fileCount')).toBeLessThanOrEqual(findMost(first, 'fileCount'));
       expect(findMost(later, 'rowCount')).toBeLessThanOrEqual(findMost(first, 'rowCount'));
@@ -217,7 +218,9 @@ test.each(['safe', 'unsafe'] as const)(
       expect(run).toMatchObject({ state: 'paused', batch: { pause: { cause: 'store' } } });
       expect(run.note).toContain(`The largest runs: ${large} (2.0 MiB)`);
       expect(run.note).not.toContain('secret');
-      expect(await world.runs.list()).toContainEqual(expect.objectContaining({ note: run.note }));
+      expect(await world.runs.list()).toContainEqual(
+        expect.objectContaining({ id, note: expect.stringContaining(large) }),
+      );
       expect(world.begun).toHaveLength(4);
 
       makeRoom();
