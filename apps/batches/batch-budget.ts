@@ -55,6 +55,8 @@ export class BatchBudget {
   readonly isLimited: boolean;
   /** A limited kind that a model has not stated. No further call starts. */
   unstated: SizeKind | undefined;
+  /** Whether no input may start for another reason. The batch then leaves the ledger to the others. */
+  isResting = (): boolean => false;
   readonly #limit: Spending;
   readonly #isShared: boolean;
   readonly #holder: SliceHolder;
@@ -234,7 +236,7 @@ export class BatchBudget {
 
   #findPosition(): Position {
     const base = { limit: this.#limit, used: this.#gone };
-    if (this.#isOver) return base;
+    if (this.#isOver || (this.#openCount === 0 && this.isResting())) return base;
 
     const spare = this.#isShared ? sharedSpare : 1;
     const leased = mapKinds((kind) => this.#gone[kind] + Math.max(0, this.#held[kind]));

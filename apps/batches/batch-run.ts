@@ -66,6 +66,7 @@ export class BatchRun implements ServiceWatch {
       onReport: (name, report) => this.#running.get(name)?.noteProgress(report),
     });
 
+    budget.isResting = () => init.window.size === 0;
     this.#init = init;
     this.#parts = { ...init, sync, watch: this };
     this.#skill = 'cause' in skill ? undefined : skill;
@@ -85,7 +86,7 @@ export class BatchRun implements ServiceWatch {
     return this.#parkedCount > 0;
   }
 
-  describe(): Pick<BatchProgress, 'limit' | 'window' | 'slowest'> {
+  describe(): Pick<BatchProgress, 'limit' | 'window' | 'parkedCount' | 'slowest'> {
     const { window, budget, tally } = this.#init;
     const slowest = this.#running.values().take(slowestMax);
     let { limit } = window;
@@ -95,6 +96,7 @@ export class BatchRun implements ServiceWatch {
     return {
       limit,
       window: window.size,
+      parkedCount: this.#parkedCount || undefined,
       slowest: [...slowest.map(({ number, startedAt }) => ({ number, startedAt }))],
     };
   }
@@ -147,11 +149,11 @@ export class BatchRun implements ServiceWatch {
       if (next !== undefined && this.#mayStart()) {
         this.#start(next.number, next.input!);
         next = undefined;
-      } else if (this.#busyCount > 0) {
+      } else if (this.#busyCount > 0 || this.#awaitsShare) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
       } else if (this.#isHalted || (next === undefined && this.#order.isEmpty)) {
         return;
-      } else if (!this.#mayStart() && !(await this.#init.budget.extend())) {
+      } else if (!this.#mayStart() && !(await this.#init.budget.extend()) && !this.#awaitsShare) {
         return;
       }
     }
@@ -172,6 +174,12 @@ export class BatchRun implements ServiceWatch {
   get #isHalted(): boolean {
     const { signal, isOutdated } = this.#init;
     return this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+  }
+
+  /** A shard's window is closed until its feeder opens it. */
+  get #awaitsShare(): boolean {
+    const { window, tally } = this.#init;
+    return window.size === 0 && tally.counts.waiting > 0 && !this.#isHalted;
   }
 
   #mayStart(): boolean {

@@ -10,10 +10,13 @@ import {
 } from './stored-batch.ts';
 
 /** With their texts, these take a third of the 8 KiB of a task's progress. */
-const groupsMax = 10;
+export const groupsMax = 10;
 const errorBytesMax = 200;
 /** A word with a digit, such as an id or a row's number. An error code of the mesh names a cause. */
 const varyingWord = /(?<![\w-])(?!AMP-)[\w-]*\d[\w-]*/g;
+
+/** Similar errors have the same kind. */
+export const kindOfError = (error: string) => error.replaceAll(varyingWord, '#');
 
 export class BatchTally {
   readonly counts: Record<InputState, number>;
@@ -89,7 +92,7 @@ export class BatchTally {
       if (!hasFailed(record)) continue;
 
       const { error = '' } = record;
-      const kind = error.replaceAll(varyingWord, '#');
+      const kind = kindOfError(error);
       const known = groups.get(kind);
       const earliest = known !== undefined && known.first < number ? known : { error, first: number };
       groups.set(kind, { ...earliest, count: (known?.count ?? 0) + 1 });

@@ -44,11 +44,12 @@ export const timeoutMsOf = (order: BatchOrder) => order.timeoutMs ?? timeoutMsDe
 /** `output` is JSON text. The account is open to a stored call at once, because that may still run for a lost runner. */
 export function callInput(
   batch: BatchCaller,
-  { number, input, key, isRetry, account, keeping, onWaiting }: InputCall,
+  { number, input, key, origin, isRetry, account, keeping, onWaiting }: InputCall,
 ) {
   const { id, owner, order, agent, caller, skill, signal } = batch;
   // The run's key keeps apart the batches that have had the same name.
-  const name = `${id}/${agent.did.slice(-6)}/${number}`;
+  const { run = id, first = 1 } = order.shard ?? {};
+  const name = `${run}/${agent.did.slice(-6)}/${origin?.number ?? first + number - 1}`;
   const keyed = skill.state && { key: key ?? name, idempotencyKey: name, onWaiting };
   const call = keyed && caller.idOf(skill, keyed.key, name);
 
@@ -56,8 +57,8 @@ export function callInput(
   if (call !== undefined) account.openAs(accountId);
   const traceparent = startSpan(undefined).trace;
 
-  async function run(): Promise<string> {
-    if (call !== undefined && isRetry) await retryStoredCall(batch, call);
+  async function makeCall(): Promise<string> {
+    if (call !== undefined && (isRetry || origin !== undefined)) await retryStoredCall(batch, call);
 
     const items: unknown[] = [];
     const init = {
@@ -80,7 +81,7 @@ export function callInput(
     return writeOutput(skill.stream ? items : output);
   }
 
-  return { call, traceId: traceparent.split('-')[1], output: run() };
+  return { call, traceId: traceparent.split('-')[1], output: makeCall() };
 }
 
 export async function writeOutput(output: unknown): Promise<string> {

@@ -28,6 +28,7 @@ import { type BatchTask, describeSpending, loadBatch } from './load-batch.ts';
 import { needsOwner } from './read-batch.ts';
 import { RecordStore } from './record-store.ts';
 import { RunnerTurns, type Turn } from './runner-turns.ts';
+import { ShardWindow } from './shards/shard-window.ts';
 import {
   type BatchCheckpoint,
   type BatchPause,
@@ -234,13 +235,16 @@ class BatchAttempt {
     const [found] = await Promise.allSettled([caller.find(order.skill, findMs)]);
     lost.throwIfAborted();
 
-    const window = new BatchWindow({
-      concurrency: this.#wish.concurrency ?? order.concurrency,
-      grows: order.grows === true && this.#wish.concurrency === undefined,
-      lastSize: this.#last?.window,
-      // The window stays as it is until the node answers again.
-      readLoad: () => fetchRunLoad(this.#runner, task.id).catch(() => undefined),
-    });
+    // The window stays as it is until the node answers again.
+    const readLoad = () => fetchRunLoad(this.#runner, order.shard?.run ?? task.id).catch(() => undefined);
+    const window = order.shard
+      ? new ShardWindow(task, readLoad)
+      : new BatchWindow({
+          concurrency: this.#wish.concurrency ?? order.concurrency,
+          grows: order.grows === true && this.#wish.concurrency === undefined,
+          lastSize: this.#last?.window,
+          readLoad,
+        });
 
     this.#startedAt = Date.now();
     this.#run = new BatchRun({

@@ -86,7 +86,8 @@ async function readCheckpoint(task: BatchTask, tally: BatchTally): Promise<Batch
   if (state !== undefined && Object.values(state.ceiling).every((amount) => amount === 0)) return state;
 
   const forfeited = findExcess(state?.ceiling ?? {}, tally.bill ?? {});
-  const first = state ?? { key: await (await createAgentKey()).export(), startedAt: Date.now() };
+  const key = task.value.shard?.key ?? (await (await createAgentKey()).export());
+  const first = state ?? { key, startedAt: Date.now() };
   const saved = {
     ...first,
     ceiling: nothingSpent,

@@ -5,6 +5,7 @@ import type { QueueLink } from '../../client/internal.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
 import { BatchTally } from './batch-tally.ts';
+import type { ShardsShown } from './shards/stored-shards.ts';
 import {
   applyRound,
   type BatchOrder,
@@ -33,6 +34,8 @@ export interface BatchShown
   readonly leftMs?: number | undefined;
   /** The time of its latest retry. */
   readonly retriedAt?: number | undefined;
+  /** For a run of shards. Its `count` and `counts` then have only the inputs that were read so far. */
+  readonly shards?: ShardsShown | undefined;
 }
 
 type InnerField = 'open' | 'forfeited' | 'isSafe' | 'lostCount' | 'faultAt';
@@ -53,8 +56,16 @@ export interface ListInputsInit {
   readonly states?: readonly InputState[] | undefined;
 }
 
-/** Whether a pause ends as soon as a worker, a model or free space is back. */
-export const passesByItself = ({ cause }: BatchPause) => ['worker', 'service', 'store'].includes(cause);
+/** A skill filters an input out by returning null. */
+export const isNullResult = ({ state, output }: BatchInput) => state === 'done' && output === null;
+
+export async function* withoutNulls(inputs: AsyncIterable<BatchInput>): AsyncGenerator<BatchInput> {
+  for await (const input of inputs) if (!isNullResult(input)) yield input;
+}
+
+/** Whether a pause ends as soon as a worker, a model, a feeder or free space is back. */
+export const passesByItself = ({ cause }: BatchPause) =>
+  ['worker', 'service', 'store', 'feeder'].includes(cause);
 
 /** Whether only the owner can end a pause. */
 export const needsOwner = ({ cause }: BatchPause) => cause === 'budget' || cause === 'restore';

@@ -73,7 +73,7 @@ export const batchShape = {
 };
 
 /** As many as a worker runs by default. */
-const concurrencyDefault = 16;
+export const concurrencyDefault = 16;
 
 /** The id of a batch, or of its schedule. Two people can both have a batch "night". */
 export const idOfBatch = (name: string, owner: string) => `${name}:${owner.slice(-8)}`;
@@ -156,17 +156,29 @@ export function checkCount(count: number): void {
   }
 }
 
-async function signMandates(caller: UntypedCaller, contract: SkillContract): Promise<BatchOrder['mandates']> {
+export async function signMandates(
+  caller: UntypedCaller,
+  contract: SkillContract,
+): Promise<BatchOrder['mandates']> {
   const { agent } = caller;
   const skill = await signMandate(agent, tagOf(contract.name, environmentOf(agent.name)));
   const state = contract.state && (await signMandate(agent, caller.queueOf(contract)));
   return skill && { skill, state };
 }
 
-function describeOrder({ skill, environment, count }: BatchOrder): string {
+export function describeOrder({ skill, environment, count }: BatchOrder): string {
   const inputs = `${count.toLocaleString('en')} ${count === 1 ? 'input' : 'inputs'}`;
   return `${inputs} for the skill ${skill}${environment && `~${environment}`}`;
 }
+
+export function checkTakesKeys(skill: SkillContract, repeat: number): void {
+  if (skill.state === undefined) refuse(`The skill ${skill.name} has no state, so it takes no key.`);
+  if (repeat > 1) refuse('The samples of an input would share the state of its key.');
+}
+
+export const isStateKey = (key: string) =>
+  key !== '' && key.isWellFormed() && utf8Length(key) <= queueLimits.stateKeyBytesMax;
+export const keyAdvice = `needs a key of 1 to ${queueLimits.stateKeyBytesMax} bytes.`;
 
 /** Returns the texts of the files. */
 async function writeInputs(
@@ -176,10 +188,7 @@ async function writeInputs(
   nameInput: (at: number) => string,
   takeResult: TakeResult | undefined,
 ) {
-  if (keys !== undefined && skill.state === undefined) {
-    refuse(`The skill ${skill.name} has no state, so it takes no key.`);
-  }
-  if (keys !== undefined && repeat > 1) refuse('The samples of an input would share the state of its key.');
+  if (keys !== undefined) checkTakesKeys(skill, repeat);
   if (keys !== undefined && keys.length !== inputs.length) refuse('`keys` must have one key for each input.');
   if (kept !== undefined && kept.length !== inputs.length) {
     refuse('`kept` must have one item for each input.');
@@ -199,12 +208,7 @@ async function writeInputs(
       problems.push(`${nameInput(at)} does not fit the skill ${skill.name} (${problem}).`);
     }
     if (problems.length === problemsMax) break;
-    if (
-      key !== undefined &&
-      (key === '' || !key.isWellFormed() || utf8Length(key) > queueLimits.stateKeyBytesMax)
-    ) {
-      refuse(`${nameInput(at)} needs a key of 1 to ${queueLimits.stateKeyBytesMax} bytes.`);
-    }
+    if (key !== undefined && !isStateKey(key)) refuse(`${nameInput(at)} ${keyAdvice}`);
 
     for (let sample = 1; sample <= repeat; sample += 1) {
       const reused = takeResult?.({ input, key });

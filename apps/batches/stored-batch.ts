@@ -4,7 +4,6 @@
  */
 
 import * as z from 'zod';
-import type { Agent } from '../../client/connection/index.ts';
 import type { CallKeeper, QueueLink, SkillContract } from '../../client/internal.ts';
 import { readSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { readUtf8 } from '../../protocol/bytes.ts';
@@ -49,6 +48,8 @@ export const batchOrderForm = z.object({
   hasEffects: z.boolean().optional(),
   /** With these, an audience sees the batch's owner. */
   mandates: z.object({ skill: credentialSchema, state: credentialSchema.optional() }).optional(),
+  /** It is a shard of this run, and its first input has this number there. With `key`, it continues the stored calls of that runner's key. */
+  shard: z.object({ run: z.string(), first: z.int(), key: z.string().optional() }).optional(),
 });
 export type BatchOrder = Omit<z.infer<typeof batchOrderForm>, 'budget'> & {
   readonly budget?: Spending | undefined;
@@ -62,6 +63,8 @@ export interface StoredInput {
   readonly kept?: Readonly<Record<string, unknown>> | undefined;
   /** With `repeat`: which sample of its input this is, from 1. */
   readonly sample?: number | undefined;
+  /** In a shard that repeats an input: its number in the run, and what its earlier shards have recorded. */
+  readonly origin?: ({ readonly number: number } & Pick<InputRecord, 'tries' | 'bill'>) | undefined;
   /** The runner records this result, and makes no call. */
   readonly reused?: (ReusedResult & Pick<InputRecord, 'ms'> & { readonly output: unknown }) | undefined;
 }
@@ -130,9 +133,9 @@ export interface BatchPause {
   /**
    * `budget`: its own. `model`: an account behind its LLM calls. `service`: a model or the mesh is unavailable.
    * `worker`: no agent takes its calls. `failures`: many in a row. `store`: its outputs cannot be stored.
-   * `restore`: the keepers have returned to a backup.
+   * `restore`: the keepers have returned to a backup. `feeder`: no process feeds its shards.
    */
-  readonly cause: 'budget' | 'model' | 'service' | 'worker' | 'failures' | 'store' | 'restore';
+  readonly cause: 'budget' | 'model' | 'service' | 'worker' | 'failures' | 'store' | 'restore' | 'feeder';
   readonly reason: string;
   /** When the account's budget starts again, in Unix ms. */
   readonly resetsAt?: number | undefined;
@@ -163,6 +166,8 @@ export interface BatchProgress {
   readonly limit?: BatchLimit | undefined;
   /** The inputs that may run at once now. */
   readonly window?: number | undefined;
+  /** The running inputs that wait for a person or sleep, and so do not count against the window. */
+  readonly parkedCount?: number | undefined;
   /** The running inputs that began first. */
   readonly slowest?: readonly { readonly number: number; readonly startedAt: number }[] | undefined;
   readonly pause?: BatchPause | undefined;
@@ -269,7 +274,7 @@ export async function* readRecords(link: QueueLink, terms: QueueWith<'history'>)
 }
 
 /** Returns a function that reads an input by its number. It keeps the latest file. */
-export function openInputs(agent: Agent, files: readonly FileReference[]) {
+export function openInputs(agent: QueueLink['agent'], files: readonly FileReference[]) {
   let latest: { readonly at: number; readonly inputs: Promise<readonly StoredInput[]> } | undefined;
   const load = async (at: number) => parseJsonExactly(readUtf8(await agent.blobs.get(files[at]!))!) as never;
 

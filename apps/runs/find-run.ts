@@ -4,9 +4,11 @@ import type { Agent } from '../../client/connection/index.ts';
 import { QueueLink, runEach } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError, type ErrorName, isErrorNamed } from '../../protocol/errors.ts';
-import { batchStage, flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
+import { feedStage, flowsQueue, isBatch, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { readPause, showBatch } from '../batches/read-batch.ts';
+import { showShards, showTask } from '../batches/shards/show-shards.ts';
+import { runOfShard } from '../batches/shards/stored-shards.ts';
 import { openJobs } from '../jobs/detached/open-jobs.ts';
 import {
   type CallHistory,
@@ -25,6 +27,7 @@ import {
   summarizeCall,
   summarizeJob,
   summarizeSchedule,
+  summarizeShards,
   summarizeWorkflow,
 } from './summarize-run.ts';
 
@@ -89,6 +92,23 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
     return summaries;
   }
 
+  /** A shard appears only as a part of its run. */
+  async function listBatches(tasks: readonly TaskRecord[]): Promise<readonly RunSummary[]> {
+    const summaries: RunSummary[] = [];
+    const runs = tasks.filter(({ id }) => runOfShard(id) === undefined);
+    await runEach(runs, { concurrency: readAtOnce }, async (task) => {
+      if (task.stage !== feedStage) {
+        return void summaries.push(
+          needsRoom(task) ? nameLargest(summarizeBatch(task), tasks) : summarizeBatch(task),
+        );
+      }
+
+      const head = await unless(['no-such-task'], showTask(link, task.id));
+      if (head !== undefined) summaries.push(summarizeShards(head, await showShards(link, head)));
+    });
+    return summaries;
+  }
+
   async function listCalls(): Promise<readonly RunSummary[]> {
     const queues = (await unless(['no-right'], listStateQueues(agent, init))) ?? [];
     const calls = await Promise.all(
@@ -105,15 +125,12 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
   async function list(kinds: readonly RunKind[] = runKinds): Promise<readonly RunSummary[]> {
     const wants = (kind: RunKind) => kinds.includes(kind);
     const tasks = wants('batch') || wants('workflow') ? await listTasks(flowsQueue) : [];
-    const { batch = [], workflow = [] } = Object.groupBy(tasks, ({ stage }) =>
-      stage === batchStage ? 'batch' : 'workflow',
+    const { batch = [], workflow = [] } = Object.groupBy(tasks, (task) =>
+      isBatch(task) ? 'batch' : 'workflow',
     );
 
-    const summarize = (task: TaskRecord) =>
-      needsRoom(task) ? nameLargest(summarizeBatch(task), batch) : summarizeBatch(task);
-
     const lists = await Promise.all([
-      wants('batch') ? batch.map(summarize) : [],
+      wants('batch') ? listBatches(batch) : [],
       wants('workflow') ? listWorkflows(workflow) : [],
       wants('job') ? listTasks(jobsQueue).then((jobs) => jobs.map(summarizeJob)) : [],
       wants('call') ? listCalls() : [],
@@ -124,11 +141,15 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
 
   async function readFlowTask(id: string, kinds: readonly RunKind[]): Promise<RunShown | undefined> {
     const task = await unless(['no-such-task'], agent.queue(flowsQueue, init).show(id));
-    if (task === undefined || !kinds.includes(task.stage === batchStage ? 'batch' : 'workflow')) {
+    if (task === undefined || !kinds.includes(isBatch(task) ? 'batch' : 'workflow')) {
       return undefined;
     }
 
-    if (task.stage === batchStage) {
+    if (task.stage === feedStage) {
+      const batch = await showShards(link, task);
+      return { ...summarizeShards(task, batch), batch };
+    }
+    if (isBatch(task)) {
       const batch = await showBatch(link, task);
       const run = { ...summarizeBatch(task, batch), batch };
       return needsRoom(task) ? nameLargest(run, await listTasks(flowsQueue)) : run;

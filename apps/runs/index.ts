@@ -9,7 +9,7 @@
  *   for await (const { input, output } of runs.results(id)) console.log(input, output);
  */
 export type { BatchComparison } from '../batches/compare-batches.ts';
-export type { BatchInput, BatchShown } from '../batches/read-batch.ts';
+export { type BatchInput, type BatchShown, withoutNulls } from '../batches/read-batch.ts';
 export { batchShape, checkCount, type StartBatchInit } from '../batches/start-batch.ts';
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
 export { describeUnknown, openRuns, type Runs, retryShape } from './open-runs.ts';

@@ -28,13 +28,18 @@ import {
   passesByItself,
 } from '../batches/read-batch.ts';
 import type { EarlierBatch } from '../batches/reuse-results.ts';
+import { listShardInputs, type ReadShardFile } from '../batches/shards/list-shard-inputs.ts';
+import { cancelShards, countUnknown, deleteShards } from '../batches/shards/shard-tasks.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
 import { readWish, writeRetry } from '../batches/stored-batch.ts';
 import { openFlows } from '../workflows/open-flows.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
 import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
 
-export type RunsInit = QueueInit & RunFinderInit;
+export interface RunsInit extends QueueInit, RunFinderInit {
+  /** @internal Without it, the results that a run of shards has written to its folder are an error that names the folder. */
+  readonly readShardFile?: ReadShardFile | undefined;
+}
 
 export interface RetryRunInit {
   /** For a batch: the new totals of the limits that it names. The others stay. */
@@ -105,7 +110,9 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
   }
 
   async function* results(batch: string, terms?: ListInputsInit): AsyncGenerator<BatchInput> {
-    const { id } = await finder.show(batch, ['batch']);
+    const { id, batch: shown } = (await finder.show(batch, ['batch'])) as RunShown & { kind: 'batch' };
+    if (shown.shards !== undefined) return yield* listShardInputs({ ...init, agent, link }, id, terms);
+
     yield* listInputs(agent, link, await agent.queue(flowsQueue, init).show(id), terms);
   }
 
@@ -170,8 +177,11 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     const [told] = (await link.call<TaskRecord>('tell', { id, about: 'retry', text })).items;
     if (force || batch.counts.unknown === 0) return;
 
-    const { counts } = await countRecords(link, run, batch.count, readWish(told!.notes ?? [], batch));
-    if (counts.unknown > 0) onUnknown(counts.unknown);
+    const wish = readWish(told!.notes ?? [], batch);
+    const count = batch.shards
+      ? await countUnknown(link, id)
+      : (await countRecords(link, run, batch.count, wish)).counts.unknown;
+    if (count > 0) onUnknown(count);
   }
 
   /** A name or the start of an id could mean the batch of somebody else, or that of another night. */
@@ -185,6 +195,12 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     if (id !== said && id !== idOfBatch(said, (init.owner ?? agent).did)) {
       const todo = `To delete ${id}, give that id.`;
       throw new AmpError('AMP-2002', `You have no batch "${said}".`, { id: said }, undefined, todo);
+    }
+
+    // A cancelled run of shards ends only with a feeder, whose machine may be gone.
+    if (run.batch.shards !== undefined && (endedAt !== undefined || run.state === 'cancelled')) {
+      await deleteShards(link, id);
+      return run;
     }
 
     const isKept = endedAt === undefined || (await link.call('remove', { ids: [id] })).items.length > 0;
@@ -223,6 +239,8 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
       if (run.kind === 'schedule') await queueOf(run).unschedule(run.id);
       else if (run.kind === 'call' || run.kind === 'job') await queueOf(run).cancel(run.id);
       else if (run.kind === 'workflow' || run.endedAt === undefined) await flows.cancel(run.id);
+
+      if (run.kind === 'batch' && run.batch.shards !== undefined) await cancelShards(link, run.id);
       return run;
     },
 
@@ -262,5 +280,6 @@ const isContract = (skill: object): skill is SkillContract => 'schemas' in skill
 
 function hasSettled(run: RunShown): boolean {
   const pause = run.kind === 'batch' ? run.batch.pause : undefined;
-  return run.endedAt !== undefined || (run.state === 'paused' && !(pause && passesByItself(pause)));
+  const hasStopped = run.endedAt !== undefined || (run.kind === 'batch' && run.state === 'cancelled');
+  return hasStopped || (run.state === 'paused' && !(pause && passesByItself(pause)));
 }

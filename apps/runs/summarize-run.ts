@@ -84,9 +84,7 @@ export function summarizeBatch(task: TaskRecord, progress?: Pick<BatchProgress, 
   const uncancelledState = pause ? 'paused' : readState(task);
   const state = isCancelled ? 'cancelled' : uncancelledState;
 
-  const amounts = inputStates.flatMap((inputState) =>
-    counts?.[inputState] ? `${counts[inputState].toLocaleString('en')} ${inputState}` : [],
-  );
+  const amounts = listAmounts(counts);
   const reason = state === 'cancelled' ? describeCancellation(task) : task.reason;
   const why = pause ? `paused, because ${describePause(pause)}` : reason;
   return {
@@ -118,6 +116,35 @@ export function nameLargest<Run extends RunSummary>(run: Run, tasks: readonly Ta
     ? run
     : { ...run, note: `${run.note}. The largest runs: ${largest.join(', ')}` };
 }
+
+/** The head of a run of shards waits whenever no feeder has it, while its open shards may still run. */
+export function summarizeShards(task: TaskRecord, batch: BatchShown) {
+  const { pause, isCancelled, counts, shards } = batch;
+  const { isRead, isFed, problem, machine } = shards!;
+  const isOpen = task.endedAt === undefined;
+
+  let state = isOpen ? 'running' : readState(task);
+  let why = isOpen ? undefined : (problem?.reason ?? task.reason);
+  if (isOpen && !isFed) why = `no process on ${machine} feeds it, so only its open shards run`;
+  if (pause !== undefined) {
+    state = 'paused';
+    why = `paused, because ${describePause(pause)}`;
+  }
+  if (isCancelled && !isFed && counts.running === 0) {
+    state = 'cancelled';
+    why = state;
+  }
+
+  const amounts = [...listAmounts(counts), ...(isRead ? [] : ['more to read'])].join(', ');
+  return {
+    ...summarizeBatch(task, batch),
+    state,
+    note: [amounts, why].filter(Boolean).join('; '),
+  } satisfies RunSummary;
+}
+
+const listAmounts = (counts: BatchProgress['counts'] | undefined) =>
+  inputStates.flatMap((state) => (counts?.[state] ? `${counts[state].toLocaleString('en')} ${state}` : []));
 
 export const batchLimitTexts: Readonly<Record<BatchLimit, string>> = {
   servers: 'the slots of the model’s servers. Add servers to make it faster',

@@ -5,7 +5,7 @@ import { QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
-import { batchStage, flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
+import { flowsQueue, isBatch, taskStates } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { type CheckFlowInit, checkFlow } from './definition/check-flow.ts';
@@ -118,7 +118,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     // A recurring run alternates between the two states, so one of them is listed twice.
     for (const state of ['waiting', 'working', 'waiting'] as const) {
       for await (const run of queue.list(state)) {
-        if (run.stage === batchStage) continue;
+        if (isBatch(run)) continue;
         if (run.label !== name || run.owner !== (init.owner ?? agent).did || !isActive(run)) continue;
         const { flow, set = {} } = await link.unpack<FlowOrder>((await queue.show(run.id)).input);
         if (flow.on !== undefined && toCanonicalJson(set) === toCanonicalJson(order.set ?? {})) return run.id;
@@ -174,7 +174,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     async list() {
       const runs = new Map<string, TaskRecord>();
       for (const state of taskStates) {
-        for await (const run of queue.list(state)) if (run.stage !== batchStage) runs.set(run.id, run);
+        for await (const run of queue.list(state)) if (!isBatch(run)) runs.set(run.id, run);
       }
       return [...runs.values()].sort((a, b) => a.addedAt - b.addedAt);
     },

@@ -14,6 +14,7 @@ const examples = `Examples:
   ampmesh call chat Hello --key ada
   ampmesh call tickets/create '{"title": "Printer"}'         a shared tool
   ampmesh call classify --each tickets.csv --name night --budget cost=20 --out results.csv
+  ampmesh call dialogue --each 'seeds/*.parquet' --name large --out dialogues/ --detach
 `;
 
 const batchOnly = [
@@ -30,6 +31,8 @@ const batchOnly = [
   'encoding',
   'repeat',
   'reuse',
+  'shardSize',
+  'skipNull',
 ] as const;
 const singleOnly = ['delay', 'idempotencyKey', 'user', 'showTexts', 'answer'] as const;
 
@@ -43,7 +46,10 @@ export function addCallCommand(parent: Command): void {
     )
     .option('--delay <time>', 'with --key: begin after this time, such as 30s or 2d')
     .option('--idempotency-key <text>', 'with --key: a repetition gets the outcome of the first call')
-    .option('--detach', 'with --key or --each: print the id as soon as the work is stored')
+    .option(
+      '--detach',
+      'with --key or --each: print the id as soon as the work is stored. The service of this machine then writes --out',
+    )
     .option(
       '--timeout <time>',
       'deadline for a skill (default: 60s, or 10m with --each, not counting long waits)',
@@ -55,8 +61,8 @@ export function addCallCommand(parent: Command): void {
     .option('--answer <text...>', 'answer the skill’s questions in turn (default: ask in the terminal)')
     .optionsGroup('Batches:')
     .option(
-      '--each <file>',
-      'call the skill for each row of a table, each item of a JSON array, or each line of a file (- for stdin)',
+      '--each <path>',
+      'call the skill for each row of a table, each item of a JSON array, or each line of a file. Give a file, a folder, a quoted pattern, or - for stdin',
     )
     .option('--name <name>', 'name of the batch. The same command again follows it, and starts nothing')
     .option('--budget <limits>', 'for all its LLM calls, such as cost=20 or calls=500,tokens=900000')
@@ -65,9 +71,11 @@ export function addCallCommand(parent: Command): void {
       'inputs that run at once (default: 16, and on local shared models as many as fill them)',
     )
     .option(
-      '--out <file>',
-      'write the results in the order of the inputs, as .csv, .jsonl, .xlsx or .parquet (default: stdout)',
+      '--out <path>',
+      'write the results in the order of the inputs, as .csv, .jsonl, .xlsx or .parquet (default: stdout). With a folder, it takes any number of inputs, and writes a .jsonl file for each shard',
     )
+    .option('--skip-null', 'leave out the results whose output is null')
+    .option('--shard-size <count>', 'with a folder as --out: the most inputs of one shard (default: 10000)')
     .option(
       '--cron <pattern>',
       'start it at these times instead of now, such as "0 2 * * *". It needs --name',
@@ -113,7 +121,10 @@ export function addCallCommand(parent: Command): void {
       if (each === undefined) return callOnce(id, text, flags);
 
       if (text !== undefined) {
-        throw new AmpError('AMP-1502', 'With --each, the inputs come from the file, so give no other.');
+        throw new AmpError(
+          'AMP-1502',
+          'With --each, the inputs come from the file, so give no other. Put a pattern in quotes.',
+        );
       }
       return (await import('../runs/call-each.ts')).callEach(id, { ...flags, each });
     });

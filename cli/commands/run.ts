@@ -20,6 +20,8 @@ const out = [
   'for a batch, a .csv, .jsonl, .xlsx or .parquet file. For a workflow or a job, a folder',
 ] as const;
 
+const skipNull = ['--skip-null', 'for a batch: leave out the results whose output is null'] as const;
+
 export function addRunCommand(program: Command): void {
   const parent = program
     .command('run')
@@ -51,9 +53,11 @@ export function addRunCommand(program: Command): void {
     .action(async (runs, flags) => (await load()).showRun(runs, flags));
   add('follow <run>', 'show the progress of a run until it ends')
     .option(...out)
+    .option(...skipNull)
     .action(async (run, flags) => (await load()).followRun(run, flags));
   add('result <run>', 'print the results that a batch has so far, or wait for the result of another run')
     .option(...out)
+    .option(...skipNull)
     .option('--failed', 'for a batch: only the inputs that have failed, or whose outcome is unknown')
     .action(async (run, flags) => (await load()).printResult(run, flags));
   add('cancel <run>', 'stop a run, or remove a schedule. A batch keeps its results').action(
@@ -68,6 +72,7 @@ export function addRunCommand(program: Command): void {
     )
     .option('--detach', 'print the id, and do not wait')
     .option(...out)
+    .option(...skipNull)
     .action(async (run, flags) => (await load()).retryRun(run, flags));
   add('delete <batch>', 'delete a batch that has ended, with its inputs and results').action(
     async (run, flags) => (await load()).deleteRun(run, flags),

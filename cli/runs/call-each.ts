@@ -1,11 +1,19 @@
 /** `ampmesh call SKILL --each FILE`. */
 
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { statSync } from 'node:fs';
+import { extname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { findPlannedSkill } from '../../apps/cluster/planned-skills.ts';
-import { checkResultsFile, type DataFormat, type ReadInput, readInputs } from '../../apps/datasets/index.ts';
-import { batchLimits, checkCount, openRuns } from '../../apps/runs/index.ts';
+import {
+  checkResultsFile,
+  type DataFormat,
+  listInputFiles,
+  type ReadInput,
+  type ReadInputsInit,
+  readInputs,
+} from '../../apps/datasets/index.ts';
+import { readShardFile, startShardedRun } from '../../apps/feeder/index.ts';
+import { batchLimits, openRuns } from '../../apps/runs/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { openUntypedCaller, type SkillContract } from '../../client/define/index.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
@@ -15,6 +23,7 @@ import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { readEncodingFlag } from '../flags/encoding-flag.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { command, json, note, print } from '../terminal/screen.ts';
+import { handToService, hasServiceOf, whileFeeding } from './feed-here.ts';
 import { deliverResults, followBatch } from './follow-batch.ts';
 
 type Worded =
@@ -28,7 +37,8 @@ type Worded =
   | 'keep'
   | 'encoding'
   | 'repeat'
-  | 'reuse';
+  | 'reuse'
+  | 'shardSize';
 
 export interface BatchFlags
   extends PersonFlags,
@@ -37,10 +47,11 @@ export interface BatchFlags
   readonly format?: DataFormat;
   readonly detach?: boolean;
   readonly force?: boolean;
+  readonly skipNull?: boolean;
 }
 
 export async function callEach(name: string, flags: BatchFlags): Promise<void> {
-  const { cron, timezone, out } = flags;
+  const { cron, timezone, out, skipNull } = flags;
   const init = {
     name: flags.name,
     budget: flags.budget === undefined ? undefined : parseBudget(flags.budget),
@@ -52,21 +63,45 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     timezone,
     force: flags.force,
   };
-  checkFlags(flags);
+  const notes: string[] = [];
+  const onNote = (text: string) => void (notes.includes(text) || notes.push(text));
+  if (out !== undefined && resolve(out) === resolve(flags.each)) {
+    throw new AmpError('AMP-1502', '--out would replace the inputs.');
+  }
+  const files = listInputFiles(flags.each, { out, onNote });
+  const folder = out !== undefined && isFolder(out) ? out : undefined;
+  const terms = await readTerms(flags);
+  await checkFlags(flags, folder);
 
   await asPerson(
     { ...flags, operator: cron !== undefined },
     async (agent, queueInit) => {
-      const runs = openRuns(agent, queueInit);
+      const runs = openRuns(agent, { ...queueInit, readShardFile });
       const skill = await findSkill(agent, name);
-      const { inputs, notes, ...read } = await collectInputs(skill, flags);
+
+      async function start(): Promise<{ readonly id: string; readonly isNew?: boolean }> {
+        if (folder !== undefined) {
+          const shardSize = readWhole('--shard-size', flags.shardSize);
+          const own = {
+            files,
+            folder,
+            skipNull,
+            onNote,
+            terms: { ...terms, repeat: init.repeat, shardSize },
+          };
+          return startShardedRun(agent, queueInit, skill, { ...init, ...own });
+        }
+        const { inputs, ...read } = await collectInputs(skill, files, { ...terms, onNote }, init.repeat);
+        return { id: await runs.startBatch(skill, inputs, { ...init, ...read }) };
+      }
+
       const beganAt = Date.now();
-      const id = await runs.startBatch(skill, inputs, { ...init, ...read });
+      const { id, isNew } = await start();
       const run = await runs.show(id, [cron === undefined ? 'batch' : 'schedule']);
       note(...notes);
 
       if (run.kind !== 'batch') return print(flags.json === true ? json(run) : `${id} ${run.note}`);
-      if (flags.name !== undefined && run.startedAt < beganAt) {
+      if (!(isNew ?? (flags.name === undefined || run.startedAt >= beganAt))) {
         note(`The batch ${id} exists already, so nothing new was started.`);
       }
       if (run.batch.reusedCount !== undefined) {
@@ -84,10 +119,22 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
           command('ampmesh', 'run', 'retry', id, '--budget', flags.budget!),
         );
       }
-      if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
+      if (flags.detach === true) {
+        if (out !== undefined) {
+          await handToService(id, folder === undefined ? { out: resolve(out), skipNull } : undefined);
+        }
+        return print(flags.json === true ? json({ id }) : id);
+      }
 
-      if (run.endedAt === undefined) note(`The batch ${id} continues if this command ends.`);
-      await followBatch(runs, id, () => deliverResults(runs.results(id), out));
+      if (run.endedAt === undefined) {
+        note(
+          folder === undefined
+            ? `The batch ${id} continues if this command ends.`
+            : `This command feeds the batch ${id}. If it ends, repeat it to continue.`,
+        );
+      }
+      const deliver = async () => folder === undefined && deliverResults(runs.results(id), flags);
+      await whileFeeding(id, { runs, agent, init: queueInit }, () => followBatch(runs, id, deliver));
     },
     parseEnvironment(flags.environment),
   );
@@ -107,54 +154,78 @@ async function findSkill(agent: Agent, name: string): Promise<SkillContract> {
   }
 }
 
+/** A name without an ending is a folder. */
+const isFolder = (path: string) =>
+  extname(path) === '' ||
+  /[/\\]$/.test(path) ||
+  statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+
+async function readTerms({ key, column, keep, format, encoding }: BatchFlags) {
+  const kept = keep?.split(',').map((name) => name.trim());
+  return { key, column, keep: kept, format, encoding: await readEncodingFlag(encoding) };
+}
+
 async function collectInputs(
   skill: SkillContract,
-  { each, key, column, keep, format, encoding }: BatchFlags,
+  files: readonly string[],
+  init: ReadInputsInit,
+  repeat = 1,
 ) {
-  const notes: string[] = [];
-  const rows = readInputs(each, skill, {
-    key,
-    column,
-    keep: keep?.split(',').map((name) => name.trim()),
-    format,
-    encoding: await readEncodingFlag(encoding),
-    onNote: (text) => notes.push(text),
-  });
-
+  const { inputsMax, bytesMax } = batchLimits;
   const read: ReadInput[] = [];
   let charCount = 0;
-  for await (const row of rows) {
-    checkCount(read.push(row));
-    charCount += JSON.stringify([row.input, row.kept]).length;
-    if (charCount > batchLimits.bytesMax) {
+
+  for (const file of files) {
+    for await (const row of readInputs(file, skill, init)) {
+      charCount += JSON.stringify([row.input, row.kept]).length;
+      if (read.push(row) * repeat <= inputsMax && charCount * repeat <= bytesMax) continue;
+
+      const what = `One batch has at most ${inputsMax.toLocaleString('en')} inputs, and ${bytesMax / 2 ** 20} MiB.`;
       throw new AmpError(
         'AMP-1502',
-        `The inputs are larger than ${batchLimits.bytesMax / 2 ** 20} MiB. Split them.`,
+        what,
+        {},
+        undefined,
+        'For more, name a folder with --out, such as "--out results/".',
       );
     }
   }
 
   return {
     inputs: read.map(({ input }) => input),
-    keys: key === undefined ? undefined : read.map((row) => row.key!),
-    kept: keep === undefined ? undefined : read.map(({ kept }) => kept!),
+    keys: init.key === undefined ? undefined : read.map((row) => row.key!),
+    kept: init.keep === undefined ? undefined : read.map(({ kept }) => kept!),
     nameInput: (at: number) => read[at]!.place,
-    notes,
   };
 }
 
-function checkFlags({ each, name, cron, timezone, out, detach }: BatchFlags): void {
+async function checkFlags(flags: BatchFlags, folder: string | undefined): Promise<void> {
+  const { each, name, cron, timezone, out, detach, reuse, shardSize, skipNull } = flags;
   const refuse = (what: string) => new AmpError('AMP-1502', what);
-  if (each !== '-' && !existsSync(each)) throw refuse(`There is no file ${each}.`);
+  const later = 'Use "ampmesh run result NAME --out FILE" later.';
   if (cron !== undefined && name === undefined) throw refuse('Name the schedule with --name.');
   if (cron === undefined && timezone !== undefined) throw refuse('--timezone needs --cron.');
+  if (cron !== undefined && (out ?? skipNull) !== undefined) {
+    throw refuse(`A schedule writes no results. ${later}`);
+  }
+  if (shardSize !== undefined && folder === undefined) throw refuse('--shard-size needs a folder as --out.');
+  if (detach && skipNull && out === undefined) throw refuse('With --detach, --skip-null needs --out.');
   if (out === undefined) return;
 
-  if (cron !== undefined || detach === true) {
+  if (folder === undefined) {
+    checkResultsFile(out);
+  } else {
+    if (statSync(resolve(folder), { throwIfNoEntry: false })?.isDirectory() === false) {
+      throw refuse(`${folder} is no folder.`);
+    }
+    if (each === '-') {
+      throw refuse('A run with a folder as --out may have to read its inputs again, so it needs files.');
+    }
+    if (reuse !== undefined) throw refuse('--reuse cannot be combined with a folder as --out.');
+  }
+  if (detach && !(await hasServiceOf(flags))) {
     throw refuse(
-      'This command ends before the batch, so it takes no --out. Use "ampmesh run result NAME --out FILE" later.',
+      `With --detach, the service of this machine writes --out. Start it with "ampmesh up", and use its node.`,
     );
   }
-  if (resolve(out) === resolve(each)) throw refuse('--out would replace the file of inputs.');
-  checkResultsFile(out);
 }

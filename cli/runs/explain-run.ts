@@ -1,4 +1,5 @@
 /** Prints the history of a run of any kind, for `ampmesh run show` and `ampmesh why`. */
+import { readShardFile } from '../../apps/feeder/run-folder.ts';
 import { openRuns, type RunShown, type Runs } from '../../apps/runs/index.ts';
 import type { CallHistory } from '../../apps/workflows/index.ts';
 import { type QueueInit, QueueLink } from '../../client/queue/index.ts';
@@ -27,7 +28,7 @@ export function withRuns(
   act: (runs: Runs, agent: Agent, init: QueueInit) => Promise<void>,
 ): Promise<void> {
   return asPerson({ ...flags, operator: true }, async (agent, init) =>
-    act(openRuns(agent, { ...init, stateKeys: await listStateKeys() }), agent, init),
+    act(openRuns(agent, { ...init, stateKeys: await listStateKeys(), readShardFile }), agent, init),
   );
 }
 

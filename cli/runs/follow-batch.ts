@@ -1,12 +1,12 @@
 /** Follows a batch in the terminal, writes its results, and says what is left to do. */
 
-import type { BatchInput, RunShown, Runs } from '../../apps/runs/index.ts';
+import { type BatchInput, type RunShown, type Runs, withoutNulls } from '../../apps/runs/index.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeSpent } from '../../protocol/models/thinking.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { command, flushOutput, json, note, print, progress } from '../terminal/screen.ts';
-import { describeErrors, describeForfeit } from './show-batch.ts';
+import { describeErrors, describeFolder, describeForfeit } from './show-batch.ts';
 
 export type ShownBatch = RunShown & { readonly kind: 'batch' };
 
@@ -15,7 +15,7 @@ const barWidth = 20;
 const logMs = 60_000;
 
 /** @param deliver writes the results, before the summary */
-export async function followBatch(runs: Runs, id: string, deliver: () => Promise<void>): Promise<void> {
+export async function followBatch(runs: Runs, id: string, deliver: () => Promise<unknown>): Promise<void> {
   let loggedAt = Date.now();
   let wasFull = false;
 
@@ -34,14 +34,19 @@ export async function followBatch(runs: Runs, id: string, deliver: () => Promise
   const run = (await runs.follow(id, { onProgress })) as ShownBatch;
   progress('');
   await deliver();
+  if (run.batch.shards !== undefined) {
+    note(`The results are in the folder ${describeFolder(run.batch.shards)}.`);
+  }
   concludeBatch(run);
 }
 
 export function describeProgress({ batch }: Pick<ShownBatch, 'batch'>): string {
-  const { counts, count, perSecond, bill, leftMs, pause } = batch;
+  const { counts, count, perSecond, bill, leftMs, pause, shards } = batch;
   const failedCount = counts.failed + counts.unknown;
   const endedCount = counts.done + failedCount;
-  const bar = '#'.repeat(Math.floor((barWidth * endedCount) / count)).padEnd(barWidth);
+  const bar = '#'.repeat(Math.floor((barWidth * endedCount) / Math.max(1, count))).padEnd(barWidth);
+  const head =
+    shards?.isRead === false ? `${endedCount} ended, more to read` : `[${bar}] ${endedCount}/${count}`;
   const facts = [
     failedCount > 0 && `${failedCount} failed`,
     perSecond !== undefined && `${Number(perSecond.toPrecision(2))}/s`,
@@ -51,9 +56,11 @@ export function describeProgress({ batch }: Pick<ShownBatch, 'batch'>): string {
         : `${bill.tokens.toLocaleString('en')} tokens`),
     leftMs !== undefined && `${showSpan(Math.max(1_000, leftMs))} left`,
     pause &&
-      (pause.cause === 'worker' ? 'no agent takes its calls' : `waiting: ${printableLine(pause.reason, 80)}`),
+      (pause.cause === 'worker'
+        ? 'no agent takes its calls'
+        : `waiting: ${printableLine(pause.reason, 120)}`),
   ];
-  return [`[${bar}] ${endedCount}/${count}`, ...facts.filter(Boolean)].join(', ');
+  return [head, ...facts.filter(Boolean)].join(', ');
 }
 
 /** Prints the summary, and sets the exit code. */
@@ -87,7 +94,7 @@ export function adviseOnBatch({ id, state, batch }: ShownBatch) {
   const limits = Object.keys(batch.budget).map((kind) => `${kind}=TOTAL`);
 
   if (state === 'done') return [];
-  if (state === 'running' || state === 'waiting') {
+  if (state === 'running' || state === 'waiting' || batch.pause?.cause === 'feeder') {
     return ['To follow it:', command('ampmesh', 'run', 'follow', id)];
   }
   if (batch.pause?.cause === 'budget') {
@@ -115,16 +122,18 @@ export const loadDatasets = () => import('../../apps/datasets/index.ts');
 
 /** Without a path, it prints them. */
 export async function deliverResults(
-  inputs: AsyncIterable<BatchInput>,
-  path: string | undefined,
+  all: AsyncIterable<BatchInput>,
+  { out, skipNull }: { readonly out?: string | undefined; readonly skipNull?: boolean | undefined },
 ): Promise<void> {
-  if (path !== undefined) {
-    await (await loadDatasets()).writeResults(path, inputs);
-    return note(`The results are in ${path}.`);
+  const inputs = skipNull ? withoutNulls(all) : all;
+  if (out !== undefined) {
+    await (await loadDatasets()).writeResults(out, inputs);
+    return note(`The results are in ${out}.`);
   }
 
+  let count = 0;
   for await (const input of inputs) {
     print(json(input));
-    if (input.number % 1_000 === 0) await flushOutput();
+    if (++count % 1_000 === 0) await flushOutput();
   }
 }

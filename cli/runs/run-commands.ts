@@ -1,6 +1,13 @@
 /** The subcommands of `ampmesh run`. For a workflow or a job, they do what `ampmesh flow` and `ampmesh jobs` do. */
+import { resolve } from 'node:path';
 import { openJobs } from '../../apps/jobs/detached/index.ts';
-import { describeUnknown, type RunKind, type RunShown, type Runs } from '../../apps/runs/index.ts';
+import {
+  describeUnknown,
+  type RunKind,
+  type RunShown,
+  type RunSummary,
+  type Runs,
+} from '../../apps/runs/index.ts';
 import { openFlows, outputText } from '../../apps/workflows/index.ts';
 import { encodeValue } from '../../client/calls/index.ts';
 import { fromText } from '../../client/define/index.ts';
@@ -25,6 +32,7 @@ import type { ScoreFlags } from './show-scores.ts';
 interface RunFlags extends PersonFlags, Readonly<Partial<Record<'out' | 'input' | 'budget', string>>> {
   readonly full?: boolean;
   readonly failed?: boolean;
+  readonly skipNull?: boolean;
   readonly detach?: boolean;
   readonly force?: boolean;
   readonly concurrency?: string;
@@ -37,6 +45,14 @@ interface Opened {
   readonly flags: RunFlags;
 }
 
+const loadFeeding = () => import('./feed-here.ts');
+
+/** A run of shards needs a feeder to go on, and also to end. */
+async function withFeeder<Value>(run: RunSummary, opened: Opened, act: () => Promise<Value>): Promise<Value> {
+  const isSharded = (run as ShownBatch).batch?.shards !== undefined;
+  return isSharded ? (await loadFeeding()).whileFeeding(run.id, opened, act) : act();
+}
+
 const startedKinds: readonly RunKind[] = ['batch', 'call', 'workflow', 'job'];
 
 function withRun(
@@ -47,8 +63,14 @@ function withRun(
 ) {
   return withRuns(flags, async (runs, agent, init) => {
     const run = await runs.show(said, kinds);
-    if (run.kind === 'batch' && flags.out !== undefined) (await loadDatasets()).checkResultsFile(flags.out);
-    await act(run, { runs, agent, init, flags });
+    // A run of shards writes its own folder in any case.
+    const { out, ...others } = flags;
+    const isOwnFolder =
+      run.kind === 'batch' && out !== undefined && resolve(out) === run.batch.shards?.folder;
+    if (run.kind === 'batch' && out !== undefined && !isOwnFolder) {
+      (await loadDatasets()).checkResultsFile(out);
+    }
+    await act(run, { runs, agent, init, flags: isOwnFolder ? others : flags });
   });
 }
 
@@ -122,12 +144,15 @@ async function showInput({ id, batch }: ShownBatch, number: number, { runs, flag
   }
 
   for await (const input of runs.results(id, { after: number - 1 })) {
+    if (input.number !== number) break;
+
     const stored = input.call === undefined ? undefined : await readCall(runs, input.call);
     if (flags.json === true) return print(json({ ...input, steps: stored?.steps }));
 
     printInput(input);
     return stored && printSteps(stored, flags);
   }
+  throw new AmpError('AMP-1502', `The output of input ${number} was null, so --skip-null has left it out.`);
 }
 
 /** A call that has taken no step is kept only briefly. */
@@ -143,7 +168,8 @@ async function readCall(runs: Runs, id: string) {
 
 export const followRun = (said: string, flags: RunFlags) => withRun(said, flags, startedKinds, follow);
 
-async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opened): Promise<void> {
+async function follow(run: RunShown, opened: Opened): Promise<void> {
+  const { id, kind } = run;
   const { runs, agent, init, flags } = opened;
   if (kind === 'job') return followJob(openJobs(agent, init), id, flags);
   if (kind === 'workflow') {
@@ -151,10 +177,11 @@ async function follow({ id, kind }: Pick<RunShown, 'id' | 'kind'>, opened: Opene
   }
   if (kind === 'call') return followCall(id, opened);
 
-  await followBatch(runs, id, async () => {
-    if (flags.out !== undefined) await deliverResults(runs.results(id), flags.out);
+  async function deliver(): Promise<void> {
+    if (flags.out !== undefined) await deliverResults(runs.results(id), flags);
     if (flags.json === true) print(json(await runs.show(id, ['batch'])));
-  });
+  }
+  await withFeeder(run, opened, () => followBatch(runs, id, deliver));
 }
 
 async function followCall(id: string, { runs, agent, flags }: Opened): Promise<void> {
@@ -179,15 +206,16 @@ export function printResult(said: string, flags: RunFlags): Promise<void> {
 
     await deliverResults(
       runs.results(run.id, { states: flags.failed ? ['failed', 'unknown'] : undefined }),
-      flags.out,
+      flags,
     );
     concludeBatch(run);
   });
 }
 
 export function cancelRun(said: string, flags: RunFlags): Promise<void> {
-  return withRuns(flags, async (runs) => {
-    const { id, kind, endedAt } = await runs.cancel(said);
+  return withRuns(flags, async (runs, agent, init) => {
+    const run = await runs.cancel(said);
+    const { id, kind, endedAt } = run;
 
     if (flags.json === true) return print(json({ id }));
     if (kind === 'schedule') {
@@ -198,7 +226,7 @@ export function cancelRun(said: string, flags: RunFlags): Promise<void> {
     if (kind !== 'batch') return print(`${id} is stopping. Finished steps that have an undo will be undone.`);
 
     if (endedAt === undefined) note('No further input starts. Waiting for those that cannot be interrupted.');
-    const { note: state } = await runs.follow(id);
+    const { note: state } = await withFeeder(run, { runs, agent, init, flags }, () => runs.follow(id));
     print(`${id}: ${state}. Its results are kept.`);
   });
 }
@@ -213,10 +241,13 @@ export function retryRun(said: string, flags: RunFlags): Promise<void> {
       force: flags.force,
       onUnknown: (count) => note(describeUnknown(count)),
     });
-    if (flags.detach === true) return print(flags.json === true ? json({ id }) : id);
+    if (flags.detach === true) {
+      if (run.kind === 'batch' && run.batch.shards !== undefined) await feedDetached(id, opened);
+      return print(flags.json === true ? json({ id }) : id);
+    }
 
     if (id !== run.id) note(`It continues as run ${id}.`);
-    await follow({ id, kind: run.kind }, opened);
+    await follow({ ...run, id }, opened);
   });
 }
 
@@ -225,4 +256,15 @@ export function deleteRun(said: string, flags: RunFlags): Promise<void> {
     const { id } = await runs.delete(said);
     print(flags.json === true ? json({ id }) : `The batch ${id} is deleted.`);
   });
+}
+
+async function feedDetached(id: string, { runs, init, flags }: Opened): Promise<void> {
+  const { handToService, hasServiceOf, mayFeed } = await loadFeeding();
+  const run = (await runs.show(id, ['batch'])) as ShownBatch;
+  if (mayFeed(run, init) && (await hasServiceOf(flags))) return handToService(id);
+
+  const { isFed, machine } = run.batch.shards!;
+  if (!isFed && run.endedAt === undefined) {
+    note(`It needs a feeder on ${printableLine(machine)}:`, command('ampmesh', 'run', 'follow', id));
+  }
 }

@@ -46,8 +46,11 @@ export function describeErrors({ errors, counts }: BatchShown): Line {
 export const describeForfeit = (forfeited: NonNullable<BatchShown['forfeited']>) =>
   `${describeAmounts(forfeited)}, which was reserved for calls that have not said what they used`;
 
+export const describeFolder = ({ folder, machine }: NonNullable<BatchShown['shards']>) =>
+  printableLine(`${folder} on ${machine}`, 1_000);
+
 export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownBatch): void {
-  const { bill, budget, forfeited, leftMs, errors } = batch;
+  const { bill, budget, forfeited, leftMs, errors, shards } = batch;
   printFacts({
     id,
     batch: what,
@@ -57,6 +60,8 @@ export function printBatch({ id, what, note, startedAt, endedAt, batch }: ShownB
     'time left': leftMs !== undefined && showSpan(Math.max(1_000, leftMs)),
     'at once': batch.limit && batch.window,
     'limited by': batch.limit && batchLimitTexts[batch.limit],
+    shards: shards && `${shards.count - shards.openCount} closed, ${shards.openCount} open`,
+    results: shards && describeFolder(shards),
     reused: batch.reusedCount,
     budget: describeAmounts(budget),
     bill: bill && describeSpent(bill),

@@ -3,7 +3,7 @@ import { accept, type Checked, refuse } from '../errors.ts';
 import { AnswerPage, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { idOfRecords, measurePayload } from './queue-rows.ts';
 import type { Part, QueueStateMachine } from './queue-state.ts';
-import { batchStage, type QueueWith, type TaskPayload } from './requests.ts';
+import { isBatch, type QueueWith, type TaskPayload } from './requests.ts';
 import type { ReportAnswer } from './task-record.ts';
 
 /** The fields of a record's value that the keepers read. */
@@ -29,7 +29,7 @@ export function runAboutRecords(book: QueueStateMachine, call: QueueCall): Check
 
 function saveRecord(book: QueueStateMachine, record: Part<'record'>, worker: string): ReportAnswer {
   const task = book.findHeld(record, worker);
-  if (task?.stage !== batchStage) return book.answerLate(record, worker);
+  if (task === undefined || !isBatch(task)) return book.answerLate(record, worker);
 
   const { rows } = book;
   const id = idOfRecords(task);

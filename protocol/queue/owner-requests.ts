@@ -6,15 +6,7 @@ import { releaseSteps } from './keyed/prepare-retry.ts';
 import { AnswerPage, isOwnTask, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { EndedState } from './queue-rows.ts';
 import { addNote, type QueueStateMachine } from './queue-state.ts';
-import {
-  batchStage,
-  flowsQueue,
-  isBatch,
-  isMeshQueue,
-  jobsQueue,
-  type QueueWith,
-  queueLimits,
-} from './requests.ts';
+import { flowsQueue, isBatch, isMeshQueue, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
 import { isStateOwner } from './state-queues.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 
@@ -75,7 +67,7 @@ function change(
     if (book.name !== flowsQueue && isMeshQueue(book.name)) return 'is not a workflow run';
     const { about, text } = request.with;
     // The note that retries a batch also reopens it, so that no runner begins without the note.
-    const isReopened = task.stage === batchStage && about === 'retry';
+    const isReopened = isBatch(task) && about === 'retry';
     if (!isOpen && !isReopened) return `is ${task.state} already`;
     task.changedBy = ticket;
     const note = { at: atMs, by: owner, name, isOperator: role === 'operator', about, text };

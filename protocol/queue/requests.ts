@@ -75,8 +75,10 @@ export const jobsQueue = '@jobs';
 export const flowsQueue = '@flows';
 /** The stage of the batches in `@flows`. Only a runner that asks for it gets one. */
 export const batchStage = 'batch';
+/** The stage of a run whose shards are batches. Its owner leases it, because the inputs are on the owner's machine. */
+export const feedStage = 'feed';
 export const isBatch = (task: { readonly queue: string; readonly stage?: string | undefined }) =>
-  task.queue === flowsQueue && task.stage === batchStage;
+  task.queue === flowsQueue && (task.stage === batchStage || task.stage === feedStage);
 /** The subject of the note that each open batch gets when the keepers have returned to a backup. */
 export const restoredNote = 'restored';
 /** The queue that stores the mesh-wide workflow rules. Operators add to it, and no worker consumes it. */

@@ -1,8 +1,8 @@
 /** The long-polling requests of one queue: workers waiting for tasks, and clients waiting for results. */
 
-import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
+import { AnswerPage, isOwnTask, maySee, type QueueCall } from './queue-call.ts';
 import type { ClaimTerms, QueueStateMachine } from './queue-state.ts';
-import type { QueueWith } from './requests.ts';
+import { feedStage, type QueueWith } from './requests.ts';
 import type { ReportAnswer, TaskEnded } from './task-record.ts';
 import { hasMissedDeadline } from './task-record.ts';
 
@@ -99,6 +99,8 @@ export class WaitingCalls {
       for (const claim of wanting) {
         const { call, count, terms, page } = claim;
         if (emptyStages.has(terms.stage)) continue;
+        const fed = terms.stage === feedStage ? this.#book.find(terms.id ?? '') : undefined;
+        if (fed !== undefined && !isOwnTask(call, fed)) continue;
         const task = this.#book.claim(claimerOf(call), atMs, terms);
         if (task === undefined) {
           if (terms.id === undefined && !this.#book.line.hasReady(terms.stage)) emptyStages.add(terms.stage);

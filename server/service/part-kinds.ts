@@ -10,6 +10,7 @@ export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>
   models: async () => (await import('./parts/models-part.ts')).modelsPart,
   serve: async () => (await import('./parts/serve-part.ts')).servePart,
   mcp: async () => (await import('./parts/mcp-part.ts')).mcpPart,
+  feed: async () => (await import('./parts/feed-part.ts')).feedPart,
   source: async () => (await import('./parts/source-part.ts')).sourcePart,
   postgres: async () => (await import('./parts/postgres-part.ts')).postgresPart,
   deployer: async () => (await import('./parts/deployer-part.ts')).deployerPart,

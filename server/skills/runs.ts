@@ -127,14 +127,26 @@ async function showAfterWait(
   }
 }
 
+/** An unknown run, and one whose results are in a folder, must get their status before the first line. */
+export async function requireResults(
+  runs: Runs,
+  said: string,
+  init?: Parameters<Runs['results']>[1],
+): Promise<RunShown> {
+  const run = await runs.show(said, ['batch']);
+  if (run.kind === 'batch' && run.batch.shards !== undefined) {
+    await runs.results(run.id, init)[Symbol.asyncIterator]().next();
+  }
+  return run;
+}
+
 async function sendResults(
   runs: Runs,
   run: string,
   { after, states, count = Infinity }: RunQuery,
   { request, response }: Exchange,
 ) {
-  // An unknown run must get its status before the first line.
-  const { id } = await runs.show(run, ['batch']);
+  const { id } = await requireResults(runs, run, { after, states });
 
   async function* listInputs() {
     let leftCount = count;

@@ -1,4 +1,5 @@
 /** Batches, durable calls, workflow runs and detached jobs, read as `ampmesh run` does. The keepers decide what the viewer sees. */
+
 import { pipeline } from 'node:stream/promises';
 import type { Response } from 'express';
 import * as z from 'zod';
@@ -21,6 +22,7 @@ import { fromText } from '../../client/define/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
+import { requireResults } from '../skills/runs.ts';
 import type { Decision, InputPage, ListedRun, RunDetail, RunResult } from './browser/run-types.ts';
 import type { PageViewer } from './person.ts';
 
@@ -170,15 +172,17 @@ export async function listInputs(
 
 export async function showInput(runs: Runs, id: string, number: number): Promise<BatchInput> {
   if (Number.isSafeInteger(number) && number > 0) {
-    for await (const input of runs.results(id, { after: number - 1 })) return input;
+    for await (const input of runs.results(id, { after: number - 1 })) {
+      if (input.number === number) return input;
+      break;
+    }
   }
   throw new AmpError('AMP-2502', 'The batch has no input with this number.');
 }
 
 /** After an error the connection is destroyed, so that the browser saves no part of a list as the whole. */
 export async function sendResults(runs: Runs, id: string, isCsv: boolean, response: Response): Promise<void> {
-  // An unknown run must get its status before the first line.
-  await runs.show(id, ['batch']);
+  await requireResults(runs, id);
   response.set('x-content-type-options', 'nosniff').type('application/octet-stream');
   if (isCsv) return void response.end(toResultsCsv(await Array.fromAsync(runs.results(id))));
 

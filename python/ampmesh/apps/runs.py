@@ -22,7 +22,7 @@ PAGE_SIZE = 2_000
 # Storing 100,000 large inputs takes a while.
 TIMEOUT_SECONDS = 600
 # These pauses end as soon as a worker, a model or free space is back.
-PASSING_CAUSES = ("worker", "service", "store")
+PASSING_CAUSES = ("worker", "service", "store", "feeder")
 
 
 class Runs:
@@ -85,7 +85,8 @@ class Runs:
         while True:
             shown = dict(json.loads(await self._send("GET", _path_of(run), query={"waitMs": WAIT_MS})))
             will_pass = shown.get("batch", {}).get("pause", {}).get("cause") in PASSING_CAUSES
-            if "endedAt" in shown or (shown["state"] == "paused" and not will_pass):
+            has_stopped = "endedAt" in shown or ("batch" in shown and shown["state"] == "cancelled")
+            if has_stopped or (shown["state"] == "paused" and not will_pass):
                 return shown
             run = shown["id"]
 

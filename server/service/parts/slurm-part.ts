@@ -77,6 +77,6 @@ async function listAwaitedSkills({ agentUrl: url, token }: NodeAccess): Promise<
 
   return batches
     .filter(({ environment, isCancelled }) => environment === '' && !isCancelled)
-    .filter(({ pause }) => pause === undefined || passesByItself(pause))
+    .filter(({ pause }) => pause === undefined || (passesByItself(pause) && pause.cause !== 'feeder'))
     .map(({ skill }) => skill);
 }

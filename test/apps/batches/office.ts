@@ -92,8 +92,8 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
     read: (name: string) => readFileSync(join(folder, name), 'utf8'),
     listStarts: () => readFileSync(log, 'utf8').split('\n').slice(0, -1),
 
-    async startWorker(variables: NodeJS.ProcessEnv = {}, style = '') {
-      const child = launch([join(import.meta.dirname, 'worker.ts'), log, style], variables);
+    async startWorker(variables: NodeJS.ProcessEnv = {}, style = '', folderOfWorker = import.meta.dirname) {
+      const child = launch([join(folderOfWorker, 'worker.ts'), log, style], variables);
       await once(child.stdout, 'data');
       child.stderr.resume();
       return child;

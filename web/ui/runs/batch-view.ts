@@ -50,7 +50,7 @@ const inputViews = { '': 'All', failed: 'Failed', done: 'Done', running: 'Runnin
 const countFailed = ({ batch: { counts } }: BatchDetail) => counts.failed + counts.unknown;
 
 export function BatchView({ run, query }: BatchProps) {
-  const { count, counts, bill, budget, forfeited, leftMs, perSecond, pause } = run.batch;
+  const { count, counts, bill, budget, forfeited, leftMs, perSecond, pause, shards } = run.batch;
   const failedCount = countFailed(run);
   const tightest = findTightest(budget, bill);
   const keys = [...shownInputStates, 'waiting' as const].flatMap((state) =>
@@ -71,7 +71,11 @@ export function BatchView({ run, query }: BatchProps) {
       ),
     div(
       'tiles figures',
-      figure('Done', numberText(counts.done), `of ${counted(count, 'input')}`),
+      figure(
+        'Done',
+        numberText(counts.done),
+        `of ${counted(count, 'input')}${shards?.isRead === false ? ' read so far' : ''}`,
+      ),
       figure(
         'Failed',
         numberText(failedCount),
@@ -86,6 +90,7 @@ export function BatchView({ run, query }: BatchProps) {
       'Progress',
       drawProgress(counts),
       div('keys', keys),
+      shards && para('quiet', `The results are in the folder ${shards.folder} on ${shards.machine}.`),
       forfeited &&
         para(
           'quiet',
@@ -121,7 +126,11 @@ function drawErrors(run: BatchDetail) {
 }
 
 function InputsCard({ run, query }: BatchProps) {
-  const state = query.get('state') ?? '';
+  // Of closed shards, the mesh has only the inputs that are not done.
+  const views = Object.entries(inputViews).filter(
+    ([name]) => !run.batch.shards || !['', 'done'].includes(name),
+  );
+  const state = query.get('state') ?? views[0]![0];
   const after = Number(query.get('after') ?? 0);
   const place = runPlace(run.id);
   // A filter scans all inputs. So it is skipped if none fits, and repeated only while they change.
@@ -148,7 +157,7 @@ function InputsCard({ run, query }: BatchProps) {
     'Inputs',
     linkTabs(
       'Inputs to show',
-      Object.entries(inputViews).map(([name, words]) => [`${place}?state=${name}`, words, name === state]),
+      views.map(([name, words]) => [`${place}?state=${name}`, words, name === state]),
     ),
     rows === undefined ? loading(error) : failure(error),
     rows?.length === 0 && para('quiet', 'None.'),
@@ -182,7 +191,8 @@ export function BatchActions({ run }: { readonly run: BatchDetail }) {
   }
 
   return [
-    h(ActForm, { isQuiet: true, buttons: { csv: 'Download CSV', jsonl: 'JSON Lines' }, onSend: download }),
+    !run.batch.shards &&
+      h(ActForm, { isQuiet: true, buttons: { csv: 'Download CSV', jsonl: 'JSON Lines' }, onSend: download }),
     ['failed', 'paused', 'cancelled'].includes(run.state) && drawRetry(run),
     run.endedAt !== undefined && drawDelete(run),
   ];
