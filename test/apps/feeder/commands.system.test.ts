@@ -133,6 +133,39 @@ test('a killed command continues when it is repeated, and refuses a changed file
   expect(findMostAtOnce()).toBeLessThanOrEqual(4);
 });
 
+test('a feeder that was frozen repeats nothing after another has taken over', async () => {
+  writeRows(at('frozen.jsonl'), listIds(60), () => ({ ms: 100 }));
+  const line = 'call mail --each frozen.jsonl --name frozen --out frozen --shard-size 4 --concurrency 4';
+  const { child, ended } = office.begin(line.split(' '));
+  await until(() => listParts(at('frozen')).length > 0);
+
+  child.kill('SIGSTOP');
+  await succeed(line);
+  child.kill('SIGCONT');
+
+  expect(await ended).toMatchObject({ code: 0 });
+  expect(readParts(at('frozen')).map(({ number, state }) => [number, state])).toEqual(
+    listIds(60).map((id) => [id, 'done']),
+  );
+  expect(listStarts()).toEqual(listIds(60));
+});
+
+test('an input of a closed shard whose outcome is unknown runs again only by force', async () => {
+  writeRows(at('late.jsonl'), listIds(4), (id: number) => ({ hangs: id === 2, fails: id === 1 }));
+  const first = await ampmesh(
+    'call mail --each late.jsonl --name late --out late --shard-size 2 --timeout 5s',
+  );
+  expect(first.stderr).toContain('2 done, 1 failed, 1 unknown');
+
+  repair();
+  expect((await ampmesh('run retry late')).stderr).toMatch(/leaves 1 input[\s\S]*3 done, 1 unknown/);
+  expect(listStarts()).toEqual([1, 1, 2, 3, 4]);
+
+  await succeed('run retry late --force');
+  expect(readParts(at('late')).map(({ output }) => output.twice)).toEqual([2, 4, 6, 8]);
+  expect(listStarts()).toEqual([1, 1, 2, 2, 3, 4]);
+});
+
 test('a bad row in the first shard starts nothing, and a later one stops the run until it is repaired', async () => {
   const line = 'call mail --each rows.jsonl --name rows --out rows --shard-size 4';
   writeRows(at('rows.jsonl'), [1, 'two']);

@@ -5,7 +5,12 @@ import * as z from 'zod';
 import { defineAgent, defineSkill, startAgents } from '../../../client.ts';
 
 const [log = ''] = process.argv.slice(2);
-const input = z.object({ id: z.int(), fails: z.boolean().optional(), ms: z.int().optional() });
+const input = z.object({
+  id: z.int(),
+  fails: z.boolean().optional(),
+  hangs: z.boolean().optional(),
+  ms: z.int().optional(),
+});
 const output = z.object({ twice: z.int() });
 const isBroken = (fails = false) => fails && !existsSync(`${log}.repaired`);
 let runningCount = 0;
@@ -16,11 +21,12 @@ const mail = defineSkill({
   description: 'Sends a mail',
   input,
   output: output.nullable(),
-}).handle(async ({ id, fails, ms }) => {
+}).handle(async ({ id, fails, hangs, ms }) => {
   runningCount += 1;
   appendFileSync(log, `${id} ${runningCount}\n`);
   await sleep(ms ?? 0);
   runningCount -= 1;
+  if (isBroken(hangs)) await new Promise(() => undefined);
   if (isBroken(fails)) throw new Error(`the address ${id} is broken`);
   return id % 10 === 0 ? null : { twice: 2 * id };
 });
