@@ -4,6 +4,7 @@
  */
 
 import { makeId, truncationNote } from '../../../client/internal.ts';
+import { causeOf } from '../../../protocol/calls/index.ts';
 import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { fenceRule, quotesOriginMark } from '../../../protocol/models/fence.ts';
@@ -225,7 +226,10 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         );
       const reply = await call().catch((error: unknown) => {
         // A server whose model supports no tools refuses the request. The additional tools are optional.
-        const isRefused = isErrorNamed(error, 'model-failed') && error.facts.isFinal === true;
+        const isRefused =
+          isErrorNamed(error, 'model-failed') &&
+          error.facts.isFinal === true &&
+          causeOf(error)?.fault !== 'account';
         if (
           !isRefused ||
           own.length > 0 ||

@@ -268,7 +268,9 @@ export function serveSkills(
       work: (work) =>
         takeTask(work).catch((error: unknown) => {
           // The caller adds its own code and advice.
-          throw new Error(reasonOf(error instanceof AmpError ? error.what : error).replace(/\.$/, ''));
+          throw new Error(reasonOf(error instanceof AmpError ? error.what : error).replace(/\.$/, ''), {
+            cause: error,
+          });
         }),
     },
     // Each skill has its own limits and counts.

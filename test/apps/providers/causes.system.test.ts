@@ -2,6 +2,7 @@
  * Crosses each provider's documented failures with each way to call a model, on a real node. The mock's log is the oracle.
  * Errors, inputs and `tracestate` are full of the words of other failures, which must decide nothing.
  */
+
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { openModelKind } from '../../../apps/launch/yaml/llm-agent-kind.ts';
 import { defineAgent, defineSkill, openRuns, requestTask, type Self } from '../../../client.ts';
 import { causeOf } from '../../../protocol/calls/index.ts';
+import { runDetachedWork } from '../../../server/job-runner.ts';
 import { createRandom } from '../../../sim/clock/random.ts';
 import { startOn } from '../../client/llm/trio.ts';
 import { until } from '../../harness/nodes.ts';
@@ -23,7 +25,7 @@ type Row = (typeof rows)[number];
 
 /** Longer than the four tries that any other failure gets. */
 const passingMs = 10_000;
-const timeoutMs = 240_000;
+const timeoutMs = 120_000;
 const tokensOfCall = 15;
 const log: { readonly model: string; readonly prompt: string; readonly isAnswered: boolean }[] = [];
 const failingSince = new Map<string, number>();
@@ -81,6 +83,7 @@ function answer({ body, response, finish }: HeldCall): void {
 
 beforeAll(async () => {
   await scene.start(1, []);
+  scene.atEnd(runDetachedWork(scene.mesh.nodes[0]!));
   const server = await scene.serve(...rows.map(({ model }) => model));
   server.onCall = answer;
   scene.share(0, 'server', { url: server.url, price: { in: 1, out: 2 }, budget: 'none', concurrency: 200 });
