@@ -66,7 +66,7 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
 );
 /** Some blocks need the service on several machines, so `test/package/readme.ts` runs them. */
 const needsService =
-  /^(ampmesh up|ampmesh add|ampmesh call|ampmesh query|ampmesh deploy|ampmesh mcp|export OPENAI_)/;
+  /^(ampmesh (up|add|call|cluster|query|deploy|mcp|agent new my-agents --typescript)|export OPENAI_)/;
 const blocks = allBlocks.filter(([first]) => !needsService.test(first!));
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 

@@ -1,5 +1,5 @@
 /** The release whose manual is promised. After a release, name that one here, and empty the lists below. */
-export const lastRelease = '0.12.0';
+export const lastRelease = '0.13.0';
 
 export type Kind = 'typescript' | 'python' | 'exports' | 'commands' | 'reference' | 'routes';
 
@@ -11,12 +11,7 @@ export const deliberateBreaks: Readonly<Record<Kind, Readonly<Record<string, str
   typescript: {},
   python: {},
   exports: {},
-  commands: {
-    'access tighten --secrets': '`access tighten --secrets` is gone: run `access tighten`',
-  },
-  reference: {
-    'access tighten --secrets': '`access tighten --secrets` is gone: run `access tighten`',
-    'bench --agent': '**`ampmesh bench` has fewer benchmarks,** and no `--agent`',
-  },
+  commands: {},
+  reference: {},
   routes: {},
 };
