@@ -51,7 +51,7 @@ async function play(world: BatchWorld, kind: SkillKind): Promise<void> {
     expect(round).toBeLessThan(12);
     const before = round === 0 ? [] : await world.results(id);
     const begunBefore = world.begun.length;
-    if (round > 0) await world.runs.retry(id, { budget: toBudget(allowedCalls) });
+    if (round > 0) await world.runs.retry(id, { budget: toBudget(allowedCalls), force: true });
 
     for (let kills = round < 2 ? 2 : 0; kills > 0; kills -= 1) await kill();
     const run = await world.follow(id);
