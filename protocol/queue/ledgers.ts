@@ -10,27 +10,17 @@ import { accept, type Checked, refuse } from '../errors.ts';
 import { dayOf } from '../models/usage-report.ts';
 import type { LeaderRows } from '../raft/index.ts';
 import type { QueueAnswer, QueueCall } from './queue-call.ts';
-import type { QueueRows } from './queue-rows.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
 import { bookUsage, hashLabels, listUsage, removeOlder } from './stored-usage.ts';
-import type { TaskRecord } from './task-record.ts';
+import { idOfHolder, leaveLedger, readLedger, saveLedger } from './task-ledger-rows.ts';
 
 interface BudgetRow extends Tally {
   readonly period: string;
 }
 
-interface TaskLedger extends Tally {
-  holderCount: number;
-}
-
-type LedgerPart = `ledger-${string}`;
-
 /** The ledgers of a month are removed this long after its end. */
 const periodsKeptMs = 2 * 86_400_000;
-
-const idOfLedgers = ({ owner }: TaskRecord) => `ledgers@${owner}`;
-const idOfHolder = ({ id, addedAt }: TaskRecord) => `holder@${id}@${addedAt}`;
 
 /** Returns `undefined` for a request that is about a queue. */
 export function runAboutSpending(
@@ -122,36 +112,9 @@ export function leaseForTask(
     ledger.holderCount += 1;
     task.ledgerCount = (task.ledgerCount ?? 0) + 1;
   }
-  rows.savePayload(idOfLedgers(task), part, { value: ledger as never });
+  saveLedger(rows, task, part, ledger);
   rows.savePayload(idOfHolder(task), part, { value: { serial: slice.serial, used: slice.used } as never });
   if (earlier === undefined) rows.saveOpen(task);
   else rows.sealIfFull();
   return accept({ items: [slice] });
-}
-
-/** Call it when the task is removed. */
-export function leaveLedgers(rows: QueueRows, task: TaskRecord): void {
-  if (!task.ledgerCount) return;
-
-  for (const { rest } of rows.scanPayloads(`${idOfHolder(task)}/ledger-`, undefined, task.ledgerCount)) {
-    leaveLedger(rows, task, `ledger-${rest}`);
-    rows.sealIfFull();
-  }
-}
-
-/** What the task has spent or still holds stays spent for the other holders. */
-function leaveLedger(rows: QueueRows, task: TaskRecord, part: LedgerPart): void {
-  const holder = idOfHolder(task);
-  const ledger = readLedger(rows, task, part);
-  settleIn(ledger, holder, ledger.holds[holder]?.amount ?? {});
-  ledger.holderCount -= 1;
-
-  rows.removePayload(holder, part);
-  if (ledger.holderCount > 0) rows.savePayload(idOfLedgers(task), part, { value: ledger as never });
-  else rows.removePayload(idOfLedgers(task), part);
-}
-
-function readLedger(rows: QueueRows, task: TaskRecord, part: LedgerPart): TaskLedger {
-  const { value } = rows.readPayload(idOfLedgers(task), part);
-  return (value as TaskLedger | undefined) ?? { spent: {}, holds: {}, holderCount: 0 };
 }
