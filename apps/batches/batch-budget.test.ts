@@ -146,6 +146,15 @@ describe('leases of inputs', () => {
     expect(budget.isTight).toBe(false);
   });
 
+  test('do not count what their own input still holds as held by others', async () => {
+    const budget = await openBudget(tokens(1_000));
+    const holding = budget.open();
+    const answer = budget.lease(holding, { serial: 1, uses: tokens(400), needs: tokens(900), report: {} });
+    const granted = observe(answer);
+    await pass();
+    expect(granted.value).toMatchObject({ ceiling: tokens(900) });
+  });
+
   test('of calls need no reserve', async () => {
     const budget = await openBudget({ calls: 3, tokens: 1e6 });
     const answers = [];
@@ -285,6 +294,23 @@ describe('a ledger that batches share', () => {
     first.open();
     await first.renew();
     expect(readHeld()[0]).toBe(500);
+  });
+
+  test('keeps the leases of running inputs for their batch', async () => {
+    const { first, readHeld } = await openTwo();
+    await ask(first, first.open(), tokens(700));
+    await first.renew();
+    expect(readHeld()[0]).toBeGreaterThanOrEqual(700);
+  });
+
+  test('is asked twice a second by a batch that cannot start its next input', async () => {
+    const { first, second } = await openTwo();
+    first.noteInput(tokens(900));
+    await second.giveBack();
+    await pass(500);
+    first.tick();
+    await pass();
+    expect(first.mayStartInput()).toBe(true);
   });
 
   test('hears of each batch every five seconds, also of one without a limit', async () => {

@@ -144,7 +144,8 @@ describe('the budget of a token', () => {
     const spent = await finish(Promise.all(spending));
     expect(spent.reduce((sum, tokens) => sum + tokens)).toBe(total);
     expect(nodes[0]!.onLeased).toHaveBeenCalled();
-    expect(nodes.map(({ ledger }) => ledger.limitsCostOf('shop'))).toContain(limit.kind === 'cost');
+    const limitsCost = ['shop', 'ann'].map((payer) => nodes[0]!.ledger.limitsCostOf(payer));
+    expect(limitsCost).toEqual([limit.kind === 'cost', false]);
   });
 
   test('costs a busy machine one request a second, and an idle one none', async () => {
