@@ -43,8 +43,7 @@ export class RecordStore {
         return record;
       }
 
-      // Only the node's limit for one file names the size.
-      const isHopeless = refusal.facts.bytes !== undefined || this.#cancelled.aborted;
+      const isHopeless = isTooLarge(refusal) || this.#cancelled.aborted;
       if (isHopeless && output !== undefined) return this.store(number, this.#dropOutput(record, refusal));
       this.#refusals.set(number, describeRefusal(refusal));
     }
@@ -81,6 +80,12 @@ export class RecordStore {
   }
 }
 
-/** The hash of an output means nothing to the owner. */
-const describeRefusal = ({ what, facts }: AmpError) =>
-  what.replace(` ${facts.sha256}`, '').slice(0, 400).toWellFormed();
+function describeRefusal(refusal: AmpError): string {
+  const isFull = isErrorNamed(refusal, 'blob-too-large') && !isTooLarge(refusal);
+  return isFull
+    ? 'The disk of a node, or its space for files, is full.'
+    : refusal.what.slice(0, 400).toWellFormed();
+}
+
+/** Only the node's limit for one file names the size. */
+const isTooLarge = ({ facts }: AmpError) => facts.bytes !== undefined;

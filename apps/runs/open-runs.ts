@@ -16,6 +16,7 @@ import type { QueueInit } from '../../client/queue/index.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import type { Bill } from '../../protocol/models/bill.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
@@ -246,7 +247,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
 export const describeUnknown = (count: number) =>
   `The retry leaves ${countOf(count, 'input')} whose outcome is unknown, and which may have acted. Only --force (\`force: true\`) repeats those.`;
 
-const warnOfUnknown = (count: number) => console.warn(describeUnknown(count));
+const warnOfUnknown = (count: number) => console.warn(printableLine(describeUnknown(count)));
 
 function requireRoom(budget: Spending, bill: Bill | undefined): void {
   const kind = (['calls', 'tokens', 'cost'] as const).find(
