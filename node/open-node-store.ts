@@ -15,6 +15,7 @@ const logs = [
   'job-notes',
   'pass-rates-1',
   'work-history-1',
+  'pool-history-1',
 ];
 /** Agents and neighbours send these again after a restart. */
 const directories = [

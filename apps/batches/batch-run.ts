@@ -30,7 +30,7 @@ const outageMs = 120_000;
 const tickMs = 1_000;
 /** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
-const slowestMax = 10;
+const slowestMax = 20;
 
 export class BatchRun implements ServiceWatch {
   /** The inputs that have ended in this attempt. */

@@ -23,6 +23,7 @@ export class BatchTally {
   /** The inputs that have begun and are not done, by their numbers. */
   readonly #open = new Map<number, InputRecord>();
   #groups: readonly ErrorGroup[] | undefined;
+  #firstWaiting = 1;
 
   constructor(count: number) {
     this.counts = { waiting: count, running: 0, done: 0, failed: 0, unknown: 0 };
@@ -48,6 +49,7 @@ export class BatchTally {
     const earlier = this.#open.get(number);
     this.counts[earlier?.state ?? 'waiting'] -= 1;
     this.counts[record.state] += 1;
+    if (record.state === 'waiting') this.#firstWaiting = Math.min(this.#firstWaiting, number);
     if (record.forfeited !== undefined) {
       this.forfeited = addSpending(this.forfeited, findExcess(record.forfeited, earlier?.forfeited ?? {}));
     }
@@ -76,6 +78,14 @@ export class BatchTally {
   /** The inputs whose latest try has not ended. */
   listUnfinished(): readonly (readonly [number, InputRecord])[] {
     return [...this.#open].filter(([, { state, open }]) => state === 'running' || open !== undefined);
+  }
+
+  /** Returns a number after the last input if none waits. */
+  findFirstWaiting(): number {
+    const hasBegun = (number: number) =>
+      this.#isDone[number] || (this.#open.get(number)?.state ?? 'waiting') !== 'waiting';
+    while (hasBegun(this.#firstWaiting)) this.#firstWaiting += 1;
+    return this.#firstWaiting;
   }
 
   summarize(): Pick<BatchProgress, 'counts' | 'bill' | 'errors'> {

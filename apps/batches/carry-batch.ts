@@ -20,6 +20,7 @@ import { qualify } from '../../protocol/identity/environment.ts';
 import { nothingSpent, type Spent } from '../../protocol/models/thinking.ts';
 import { batchStage, flowsQueue } from '../../protocol/queue/requests.ts';
 import type { BatchBudget } from './batch-budget.ts';
+import { advancePace, type BatchPace } from './batch-pace.ts';
 import { BatchRun } from './batch-run.ts';
 import { BatchTally } from './batch-tally.ts';
 import { BatchWindow } from './batch-window.ts';
@@ -110,6 +111,7 @@ class BatchAttempt {
   #run: BatchRun | undefined;
   #startedAt = Date.now();
   #latestRound = 0;
+  #pace: BatchPace | undefined;
 
   constructor(runner: Agent, link: QueueLink, task: BatchTask, turn: Turn) {
     const last = task.lastProgress as BatchProgress | undefined;
@@ -122,6 +124,7 @@ class BatchAttempt {
     this.#tally = new BatchTally(task.value.count);
     this.#last = last?.round === this.#wish.round ? last : undefined;
 
+    this.#pace = last?.pace;
     task.onNotes(() => this.#heedNotes());
     this.#heedNotes();
   }
@@ -132,6 +135,7 @@ class BatchAttempt {
     const { counts } = tally;
     const { saved, budget } = await loadBatch(this.#link, task, tally, this.#wish);
     this.#saved = saved;
+    this.#pace = advancePace(this.#pace, counts.done, Date.now());
 
     const mayCall = (counts.waiting > 0 && !this.#wish.isCancelled) || tally.listUnfinished().length > 0;
     const halt = mayCall ? await this.#connectAndCall(connect, budget) : undefined;
@@ -165,11 +169,14 @@ class BatchAttempt {
     const halt = run && (this.#records.pause ?? run.pause);
     const standstill = isSeeking ? this.#last.pause : halt && { ...halt, count: 1 };
 
+    this.#pace = advancePace(this.#pace, this.#tally.counts.done, Date.now());
     this.#task.progress({
       ...this.#tally.summarize(),
       ...describeSpending(this.#tally, this.#saved, this.#wish.budget),
       ...run?.describe(),
       round: this.#wish.round,
+      firstWaiting: this.#tally.findFirstWaiting(),
+      pace: this.#pace,
       perSecond: this.#run && Number((this.#run.endedCount / seconds).toPrecision(3)),
       pause: pause ?? standstill,
       isCancelled: this.#cancelled.signal.aborted,

@@ -107,8 +107,10 @@ export async function countRecords(
   for await (const { number, record } of readRecords(link, { id, isBrief: true })) {
     tally.load(number, applyRound(record, wish));
   }
-  return { ...tally.summarize(), round: wish.round };
+  return { ...tally.summarize(), firstWaiting: tally.findFirstWaiting(), round: wish.round };
 }
+
+const showState = ({ state, open }: InputRecord) => (open === undefined ? state : 'running');
 
 /** Lists the inputs in their order. It reads only as far as the caller does. */
 export async function* listInputs(
@@ -136,11 +138,11 @@ export async function* listInputs(
   }
 
   async function toInput({ number, readOutput }: ReadRecord, record: InputRecord): Promise<BatchInput> {
-    const { state, tries, error, traceId, call, ms, bill, open } = record;
+    const { tries, error, traceId, call, ms, bill } = record;
     const facts = Object.entries({ tries, error, traceId, call, ms, bill }).filter(
       ([, fact]) => fact !== undefined,
     );
-    const shown = { state: open === undefined ? state : 'running', output: await readOutput() };
+    const shown = { state: showState(record), output: await readOutput() };
     return {
       number,
       ...(await readInput(number)),
@@ -149,13 +151,15 @@ export async function* listInputs(
     };
   }
 
-  const terms = { id: task.id, after: stepOf(after), ...(states && !hasWaiting && { states: [...states] }) };
+  // A running input that is safe to repeat is stored as waiting.
+  const stored = states?.flatMap((state) => (state === 'running' ? [state, 'waiting' as const] : state));
+  const terms = { id: task.id, after: stepOf(after), ...(stored && !hasWaiting && { states: stored }) };
   for await (const read of readRecords(link, terms)) {
     yield* listUntil(read.number);
     next = read.number + 1;
 
     const record = applyRound(read.record, wish);
-    if (states?.includes(record.state) ?? true) yield await toInput(read, record);
+    if (states?.includes(showState(record)) ?? true) yield await toInput(read, record);
   }
   yield* listUntil(order.count + 1);
 }

@@ -15,6 +15,7 @@ import type { Spent } from '../../protocol/models/thinking.ts';
 import { credentialSchema } from '../../protocol/privacy/index.ts';
 import { type QueueWith, restoredNote, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskNote } from '../../protocol/queue/task-record.ts';
+import type { BatchPace } from './batch-pace.ts';
 
 /** Workflows have format 1. */
 export const batchFormat = 2;
@@ -159,6 +160,9 @@ export interface BatchProgress {
   readonly forfeited?: Spending | undefined;
   /** The most frequent errors. */
   readonly errors: readonly ErrorGroup[];
+  /** No input with a lower number waits. */
+  readonly firstWaiting?: number | undefined;
+  readonly pace?: BatchPace | undefined;
   readonly perSecond?: number | undefined;
   readonly limit?: BatchLimit | undefined;
   /** The inputs that may run at once now. */

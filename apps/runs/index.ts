@@ -14,4 +14,4 @@ export { batchShape, checkCount, type StartBatchInit } from '../batches/start-ba
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
 export { describeUnknown, openRuns, type Runs, retryShape } from './open-runs.ts';
 export type { RunKind, RunShown, RunState, RunSummary } from './summarize-run.ts';
-export { tabulateResults, toResultLine, toResultsCsv } from './write-results.ts';
+export { streamResultsCsv, tabulateResults, toResultLine, toResultsCsv } from './write-results.ts';

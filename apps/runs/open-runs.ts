@@ -20,6 +20,7 @@ import type { Bill } from '../../protocol/models/bill.ts';
 import { flowsQueue, jobsQueue } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { type BatchComparison, compareBatches } from '../batches/compare-batches.ts';
+import { listRunning, type RunningInput } from '../batches/list-running.ts';
 import {
   type BatchInput,
   countRecords,
@@ -77,6 +78,8 @@ export interface Runs {
   bill(run: string): Promise<Bill | undefined>;
   /** The inputs of a batch with their results so far, in their order. */
   results(batch: string, init?: ListInputsInit): AsyncIterable<BatchInput>;
+  /** @internal The running inputs of a batch that began first. */
+  running(batch: string): Promise<readonly RunningInput[]>;
   /** @internal The stored reply of a durable call, once it has ended. */
   readReply(call: string): Promise<string>;
   /** @internal */
@@ -207,6 +210,10 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     follow,
     bill,
     results,
+    async running(said) {
+      const { id } = await finder.show(said, ['batch']);
+      return listRunning(agent, await agent.queue(flowsQueue, init).show(id));
+    },
     async readReply(said) {
       const run = await finder.show(said, ['call']);
       return (await queueOf(run).result(run.id)) as string;

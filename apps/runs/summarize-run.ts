@@ -35,6 +35,8 @@ export interface RunSummary {
   readonly startedAt: number;
   readonly endedAt?: number | undefined;
   readonly spent?: Spending | undefined;
+  /** A workflow has failed because a person has denied one of its steps. */
+  readonly isDenied?: true | undefined;
   /** For a batch that has begun. */
   readonly counts?: BatchProgress['counts'] | undefined;
   /** For a batch that has begun: the size of its inputs and results. */
@@ -156,10 +158,16 @@ export function summarizeWorkflow(task: TaskRecord, shown: FlowShown | undefined
   const common = { ...summarizeTask(task), kind: 'workflow', name: task.label } satisfies RunSummary;
   if (shown === undefined) return common;
 
-  const { end, questions, spent } = shown;
+  const { end, questions, spent, steps, entries } = shown;
+  const denied = entries.flatMap((entry) =>
+    entry.type === 'decided' && !entry.isApproved && entry.by !== '' ? entry.key.split('/')[0] : [],
+  );
+  const failed = steps.filter(({ state }) => state === 'failed');
+  const isDenied = end === 'failed' && failed.length > 0 && failed.every(({ name }) => denied.includes(name));
   const open = questions.length > 0 ? 'approval' : common.state;
   return {
     ...common,
+    ...(isDenied && { isDenied }),
     what: describeFlowRun(shown),
     state: end === 'complete' ? 'done' : (end ?? open),
     note: end === 'failed' && shown.reason ? `failed: ${shown.reason}` : describeFlowState(shown),

@@ -61,6 +61,7 @@ export interface Flows {
     verdict: 'approve' | 'deny',
     text?: string,
     name?: string,
+    tokenName?: string,
   ): Promise<void>;
   /** Triggers a round of a recurring workflow now. `event` becomes its `{{event}}`. */
   wake(id: string, event?: string): Promise<void>;
@@ -184,8 +185,12 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       });
       return show(id);
     },
-    answer: (id, question, verdict, text, name = agent.name) =>
-      tell(id, `${verdict}:${question}:${name.replaceAll(/[^\w.-]/g, '_').slice(0, 40)}`, text),
+    answer(id, question, verdict, text, name = agent.name, tokenName = undefined) {
+      const names = [name, tokenName ?? []]
+        .flat()
+        .map((given) => given.replaceAll(/[^\w.-]/g, '_').slice(0, 40));
+      return tell(id, [verdict, question, ...names].join(':'), text);
+    },
     wake: (id, event = 'a person woke it') => tell(id, 'wake', event),
     cancel: (id) => tell(id, 'cancel'),
     async retry(id, set = {}, { repeatsEffects = false } = {}) {

@@ -22,6 +22,8 @@ export interface ApprovalReply extends PersonAnswer {
   /** The id of the question. */
   readonly id: string;
   readonly from: Did;
+  /** The name under which the person has answered. */
+  readonly by?: string;
 }
 
 /** A question in the approval queue of one node. */
@@ -63,9 +65,10 @@ export function openApprovals(agent: Agent, store: ReplyStore = new Map()): Appr
     if (replies === undefined || replies.length >= unverifiedRepliesMax) return;
     const approver = message.ext?.[approverMark] as Approver | undefined;
     const details = { ...(option !== undefined && { option }), ...(reason !== undefined && { reason }) };
+    const by = typeof message.ext?.by === 'string' && { by: message.ext.by };
     store.set(id, [
       ...replies,
-      { id, from: message.from as Did, verdict, ...details, ...(approver && { approver }) },
+      { id, from: message.from as Did, verdict, ...details, ...by, ...(approver && { approver }) },
     ]);
   });
 

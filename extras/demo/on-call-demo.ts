@@ -130,7 +130,7 @@ async function openRepair(root: string, { isJson, stopped }: DemoInit): Promise<
     const timelineLink = await linkPage(findNode(machines, repair!.killed, 'operator'), 'timeline');
     if (stopped !== undefined) {
       show(
-        `The mesh, whose agents keep running: ${overviewLink}\nThe bids, the dispute and the vote: ${timelineLink}\nEach step of the repair: ${link}`,
+        `The bids, the dispute and the vote: ${timelineLink}\nThe mesh, whose agents keep running: ${overviewLink}\nEach step of the repair: ${link}`,
       );
     }
     return { repair: { ...repair, link, overviewLink, timelineLink } };

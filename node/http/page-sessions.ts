@@ -34,6 +34,8 @@ const linkRequest = z.object({
     .trim()
     .regex(/^[\p{L}\p{N}][\p{L}\p{M}\p{N} .'_@-]{0,63}$/u)
     .optional(),
+  /** The code is then good for one GET of this path, so that a browser can stream a download to disk. */
+  download: z.string().max(1_000).optional(),
 });
 const makeSecret = () => randomBytes(32).toString('base64url');
 
@@ -43,7 +45,10 @@ export function createPageSessions(
 ): Record<'recognise' | 'makeLink' | 'enter' | 'leave', RequestHandler> {
   // Nodes on one machine share the browser's cookies, so the name includes the node id.
   const cookie = `ampmesh-${node.slice(-12)}`;
-  const links = new Map<string, Visitor & { readonly untilMs: number }>();
+  const links = new Map<
+    string,
+    Visitor & { readonly untilMs: number; readonly download: string | undefined }
+  >();
 
   /**
    * Derives a session's row key and encryption key. A proof starts with a token tag, so one token's rows are adjacent.
@@ -99,10 +104,22 @@ export function createPageSessions(
       .json({ proof });
   }
 
+  function takeLink(code: string, download?: string): Visitor | undefined {
+    const link = links.get(code);
+    links.delete(code);
+    return link !== undefined && link.untilMs > Date.now() && link.download === download ? link : undefined;
+  }
+
+  function findDownloader({ method, path, query }: Request): Visitor | undefined {
+    return method === 'GET' && typeof query.download === 'string'
+      ? takeLink(query.download, path)
+      : undefined;
+  }
+
   return {
     /** Middleware that sets the request's Authorization header to its session's token. */
     recognise(request, response, next) {
-      const visitor = request.headers[proofHeader] === undefined ? undefined : find(request);
+      const visitor = request.headers[proofHeader] === undefined ? findDownloader(request) : find(request);
       if (visitor !== undefined) {
         request.headers.authorization = `Bearer ${visitor.token}`;
         response.set('cache-control', 'no-store').locals.person = visitor.name;
@@ -123,16 +140,19 @@ export function createPageSessions(
       const untilMs = Date.now() + linkMs;
       links.set(code, {
         token,
-        name: asked.name ?? defaultPersonName(response.locals.access as Access),
+        name:
+          asked.name ??
+          (asked.download && response.locals.person) ??
+          defaultPersonName(response.locals.access as Access),
+        download: asked.download,
         untilMs,
       });
       response.json({ code, expiresAt: untilMs });
     },
     enter(request, response) {
       const code = z.object({ code: z.string() }).safeParse(request.body).data?.code ?? '';
-      const link = links.get(code);
-      links.delete(code);
-      if (link !== undefined && link.untilMs > Date.now()) return begin(link, request, response);
+      const link = takeLink(code);
+      if (link !== undefined) return begin(link, request, response);
       response
         .status(400)
         .json({ code: 'AMP-2501', error: 'This link was used already, or is older than 15 minutes.' });

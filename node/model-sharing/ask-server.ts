@@ -74,6 +74,14 @@ export class ServerExchange {
     return !hasFailed && answer?.completion.isEnded === true && answer.completion.fault === undefined;
   }
 
+  get hasFailed(): boolean {
+    return this.#last.hasFailed === true || this.#last.answer?.completion.fault !== undefined;
+  }
+
+  get cachedTokens(): number | undefined {
+    return this.#last.answer?.completion.usage?.cacheRead;
+  }
+
   /** What all tries have used so far. */
   get used(): Used {
     const sum = { input: 0, output: 0, cost: undefined as number | undefined };

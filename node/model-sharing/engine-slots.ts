@@ -6,11 +6,18 @@
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import type { ModelService } from '../llm-scheduler/index.ts';
 
+/** The prompt tokens that a server has looked up in its prefix cache since its start, and those that it has found. */
+export interface CacheCounts {
+  readonly queries: number;
+  readonly hits: number;
+}
+
 export interface EngineLoad {
   readonly running: number;
   readonly waiting: number;
   /** The share of the KV cache that running calls hold. */
   readonly usage: number;
+  readonly cache?: CacheCounts | undefined;
 }
 
 const slotLimits = { min: 4, first: 32, max: 1_000 };
@@ -30,6 +37,8 @@ const gauges = {
   running: /^(?:vllm:num_requests_running|sglang[:_]num_running_reqs)(?:\{.*\})? (\S+)/gm,
   waiting: /^(?:vllm:num_requests_waiting|sglang:num_queue_reqs|sglang_num_waiting_reqs)(?:\{.*\})? (\S+)/gm,
   usage: /^(?:vllm:(?:kv|gpu)_cache_usage_perc|sglang[:_]token_usage)(?:\{.*\})? (\S+)/gm,
+  queries: /^(?:vllm:prefix_cache_queries|sglang[:_]prompt_tokens)_total(?:\{.*\})? (\S+)/gm,
+  hits: /^(?:vllm:prefix_cache_hits|sglang[:_]cached_tokens)_total(?:\{.*\})? (\S+)/gm,
 };
 
 /** A server with several engines has a value for each. Returns `undefined` for any other text. */
@@ -38,12 +47,14 @@ export function readGauges(text: string): EngineLoad | undefined {
     [...text.matchAll(gauge)].map(([, value]) => Number(value)).filter(Number.isFinite);
   const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
   const running = read(gauges.running);
+  const queries = read(gauges.queries);
   if (running.length === 0) return undefined;
 
   return {
     running: sum(running),
     waiting: sum(read(gauges.waiting)),
     usage: Math.max(0, ...read(gauges.usage)),
+    cache: queries.length === 0 ? undefined : { queries: sum(queries), hits: sum(read(gauges.hits)) },
   };
 }
 
@@ -75,6 +86,7 @@ interface Engine {
   readonly gaugeUrl: string;
   readonly headers: ModelServer['headers'];
   isFollowed: boolean;
+  cache: CacheCounts | undefined;
 }
 
 export class EngineSlots {
@@ -96,10 +108,16 @@ export class EngineSlots {
     this.#wanted.set(url, server);
     for (const path of gaugePaths) {
       const gaugeUrl = url.replace(/\/v1\/?$/, '') + path;
-      const hasGauges = (await fetchGauges(gaugeUrl, headers)) !== undefined;
-      if (!hasGauges || this.#wanted.get(url) !== server) continue;
+      const load = await fetchGauges(gaugeUrl, headers);
+      if (load === undefined || this.#wanted.get(url) !== server) continue;
 
-      this.#engines.set(url, { estimate: new SlotEstimate(), gaugeUrl, headers, isFollowed: false });
+      this.#engines.set(url, {
+        estimate: new SlotEstimate(),
+        gaugeUrl,
+        headers,
+        isFollowed: false,
+        cache: load.cache,
+      });
       return this.#apply(url);
     }
   }
@@ -114,6 +132,10 @@ export class EngineSlots {
     return this.#engines.get(url)?.estimate.slots ?? this.#scheduler.loadOf(url).slots;
   }
 
+  cacheOf(url: string): CacheCounts | undefined {
+    return this.#engines.get(url)?.cache;
+  }
+
   /** Call it when a call starts. The gauges are read for as long as the server has any. */
   follow(url: string): void {
     const engine = this.#engines.get(url);
@@ -126,6 +148,7 @@ export class EngineSlots {
       if (this.#engines.get(url) !== engine) return;
 
       if (load !== undefined) engine.estimate.note(load);
+      engine.cache = load?.cache ?? engine.cache;
       this.#apply(url);
       if (this.#scheduler.loadOf(url).running > 0) this.follow(url);
     }, readMs).unref();

@@ -2,8 +2,10 @@
 import type { NodeId } from '../../protocol/brand.ts';
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import {
+  addUsage,
   type ModelUsage,
   type NodeUsage,
+  noUsage,
   type UsageQuery,
   type UsageReport,
   UsageTable,
@@ -65,10 +67,21 @@ export async function readOwnUsage(
   };
 }
 
-function readRows({ rows }: Ledger, { since, by, agent, run }: UsageQuery & { readonly since: string }) {
-  if (by.includes('run') || run !== undefined) return rows.readRuns(since);
+async function* readRows(
+  { rows }: Ledger,
+  { since, by, agent, run, outside }: UsageQuery & { readonly since: string },
+): AsyncGenerator<UsageRow> {
+  const needsRuns = by.includes('run') || run !== undefined;
+  if (needsRuns && !outside) return yield* rows.readRuns(since);
+
   const needsAgents = by.includes('agent') || by.includes('model') || agent !== undefined;
-  return needsAgents ? rows.readAgents(since) : rows.readTotals(since);
+  yield* needsAgents ? rows.readAgents(since) : rows.readTotals(since);
+
+  // Each run's calls move from the rows without a run to its own.
+  for await (const row of needsRuns ? rows.readRuns(since) : []) {
+    yield row;
+    yield { ...row, run: '', ...addUsage(noUsage, row, -1) };
+  }
 }
 
 /** @param ask resolves with `undefined` for a node that does not answer */

@@ -46,6 +46,8 @@ export async function runCall(call: Call): Promise<void> {
     const { used } = exchange;
     const isUnbilled = used.input + used.output === 0 && cause !== undefined && cause.fault !== 'input';
     call.isComplete = exchange.isComplete;
+    call.hasFailed = exchange.hasFailed;
+    call.cachedTokens = exchange.cachedTokens;
     call.replyMs = exchange.replyMs;
     if (request.kind !== 'count' && !isUnbilled) call.used = used;
   }

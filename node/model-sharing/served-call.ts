@@ -24,6 +24,9 @@ export interface Call {
   /** What it has used. It is absent if the LLM server was not called, or has refused for no fault of the input. */
   used?: Used;
   isComplete?: boolean;
+  /** The LLM server has refused it, or has broken off. */
+  hasFailed?: boolean;
+  cachedTokens?: number | undefined;
   /** The time until the LLM server began its reply. */
   replyMs?: number | undefined;
 }

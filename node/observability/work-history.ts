@@ -76,7 +76,9 @@ export function openWorkHistory(peer: MeshPeer, store: Store) {
 
   function addCall(call: ServedCall | EndedKeyedCall, facts: Pick<WorkEntry, 'kind'> & Partial<WorkEntry>) {
     const { worker, skill, caller, atMs, end, error } = call;
-    if (!countedEnds.has(end) || error?.origin === 'budget' || harmlessErrors.has(error?.name ?? '')) return;
+    const isCallersBudget =
+      error?.origin === 'budget' || (error?.cause?.fault === 'account' && error.cause.isCommon === false);
+    if (!countedEnds.has(end) || isCallersBudget || harmlessErrors.has(error?.name ?? '')) return;
 
     const nowMs = peer.nowMs();
     const failure = end !== 'ok' && { errorName: cut(error?.name ?? end, 200), error: cut(error?.message) };

@@ -24,6 +24,8 @@ export const usageQuerySchema = z.object({
   person: filter,
   agent: filter,
   run: filter,
+  /** By run, it adds the calls outside runs, with an empty `run`. */
+  outside: z.literal('true').optional(),
 });
 export type UsageQuery = z.infer<typeof usageQuerySchema>;
 

@@ -39,13 +39,16 @@ const failingMs = 24 * 3_600_000;
 
 export const isFailed = ({ errorName }: WorkEntry) => errorName !== undefined;
 
-/** The last ten outcomes of the last day, if the latest has failed, or at least three of them. */
+/** So many successes in a row show that a skill is repaired. */
+const repairedCount = 3;
+
+/** The last ten outcomes of the last day, if the latest has failed, or at least three of them and one of the last three. */
 export function findFailingOutcomes<Entry extends WorkEntry>(
   entries: readonly Entry[],
   nowMs: number,
 ): Entry[] | undefined {
   const latest = entries.filter(({ atMs }) => nowMs - atMs < failingMs).slice(-healthWindow.outcomesMax);
   const last = latest.at(-1);
-  if (last === undefined) return undefined;
+  if (last === undefined || !latest.slice(-repairedCount).some(isFailed)) return undefined;
   return isFailed(last) || latest.filter(isFailed).length >= brokenFailuresMin ? latest : undefined;
 }

@@ -28,6 +28,7 @@ test.each([
   ['ok ok', []],
   ['Down ok', []],
   ['ok Down', [{ failedCount: 1, hasRecovered: false }]],
+  ['Down Down Down ok ok ok', []],
   ['Down Down Down ok', [{ failedCount: 3, hasRecovered: true }]],
 ])('after the outcomes "%s", Overview lists %j', async (outcomes, expected) => {
   const viewer = { access: { may: ['watch'] } } as unknown as PageViewer;

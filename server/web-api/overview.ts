@@ -280,7 +280,8 @@ function warnOfHoldUp({ id, query, waitsFor }: ShownJob, needsApproval: boolean)
 }
 
 /** Filters out heartbeats and bookkeeping events, which would flood the list. */
-function isNews({ kind, type }: MeshEvent): boolean {
+function isNews({ kind, type, bytes, totalBytes }: MeshEvent): boolean {
+  if (kind === 'model-download') return bytes === totalBytes;
   return (
     type !== 'progress' && !['members', 'agents-not-woken', 'outcome', 'play', 'blob-fetched'].includes(kind)
   );

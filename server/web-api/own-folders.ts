@@ -1,4 +1,5 @@
 /** The folders that this machine's service shares, for the owner of the machine. */
+import { isAbsolute } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, listParts, removePart } from '../service/index.ts';
@@ -46,6 +47,7 @@ export async function changeOwnFolders(
   if (refusal !== undefined) throw new AmpError('AMP-1212', refusal);
   if ('remove' in change) return { removed: (await removePart(change.remove)).name };
   const { add, ...options } = change;
+  requireWholePath(add);
   return addFolder(add, options).catch((error: unknown) => {
     if (!(error instanceof AmpError && error.facts.needsAudience)) throw error;
     throw new AmpError(error.code, `${error.what} Name people or groups, or open it to everybody.`);
@@ -59,5 +61,12 @@ export async function previewOwnFolder(
 ): Promise<SharePreview> {
   const refusal = await findRefusal(viewer, agentUrl);
   if (refusal !== undefined) throw new AmpError('AMP-1212', refusal);
+  requireWholePath(add);
   return previewFolder(add, options);
+}
+
+/** A browser has no working directory, and that of the node would surprise. */
+function requireWholePath(path: string): void {
+  if (isAbsolute(path) || path.startsWith('~')) return;
+  throw new AmpError('AMP-1502', `Give the folder’s whole path, such as ~/${path}.`);
 }

@@ -14,6 +14,7 @@ import { matchSchema } from '../../protocol/decode.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import { parseEnvironment, qualify } from '../../protocol/identity/environment.ts';
 import type { JsonObject } from '../../protocol/json.ts';
+import { poolPeriodSchema } from '../../protocol/models/pool-report.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { readScores } from '../skills/scores.ts';
 import { listFolderAccess, refuseForeignToken, showAccessOverview } from './access.ts';
@@ -23,6 +24,7 @@ import { listAssistants, listLessons } from './assistants.ts';
 import { listBoards, showBoard } from './boards.ts';
 import { chatActSchema } from './chat/chats.ts';
 import { streamChat } from './chat/stream-chat.ts';
+import { comparisonQuery, showComparison } from './comparison.ts';
 import { showDeployments } from './deployments.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
@@ -36,7 +38,16 @@ import {
   previewOwnFolder,
 } from './own-folders.ts';
 import { openPerson, type PageViewer } from './person.ts';
-import { inputsQuery, listInputs, listRuns, runsOf, sendResults, showInput, showRun } from './runs.ts';
+import {
+  inputsQuery,
+  listInputs,
+  listRunning,
+  listRuns,
+  runsOf,
+  sendResults,
+  showInput,
+  showRun,
+} from './runs.ts';
 import {
   filesAs,
   filesSchema,
@@ -85,6 +96,8 @@ export function openPageIntegration(
     'GET /page/now': showNow,
     'GET /page/timeline': (viewer) => showTimeline(observability, viewer),
     'GET /page/health': work.showHealth,
+    'GET /page/pools': ({ access }, { query }) =>
+      host.models.pools(access, check(poolPeriodSchema, query.period)),
     'GET /page/certificates/:id': (_, { params }) => readCertificate(observability, String(params.id)),
     'GET /page/chats': ({ person }, { query }) =>
       person!.chats.list(typeof query.q === 'string' ? query.q : ''),
@@ -130,12 +143,16 @@ export function openPageIntegration(
     'GET /page/swarms/:id': (viewer, { params, query }) =>
       showSwarm(viewer, String(params.id), query.attempt),
     'GET /page/scores': async (viewer, { query }) => readScores(await runsOf(observability, viewer), query),
+    'GET /page/comparison': async (viewer, { query }) =>
+      showComparison(await runsOf(observability, viewer), check(comparisonQuery, query)),
     'GET /page/runs': (viewer) => listRuns(observability, viewer),
     // The bill is read apart, because it waits for every node that serves a model.
     'GET /page/runs/:id': async (viewer, { params, query }) =>
       query.bill === undefined
         ? showRun(observability, viewer, String(params.id))
         : { bill: await (await runsOf(observability, viewer)).bill(String(params.id)) },
+    'GET /page/runs/:id/running': async (viewer, { params }) =>
+      listRunning(await runsOf(observability, viewer), String(params.id)),
     'GET /page/runs/:id/inputs': async (viewer, { params, query }) =>
       listInputs(await runsOf(observability, viewer), String(params.id), check(inputsQuery, query)),
     'GET /page/runs/:id/inputs/:number': async (viewer, { params }) =>

@@ -1,7 +1,9 @@
 /** Batches, durable calls, workflow runs and detached jobs, read as `ampmesh run` does. The keepers decide what the viewer sees. */
+
 import { pipeline } from 'node:stream/promises';
 import type { Response } from 'express';
 import * as z from 'zod';
+import { needsOwner } from '../../apps/batches/read-batch.ts';
 import { composeAnswer } from '../../apps/jobs/answer/index.ts';
 import { openJobs } from '../../apps/jobs/detached/index.ts';
 import {
@@ -11,9 +13,10 @@ import {
   type RunShown,
   type RunSummary,
   type Runs,
+  streamResultsCsv,
   toResultLine,
-  toResultsCsv,
 } from '../../apps/runs/index.ts';
+import { batchLimitTexts } from '../../apps/runs/summarize-run.ts';
 import { type FlowShown, outputText } from '../../apps/workflows/index.ts';
 import { encodeValue } from '../../client/calls/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
@@ -21,7 +24,14 @@ import { fromText } from '../../client/define/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
-import type { Decision, InputPage, ListedRun, RunDetail, RunResult } from './browser/run-types.ts';
+import type {
+  Decision,
+  InputPage,
+  ListedRun,
+  RunDetail,
+  RunningRow,
+  RunResult,
+} from './browser/run-types.ts';
 import type { PageViewer } from './person.ts';
 
 export const inputsQuery = z.object({
@@ -64,7 +74,12 @@ export async function listRuns(
     const known = own.ended.find(({ id, endedAt }) => id === run.id && endedAt === run.endedAt);
     if (known !== undefined) return known;
     const { batch } = (await own.runs.show(run.id, ['batch'])) as RunShown & { kind: 'batch' };
-    return { ...run, budget: batch.budget, error: batch.errors[0]?.error };
+    return {
+      ...run,
+      budget: batch.budget,
+      error: batch.errors[0]?.error,
+      needsOwner: batch.pause && needsOwner(batch.pause),
+    };
   }
 
   const latest = await Promise.all(
@@ -88,7 +103,7 @@ export async function showRun(
 
   switch (run.kind) {
     case 'batch':
-      return run;
+      return { ...run, limitText: run.batch.limit && batchLimitTexts[run.batch.limit] };
     case 'call': {
       const { call, ...summary } = run;
       const { task, steps, warnings, versions, caller, traceId, mayRetry } = call;
@@ -149,17 +164,28 @@ async function readResult({ state }: RunShown, read: () => Promise<unknown>): Pr
   }
 }
 
+export const cut = (value: unknown) => cutText(outputText(value ?? ''), cellCharsMax);
+
+export async function listRunning(runs: Runs, id: string): Promise<readonly RunningRow[]> {
+  return (await runs.running(id)).map(({ number, startedAt, input }) => ({
+    number,
+    startedAt,
+    input: cut(input),
+  }));
+}
+
 export async function listInputs(
   runs: Runs,
   id: string,
   { after, state }: z.infer<typeof inputsQuery>,
 ): Promise<InputPage> {
-  const cut = (value: unknown) => cutText(outputText(value ?? ''), cellCharsMax);
+  const { batch } = (await runs.show(id, ['batch'])) as RunShown & { kind: 'batch' };
+  const skipped = state === 'waiting' ? (batch.firstWaiting ?? 1) - 1 : 0;
   const states = state === 'failed' ? (['failed', 'unknown'] as const) : state && [state];
   const rows: InputPage['rows'][number][] = [];
 
   for await (const { number, state: own, input, output, error, ms, bill } of runs.results(id, {
-    after,
+    after: Math.max(after, skipped),
     states,
   })) {
     if (rows.length === pageSize) return { rows, hasMore: true };
@@ -179,10 +205,11 @@ export async function showInput(runs: Runs, id: string, number: number): Promise
 export async function sendResults(runs: Runs, id: string, isCsv: boolean, response: Response): Promise<void> {
   // An unknown run must get its status before the first line.
   await runs.show(id, ['batch']);
-  response.set('x-content-type-options', 'nosniff').type('application/octet-stream');
-  if (isCsv) return void response.end(toResultsCsv(await Array.fromAsync(runs.results(id))));
+  response.set({ 'x-content-type-options': 'nosniff', 'content-disposition': 'attachment' });
+  response.type('application/octet-stream').flushHeaders();
 
-  await pipeline(async function* () {
+  async function* listLines() {
     for await (const input of runs.results(id)) yield toResultLine(input);
-  }, response);
+  }
+  await pipeline(isCsv ? streamResultsCsv(() => runs.results(id)) : listLines(), response);
 }

@@ -53,7 +53,10 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
   function find(id: string): OpenCall {
     const call = calls.get(id);
     if (call === undefined) {
-      throw new AmpError('AMP-2502', 'The node no longer has this call. It may have restarted.');
+      throw new AmpError(
+        'AMP-2502',
+        `This call is no longer shown. The node keeps your latest ${keptMax.ended} results, until it restarts.`,
+      );
     }
     return call;
   }
@@ -82,7 +85,16 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
     };
     const { onQuestion, reply } = openQuestions(update);
     const call: OpenCall = {
-      shown: { id, skill: name, state: 'running', atMs: Date.now(), runs: [], items: [], itemCount: 0 },
+      shown: {
+        id,
+        skill: name,
+        input,
+        state: 'running',
+        atMs: Date.now(),
+        runs: [],
+        items: [],
+        itemCount: 0,
+      },
       stop: new AbortController(),
       reply,
     };
@@ -101,7 +113,9 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
         ...(options as object),
         signal: call.stop.signal,
         onQuestion,
-        onEvent: (event) => update({ runs: applyRunEvent(call.shown.runs, event) }),
+        // Stopping fails every handler that works for the call.
+        onEvent: (event) =>
+          call.stop.signal.aborted || update({ runs: applyRunEvent(call.shown.runs, event) }),
         onUsage: (usage) => update({ usage }),
         onRestart: () => update({ items: [], itemCount: 0 }),
         ...(skill.state && {

@@ -27,7 +27,23 @@ export function showTimeline({ peer }: Observability, viewer: PageViewer): Shown
   const certified = shown.flatMap(({ kind, topic = '' }) =>
     mayDownload && kind === 'outcome' && peer.decisions.find(topic) !== undefined ? topic : [],
   );
-  return { entries: shown, isCut: events.length === eventsMax || entries.length > entriesMax, certified };
+  const isCut = events.length === eventsMax || entries.length > entriesMax;
+  const partialVotes = listPartialVotes(events).filter(({ id }) => shown.some(({ topic }) => topic === id));
+  return { entries: shown, isCut, certified, partialVotes };
+}
+
+/** Only the requester's node logs the ballots of other nodes' agents. */
+function listPartialVotes(events: readonly MeshEvent[]): ShownTimeline['partialVotes'] {
+  return [...Map.groupBy(events, ({ decision }) => decision)].flatMap(([id, own]) => {
+    const {
+      'decision-opened': [opened] = [],
+      'ballot-cast': cast = [],
+      'ballot-received': received,
+    } = Object.groupBy(own, ({ kind }) => kind);
+    const seenCount = new Set(cast.map(({ agent }) => agent)).size;
+    const voterCount = Number(opened?.voters);
+    return received === undefined && seenCount < voterCount ? { id: String(id), seenCount, voterCount } : [];
+  });
 }
 
 /** The file for `ampmesh certificate verify`. @throws AmpError AMP-1502 */

@@ -145,7 +145,14 @@ export async function perform(
       });
     case 'approve':
     case 'deny':
-      return openFlows(agent, runsInit).answer(wanted.run, wanted.question, wanted.act, wanted.text);
+      return openFlows(agent, runsInit).answer(
+        wanted.run,
+        wanted.question,
+        wanted.act,
+        wanted.text,
+        viewer.name,
+        viewer.access.name,
+      );
     case 'retry': {
       const { run, budget, concurrency, force } = wanted;
       // The run's page counts the inputs that stay unknown.

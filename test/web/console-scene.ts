@@ -1,4 +1,5 @@
 /** Three machines with services, a priced mock provider, and agents that work, ask, wait and fail. */
+
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +15,8 @@ import {
 } from '../../index.ts';
 import { accessOf } from '../../node/local/local-nodes.ts';
 import { startModelServer } from '../harness/model-server.ts';
+import type { ScriptedReply } from '../harness/obedient-model.ts';
+import type { ToolPrompt } from '../harness/plausible-model.ts';
 import { reservePort } from '../harness/reserve-port.ts';
 import { ownPortFlags, ServiceMachine } from '../harness/service-machine.ts';
 
@@ -50,8 +53,12 @@ export const skills = {
 
 export async function startConsoleScene() {
   /** A test repairs the agents, or slows them down, through these. */
-  const world = { isBroken: true, beforeTriage: async (): Promise<unknown> => undefined };
-  const llm = await startModelServer({ scripts: { 'mini-4': () => ({ text: 'We are looking into it.' }) } });
+  const world = {
+    isBroken: true,
+    beforeTriage: async (): Promise<unknown> => undefined,
+    reply: (_prompt: ToolPrompt): ScriptedReply => ({ text: 'We are looking into it.' }),
+  };
+  const llm = await startModelServer({ scripts: { 'mini-4': (prompt) => world.reply(prompt) } });
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-console-'));
   const office = new ServiceMachine(join(folder, 'office'));
   const gpu = new ServiceMachine(join(folder, 'gpu'));

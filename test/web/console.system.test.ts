@@ -216,9 +216,6 @@ describe.runIf(hasChromium)('the console', () => {
     expect(output).toContain('"nights":3,"cabin":"economy","travellers":["Ada","Bo"]');
     await call.getByText('Which row?').waitFor();
 
-    await page.getByLabel('city').fill(`Porto's ${markup}`);
-    await page.getByLabel('nights').fill('3');
-    await page.getByLabel('travellers').fill('Ada\nBo');
     const line = await page.locator('.code-block pre').textContent();
     const shell = scene.office.spawnProgram([
       'sh',
@@ -541,7 +538,7 @@ describe.runIf(hasChromium)('the console', () => {
   test('every page of the sidebar passes axe and works by keyboard', { timeout: 600_000 }, async () => {
     const pages = page.getByRole('banner').getByRole('navigation', { name: /^(The mesh|Ask|More)$/ });
     const names = await pages.locator('a > .grow').allTextContents();
-    expect(names).toHaveLength(12);
+    expect(names).toHaveLength(13);
     for (const name of names) {
       await pages.getByRole('link', { name }).click();
       await pages.locator('[aria-current=page]', { hasText: name }).waitFor();

@@ -28,6 +28,19 @@ test.skipIf(!hasChromium)('it opens on a mesh whose agents still run', { timeout
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
   page.setDefaultTimeout(60_000);
+  await page.goto(/http\S+#code=\S+/.exec(output)![0]);
+  const entries = page.locator('.timeline li');
+  await entries.getByText(/^bids/).first().waitFor();
+  const lines = await entries.allInnerTexts();
+  const listWho = (what: string) =>
+    new Set(lines.flatMap((line) => new RegExp(`(\\w+) ${what}`).exec(line)?.[1] ?? []));
+  const specialists = new Set(['databases', 'releases', 'resources', 'network']);
+  expect(await inspectView(page, 'demo-timeline')).toEqual([]);
+  expect(listWho('bids \\d')).toEqual(specialists);
+  expect(listWho('disputes')).toContain('network');
+  expect(listWho('(?:votes|abstains)')).toEqual(specialists);
+  expect(await page.locator('main .card').first().textContent()).not.toContain('SELECT');
+
   await page.goto(/http\S+page=now/.exec(output)![0]);
   await page.getByText('4 of 4').waitFor();
   await page.getByRole('region', { name: 'Latest runs' }).getByText('Done').first().waitFor();
@@ -49,6 +62,16 @@ test.skipIf(!hasChromium)('it opens on a mesh whose agents still run', { timeout
   await page.getByRole('link', { name: 'Agents', exact: true }).click();
   await page.getByRole('row', { name: /^responder Online.*2\sreplicas/ }).waitFor();
   expect(await page.getByRole('main').textContent()).not.toMatch(/http-agents|Away/);
+
+  await page.getByRole('link', { name: 'network', exact: true }).first().click();
+  await page.getByRole('region', { name: 'Recent work' }).getByText('ballot').first().waitFor();
+  expect(await page.getByText('Right answers').count()).toBe(0);
+
+  await page.getByRole('link', { name: 'Timeline', exact: true }).click();
+  await page
+    .getByText(/has seen the ballots of 1 of the 4 voters/)
+    .first()
+    .waitFor();
 
   await page.getByRole('link', { name: 'Knowledge' }).click();
   const values = page.getByRole('region', { name: 'Present values' }).getByRole('table');

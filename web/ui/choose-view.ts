@@ -17,10 +17,13 @@ import { InboxView } from './inbox-view.ts';
 import { JobPage } from './job/job-page.ts';
 import { JobsView } from './jobs-view.ts';
 import { MemoryPage } from './memory-view.ts';
+import { ModelsPage } from './models/models-page.ts';
 import { OverviewPage } from './overview/overview-page.ts';
 import { ComparePage } from './runs/compare-page.ts';
 import { RunList } from './runs/run-list.ts';
 import { RunPage } from './runs/run-page.ts';
+import { useRuns } from './runs/run-parts.ts';
+import { listWaitingRuns, WaitingRuns } from './runs/waiting-runs.ts';
 import { SharedView } from './shared-view.ts';
 import { SwarmPage } from './swarm/swarm-page.ts';
 import { TimelineView } from './timeline-view.ts';
@@ -63,14 +66,20 @@ const sections: Readonly<Record<string, Section>> = {
   },
   timeline: { draw: ({ now, id }) => h(TimelineView, { now, topic: id }) },
   memory: { draw: drawKnowledge },
+  models: { right: 'watch', draw: ({ query }) => h(ModelsPage, { query }) },
   costs: { draw: ({ now, query }) => h(CostsPage, { now, query }) },
   chat: { draw: ({ now, id }) => (id ? h(ChatView, { now, id }) : h(NewChat, { now })) },
   search: { draw: ({ now, query }) => h(ExplorePage, { query, me: now.me.did }) },
   shared: { draw: ({ now }) => h(SharedView, { now }) },
-  inbox: { right: 'none', draw: ({ now }) => h(InboxView, { now }, h(OpenCalls, { now })) },
+  inbox: { right: 'none', draw: ({ now }) => h(Inbox, { now }) },
   assistants: { draw: () => h(AssistantsView, {}) },
   access: { right: 'operate', draw: () => h(AccessView, {}) },
 };
+
+function Inbox({ now }: Pick<Place, 'now'>) {
+  const runs = listWaitingRuns(useRuns(now).value ?? [], now);
+  return h(InboxView, { now, runCount: runs.length }, h(WaitingRuns, { runs }), h(OpenCalls, { now }));
+}
 
 function drawKnowledge({ now, id: space = 'commons', query }: Place) {
   const claim = query.get('claim');

@@ -1,4 +1,4 @@
-/** The CSS of the pages about the mesh: Overview, Runs, Agents and Costs. */
+/** The CSS of the pages about the mesh: Overview, Runs, Agents, Models and Costs. */
 export const consoleStyle = `
 .page-head { display: flex; flex-wrap: wrap; gap: .5rem 1rem; align-items: end }
 .page-head > .grow { flex: 1 1 16rem; min-width: 0 }
@@ -45,6 +45,19 @@ a.figure:hover { text-decoration: none; border-color: var(--brand) }
 .inputs .rows td:first-child { min-width: 3rem } .inputs td:is(:nth-child(2), :nth-child(n + 5)) { min-width: 0; white-space: nowrap }
 .inputs td:nth-child(3) { font: 12.5px/1.7 ui-monospace, monospace } :is(.numbers, .inputs) th, .inputs td:first-child { white-space: nowrap } .numbers .rows td:first-child { min-width: 4rem }
 .day-chart { display: block; font-size: 11px } .day-chart text { fill: var(--quiet) } .day-chart line { stroke: var(--line) }
+.tiles.inner { margin: .8rem 0 .2rem }
+.tiles.inner .figure { background: var(--ground); border: 0; padding: .7rem .8rem }
+.chart-grid { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(24rem, 100%), 1fr)); gap: 0 1.5rem }
+.chart-grid > * { min-width: 0 }
+.squares { display: flex; flex-wrap: wrap; gap: 3px }
+.squares > * { width: 1rem; height: 1rem; border-radius: 3px; border: 1px solid var(--line); background: linear-gradient(to top, var(--brand) var(--use), var(--fill) 0) }
+.squares > .down { border-color: var(--bad); background: linear-gradient(45deg, transparent 42%, var(--bad) 0 58%, transparent 0), linear-gradient(-45deg, transparent 42%, var(--bad) 0 58%, transparent 0) }
+fieldset { min-width: 0; margin: .6rem 0; padding: .1rem 0 .1rem .8rem; border: 0; border-left: 2px solid var(--line) }
+legend { float: left; width: 100%; padding: 0; font-weight: 500 }
+legend small { font-weight: 400 }
+legend + * { clear: both }
+.call-result:focus-visible { outline: 0 }
+.alert > .slight { grid-column: 2; margin-left: -.35rem }
 .row.names { gap: .4rem 1.2rem }
 .spread { justify-content: space-between; margin-bottom: .8rem }
 .pager { margin-top: .6rem; align-items: end } .pager > .row { gap: 1rem } .pager form { display: flex; gap: .4rem; align-items: end } .pager label { margin: 0; width: 8rem }

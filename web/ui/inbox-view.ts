@@ -1,4 +1,5 @@
 /** The inbox: approvals, questions, ballots and offered work that wait for this person. */
+
 import { type ComponentChildren, h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
@@ -25,6 +26,7 @@ import {
 } from './parts/tags.ts';
 import { useLasting } from './parts/use-lasting.ts';
 import { ActForm, numberIn, textIn } from './parts/widgets.ts';
+import { findAskingRun } from './runs/waiting-runs.ts';
 
 const kinds = {
   ask: {
@@ -49,10 +51,12 @@ const permission = () =>
 
 export function InboxView({
   now: { approvals, inbox, calls, questions, answered, waitingCount, me, node },
+  runCount,
   children,
 }: {
   readonly now: ShownNow;
-  /** The person's own calls. */
+  readonly runCount: number;
+  /** The waiting runs, and the person's own calls. */
   readonly children?: ComponentChildren;
 }) {
   const [allowed, setAllowed] = useState(permission);
@@ -78,7 +82,7 @@ export function InboxView({
           h(ApprovalCard, { key: approval.id, approval, isEnded, nameOf }),
         ),
         children,
-        waitingCount + calls.length === 0 &&
+        waitingCount + calls.length + runCount === 0 &&
           card(
             'Your inbox is empty',
             para(
@@ -164,6 +168,8 @@ export function ApprovalCard({
   }
 
   const receipt = given ?? (isEnded ? 'Somebody else has answered this, or its work has ended.' : undefined);
+  const run = findAskingRun(approval);
+  const runPlace = run && `runs/${encodeURIComponent(run)}`;
   const details = held === undefined ? opinions : JSON.parse(held);
   return div(
     { key: id },
@@ -176,6 +182,7 @@ export function ApprovalCard({
           .filter(Boolean)
           .join(' · '),
       ),
+      runPlace && location.hash !== `#/${runPlace}` && para('', pageLink(runPlace, 'Open its run')),
       details !== undefined && drawFields(details, nameOf),
       h(
         ActForm,

@@ -58,6 +58,7 @@ export function Sidebar({ now, section, id, onHide, onSignOut }: SidebarProps) {
       link('now', 'Overview', 'overview'),
       link('runs', 'Runs', 'runs'),
       link('agents', 'Agents', 'agents'),
+      link('models', 'Models', 'machine'),
       link('timeline', 'Timeline', 'timeline'),
       link('memory', 'Knowledge', 'logo'),
       link('costs', 'Costs', 'costs'),

@@ -1,4 +1,5 @@
 /** The page Timeline: a card for each goal and what followed it, the latest first, beside the machines and agents. */
+
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TimelineEntry } from '../../protocol/timeline/index.ts';
@@ -27,6 +28,7 @@ import {
   type Tone,
   tag,
 } from './parts/tags.ts';
+import { useVisitState } from './parts/use-visit-state.ts';
 import { AtWidth } from './parts/widgets.ts';
 import { ValuesTable } from './values-table.ts';
 
@@ -64,7 +66,7 @@ export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps)
   const { value: live, error } = useNode<ShownTimeline>('page/timeline');
   const { value: known = { agents: [], talk: [] } } = useNode<ShownAgents>('page/agents');
   const [paused, pause] = useState<ShownTimeline>();
-  const [isFaultsOnly, setFaultsOnly] = useState(false);
+  const [isFaultsOnly, setFaultsOnly] = useVisitState<boolean>('faultsOnly', false);
   const timeline = paused ?? live;
   if (timeline === undefined) return loading(error);
 
@@ -89,17 +91,10 @@ export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps)
       'split with-timeline',
       div(
         'stack',
-        topic === undefined
-          ? h(ValuesTable, { nameOf, isBrief: true })
-          : pageLink('timeline', 'Show the whole timeline'),
-        groups.length === 0 &&
-          para(
-            '',
-            topic === undefined
-              ? 'Nothing yet. Failed calls and batches are under Overview and Runs. Bids and awards appear on the node of the agent that calls for bids.'
-              : 'This card is not among the latest entries.',
-          ),
-        groups.reverse().map((group) => drawCard(group, timeline.certified)),
+        topic !== undefined && pageLink('timeline', 'Show the whole timeline'),
+        groups.length === 0 && para('', explainEmpty(topic, isFaultsOnly)),
+        groups.reverse().map((group) => drawCard(group, timeline)),
+        topic === undefined && h(ValuesTable, { nameOf, isBrief: true }),
         timeline.isCut && para('quiet', '“ampmesh events” prints the earlier entries.'),
       ),
       card(
@@ -109,6 +104,12 @@ export function TimelineView({ now: { nodes, node, me }, topic }: TimelineProps)
       ),
     ),
   ];
+}
+
+function explainEmpty(topic: string | undefined, isFaultsOnly: boolean): string {
+  if (isFaultsOnly) return 'No card has a failure. Failed calls and batches are under Overview and Runs.';
+  if (topic !== undefined) return 'This card is not among the latest entries.';
+  return 'Nothing yet. Failed calls and batches are under Overview and Runs. Bids and awards appear on the node of the agent that calls for bids.';
 }
 
 const isTrouble = ({ kind, isFault }: TimelineEntry) => isFault === true || kind === 'replacement';
@@ -133,11 +134,18 @@ function startsCard({ kind, atMs }: TimelineEntry, latest: readonly TimelineEntr
   return latest.length >= cardMax.entries || atMs - latest.at(-1)!.atMs > cardMax.pauseMs;
 }
 
-function drawCard(entries: readonly TimelineEntry[], certified: readonly string[]) {
+function drawCard(entries: readonly TimelineEntry[], { certified, partialVotes }: ShownTimeline) {
+  const partial = partialVotes.filter(({ id }) => entries.some(({ topic }) => topic === id));
   const votes = new Set(entries.flatMap(({ topic = '' }) => (certified.includes(topic) ? topic : [])));
   return div(
     entries.some(isTrouble) ? 'card warning' : 'card',
     drawEntries(entries),
+    partial.map(({ seenCount, voterCount }) =>
+      para(
+        'quiet',
+        `This node has seen the ballots of ${seenCount} of the ${voterCount} voters. The node of the agent that called the vote has all that were cast.`,
+      ),
+    ),
     [...votes].map((vote) => h(CertificateButton, { key: vote, vote })),
   );
 }

@@ -320,7 +320,7 @@ export function createApprovalService(
       id: createMessageId(at, core.rng),
       to: one.from,
       of: id as MessageId,
-      ...(approver.isListed && { ext: { [approverMark]: approver } }),
+      ext: { ...(approver.isListed && { [approverMark]: approver }), ...(given.by && { by: given.by }) },
       verdict,
       ...(option === undefined ? {} : { option }),
       ...(reason === undefined ? {} : { reason }),

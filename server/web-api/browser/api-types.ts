@@ -57,6 +57,12 @@ export interface ShownTimeline {
   readonly isCut: boolean;
   /** The ids of the votes whose certificate the viewer may download. */
   readonly certified: readonly string[];
+  /** The votes of which this node has only the ballots of its own agents. */
+  readonly partialVotes: readonly {
+    readonly id: string;
+    readonly seenCount: number;
+    readonly voterCount: number;
+  }[];
 }
 
 export interface Attention {
@@ -161,6 +167,7 @@ export interface FailingSkill {
 export interface SkillCall extends Dialogue {
   readonly id: string;
   readonly skill: string;
+  readonly input: unknown;
   readonly state: 'running' | 'done' | 'failed' | 'stopped';
   readonly atMs: number;
   readonly tookMs?: number;

@@ -7,9 +7,14 @@ export interface ListedRun extends RunSummary {
   /** For a recent batch: its limits, and its most frequent error. */
   readonly budget?: Spending;
   readonly error?: string | undefined;
+  /** Only a person can end its pause. */
+  readonly needsOwner?: boolean | undefined;
 }
 
-export type BatchDetail = Extract<RunShown, { kind: 'batch' }>;
+export type BatchDetail = Extract<RunShown, { kind: 'batch' }> & {
+  /** What limits it now, in the words of `ampmesh run show`. */
+  readonly limitText: string | undefined;
+};
 
 export interface RunResult {
   readonly output?: unknown;
@@ -65,4 +70,10 @@ export interface InputPage {
     readonly cost: number | undefined;
   }[];
   readonly hasMore: boolean;
+}
+
+export interface RunningRow {
+  readonly number: number;
+  readonly startedAt: number;
+  readonly input: string;
 }

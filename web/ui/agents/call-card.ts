@@ -1,6 +1,6 @@
 /** The form that calls a skill. It is made from the skill's schema, and shows the same call as code. */
 import { h } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { SkillContract } from '../../../client/define/index.ts';
 import { environmentOf } from '../../../protocol/identity/environment.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
@@ -8,12 +8,13 @@ import { drawCode } from '../parts/markdown.ts';
 import { postToNode } from '../parts/node-calls.ts';
 import { useNode } from '../parts/node-data.ts';
 import { buttonTabs, linkTabs } from '../parts/page-parts.ts';
-import { card, div, folded, h3, labelled, loading, para, small, span, tag } from '../parts/tags.ts';
-import { ActForm, numberIn, textIn } from '../parts/widgets.ts';
+import { card, div, folded, h3, labelled, loading, para } from '../parts/tags.ts';
+import { ActForm } from '../parts/widgets.ts';
 import { agentPlace } from './agent-list.ts';
 import { CallResult } from './call-result.ts';
 import { snippetWriters, type WrittenCall } from './call-snippets.ts';
-import { type Field, listFields, readFields } from './schema-form.ts';
+import { drawField, useTyped } from './schema-fields.ts';
+import { buildField, readField } from './schema-form.ts';
 
 interface CallProps {
   readonly now: ShownNow;
@@ -55,29 +56,27 @@ function CallForm({
   const draft = `ampmesh-call ${agent} ${skill}`;
   const [id, setId] = useState(sessionStorage.getItem(draft));
   const [language, setLanguage] = useState<Language>('Command');
-  const [typed, setTyped] = useState(new FormData());
-  const box = useRef<HTMLElement>(null);
-  const onInput = () => setTyped(new FormData(box.current!.querySelector('form')!));
-  useLayoutEffect(onInput, []);
-
-  const fields = listFields(contract.schemas.input);
+  const [typed, onType] = useTyped(draft);
+  const field = buildField(contract.schemas.input, typed);
+  const bind = (name: string) => ({
+    defaultValue: typed[name],
+    onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) => onType(name, currentTarget.value),
+  });
   const to = isShared && contract.state === undefined ? agent : undefined;
-  function readCall(form: FormData) {
-    const seconds = numberIn(form, 'seconds');
-    const input = readFields(fields, (name) => String(form.get(name) ?? ''));
+  function readCall() {
     return {
       skill,
-      input,
+      input: readField(field),
       to,
-      key: textIn(form, 'key'),
-      user: textIn(form, 'user'),
-      timeoutMs: seconds && seconds * 1_000,
+      key: typed.key?.trim() || undefined,
+      user: typed.user?.trim() || undefined,
+      timeoutMs: Number(typed.seconds) * 1_000 || undefined,
     };
   }
 
-  async function onSend(_pressed: string, form: FormData): Promise<void> {
+  async function onSend(): Promise<void> {
     const path = `page/skill-calls?environment=${environment}`;
-    const started = await postToNode<{ id: string }>(path, { act: 'call', ...readCall(form) });
+    const started = await postToNode<{ id: string }>(path, { act: 'call', ...readCall() });
     sessionStorage.setItem(draft, started.id);
     setId(started.id);
   }
@@ -89,7 +88,7 @@ function CallForm({
       environment,
     };
     try {
-      const call: WrittenCall = { ...readCall(typed), ...facts };
+      const call: WrittenCall = { ...readCall(), ...facts };
       return div(
         'prose snippet',
         drawCode({ text: snippetWriters[language](call), lang: codeLabels[language] }),
@@ -101,19 +100,24 @@ function CallForm({
 
   return [
     div(
-      { ref: box, onInput },
+      '',
       h(
         ActForm,
-        { buttons: { call: 'Call' }, draft, onSend },
+        { buttons: { call: 'Call' }, onSend },
         !contract.readOnly && para('quiet', 'This is a real call. The skill is not marked as read-only.'),
-        contract.state && labelled('Key, whose state the call gets', { name: 'key', required: true }),
-        fields.map(drawField),
+        contract.state && labelled('Key, whose state the call gets', { ...bind('key'), required: true }),
+        drawField(field, onType),
         folded(
           'Options',
           div(
             'row',
-            labelled('End user, for a skill with usersFrom', { name: 'user' }),
-            labelled('Time limit in seconds', { name: 'seconds', type: 'number', min: 1, placeholder: '60' }),
+            labelled('End user, for a skill with usersFrom', bind('user')),
+            labelled('Time limit in seconds', {
+              ...bind('seconds'),
+              type: 'number',
+              min: 1,
+              placeholder: '60',
+            }),
           ),
         ),
       ),
@@ -123,51 +127,4 @@ function CallForm({
     buttonTabs('Language', Object.keys(snippetWriters) as Language[], language, setLanguage),
     drawSnippet(),
   ];
-}
-
-function drawField(field: Field) {
-  const { label, kind, isRequired, schema } = field;
-  const notes = [
-    !isRequired && 'optional',
-    kind === 'lines' && 'one on each line',
-    kind === 'json' && 'JSON',
-  ];
-  const note = notes.filter(Boolean).join(', ');
-  return tag('label')(
-    'field',
-    span('', label, note && small(` (${note})`)),
-    typeof schema.description === 'string' && small(schema.description),
-    drawControl(field),
-  );
-}
-
-function drawControl({ name, path, kind, isRequired, options, schema }: Field) {
-  const toText = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value));
-  const placeholder = toText(schema.default ?? undefined) ?? (schema.format as string | undefined);
-  // An empty text or list is a value too, unless the schema forbids it.
-  const mayBeEmpty = (kind === 'text' && path.length === 0) || (kind === 'lines' && !schema.minItems);
-  const common = { name, required: isRequired && !mayBeEmpty };
-
-  if (kind === 'choice') {
-    const choices = options.map((option, at) => tag('option')({ value: at }, toText(option)));
-    return tag('select')(
-      common,
-      tag('option')({ value: '' }, placeholder ? `Default: ${placeholder}` : 'Choose…'),
-      choices,
-    );
-  }
-  if (kind === 'number') {
-    const step = schema.type === 'integer' ? 1 : 'any';
-    return tag('input')({
-      ...common,
-      placeholder,
-      type: 'number',
-      step,
-      min: schema.minimum,
-      max: schema.maximum,
-    });
-  }
-  const lengths = { minLength: schema.minLength, maxLength: schema.maxLength };
-  const rows = kind === 'text' && path.length > 0 ? 1 : 3;
-  return tag('textarea')({ ...common, ...lengths, placeholder, rows, class: kind === 'json' ? 'code' : '' });
 }

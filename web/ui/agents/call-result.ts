@@ -8,7 +8,19 @@ import { durationText, hasSpent, spentText } from '../parts/format.ts';
 import { postToNode } from '../parts/node-calls.ts';
 import { useNode } from '../parts/node-data.ts';
 import { errorText, valueBlock } from '../parts/page-parts.ts';
-import { badge, div, failure, li, loading, pageLink, small, span, strong, ul } from '../parts/tags.ts';
+import {
+  badge,
+  div,
+  failure,
+  folded,
+  li,
+  loading,
+  pageLink,
+  small,
+  span,
+  strong,
+  ul,
+} from '../parts/tags.ts';
 import { useLasting } from '../parts/use-lasting.ts';
 import { ActForm } from '../parts/widgets.ts';
 
@@ -28,6 +40,11 @@ const states = {
 
 const stateBadge = ({ state }: Pick<SkillCall, 'state'>) => badge(states[state][0], states[state][1]);
 
+type ShownRun = Omit<NestedRun, 'state'> & Pick<SkillCall, 'state'>;
+
+const markStopped = (run: NestedRun): ShownRun =>
+  run.state === 'running' ? { ...run, state: 'stopped' } : run;
+
 export function CallResult({ now, id, environment, label = 'The latest call' }: ResultProps) {
   const { value: call, error } = useNode<SkillCall>(`page/skill-calls/${id}?environment=${environment}`, {
     pace: (shown) => (shown === undefined || shown.state === 'running' ? 'live' : 'slow'),
@@ -40,7 +57,7 @@ export function CallResult({ now, id, environment, label = 'The latest call' }: 
   const act = (wanted: object) =>
     postToNode(`page/skill-calls?environment=${environment}`, { call: id, ...wanted });
   return div(
-    { class: 'call-result', role: 'group', 'aria-label': label },
+    { class: 'call-result', role: 'group', 'aria-label': label, tabIndex: -1 },
     div(
       'row',
       span({ role: 'status' }, stateBadge(call)),
@@ -50,8 +67,9 @@ export function CallResult({ now, id, environment, label = 'The latest call' }: 
         h(ActForm, { isQuiet: true, buttons: { stop: 'Stop' }, onSend: () => act({ act: 'stop' }) }),
     ),
     failure(error),
+    folded('What was sent', valueBlock('Sent value', call.input)),
     drawRuns(
-      Map.groupBy(runs, ({ parent }) => parent),
+      Map.groupBy(state === 'stopped' ? runs.map(markStopped) : runs, ({ parent }) => parent),
       undefined,
     ),
     drawReplies(call),
@@ -73,7 +91,7 @@ export function CallResult({ now, id, environment, label = 'The latest call' }: 
 }
 
 function drawRuns(
-  byParent: ReadonlyMap<string | undefined, NestedRun[]>,
+  byParent: ReadonlyMap<string | undefined, ShownRun[]>,
   parent: string | undefined,
 ): ComponentChildren {
   const rows = byParent.get(parent)?.map((run) =>

@@ -1,14 +1,22 @@
 import { expect, test } from 'vitest';
 import { snippetWriters } from './call-snippets.ts';
-import { listFields, readFields } from './schema-form.ts';
+import { buildField, type Field, readField } from './schema-form.ts';
 
 const object = (properties: object, required: string[] = []) => ({ type: 'object', properties, required });
 const text = { type: 'string' };
 
-function fill(schema: Record<string, unknown> | undefined, typed: Record<string, string>) {
-  const fields = listFields(schema);
-  return readFields(fields, (name) => typed[fields.find((field) => field.name === name)!.label] ?? '');
+const flatten = (field: Field): Field[] => [field, ...field.fields.flatMap(flatten)];
+
+/** Types into the fields with these labels, one after the other. */
+function fill(schema: Record<string, unknown> | undefined, byLabel: Record<string, string>) {
+  const typed: Record<string, string> = {};
+  for (const [label, text] of Object.entries(byLabel)) {
+    typed[flatten(buildField(schema, typed)).find((field) => field.label === label)!.name] = text;
+  }
+  return readField(buildField(schema, typed));
 }
+
+const list = (items: object) => ({ type: 'array', items });
 
 test.each<[string, Record<string, unknown> | undefined, Record<string, string>, unknown]>([
   ['a text', undefined, { Input: ' a\r\nb' }, ' a\nb'],
@@ -20,7 +28,30 @@ test.each<[string, Record<string, unknown> | undefined, Record<string, string>, 
   ['lines', object({ a: { type: 'array', items: text } }, ['a']), { a: 'x\n\ny' }, { a: ['x', 'y'] }],
   ['an empty list', object({ a: { type: 'array', items: text } }, ['a']), {}, { a: [] }],
   ['a nested object', object({ a: object({ b: text }, ['b']) }, ['a']), { 'a › b': 'x' }, { a: { b: 'x' } }],
-  ['an optional object', object({ a: object({ b: text }, ['b']) }), { a: '{"b":"x"}' }, { a: { b: 'x' } }],
+  [
+    'an optional object',
+    object({ a: object({ b: text }, ['b']) }),
+    { a: 'on', 'a › b': 'x' },
+    { a: { b: 'x' } },
+  ],
+  ['an optional object that is left out', object({ a: object({ b: text }, ['b']) }), {}, {}],
+  [
+    'a list of objects',
+    object({ a: list(object({ b: text }, ['b'])) }),
+    { a: '7,3', 'a › 1 › b': 'x', 'a › 2 › b': 'y' },
+    { a: [{ b: 'x' }, { b: 'y' }] },
+  ],
+  ['a list of numbers', list({ type: 'number' }), { Input: '1', 1: '2.5' }, [2.5]],
+  ['a list of choices', object({ a: list({ enum: ['x', 'y', 'z'] }) }), { a: '2,0' }, { a: ['x', 'z'] }],
+  ['an empty nullable text', object({ a: { anyOf: [text, { type: 'null' }] } }, ['a']), {}, { a: null }],
+  ['a nullable text', object({ a: { type: ['string', 'null'] } }, ['a']), { a: '1' }, { a: '1' }],
+  [
+    'a nullable object',
+    object({ a: { anyOf: [object({ b: text }), { type: 'null' }] } }, ['a']),
+    {},
+    { a: null },
+  ],
+  ['an optional object that refers to itself', object({ next: { $ref: '#' } }), { next: 'on' }, { next: {} }],
   [
     'pydantic’s optional number',
     object({ a: { anyOf: [{ type: 'integer' }, { type: 'null' }] } }),
@@ -40,8 +71,8 @@ test.each<[string, Record<string, unknown> | undefined, Record<string, string>, 
 });
 
 test('a schema that refers to itself ends in a field for JSON', () => {
-  const fields = listFields(object({ next: { $ref: '#' } }, ['next']));
-  expect(fields).toMatchObject([{ label: 'next › next › next', kind: 'json' }]);
+  const fields = flatten(buildField(object({ next: { $ref: '#' } }, ['next'])));
+  expect(fields.map(({ kind }) => kind)).toEqual([...Array(6).fill('group'), 'json']);
 });
 
 test('bad JSON is refused with the name of its field', () => {

@@ -1,104 +1,133 @@
-/** Turns the JSON Schema of a skill's input into the fields of a form, and what was typed there into the input. */
+/** Turns a JSON Schema into the fields of a form, and what was typed there into a value. */
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { parseJsonExactly } from '../../../protocol/json.ts';
 
-type Schema = Readonly<Record<string, unknown>>;
+export type Schema = Readonly<Record<string, unknown>>;
+
+/**
+ * By the name of a field. A choice has the index of its option, and several choices a list of indexes. A list has the
+ * ids of its items, and an optional group has any text once it is included.
+ */
+export type Typed = Readonly<Record<string, string>>;
 
 export interface Field {
-  /** The property names that lead to it. It is empty if the field holds the whole input. */
+  /** The property names and the ids of items that lead to it. It is empty if the field holds the whole value. */
   readonly path: readonly string[];
-  /** That of its form control. */
   readonly name: string;
   readonly label: string;
-  readonly kind: 'text' | 'number' | 'choice' | 'lines' | 'json';
-  readonly isRequired: boolean;
+  readonly kind: 'text' | 'number' | 'choice' | 'choices' | 'lines' | 'json' | 'group' | 'list';
+  /** What it stands for while it is empty. A `required` text or list is then an empty one. */
+  readonly blank: 'required' | 'omitted' | 'null';
+  readonly text: string;
   readonly options: readonly unknown[];
   readonly schema: Schema;
+  /** Those of a group that is included, or the items of a list. */
+  readonly fields: readonly Field[];
 }
 
-/** Deeper objects are typed as JSON. This also ends a schema that refers to itself. */
-const depthMax = 3;
+/** Deeper values are typed as JSON. This also ends a schema that requires itself. */
+const depthMax = 6;
 
-/** JSON Schema also allows `true` and `false` in the place of a schema. */
-const toSchema = (value: unknown): Schema => Object(value);
+export const splitIds = (text: string) => (text === '' ? [] : text.split(','));
 
 /** @param root absent for a skill that takes a text */
-export function listFields(root: Schema | undefined): Field[] {
-  function visit(given: Schema, path: readonly string[], isNeeded: boolean): Field[] {
-    const schema = unwrap(given, root ?? {});
-    const isRequired = isNeeded && !Object.hasOwn(schema, 'default');
-    const required = [schema.required ?? []].flat();
-    // A capability has its properties in alphabetical order, but `required` keeps the author's.
-    const rankOf = (name: string) => (required.includes(name) ? required.indexOf(name) : required.length);
-    const properties = Object.entries<Schema>(Object(schema.properties)).sort(
-      ([a], [b]) => rankOf(a) - rankOf(b),
-    );
+export function buildField(root: Schema = { type: 'string' }, typed: Typed = {}, title = 'Input'): Field {
+  function visit(
+    given: unknown,
+    path: readonly string[],
+    labels: readonly string[],
+    isNeeded: boolean,
+  ): Field {
+    const { schema, isNullable } = unwrap(fieldsOf(given), root);
+    const items = unwrap(fieldsOf(schema.items), root).schema;
+    const kind = chooseKind(schema, items, path.length);
+    const name = JSON.stringify(path);
+    const text = typed[name] ?? '';
 
-    const isWhole = path.length === 0 && (properties.length > 0 || schema.additionalProperties === false);
-    const isNested = isRequired && required.length > 0 && path.length < depthMax;
-    if (isWhole || isNested) {
-      return properties.flatMap(([name, one]) => visit(one, [...path, name], required.includes(name)));
+    let blank: Field['blank'] = isNullable ? 'null' : 'required';
+    if (!isNeeded || (path.length > 0 && Object.hasOwn(schema, 'default'))) blank = 'omitted';
+
+    let fields: Field[] = [];
+    if (kind === 'list') {
+      fields = splitIds(text).map((id, at) =>
+        visit(schema.items, [...path, id], [...labels, String(at + 1)], true),
+      );
+    } else if (kind === 'group' && (blank === 'required' || text !== '')) {
+      fields = listProperties(schema).map(({ key, property, isRequired }) =>
+        visit(property, [...path, key], [...labels, key], isRequired),
+      );
     }
 
-    const options = schema.type === 'boolean' ? [true, false] : [schema.enum ?? schema.const ?? []].flat();
-    const kind = options.length > 0 ? 'choice' : chooseKind(schema);
-    return [
-      {
-        path,
-        name: JSON.stringify(path),
-        label: path.join(' › ') || 'Input',
-        kind,
-        isRequired,
-        options,
-        schema,
-      },
-    ];
+    const options = listOptions(kind === 'choices' ? items : schema);
+    return { path, name, label: labels.join(' › ') || title, kind, blank, text, options, schema, fields };
   }
-
-  return visit(root ?? { type: 'string' }, [], true);
+  return visit(root, [], [], true);
 }
 
-/** Follows a reference, and drops the `null` of an optional value, as pydantic writes them. */
-function unwrap(schema: Schema, root: Schema): Schema {
-  const { $ref, anyOf, ...own } = schema;
-  const kept = Array.isArray(anyOf) ? anyOf.filter((option) => toSchema(option).type !== 'null') : [];
-  if (kept.length === 1) return unwrap({ ...kept[0], ...own }, root);
-  if (typeof $ref !== 'string') return schema;
+/** A capability has its properties in alphabetical order, but `required` keeps the author's. */
+function listProperties(schema: Schema) {
+  const required = [schema.required ?? []].flat();
+  const rankOf = (key: string) => (required.includes(key) ? required.indexOf(key) : required.length);
+
+  return Object.entries(fieldsOf(schema.properties))
+    .sort(([a], [b]) => rankOf(a) - rankOf(b))
+    .map(([key, property]) => ({ key, property, isRequired: required.includes(key) }));
+}
+
+/** Follows a reference, and takes the `null` out of a nullable value, as zod and pydantic write them. */
+function unwrap(given: Schema, root: Schema): { readonly schema: Schema; readonly isNullable: boolean } {
+  const { $ref, anyOf, ...own } = given;
+  const variants = Array.isArray(anyOf) ? anyOf : [];
+  const kept = variants.filter((variant) => fieldsOf(variant).type !== 'null');
+  if (kept.length === 1) return { ...unwrap({ ...kept[0], ...own }, root), isNullable: variants.length > 1 };
+
+  const types = [given.type].flat();
+  if (types.length === 2 && types.includes('null')) {
+    return { schema: { ...given, type: types.find((type) => type !== 'null') }, isNullable: true };
+  }
+  if (typeof $ref !== 'string') return { schema: given, isNullable: kept.length < variants.length };
 
   const target = $ref
     .split('/')
     .slice(1)
-    .reduce<unknown>((parent, name) => toSchema(parent)[name], root);
-  return { ...fieldsOf(target), ...own };
+    .reduce<unknown>((parent, name) => fieldsOf(parent)[name], root);
+  return { schema: { ...fieldsOf(target), ...own }, isNullable: false };
 }
 
-function chooseKind({ type, items }: Schema): Field['kind'] {
+function listOptions(schema: Schema): readonly unknown[] {
+  if (Array.isArray(schema.enum)) return schema.enum;
+  if (Object.hasOwn(schema, 'const')) return [schema.const];
+  return schema.type === 'boolean' ? [true, false] : [];
+}
+
+function chooseKind(schema: Schema, items: Schema, depth: number): Field['kind'] {
+  const { type, properties, additionalProperties } = schema;
+  if (listOptions(schema).length > 0) return 'choice';
   if (type === 'string') return 'text';
   if (type === 'number' || type === 'integer') return 'number';
-  return type === 'array' && toSchema(items).type === 'string' ? 'lines' : 'json';
-}
+  if (depth >= depthMax) return 'json';
 
-/** An optional field that is empty is left out. @throws Error that names a field whose text is no JSON */
-export function readFields(fields: readonly Field[], textOf: (name: string) => string): unknown {
-  const input: Record<string, unknown> = Object.create(null);
-  for (const field of fields) {
-    const text = textOf(field.name).replaceAll('\r\n', '\n');
-    if (field.path.length === 0) return readValue(field, text);
-    if (text === '' && !field.isRequired) continue;
-
-    let parent = input;
-    for (const name of field.path.slice(0, -1)) {
-      parent[name] ??= Object.create(null);
-      parent = parent[name] as typeof input;
-    }
-    parent[field.path.at(-1)!] = readValue(field, text);
+  if (type !== 'array') {
+    return Object.keys(fieldsOf(properties)).length > 0 || additionalProperties === false ? 'group' : 'json';
   }
-  return input;
+  if (Array.isArray(items.enum)) return 'choices';
+  if (items.type === 'string') return 'lines';
+  return items.type === undefined || schema.prefixItems !== undefined ? 'json' : 'list';
 }
 
-function readValue({ kind, label, options }: Field, text: string): unknown {
+/** Returns `undefined` for an optional field that is empty. @throws Error that names a field whose text is no JSON */
+export function readField({ kind, blank, label, options, fields, text: typed }: Field): unknown {
+  const text = typed.replaceAll('\r\n', '\n');
+  if (text === '' && blank !== 'required') return blank === 'null' ? null : undefined;
+
+  if (kind === 'group') {
+    const entries = fields.map((field) => [field.path.at(-1), readField(field)]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  }
+  if (kind === 'list') return fields.map(readField);
   if (kind === 'text') return text;
   if (kind === 'lines') return text.split('\n').filter((line) => line !== '');
+  if (kind === 'choices') return options.filter((_, at) => splitIds(text).includes(String(at)));
   if (text === '') return null;
   if (kind === 'choice') return options[Number(text)];
   if (kind === 'number') return Number(text);

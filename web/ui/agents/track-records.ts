@@ -8,12 +8,15 @@ const width = 120;
 const height = 28;
 /** A subject with less evidence would mostly show luck. */
 const subjectEvidenceMin = 4.5;
+/** Finished work and agreement with a majority do not show that an answer was right. */
+const judgedSources = ['known', 'rating', 'correction', 'check'] as const;
 
 /** With `dids`, it shows that agent alone, with all its subjects. */
 export function TrackRecords({ dids }: { readonly dids: readonly string[] | undefined }) {
   const { value } = useNode<readonly ShownTrackRecord[]>('page/track-records', { pace: 'slow' });
   if (value === undefined) return null;
   const rows = value
+    .filter(({ sources }) => judgedSources.some((source) => sources[source]))
     .filter((record) => dids === undefined || dids.includes(record.did!))
     .map(({ name, did: own, quality, evidence, sources, subjects, curve }) => [
       own === undefined ? [name, small('shared model')] : pageLink(`agents/${own}`, name),

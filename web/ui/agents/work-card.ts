@@ -97,6 +97,8 @@ function drawEntries(repeats: readonly Entry[]) {
       small(momentText(atMs)),
     ),
     small(facts.filter(Boolean).join(' · ')),
-    errorName && (error ? errorText(error) : [errorText(errorName), small(withoutText)]),
+    errorName && errorName !== 'Error' && !error && errorText(errorName),
+    error && errorText(error),
+    (errorName ? !error : kind === 'ballot' && !text) && div('', small(withoutText)),
   );
 }

@@ -31,7 +31,7 @@ type Unit = 'cost' | 'tokens';
 
 const choices = {
   by: { person: 'Person', agent: 'Agent', model: 'Model', run: 'Run' },
-  days: { 7: '7 days', 30: '30 days', 60: '60 days' },
+  days: { 1: 'Today', 7: '7 days', 30: '30 days', 60: '60 days' },
   unit: { cost: 'Money', tokens: 'Tokens' },
 };
 const dayMs = 86_400_000;
@@ -56,8 +56,12 @@ export function CostsPage({ now, query }: { readonly now: ShownNow; readonly que
   const dayCount = Number(pick('days') ?? 7);
   const days = Array.from({ length: dayCount }, (_, at) => toDay(now.nowMs - (dayCount - 1 - at) * dayMs));
 
-  const all = useUsage(`since=${days[0]}&by=day`);
-  const { value: report, error = all.error } = useUsage(`since=${days[0]}&by=day,${by}`);
+  const person = query.get('person');
+  const scope = new URLSearchParams({ since: days[0]!, ...(person !== null && { person }) });
+  const all = useUsage(`${scope}&by=day`);
+  const { value: report, error = all.error } = useUsage(
+    `${scope}&by=day,${by === 'run' ? 'run,person&outside=true' : by}`,
+  );
   const budgets = useUsage('by=server,person');
   const runs = useRuns(now).value ?? [];
   const total = sumUsage(all.value?.usage ?? []);
@@ -77,7 +81,10 @@ export function CostsPage({ now, query }: { readonly now: ShownNow; readonly que
 
   return [
     pageHead('Costs', {
-      facts: `${report?.isEverybody === false ? 'Your' : 'All'} calls of shared models, by day in UTC`,
+      facts:
+        person === null
+          ? `${report?.isEverybody === false ? 'Your' : 'All'} calls of shared models, by day in UTC`
+          : [`The calls of ${person}, by day in UTC`, pageLink(`costs?days=${dayCount}`, 'Show everybody')],
       tools: tabs('days', 'Period'),
     }),
     failure(error ?? budgets.error),
@@ -91,7 +98,7 @@ export function CostsPage({ now, query }: { readonly now: ShownNow; readonly que
       div(
         'tiles figures',
         figure('Today', moneyText(today.cost), `${compact.format(today.tokens)} tokens`),
-        figure(`Last ${dayCount} days`, moneyText(total.cost)),
+        dayCount > 1 && figure(`Last ${dayCount} days`, moneyText(total.cost)),
         figure('Tokens', numberText(total.tokens)),
         figure('LLM calls', numberText(total.calls)),
       ),
@@ -118,22 +125,28 @@ interface BreakdownProps {
 }
 
 function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
-  const groups = [...Map.groupBy(rows, (row) => row[by === 'person' ? 'caller' : by] ?? '')]
-    .map(([key, own]) => {
+  const keyOf = (row: Row) => row[by === 'person' ? 'caller' : by] ?? '';
+  const groups = [...Map.groupBy(rows, (row) => JSON.stringify([keyOf(row), row.caller])).values()]
+    .map((own) => {
+      const key = keyOf(own[0]!);
       const run = by === 'run' ? runs.find(({ id }) => id === key) : undefined;
-      return { key, own, run, label: run ? titleOf(run) : key || `No ${by}`, ...sumUsage(own) };
+      return {
+        key,
+        own,
+        run,
+        label: run ? titleOf(run) : key || (by === 'run' ? 'Outside runs' : `No ${by}`),
+        ...sumUsage(own),
+      };
     })
     .sort((a, b) => b[unit] - a[unit]);
   const [shown, more] = useFirst(groups, 15);
   if (groups.length === 0) {
-    return by === 'run'
-      ? para('quiet', 'No run has called a shared model in this period.')
-      : emptyState(
-          'costs',
-          'No calls in this period',
-          'The mesh books each call of a shared model. To share one:',
-          command('ampmesh add openai'),
-        );
+    return emptyState(
+      'costs',
+      'No calls in this period',
+      'The mesh books each call of a shared model. To share one:',
+      command('ampmesh add openai'),
+    );
   }
 
   const toSeries = (label: string, colour: string, own: readonly Row[]): DaySeries => {
@@ -156,14 +169,24 @@ function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
     format: unit === 'cost' ? moneyText : compact.format,
   };
 
-  const table = shown.map(({ key, label, run, calls, tokens, cost }, at) => {
-    const to = run ? runPlace(key) : by === 'agent' && key !== '' && agentPlace(key);
+  const placeOf = (person: string) =>
+    `costs?${new URLSearchParams({ by: 'run', days: String(days.length), person })}`;
+  const table = shown.map(({ key, own, label, run, calls, tokens, cost }, at) => {
+    const { caller = '' } = own[0]!;
+    const places = {
+      run: run && runPlace(key),
+      agent: key && agentPlace(key),
+      person: placeOf(key),
+      model: undefined,
+    };
+    const to = places[by];
     const budget = findTightest(run?.budget, run?.spent);
     return [
       [
         span({ class: 'key', style: { '--tone': colourOf(at) } }, to ? pageLink(to, label) : label),
         budget && small(`Budget: ${budget.text}`),
       ],
+      ...(by === 'run' ? [pageLink(placeOf(caller), caller)] : []),
       numberText(calls),
       numberText(tokens),
       moneyText(cost),
@@ -171,7 +194,10 @@ function Breakdown({ rows, by, unit, days, runs }: BreakdownProps) {
   });
   return [
     h(AtWidth, { draw: (width) => drawDayChart(chart, width) }),
-    div('numbers', rowsTable([choices.by[by], 'LLM calls', 'Tokens', 'Cost'], table)),
+    div(
+      'numbers',
+      rowsTable([choices.by[by], ...(by === 'run' ? ['Person'] : []), 'LLM calls', 'Tokens', 'Cost'], table),
+    ),
     more,
   ];
 }

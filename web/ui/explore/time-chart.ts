@@ -15,7 +15,9 @@ interface ChartProps {
   readonly series: readonly ChartSeries[];
   /** Draws bars of this width instead of lines. */
   readonly stepMs?: number;
-  onZoom(sinceMs: number, untilMs: number): void;
+  /** The top of the y axis. @default above the largest value */
+  readonly max?: number;
+  onZoom?(sinceMs: number, untilMs: number): void;
 }
 
 /** A canvas knows no theme, so these have enough contrast in both. */
@@ -33,6 +35,8 @@ const gridLines = { stroke: '#8882', width: 1 };
 const axis = { stroke: '#7c818c', font: '11px Inter, sans-serif', grid: gridLines, ticks: gridLines };
 const height = 170;
 const dragPixelsMin = 4;
+/** A line with more points has no dots. */
+const pointsMax = 40;
 const dayMs = 86_400_000;
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
@@ -47,7 +51,7 @@ export function TimeChart(props: ChartProps) {
   useEffect(() => {
     const box = ref.current!;
     const options = chooseOptions(
-      { ...props, onZoom: (...window) => latest.current.onZoom(...window) },
+      { ...props, ...(props.onZoom && { onZoom: (...window) => latest.current.onZoom!(...window) }) },
       box.clientWidth,
     );
     const chart = new UPlot(options, [[...times], ...series.map(({ values }) => [...values])], box);
@@ -61,7 +65,10 @@ export function TimeChart(props: ChartProps) {
   return div({ ref, class: 'chart', role: 'img', 'aria-label': label });
 }
 
-function chooseOptions({ times, series, stepMs = 0, onZoom }: ChartProps, width: number): UPlot.Options {
+function chooseOptions(
+  { times, series, stepMs = 0, max: top, onZoom }: ChartProps,
+  width: number,
+): UPlot.Options {
   const asBars = (fill: string) => ({
     fill,
     width: 0,
@@ -71,7 +78,7 @@ function chooseOptions({ times, series, stepMs = 0, onZoom }: ChartProps, width:
 
   function onSelect(chart: UPlot): void {
     const { left, width: dragged } = chart.select;
-    if (dragged >= dragPixelsMin) onZoom(chart.posToVal(left, 'x'), chart.posToVal(left + dragged, 'x'));
+    if (dragged >= dragPixelsMin) onZoom?.(chart.posToVal(left, 'x'), chart.posToVal(left + dragged, 'x'));
   }
 
   return {
@@ -79,10 +86,10 @@ function chooseOptions({ times, series, stepMs = 0, onZoom }: ChartProps, width:
     height,
     ms: 1,
     tzDate: (ms) => UPlot.tzDate(new Date(ms), 'Etc/UTC'),
-    cursor: { y: false, points: { show: stepMs === 0 }, drag: { setScale: false } },
+    cursor: { y: false, points: { show: stepMs === 0 }, drag: { setScale: false, x: onZoom !== undefined } },
     scales: {
       x: { range: [times[0]!, times.at(-1)! + stepMs] },
-      y: { range: (_, min, max) => [Math.min(0, min), max > 0 ? 1.05 * max : 1] },
+      y: { range: (_, min, max) => [Math.min(0, min), top ?? (max > 0 ? 1.05 * max : 1)] },
     },
     axes: [
       {
@@ -104,7 +111,9 @@ function chooseOptions({ times, series, stepMs = 0, onZoom }: ChartProps, width:
         label,
         value: (_: UPlot, value: number | null) => value?.toLocaleString('en') ?? '',
         stroke: seriesColours[position]!,
-        ...(stepMs > 0 ? asBars(seriesColours[position]!) : { width: 2, spanGaps: true }),
+        ...(stepMs > 0
+          ? asBars(seriesColours[position]!)
+          : { width: 2, spanGaps: true, points: { show: times.length <= pointsMax } }),
       })),
     ],
     hooks: { setSelect: [onSelect] },

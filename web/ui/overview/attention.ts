@@ -7,9 +7,12 @@ import { agentPlace } from '../agents/agent-list.ts';
 import { listBudgets, nearShare } from '../costs/budgets.ts';
 import { counted, momentText, shortly } from '../parts/format.ts';
 import { findTightest, isOpen, kindNames, runPlace, titleOf } from '../runs/run-parts.ts';
+import { listWaitingRuns } from '../runs/waiting-runs.ts';
 
 export interface Notice extends Attention {
   readonly error?: string | undefined;
+  /** Names a past event, which the user may dismiss. A later failure has another name. */
+  readonly event?: string;
 }
 
 export function listWaiting({ approvals, inbox, questions, waitingCount }: ShownNow): Notice[] {
@@ -29,6 +32,7 @@ export function listUnhealthy({ failing, faults, gaps }: MeshHealth): Notice[] {
         todo: `${share} failed, the latest at ${momentText(atMs)} on ${machine}.${hasRecovered ? ' A call has succeeded since.' : ''}`,
         to: `${agentPlace(agent)}?failed=${encodeURIComponent(skill)}`,
         error,
+        event: `${agent} ${skill} ${atMs}`,
       };
     },
   );
@@ -50,13 +54,16 @@ export function listUnhealthy({ failing, faults, gaps }: MeshHealth): Notice[] {
 /** A run that failed in the night must still be named in the morning. */
 const failedShownMs = 24 * 3_600_000;
 
-export function listTroubledRuns(runs: readonly ListedRun[], nowMs: number): Notice[] {
+export function listTroubledRuns(runs: readonly ListedRun[], now: ShownNow): Notice[] {
+  const { nowMs } = now;
+  const waiting = listWaitingRuns(runs, now);
+
   return runs.flatMap((run): Notice | [] => {
     const { id, kind, state, note, endedAt, budget, spent, error } = run;
     const name = `${kindNames[kind]} ${shortly(titleOf(run), 80)}`;
     const to = runPlace(id);
 
-    if (state === 'failed' && nowMs - (endedAt ?? nowMs) < failedShownMs) {
+    if (state === 'failed' && !run.isDenied && nowMs - (endedAt ?? nowMs) < failedShownMs) {
       const ended = `Ended at ${momentText(endedAt ?? nowMs)}`;
       const details =
         kind === 'batch'
@@ -66,12 +73,12 @@ export function listTroubledRuns(runs: readonly ListedRun[], nowMs: number): Not
         level: 'fault',
         what: `${name} has ${kind === 'batch' ? 'failures' : 'failed'}`,
         to,
+        event: `${id} ${endedAt}`,
         ...details,
       };
     }
     if (state === 'paused') return { level: 'warning', what: `${name} has paused`, todo: note, to, error };
-    // The approvals of durable calls are in the inbox.
-    if (state === 'approval' && kind === 'workflow') {
+    if (waiting.includes(run)) {
       return { level: 'warning', what: `${name} needs an approval`, todo: note, to };
     }
 

@@ -1,4 +1,5 @@
 /** Overview: what needs a person, and then the mesh and its work. */
+
 import { h } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { printableLine } from '../../../protocol/formatting/printable.ts';
@@ -14,19 +15,25 @@ import { counted, momentText, moneyText, shortly } from '../parts/format.ts';
 import { icon } from '../parts/icons.ts';
 import { useNode } from '../parts/node-data.ts';
 import { errorText, figure, pageHead } from '../parts/page-parts.ts';
-import { badge, card, div, li, loading, pageLink, para, small, span, strong, ul } from '../parts/tags.ts';
-import { AtWidth, useFirst } from '../parts/widgets.ts';
 import {
-  drawProgress,
-  isOpen,
-  kindNames,
-  runPlace,
-  stateBadge,
-  titleOf,
-  useRuns,
-} from '../runs/run-parts.ts';
+  badge,
+  button,
+  card,
+  div,
+  li,
+  loading,
+  pageLink,
+  para,
+  small,
+  span,
+  strong,
+  ul,
+} from '../parts/tags.ts';
+import { AtWidth, useFirst } from '../parts/widgets.ts';
+import { drawProgress, isOpen, kindNames, runBadge, runPlace, titleOf, useRuns } from '../runs/run-parts.ts';
 import { listEndingBudgets, listTroubledRuns, listUnhealthy, listWaiting, type Notice } from './attention.ts';
 import { NextSteps } from './next-steps.ts';
+import { useDismissed } from './use-dismissed.ts';
 
 const runsShownMax = 5;
 
@@ -49,14 +56,18 @@ export function OverviewPage({ now }: { readonly now: ShownNow }) {
   const unread = Object.entries(sources).flatMap(([name, { error }]): Notice | [] =>
     error === undefined ? [] : { level: 'warning', what: `The ${name} cannot be checked`, todo: error },
   );
-  const notices = [
+  const { dismissed, dismiss } = useDismissed();
+  const found: Notice[] = [
     ...listWaiting(now),
     ...(health.value ? listUnhealthy(health.value) : []),
-    ...listTroubledRuns(runs.value ?? [], now.nowMs),
+    ...listTroubledRuns(runs.value ?? [], now),
     ...(budgets.value ? listEndingBudgets(budgets.value) : []),
     ...now.attention,
     ...unread,
-  ].sort((a, b) => Number(b.level === 'fault') - Number(a.level === 'fault'));
+  ];
+  const notices = found
+    .filter(({ event }) => !dismissed.has(event))
+    .sort((a, b) => Number(b.level === 'fault') - Number(a.level === 'fault'));
   const [shown, more] = useFirst(notices, 8);
 
   const agents = groupAgents(known?.agents ?? []);
@@ -67,7 +78,10 @@ export function OverviewPage({ now }: { readonly now: ShownNow }) {
     pageHead('Overview'),
     card(
       'Needs attention',
-      ul('list', shown.map(drawNotice)),
+      ul(
+        'list',
+        shown.map((notice) => drawNotice(notice, dismiss)),
+      ),
       notices.length === 0 &&
         (isComplete ? para('all-clear', icon('check'), 'Nothing needs your attention.') : loading(undefined)),
       more,
@@ -117,20 +131,21 @@ export function OverviewPage({ now }: { readonly now: ShownNow }) {
   ];
 }
 
-function drawNotice({ level, what, todo, to, error }: Notice) {
+function drawNotice({ level, what, todo, to, error, event }: Notice, dismiss: (event: string) => void) {
   return li(
     { key: `${what}\n${to ?? todo}`, class: 'alert' },
     badge(level, level === 'fault' ? 'Fault' : 'Notice'),
     strong(to === undefined ? what : pageLink(to, what)),
     small(todo),
     error && errorText(shortly(error, 300)),
+    event && button('Dismiss', () => dismiss(event), 'slight'),
   );
 }
 
 function drawRun(run: ListedRun) {
   return li(
     { key: run.id },
-    div('row', span('grow', pageLink(runPlace(run.id), shortly(titleOf(run), 80))), stateBadge(run.state)),
+    div('row', span('grow', pageLink(runPlace(run.id), shortly(titleOf(run), 80))), runBadge(run)),
     run.counts && drawProgress(run.counts),
     small(`${kindNames[run.kind]} · ${momentText(run.startedAt)}`),
   );

@@ -7,6 +7,13 @@ export const inPercent = (share: number) => `${Math.round(share * 100)}\u00a0%`;
 export const numberText = (count: number) => count.toLocaleString('en');
 export const counted = (count: number, noun: string) =>
   `${numberText(count)}\u00a0${noun}${count === 1 ? '' : 's'}`;
+/** A mean or a rate, with three digits that count. */
+export const roughText = (value: number) =>
+  value.toLocaleString(
+    'en',
+    value < 100 ? { maximumSignificantDigits: value < 1 ? 2 : 3 } : { maximumFractionDigits: 0 },
+  );
+
 export const costText = (cost: number) => (cost >= 1 ? cost.toFixed(2) : String(Number(cost.toPrecision(3))));
 /** Prices are in US dollars. A small amount has three digits that count. */
 export const moneyText = (cost: number) =>

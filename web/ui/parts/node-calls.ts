@@ -45,3 +45,14 @@ export async function postToNode<Answer>(path: string, body: object, headers = {
 export const onChange = (listener: () => void) => changes.addEventListener('change', listener);
 
 export const doAct = (wanted: PageAct) => postToNode<{ id?: string }>('page/acts', wanted);
+
+/** Has the browser stream a response to a file. Such a request cannot carry the session's proof, so it gets a code. */
+export async function downloadFromNode(path: string, name: string): Promise<void> {
+  const url = new URL(path, location.href);
+  const { code } = await (
+    await callNode('page/links', asJson({ download: `/${path.split('?')[0]}` }))
+  ).json();
+
+  url.searchParams.set('download', code);
+  Object.assign(document.createElement('a'), { href: url.href, download: name }).click();
+}

@@ -1,8 +1,9 @@
 /** The pieces from which the pages about the mesh are built. */
+
 import { type ComponentChildren, h } from 'preact';
-import { useState } from 'preact/hooks';
 import { CopyButton, type IconName, icon } from './icons.ts';
 import { div, h1, pageLink, para, pre, small, span, strong, type Tone, tag } from './tags.ts';
+import { useVisitState } from './use-visit-state.ts';
 
 interface PageHead {
   /** The page above this one: its path and its title. */
@@ -72,14 +73,15 @@ export function buttonTabs<Name extends string>(
 
 /** Returns a test of texts against what the user has typed, and the search box. */
 export function useFilter(label: string) {
-  const [sought, setSought] = useState('');
-  const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
-    setSought(currentTarget.value.trim().toLowerCase());
+  const [typed, setTyped] = useVisitState<string>(label, '');
+  const sought = typed.trim().toLowerCase();
+  const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) => setTyped(currentTarget.value);
   const box = tag('input')({
     type: 'search',
     class: 'filter',
     'aria-label': label,
     placeholder: label,
+    value: typed,
     onInput,
   });
   return [(text: string) => text.toLowerCase().includes(sought), box] as const;

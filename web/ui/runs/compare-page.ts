@@ -1,33 +1,20 @@
-/** Scores batches against their right answers, and shows the cases in which they differ. */
+/** Compares batches: their cost and time, their accuracy if they have right answers, and the cases in which they differ. */
+import { h } from 'preact';
 import type { BatchInput } from '../../../apps/runs/index.ts';
 import type { BatchScores } from '../../../apps/scores/index.ts';
 import { describeAccuracy, describeDifference } from '../../../protocol/formatting/scores.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
-import { counted, durationText, numberText, shortly } from '../parts/format.ts';
+import { counted, durationText, momentText, numberText, shortly } from '../parts/format.ts';
 import { useNode } from '../parts/node-data.ts';
 import { pageHead } from '../parts/page-parts.ts';
-import {
-  badge,
-  card,
-  checkable,
-  div,
-  labelled,
-  loading,
-  pageLink,
-  para,
-  rowsTable,
-  small,
-  tag,
-} from '../parts/tags.ts';
+import { badge, card, checkable, div, labelled, loading, pageLink, para, small, tag } from '../parts/tags.ts';
+import { drawTotals, ResultDifferences, wideTable } from './compare-results.ts';
 import { amountText, runPlace, titleOf, useRuns } from './run-parts.ts';
 
 type Scores = BatchScores & { readonly rowCount: number };
 
 const textOf = (value: unknown) =>
   shortly(typeof value === 'string' ? value : JSON.stringify(value ?? ''), 300);
-
-const wideTable = (...table: Parameters<typeof rowsTable>) =>
-  div({ class: 'scroll', tabIndex: 0 }, rowsTable(...table));
 
 export function ComparePage({ now, query }: { readonly now: ShownNow; readonly query: URLSearchParams }) {
   const chosen = query.get('runs')?.split(',') ?? [];
@@ -57,8 +44,14 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
       const others = chosen.filter((id) => id !== run.id);
       const checked = chosen.includes(run.id);
       const onChange = () => choose('runs', (checked ? others : [...others, run.id]).join());
-      return checkable(titleOf(run), { type: 'checkbox', checked, onChange });
+      const hasTwin = runs.some((other) => other !== run && titleOf(other) === titleOf(run));
+      return checkable(hasTwin ? `${titleOf(run)}, ${momentText(run.startedAt)}` : titleOf(run), {
+        type: 'checkbox',
+        checked,
+        onChange,
+      });
     });
+  const batches = chosen.flatMap((id) => runs.find((run) => run.id === id) ?? []);
   const columns = ['', ...Object.keys(first?.kept ?? {})].map((value) => tag('option')({ value }, value));
 
   return [
@@ -78,7 +71,13 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
         labelled('Batch of a judge (optional)', bind('verdicts')),
       ),
     ),
+    batches.length > 0 && drawTotals(batches),
+    !isReady &&
+      columns.length > 1 &&
+      para('notice', 'To see which batch is more often right, choose the column with the right answers.'),
     isReady && (scores && !error ? drawScores(scores) : loading(error)),
+    !isReady &&
+      batches.slice(1).map((second) => h(ResultDifferences, { key: second.id, first: batches[0]!, second })),
   ];
 }
 

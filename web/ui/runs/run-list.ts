@@ -10,8 +10,9 @@ import {
   drawProgress,
   isOpen,
   kindNames,
+  ownerText,
+  runBadge,
   runPlace,
-  stateBadge,
   titleOf,
   useRuns,
 } from './run-parts.ts';
@@ -19,7 +20,7 @@ import {
 const views: Readonly<Record<string, readonly [string, (run: RunSummary) => boolean]>> = {
   '': ['All', () => true],
   open: ['Open', isOpen],
-  failed: ['Failed', ({ state }) => state === 'failed'],
+  failed: ['Failed', ({ state, isDenied }) => state === 'failed' && !isDenied],
   done: ['Done', ({ state }) => state === 'done'],
 };
 
@@ -34,11 +35,12 @@ export function runTabs(current: string | undefined, runs?: readonly RunSummary[
 
 export function RunList({ now, query }: { readonly now: ShownNow; readonly query: URLSearchParams }) {
   const { value: runs, error } = useRuns(now);
-  const [matches, filterBox] = useFilter('Filter by name, kind or state');
+  const [matches, filterBox] = useFilter('Filter by name, kind, state or owner');
   const view = Object.hasOwn(views, query.get('show') ?? '') ? (query.get('show') ?? '') : '';
   const [title, fits] = views[view]!;
   const fitting = runs?.filter(
-    (run) => fits(run) && matches([run.id, run.what, run.note, kindNames[run.kind]].join('\n')),
+    (run) =>
+      fits(run) && matches([run.id, run.what, run.note, kindNames[run.kind], ownerText(run)].join('\n')),
   );
   const [shown, more] = useFirst(fitting ?? [], 25);
 
@@ -49,8 +51,8 @@ export function RunList({ now, query }: { readonly now: ShownNow; readonly query
         pageLink(runPlace(id), shortly(titleOf(run), 100)),
         small(kindNames[kind], titleOf(run) !== what && ` · ${shortly(what, 100)}`),
       ],
-      [stateBadge(state), counts && drawProgress(counts), note !== state && small(shortly(note, 140))],
-      kind !== 'schedule' && momentText(startedAt),
+      [runBadge(run), counts && drawProgress(counts), note !== state && small(shortly(note, 140))],
+      [kind !== 'schedule' && momentText(startedAt), small(`by ${ownerText(run)}`)],
       endedAt !== undefined && momentText(endedAt),
       amountText(spent),
     ];

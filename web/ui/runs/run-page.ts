@@ -12,7 +12,7 @@ import { badge, card, checkable, failure, loading, para, span } from '../parts/t
 import { ConfirmButton } from '../parts/widgets.ts';
 import { BatchActions, BatchView } from './batch-view.ts';
 import { InputPage } from './input-page.ts';
-import { amountText, drawBill, isOpen, kindNames, runPlace, stateBadge, titleOf } from './run-parts.ts';
+import { amountText, drawBill, isOpen, kindNames, runBadge, runPlace, titleOf } from './run-parts.ts';
 import { CallSteps, WorkflowSteps } from './run-steps.ts';
 
 interface RunProps {
@@ -63,7 +63,7 @@ export function RunPage({ now, id, query }: RunProps) {
       facts: [
         span(
           { class: 'row', role: 'status' },
-          stateBadge(state),
+          runBadge(run),
           kind === 'batch' && !isOpen(run) && span('unseen', ` ${note}`),
         ),
         denial && badge('warning', `Denied by ${denial.by}`),
@@ -73,7 +73,7 @@ export function RunPage({ now, id, query }: RunProps) {
     }),
     failure(error),
     kind !== 'batch' && note !== state && (state === 'failed' ? errorText(note) : para('quiet', note)),
-    run.kind === 'batch' && h(BatchView, { run, query }),
+    run.kind === 'batch' && h(BatchView, { now, run, query }),
     run.kind === 'call' && h(CallSteps, { now, run }),
     run.kind === 'workflow' && h(WorkflowSteps, { run }),
     run.kind !== 'batch' && run.output !== undefined && card('Result', valueBlock('Result', run.output)),

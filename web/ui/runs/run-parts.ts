@@ -33,6 +33,10 @@ export const shownInputStates = ['done', 'failed', 'unknown', 'running'] as cons
 
 export const toneOf = (state: RunState | InputState) => states[state][0];
 export const stateBadge = (state: RunState | InputState) => badge(...states[state]);
+export const runBadge = ({ state, isDenied }: RunSummary) =>
+  isDenied ? badge('plain', 'Denied') : stateBadge(state);
+/** Without a person or a token, a run belongs to the key that has started it. */
+export const ownerText = ({ payer, owner }: RunSummary) => payer ?? `key …${owner.slice(-8)}`;
 export const runPlace = (id: string) => `runs/${encodeURIComponent(id)}`;
 export const titleOf = ({ kind, name, what, id }: RunSummary) =>
   (kind === 'workflow' ? what : name) || what || id;
