@@ -5,7 +5,13 @@ import type { BatchWindow } from './batch-window.ts';
 import { InputOrder, type NextInput } from './input-order.ts';
 import { InputTry, type TryEnd, type TryParts } from './input-try.ts';
 import { type Halt, judgeFailure } from './judge-failure.ts';
-import type { BatchPause, BatchProgress, InputRecord, StoredInput } from './stored-batch.ts';
+import {
+  type BatchPause,
+  type BatchProgress,
+  type InputRecord,
+  type StoredInput,
+  slowestMax,
+} from './stored-batch.ts';
 import { WorkerSync } from './worker-sync.ts';
 
 export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
@@ -30,7 +36,6 @@ const outageMs = 120_000;
 const tickMs = 1_000;
 /** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
-const slowestMax = 20;
 
 export class BatchRun implements ServiceWatch {
   /** The inputs that have ended in this attempt. */
@@ -66,6 +71,7 @@ export class BatchRun implements ServiceWatch {
       onReport: (name, report) => this.#running.get(name)?.noteProgress(report),
     });
 
+    budget.isResting = () => init.window.size === 0;
     this.#init = init;
     this.#parts = { ...init, sync, watch: this };
     this.#skill = 'cause' in skill ? undefined : skill;
@@ -85,7 +91,7 @@ export class BatchRun implements ServiceWatch {
     return this.#parkedCount > 0;
   }
 
-  describe(): Pick<BatchProgress, 'limit' | 'window' | 'slowest'> {
+  describe(): Pick<BatchProgress, 'limit' | 'window' | 'parkedCount' | 'slowest'> {
     const { window, budget, tally } = this.#init;
     const slowest = this.#running.values().take(slowestMax);
     let { limit } = window;
@@ -95,6 +101,7 @@ export class BatchRun implements ServiceWatch {
     return {
       limit,
       window: window.size,
+      parkedCount: this.#parkedCount || undefined,
       slowest: [...slowest.map(({ number, startedAt }) => ({ number, startedAt }))],
     };
   }
@@ -147,11 +154,11 @@ export class BatchRun implements ServiceWatch {
       if (next !== undefined && this.#mayStart()) {
         this.#start(next.number, next.input!);
         next = undefined;
-      } else if (this.#busyCount > 0) {
+      } else if (this.#busyCount > 0 || this.#awaitsShare) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
       } else if (this.#isHalted || (next === undefined && this.#order.isEmpty)) {
         return;
-      } else if (!this.#mayStart() && !(await this.#init.budget.extend())) {
+      } else if (!this.#mayStart() && !(await this.#init.budget.extend()) && !this.#awaitsShare) {
         return;
       }
     }
@@ -172,6 +179,12 @@ export class BatchRun implements ServiceWatch {
   get #isHalted(): boolean {
     const { signal, isOutdated } = this.#init;
     return this.#halt !== undefined || this.#errors.length > 0 || signal.aborted || isOutdated();
+  }
+
+  /** A shard's window is closed until its feeder opens it. */
+  get #awaitsShare(): boolean {
+    const { window, tally } = this.#init;
+    return window.size === 0 && tally.counts.waiting > 0 && !this.#isHalted;
   }
 
   #mayStart(): boolean {

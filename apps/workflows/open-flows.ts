@@ -5,7 +5,7 @@ import { QueueLink } from '../../client/internal.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
-import { batchStage, flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
+import { flowsQueue, isBatch, taskStates } from '../../protocol/queue/requests.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { type CheckFlowInit, checkFlow } from './definition/check-flow.ts';
@@ -78,6 +78,9 @@ export interface Flows {
   ): Promise<string>;
 }
 
+/** The keepers' limit for what a note is about. */
+const aboutCharsMax = 128;
+
 export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
   const queue = agent.queue<FlowOrder, FlowOutcome>(flowsQueue, init);
   const link = new QueueLink(agent, flowsQueue, init);
@@ -119,7 +122,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     // A recurring run alternates between the two states, so one of them is listed twice.
     for (const state of ['waiting', 'working', 'waiting'] as const) {
       for await (const run of queue.list(state)) {
-        if (run.stage === batchStage) continue;
+        if (isBatch(run)) continue;
         if (run.label !== name || run.owner !== (init.owner ?? agent).did || !isActive(run)) continue;
         const { flow, set = {} } = await link.unpack<FlowOrder>((await queue.show(run.id)).input);
         if (flow.on !== undefined && toCanonicalJson(set) === toCanonicalJson(order.set ?? {})) return run.id;
@@ -175,7 +178,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     async list() {
       const runs = new Map<string, TaskRecord>();
       for (const state of taskStates) {
-        for await (const run of queue.list(state)) if (run.stage !== batchStage) runs.set(run.id, run);
+        for await (const run of queue.list(state)) if (!isBatch(run)) runs.set(run.id, run);
       }
       return [...runs.values()].sort((a, b) => a.addedAt - b.addedAt);
     },
@@ -189,7 +192,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       const names = [name, tokenName ?? []]
         .flat()
         .map((given) => given.replaceAll(/[^\w.-]/g, '_').slice(0, 40));
-      return tell(id, [verdict, question, ...names].join(':'), text);
+      return tell(id, [verdict, question, ...names].join(':').slice(0, aboutCharsMax), text);
     },
     wake: (id, event = 'a person woke it') => tell(id, 'wake', event),
     cancel: (id) => tell(id, 'cancel'),

@@ -24,6 +24,7 @@ import { fromText } from '../../client/define/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
+import { requireResults } from '../skills/runs.ts';
 import type {
   Decision,
   InputPage,
@@ -196,15 +197,17 @@ export async function listInputs(
 
 export async function showInput(runs: Runs, id: string, number: number): Promise<BatchInput> {
   if (Number.isSafeInteger(number) && number > 0) {
-    for await (const input of runs.results(id, { after: number - 1 })) return input;
+    for await (const input of runs.results(id, { after: number - 1 })) {
+      if (input.number === number) return input;
+      break;
+    }
   }
   throw new AmpError('AMP-2502', 'The batch has no input with this number.');
 }
 
 /** After an error the connection is destroyed, so that the browser saves no part of a list as the whole. */
 export async function sendResults(runs: Runs, id: string, isCsv: boolean, response: Response): Promise<void> {
-  // An unknown run must get its status before the first line.
-  await runs.show(id, ['batch']);
+  await requireResults(runs, id);
   response.set({ 'x-content-type-options': 'nosniff', 'content-disposition': 'attachment' });
   response.type('application/octet-stream').flushHeaders();
 

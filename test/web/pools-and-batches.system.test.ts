@@ -77,9 +77,9 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
 
   test('while calls run, the pages say what limits the batch, which inputs run, and only what is spent', async () => {
     await grower.call(skills.draft, 'A call outside any run');
-    const spent = readBill();
+    const released = Promise.withResolvers<void>();
     const text = 'We are looking into it.';
-    scene.world.reply = () => ({ text, heldUntil: new Promise(() => undefined) });
+    scene.world.reply = () => ({ text, heldUntil: released.promise });
 
     const inputs = scene.office.write(
       'slow.txt',
@@ -111,21 +111,26 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
     await tabTo(page, /^Run more at once$/);
     await page.getByLabel('Inputs at once').fill('16');
     await page.keyboard.press('Enter');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    // The new concurrency begins when the running inputs have ended.
+    const spent = readBill();
+    scene.world.reply = () => ({ text, heldUntil: new Promise(() => undefined) });
+    released.resolve();
     await region('Speed')
       .getByText(/^16\sinputs running/)
       .waitFor();
 
     await link('Running').click();
     await expect.poll(async () => (await readRows(page, 'Inputs')).length, patience).toBe(16);
-    expect((await readRows(page, 'Inputs')).slice(0, 2).map((row) => row.slice(1, 3))).toEqual([
-      ['Running', 'Ticket 1'],
-      ['Running', 'Ticket 2'],
-    ]);
+    const { slowest } = (await readJson('run', 'show', 'slow')).batch;
+    expect((await readRows(page, 'Inputs')).map((row) => row.slice(0, 3))).toEqual(
+      slowest.map(({ number }: { number: number }) => [String(number), 'Running', `Ticket ${number}`]),
+    );
     await inspect('running-batch');
     await link('Waiting').click();
     await expect
       .poll(async () => (await readRows(page, 'Inputs')).map(([number]) => Number(number)), patience)
-      .toEqual(Array.from({ length: 24 }, (_, at) => at + 17));
+      .toEqual(Array.from({ length: 22 }, (_, at) => at + 19));
 
     const [model] = await readJson('models');
     expect(model.running).toBe(countOpenCalls());
@@ -378,7 +383,7 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
     );
     await expect
       .poll(
-        async () => (await callRoute(ada, '/page/search', { query: 'salary of Ida Berg' })).text(),
+        async () => (await callRoute(ada, '/page/search', { text: 'salary of Ida Berg' })).text(),
         patience,
       )
       .toContain(secret);

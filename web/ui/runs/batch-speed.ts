@@ -36,6 +36,8 @@ const pauseRemedies: Readonly<Record<BatchPause['cause'], Remedy>> = {
   failures: { retry: 'Try again now' },
   store: { page: ['runs?show=done', 'Delete old batches'] },
   restore: { retry: 'Run them anyway' },
+  // Its cause has the command.
+  feeder: {},
 };
 
 function drawRemedy({ me }: ShownNow, run: BatchDetail, { retry, page }: Remedy): ComponentChildren {

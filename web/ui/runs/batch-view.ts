@@ -46,7 +46,7 @@ interface BatchProps {
 const inputViews = { '': 'All', failed: 'Failed', done: 'Done', running: 'Running', waiting: 'Waiting' };
 
 export function BatchView({ now, run, query }: BatchProps) {
-  const { count, counts, bill, budget, forfeited, leftMs, perSecond } = run.batch;
+  const { count, counts, bill, budget, forfeited, leftMs, perSecond, shards } = run.batch;
   const failedCount = countFailed(run);
   const tightest = findTightest(budget, bill);
   const keys = [...shownInputStates, 'waiting' as const].flatMap((state) =>
@@ -62,7 +62,11 @@ export function BatchView({ now, run, query }: BatchProps) {
     drawPause(now, run),
     div(
       'tiles figures',
-      figure('Done', numberText(counts.done), `of ${counted(count, 'input')}`),
+      figure(
+        'Done',
+        numberText(counts.done),
+        `of ${counted(count, 'input')}${shards?.isRead === false ? ' read so far' : ''}`,
+      ),
       figure(
         'Failed',
         numberText(failedCount),
@@ -77,6 +81,7 @@ export function BatchView({ now, run, query }: BatchProps) {
       'Progress',
       drawProgress(counts),
       div('keys', keys),
+      shards && para('quiet', `The results are in the folder ${shards.folder} on ${shards.machine}.`),
       forfeited &&
         para(
           'quiet',
@@ -113,7 +118,11 @@ function drawErrors(run: BatchDetail) {
 }
 
 function InputsCard({ now, run, query }: BatchProps) {
-  const state = query.get('state') ?? '';
+  // Of closed shards, the mesh has only the inputs that are not done.
+  const views = Object.entries(inputViews).filter(
+    ([name]) => !run.batch.shards || !['', 'done'].includes(name),
+  );
+  const state = query.get('state') ?? views[0]![0];
   const after = Number(query.get('after') ?? 0);
   const place = runPlace(run.id);
   // A filter scans all inputs. So it is skipped if none fits, and repeated only while they change.
@@ -141,7 +150,7 @@ function InputsCard({ now, run, query }: BatchProps) {
     'Inputs',
     linkTabs(
       'Inputs to show',
-      Object.entries(inputViews).map(([name, words]) => [`${place}?state=${name}`, words, name === state]),
+      views.map(([name, words]) => [`${place}?state=${name}`, words, name === state]),
     ),
     showsRunning && h(RunningInputs, { now, run }),
     rows === undefined ? !showsRunning && loading(error) : failure(error),
@@ -174,8 +183,11 @@ export function BatchActions({ run }: { readonly run: BatchDetail }) {
     downloadFromNode(`page/${runPlace(run.id)}/results?format=${format}`, `${titleOf(run)}.${format}`);
 
   return [
-    run.endedAt !== undefined && pageLink(`compare?runs=${encodeURIComponent(run.id)}`, 'Compare'),
-    h(ActForm, { isQuiet: true, buttons: { csv: 'Download CSV', jsonl: 'JSON Lines' }, onSend: download }),
+    run.endedAt !== undefined &&
+      !run.batch.shards &&
+      pageLink(`compare?runs=${encodeURIComponent(run.id)}`, 'Compare'),
+    !run.batch.shards &&
+      h(ActForm, { isQuiet: true, buttons: { csv: 'Download CSV', jsonl: 'JSON Lines' }, onSend: download }),
     ['failed', 'paused', 'cancelled'].includes(run.state) && drawRetry(run),
     run.endedAt !== undefined && drawDelete(run),
   ];

@@ -45,6 +45,7 @@ export function drawRetry(run: BatchDetail, action?: string) {
     run.state === 'running' &&
       counts.failed > 0 &&
       para('', `They include ${counted(counts.failed, 'failed input')}.`),
+    run.state === 'running' && para('', 'The change begins when the running inputs have ended.'),
     heldCount > 0 && para('', `It leaves ${counted(heldCount, 'input')} with an unknown outcome.`),
     (heldCount > 0 || isRestored) &&
       checkable('Also run the inputs that may have acted already', {
