@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { addPoolSums, noPoolSums, type PoolPeriod, sumPools } from '../../protocol/models/pool-report.ts';
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
-import { openSqliteStore } from '../adapters/sqlite-store.ts';
+import type { Store } from '../../protocol/ports.ts';
 import { type CacheCounts, readGauges } from './engine-slots.ts';
 import { PoolHistory } from './pool-history.ts';
 
@@ -13,7 +13,23 @@ const toServer = (name: string, model = 'qwen') => ({ name, models: [{ name: mod
 beforeEach(() => void vi.useFakeTimers({ now: startMs }));
 afterEach(() => void vi.useRealTimers());
 
-function openMachine(store = openSqliteStore({ file: ':memory:' })) {
+/** It has one bucket, which is read whole. */
+function createStore(): Store {
+  const rows = new Map<string, NonNullable<ReturnType<Store['get']>>>();
+  return {
+    get: (_bucket, key) => rows.get(key),
+    scan: () => [...rows].map(([key, value]) => ({ key, value })),
+    commit(writes) {
+      for (const { key, value } of writes) {
+        if (value === null) rows.delete(key);
+        else rows.set(key, value);
+      }
+    },
+    close: () => undefined,
+  };
+}
+
+function openMachine(store = createStore()) {
   const world = { down: new Set<string>(), cache: undefined as CacheCounts | undefined };
   const history = new PoolHistory({
     store,

@@ -180,8 +180,8 @@ export async function listInputs(
   id: string,
   { after, state }: z.infer<typeof inputsQuery>,
 ): Promise<InputPage> {
-  const { batch } = (await runs.show(id, ['batch'])) as RunShown & { kind: 'batch' };
-  const skipped = state === 'waiting' ? (batch.firstWaiting ?? 1) - 1 : 0;
+  const run = state === 'waiting' ? await runs.show(id, ['batch']) : undefined;
+  const skipped = run?.kind === 'batch' ? (run.batch.firstWaiting ?? 1) - 1 : 0;
   const states = state === 'failed' ? (['failed', 'unknown'] as const) : state && [state];
   const rows: InputPage['rows'][number][] = [];
 

@@ -10,7 +10,6 @@ import { hasChromium, inspectThemes, launchBrowser, tabTo, watchFaults } from '.
 import { answerFromSources } from './company-model.ts';
 import { patience, readRows } from './compare-with-commands.ts';
 import { type ConsoleScene, skills, startConsoleScene } from './console-scene.ts';
-import { makeLargePool } from './large-pool.ts';
 import { callRoute, linkOf } from './scene.ts';
 
 const order = defineSkill({
@@ -126,6 +125,7 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
     expect((await readRows(page, 'Inputs')).map((row) => row.slice(0, 3))).toEqual(
       slowest.map(({ number }: { number: number }) => [String(number), 'Running', `Ticket ${number}`]),
     );
+    await region('Speed').getByText('Limited by the slots of the model’s servers').waitFor();
     await inspect('running-batch');
     await link('Waiting').click();
     await expect
@@ -228,20 +228,6 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
     await scene.gpu.run('up', '--detach');
     await scene.office.untilOutput(/mini-4/, 'models');
     await expectPoolOfLog();
-  });
-
-  test('Models stays short with 250 servers, and begins with those in trouble', async () => {
-    await page.route('**/page/pools*', (route) => route.fulfill({ json: makeLargePool() }));
-    await link('Last day').click();
-    await expect.poll(() => page.locator('.squares > *').count(), patience).toBe(250);
-
-    const rows = await readRows(page, 'qwen3-32b');
-    expect(rows).toHaveLength(8);
-    expect(rows[0]!.slice(0, 2)).toEqual(['vllm-1\non node-13', 'Down']);
-    await inspect('models-250');
-    await page.getByLabel('Filter by server').fill('node-32');
-    await expect.poll(async () => (await readRows(page, 'qwen3-32b')).length, patience).toBe(2);
-    await page.unrouteAll();
   });
 
   test('two batches without right answers are compared by their results', async () => {

@@ -14,6 +14,8 @@ interface PoolChart {
   readonly hasBars?: boolean;
 }
 
+const stepsMin = 10;
+
 const charts: readonly PoolChart[] = [
   {
     title: 'Slots',
@@ -54,10 +56,14 @@ export function PoolCharts({ pool, report }: { readonly pool: Pool; readonly rep
 
 function drawChart(
   { title, lines, max, hasBars }: PoolChart,
-  { steps }: Pool,
+  pool: Pool,
   { sinceMs, untilMs, stepMs }: PoolReport,
 ) {
-  const times = steps.map((_, at) => sinceMs + at * stepMs);
+  // The chart of a young pool begins shortly before its first server.
+  const firstUsed = pool.steps.findIndex(({ slotMs }) => slotMs > 0);
+  const first = Math.max(0, Math.min(firstUsed - 1, pool.steps.length - stepsMin));
+  const steps = pool.steps.slice(first);
+  const times = steps.map((_, at) => sinceMs + (first + at) * stepMs);
   const series = Object.entries(lines).map(([label, read]) => ({
     label,
     values: steps.map((step, at) => {
