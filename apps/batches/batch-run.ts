@@ -95,7 +95,7 @@ export class BatchRun implements ServiceWatch {
     const { window, budget, tally } = this.#init;
     const slowest = this.#running.values().take(slowestMax);
     let { limit } = window;
-    if (!budget.mayStartInput()) limit = 'budget';
+    if (!budget.mayStartInput() && !window.isQueueing) limit = 'budget';
     if (tally.counts.waiting === 0) limit = 'inputs';
 
     return {

@@ -27,6 +27,8 @@ const factors = { most: 2, recovering: 1.03, shrinking: 0.9 };
 
 export class BatchWindow {
   limit: BatchLimit = 'option';
+  /** More of the batch's calls wait at the servers than they have free slots. */
+  isQueueing = false;
   readonly #init: BatchWindowInit;
   #size: number;
   #tickCount = 0;
@@ -77,9 +79,10 @@ export class BatchWindow {
     const isThinking = running + waiting >= thinkingShareMin * runningCount;
     const isOverloaded = this.#tickCount - this.#shrunkAt <= 2 * ticksOfLook;
     this.#limitedCount = limited;
+    this.isQueueing = waiting > free;
 
     if (isLimited) this.limit = 'rate';
-    else if (waiting > free) this.limit = 'servers';
+    else if (this.isQueueing) this.limit = 'servers';
     else if (isOverloaded || (mayGrow && !isThinking)) this.limit = 'workers';
     else this.limit = mayGrow ? 'servers' : 'option';
 
@@ -100,9 +103,6 @@ export class BatchWindow {
 
   /** No running input is stopped, so the window does not fall far below their number. */
   #scale(factor: number, runningCount: number): void {
-    this.#size = Math.max(
-      Math.min(sizeMin, this.#init.concurrency),
-      factor * runningCount,
-    );
+    this.#size = Math.max(Math.min(sizeMin, this.#init.concurrency), factor * runningCount);
   }
 }
