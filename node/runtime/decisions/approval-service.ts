@@ -314,13 +314,16 @@ export function createApprovalService(
       ...one,
       answer: { ...given, approver, at, ...(approval === undefined ? {} : { approval }) },
     };
+    // An asker that gets no name calls the approver the operator.
+    const isNamed = given.by !== undefined && given.by !== 'operator';
+    const ext = { ...(approver.isListed && { [approverMark]: approver }), ...(isNamed && { by: given.by }) };
     keep(answered);
     speaker.post(operator, {
       type: 'approve',
       id: createMessageId(at, core.rng),
       to: one.from,
       of: id as MessageId,
-      ext: { ...(approver.isListed && { [approverMark]: approver }), ...(given.by && { by: given.by }) },
+      ...(Object.keys(ext).length > 0 && { ext }),
       verdict,
       ...(option === undefined ? {} : { option }),
       ...(reason === undefined ? {} : { reason }),
