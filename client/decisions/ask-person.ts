@@ -35,7 +35,7 @@ export async function askPerson(agent: Agent, init: AskPersonInit): Promise<Pers
     return agent.send({ type: 'escalate', id, question, ...details });
   };
   try {
-    const { id: _id, from: _from, ...answer } = await approvals.wait({ ask, signal });
+    const { id: _id, from: _from, by: _by, ...answer } = await approvals.wait({ ask, signal });
     return answer;
   } catch (error) {
     if (signal.aborted && id !== undefined) {

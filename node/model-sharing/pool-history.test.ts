@@ -54,7 +54,7 @@ test('each step has the time and the tokens of the calls in it, over all machine
 
   const calls = Array.from({ length: 1_000 }, (_, at) => {
     const askedMs = (at * 7_919) % 500_000;
-    const beganMs = askedMs + ((at * 613) % 40_000);
+    const beganMs = askedMs + 1 + ((at * 613) % 40_000);
     return { at, askedMs, beganMs, endedMs: beganMs + 1 + ((at * 1_291) % 70_000) };
   });
   for (const { at, askedMs, beganMs, endedMs } of calls) {
