@@ -8,7 +8,8 @@ import { PoolHistory } from './pool-history.ts';
 
 const startMs = Date.UTC(2027, 0, 8, 9);
 const hourMs = 3_600_000;
-const toServer = (name: string, model = 'qwen') => ({ name, models: [{ name: model }] }) as ModelServer;
+const toServer = (name: string, model = 'qwen', port = 8_000) =>
+  ({ name, url: `http://127.0.0.1:${port}/v1`, headers: {}, models: [{ name: model }] }) as ModelServer;
 
 beforeEach(() => void vi.useFakeTimers({ now: startMs }));
 afterEach(() => void vi.useRealTimers());
@@ -49,8 +50,8 @@ function readTotal({ history }: ReturnType<typeof openMachine>, period: PoolPeri
 
 test('each step has the time and the tokens of the calls in it, over all machines', () => {
   const machines = Array.from({ length: 25 }, () => openMachine());
-  const servers = Array.from({ length: 250 }, (_, at) => toServer(`server-${at}`));
-  for (const [at, server] of servers.entries()) machines[at % 25]!.history.add(server.name, server);
+  const servers = Array.from({ length: 250 }, (_, at) => toServer('vllm', 'qwen', 8_000 + at));
+  for (const [at, server] of servers.entries()) machines[at % 25]!.history.add(`agent-${at}`, server);
 
   const calls = Array.from({ length: 1_000 }, (_, at) => {
     const askedMs = (at * 7_919) % 500_000;
@@ -59,7 +60,7 @@ test('each step has the time and the tokens of the calls in it, over all machine
   });
   for (const { at, askedMs, beganMs, endedMs } of calls) {
     setTimeout(() => {
-      const call = machines[at % 25]!.history.track(servers[at % 250]!);
+      const call = machines[at % 25]!.history.track(`agent-${at % 250}`);
       setTimeout(call.start, beganMs - askedMs);
       setTimeout(call.end, endedMs - askedMs, { used: { input: 100, output: at }, cachedTokens: 60 });
     }, askedMs);
@@ -91,7 +92,7 @@ test('each step has the time and the tokens of the calls in it, over all machine
         cacheHits: 60 * ended.length,
       };
     });
-    expect(pools.map((pool) => pool.servers.length)).toEqual([250]);
+    expect(pools.map((pool) => new Set(pool.servers.map(({ name }) => name)).size)).toEqual([250]);
     expect(pools[0]!.steps).toEqual(expected);
     expect(missing).toEqual(['lost']);
   }
@@ -106,7 +107,7 @@ test('a server that is down has no slots, and its return is a restart', () => {
   expect(history.report('hour')[0]!.servers).toMatchObject([{ state: 'down', slots: 0 }]);
 
   world.down.clear();
-  history.add('agent', toServer('a'));
+  history.add('agent', toServer('a', 'qwen', 8_001));
   history.add('agent', toServer('a', 'another model'));
   expect(readTotal(machine)).toMatchObject({ slotMs: 4 * 10_000, restarts: 1 });
 });
@@ -122,7 +123,7 @@ test('the counters of an engine replace the replies, also when they begin again'
 
   expose(5_000, 1_000);
   history.add('agent', toServer('a'));
-  history.track(toServer('a')).end({ used: { input: 100, output: 1 }, cachedTokens: 0 });
+  history.track('agent').end({ used: { input: 100, output: 1 }, cachedTokens: 0 });
   expose(5_100, 1_080);
   expose(0, 0);
   expose(100, 10);
@@ -132,7 +133,7 @@ test('the counters of an engine replace the replies, also when they begin again'
 test('the history outlives its node, and is gone from the disk after a day', () => {
   const first = openMachine();
   first.history.add('agent', toServer('old'));
-  first.history.noteRefusal(toServer('old'));
+  first.history.noteRefusal('agent');
   vi.advanceTimersByTime(5_000);
   first.history.stop();
 
@@ -144,7 +145,7 @@ test('the history outlives its node, and is gone from the disk after a day', () 
   expect(readTotal(second, 'day')).toMatchObject({ slotMs: 20_000, refusals: 1 });
   expect(readTotal(second, 'hour')).toBeUndefined();
 
-  second.history.add('agent', toServer('new'));
+  second.history.add('another agent', toServer('new'));
   vi.advanceTimersByTime(25 * hourMs);
   const rows = first.store.scan('pool-history-1', '', '', 1_000);
   expect(JSON.stringify(rows)).not.toContain('old');

@@ -1,4 +1,5 @@
 /** Records the slots, calls and tokens of this node's shared servers over the last hour and day, for the page Models. */
+import { isDeepStrictEqual } from 'node:util';
 import {
   addPoolSums,
   findPeriodStart,
@@ -26,11 +27,12 @@ export interface PoolHistoryComponents {
 }
 
 interface ServerRecord {
+  name: string;
+  port: string;
   models: readonly string[];
   /** The latest registration in this process. */
   server?: ModelServer;
-  /** It is absent once the server is no longer shared. */
-  agent?: string | undefined;
+  isShared?: boolean;
   cache?: CacheCounts | undefined;
   slots: number;
   running: number;
@@ -44,7 +46,7 @@ export type CallEnd = Pick<Call, 'used' | 'cachedTokens' | 'hasFailed'>;
 /** The period follows. */
 export const poolsPath = '/pools/';
 
-/** Its keys are `period, start` for a step, and `server, name` for a server's models. */
+/** Its keys are `period, start` for a step, and `server, agent` for a server's name and models. */
 const bucket = 'pool-history-1';
 /** No event says that a server is down, or that its slots have changed. */
 const sampleMs = 10_000;
@@ -53,9 +55,9 @@ const flushMs = 60_000;
 
 export class PoolHistory {
   readonly #parts: PoolHistoryComponents;
-  /** By name. */
+  /** By the DID of the agent, because the servers of one share have one name. */
   readonly #servers = new Map<string, ServerRecord>();
-  /** By the start of the step, and then by the name of the server. */
+  /** By the start of the step, and then by the agent of the server. */
   readonly #steps: Record<PoolPeriod, Map<number, Map<string, PoolSums>>> = {
     hour: new Map(),
     day: new Map(),
@@ -70,58 +72,53 @@ export class PoolHistory {
     for (const { key, value } of parts.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       const [kind = '', id = ''] = key.split('\n');
       const stored = JSON.parse(value as string);
-      if (kind === 'server') this.#find(id).models = stored;
+      if (kind === 'server') Object.assign(this.#find(id), stored);
       else this.#steps[kind as PoolPeriod].set(Number(id), new Map(stored));
     }
   }
 
-  /** An agent registers an unchanged server again when that is back. */
+  /** An agent registers an unchanged server again when that is back, perhaps at another port. */
   add(agent: string, server: ModelServer): void {
-    const record = this.#advance(server.name);
-    if (JSON.stringify(record.server) === JSON.stringify(server)) this.#book(server.name, { restarts: 1 });
+    const record = this.#advance(agent);
+    const { url, headers } = server;
+    const isBack = record.server && isDeepStrictEqual({ ...record.server, url, headers }, server);
+    if (isBack) this.#book(agent, { restarts: 1 });
 
-    record.server = server;
-    record.agent = agent;
-    record.models = server.models.map(({ name }) => name).sort();
-    record.cache = this.#parts.readCache(server);
-    record.slots = this.#parts.readLoad(server).slots;
-    this.#parts.store.commit([
-      { bucket, key: `server\n${server.name}`, value: JSON.stringify(record.models) },
-    ]);
+    const models = server.models.map(({ name }) => name).sort();
+    const labels = { name: server.name, port: new URL(url).port, models };
+    const { slots } = this.#parts.readLoad(server);
+    Object.assign(record, labels, { server, slots, isShared: true, cache: this.#parts.readCache(server) });
+
+    this.#parts.store.commit([{ bucket, key: `server\n${agent}`, value: JSON.stringify(labels) }]);
     this.#timer ??= setInterval(() => this.#tick(), sampleMs).unref();
   }
 
   remove(agent: string): void {
-    for (const [name, record] of this.#servers) {
-      if (record.agent !== agent) continue;
-
-      this.#advance(name).slots = 0;
-      record.agent = undefined;
-    }
+    if (this.#servers.has(agent)) Object.assign(this.#advance(agent), { slots: 0, isShared: false });
   }
 
-  noteRefusal({ name }: ModelServer): void {
-    this.#book(name, { refusals: 1 });
+  noteRefusal(agent: string): void {
+    this.#book(agent, { refusals: 1 });
   }
 
   /** Call it when a call begins to wait. */
-  track({ name }: ModelServer) {
+  track(agent: string) {
     let state: 'waiting' | 'running' = 'waiting';
-    this.#advance(name).waiting += 1;
+    this.#advance(agent).waiting += 1;
 
     return {
       start: (): void => {
-        const record = this.#advance(name);
+        const record = this.#advance(agent);
         state = 'running';
         record.waiting -= 1;
         record.running += 1;
       },
       end: ({ used, cachedTokens, hasFailed }: CallEnd = {}): void => {
-        const record = this.#advance(name);
+        const record = this.#advance(agent);
         const isStated = record.cache === undefined && cachedTokens !== undefined;
         record[state] -= 1;
 
-        this.#book(name, {
+        this.#book(agent, {
           refusals: Number(hasFailed === true),
           ...(used && { calls: 1, inputTokens: used.input, outputTokens: used.output }),
           ...(used && isStated && { cacheQueries: used.input, cacheHits: cachedTokens }),
@@ -135,19 +132,21 @@ export class PoolHistory {
     const sinceMs = findPeriodStart(period, this.#parts.nowMs());
     const steps = [...this.#steps[period]].filter(([atMs]) => atMs >= sinceMs);
     const shown = [...this.#servers].filter(
-      ([name, { agent }]) => agent !== undefined || steps.some(([, step]) => step.has(name)),
+      ([agent, { isShared }]) => isShared || steps.some(([, step]) => step.has(agent)),
     );
 
+    const hasTwin = (own: ServerRecord) =>
+      shown.some(([, other]) => other !== own && other.name === own.name);
     return [...Map.groupBy(shown, ([, { models }]) => JSON.stringify(models)).values()].map((pool) => ({
       models: [...pool[0]![1].models],
-      servers: pool.map(([name, record]) => ({
-        name,
+      servers: pool.map(([agent, record]) => ({
+        name: hasTwin(record) ? `${record.name}:${record.port}` : record.name,
         ...this.#describe(record),
-        sums: steps.reduce((sums, [, step]) => addPoolSums(sums, step.get(name)), noPoolSums),
+        sums: steps.reduce((sums, [, step]) => addPoolSums(sums, step.get(agent)), noPoolSums),
       })),
       steps: steps.map(([atMs, step]) => [
         atMs,
-        pool.reduce((sums, [name]) => addPoolSums(sums, step.get(name)), noPoolSums),
+        pool.reduce((sums, [agent]) => addPoolSums(sums, step.get(agent)), noPoolSums),
       ]),
     }));
   }
@@ -160,8 +159,8 @@ export class PoolHistory {
     this.#flush();
   }
 
-  #describe({ agent, server, slots }: ServerRecord) {
-    if (agent === undefined) return { state: 'gone', slots, running: 0, waiting: 0 } as const;
+  #describe({ isShared, server, slots }: ServerRecord) {
+    if (!isShared) return { state: 'gone', slots, running: 0, waiting: 0 } as const;
     return { ...this.#parts.readLoad(server!), state: slots === 0 ? 'down' : 'up', slots } as const;
   }
 
@@ -177,16 +176,16 @@ export class PoolHistory {
   #sample(): void {
     const down = this.#parts.listDown();
 
-    for (const [name, record] of this.#servers) {
-      const { agent, server, cache: earlier } = this.#advance(name);
-      if (agent === undefined) continue;
+    for (const [agent, record] of this.#servers) {
+      const { isShared, server, cache: earlier } = this.#advance(agent);
+      if (!isShared) continue;
 
       const cache = this.#parts.readCache(server!);
       record.slots = down.has(agent) ? 0 : this.#parts.readLoad(server!).slots;
       record.cache = cache;
       // The counters of a server that has restarted begin again.
       if (cache && earlier && cache.queries >= earlier.queries && cache.hits >= earlier.hits) {
-        this.#book(name, {
+        this.#book(agent, {
           cacheQueries: cache.queries - earlier.queries,
           cacheHits: cache.hits - earlier.hits,
         });
@@ -194,9 +193,11 @@ export class PoolHistory {
     }
   }
 
-  #find(name: string): ServerRecord {
+  #find(agent: string): ServerRecord {
     const countedMs = this.#parts.nowMs();
-    return this.#servers.getOrInsertComputed(name, () => ({
+    return this.#servers.getOrInsertComputed(agent, () => ({
+      name: '',
+      port: '',
       models: [],
       slots: 0,
       running: 0,
@@ -206,8 +207,8 @@ export class PoolHistory {
   }
 
   /** Books the time since the server's last change. Call it before each change. */
-  #advance(name: string): ServerRecord {
-    const record = this.#find(name);
+  #advance(agent: string): ServerRecord {
+    const record = this.#find(agent);
     const { slots, running, waiting } = record;
     const { stepMs } = poolPeriods.hour;
     const nowMs = this.#parts.nowMs();
@@ -216,18 +217,18 @@ export class PoolHistory {
       slots + running + waiting === 0 ? nowMs : Math.max(record.countedMs, findPeriodStart('day', nowMs));
     while (fromMs < nowMs) {
       const ms = Math.min(nowMs - fromMs, stepMs - (fromMs % stepMs));
-      this.#book(name, { slotMs: slots * ms, busyMs: running * ms, waitingMs: waiting * ms }, fromMs);
+      this.#book(agent, { slotMs: slots * ms, busyMs: running * ms, waitingMs: waiting * ms }, fromMs);
       fromMs += ms;
     }
     record.countedMs = nowMs;
     return record;
   }
 
-  #book(name: string, added: Partial<PoolSums>, atMs = this.#parts.nowMs()): void {
+  #book(agent: string, added: Partial<PoolSums>, atMs = this.#parts.nowMs()): void {
     for (const period of poolPeriodSchema.options) {
       const startMs = atMs - (atMs % poolPeriods[period].stepMs);
       const step = this.#steps[period].getOrInsertComputed(startMs, () => new Map());
-      step.set(name, addPoolSums(step.get(name) ?? noPoolSums, added));
+      step.set(agent, addPoolSums(step.get(agent) ?? noPoolSums, added));
     }
   }
 
@@ -247,11 +248,11 @@ export class PoolHistory {
       }
     }
 
-    for (const [name, { agent }] of this.#servers) {
-      if (agent !== undefined || this.#steps.day.values().some((step) => step.has(name))) continue;
+    for (const [agent, { isShared }] of this.#servers) {
+      if (isShared || this.#steps.day.values().some((step) => step.has(agent))) continue;
 
-      this.#servers.delete(name);
-      writes.push({ bucket, key: `server\n${name}`, value: null });
+      this.#servers.delete(agent);
+      writes.push({ bucket, key: `server\n${agent}`, value: null });
     }
 
     this.#flushedMs = nowMs;
