@@ -92,7 +92,7 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
       '--name',
       'slow',
       '--budget',
-      'cost=5',
+      'cost=100',
       '--concurrency',
       '2',
       '--timeout',
@@ -111,6 +111,7 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
     await page.getByLabel('Inputs at once').fill('16');
     await page.keyboard.press('Enter');
     await page.getByRole('dialog').waitFor({ state: 'detached' });
+    await scene.office.untilOutput(/retriedAt/, 'run', 'show', 'slow', '--json');
     // The new concurrency begins when the running inputs have ended.
     const spent = readBill();
     scene.world.reply = () => ({ text, heldUntil: new Promise(() => undefined) });
