@@ -5,7 +5,13 @@ import type { BatchWindow } from './batch-window.ts';
 import { InputOrder, type NextInput } from './input-order.ts';
 import { InputTry, type TryEnd, type TryParts } from './input-try.ts';
 import { type Halt, judgeFailure } from './judge-failure.ts';
-import type { BatchPause, BatchProgress, InputRecord, StoredInput } from './stored-batch.ts';
+import {
+  type BatchPause,
+  type BatchProgress,
+  type InputRecord,
+  type StoredInput,
+  slowestMax,
+} from './stored-batch.ts';
 import { WorkerSync } from './worker-sync.ts';
 
 export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
@@ -30,7 +36,6 @@ const outageMs = 120_000;
 const tickMs = 1_000;
 /** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
-const slowestMax = 10;
 
 export class BatchRun implements ServiceWatch {
   /** The inputs that have ended in this attempt. */
@@ -90,7 +95,7 @@ export class BatchRun implements ServiceWatch {
     const { window, budget, tally } = this.#init;
     const slowest = this.#running.values().take(slowestMax);
     let { limit } = window;
-    if (!budget.mayStartInput()) limit = 'budget';
+    if (!budget.mayStartInput() && !window.isQueueing) limit = 'budget';
     if (tally.counts.waiting === 0) limit = 'inputs';
 
     return {

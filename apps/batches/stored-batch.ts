@@ -14,6 +14,7 @@ import type { Spent } from '../../protocol/models/thinking.ts';
 import { credentialSchema } from '../../protocol/privacy/index.ts';
 import { type QueueWith, restoredNote, type TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskNote } from '../../protocol/queue/task-record.ts';
+import type { BatchPace } from './batch-pace.ts';
 
 /** Workflows have format 1. */
 export const batchFormat = 2;
@@ -153,6 +154,9 @@ export interface ErrorGroup {
 /** What keeps a running batch from being faster. `option`: its own `concurrency`, or the default of 16. */
 export type BatchLimit = 'servers' | 'workers' | 'rate' | 'budget' | 'option' | 'inputs';
 
+/** The running inputs that a progress names. */
+export const slowestMax = 20;
+
 /** The progress of the task. */
 export interface BatchProgress {
   readonly round: number;
@@ -162,6 +166,9 @@ export interface BatchProgress {
   readonly forfeited?: Spending | undefined;
   /** The most frequent errors. */
   readonly errors: readonly ErrorGroup[];
+  /** No input with a lower number waits. */
+  readonly firstWaiting?: number | undefined;
+  readonly pace?: BatchPace | undefined;
   readonly perSecond?: number | undefined;
   readonly limit?: BatchLimit | undefined;
   /** The inputs that may run at once now. */

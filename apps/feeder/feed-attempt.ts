@@ -8,6 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { addBills } from '../../protocol/models/bill.ts';
 import { nothingSpent, type Spent } from '../../protocol/models/thinking.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
+import { advancePace, type BatchPace } from '../batches/batch-pace.ts';
 import { passesByItself } from '../batches/read-batch.ts';
 import { isActive, type ShardLook, showTask } from '../batches/shards/show-shards.ts';
 import { type FeedProgress, type Leftover, listLeftovers } from '../batches/shards/stored-shards.ts';
@@ -55,6 +56,7 @@ export class FeedAttempt {
   /** The leftovers after this number may have to run again. */
   #leftoversAfter: number | undefined = 0;
   #isStill = false;
+  #pace: BatchPace | undefined;
 
   constructor(agent: Agent, link: QueueLink, task: HeadTask, onNote: (note: string) => void) {
     const wish = readWish(task.notes(), task.value);
@@ -63,6 +65,7 @@ export class FeedAttempt {
     this.#task = task;
     this.#onNote = onNote;
     this.#wish = wish;
+    this.#pace = (task.lastProgress as FeedProgress | undefined)?.pace;
     this.#store = new ShardStore(agent, link, task, wish);
     this.#steering = new ShardSteering({
       listOpen: () => this.#store.state.open,
@@ -277,7 +280,10 @@ export class FeedAttempt {
     const oldest = this.#samples[0]!;
     const perSecond =
       (1_000 * Math.max(0, endedCount - oldest.endedCount)) / Math.max(1_000, Date.now() - oldest.at);
+    const doneCount = current.reduce((sum, { progress }) => sum + progress.counts.done, closed.counts.done);
+    this.#pace = advancePace(this.#pace, doneCount, Date.now());
     this.#task.progress({
+      pace: this.#pace,
       ...this.#steering.describe(),
       round: this.#wish.round,
       perSecond: Number(perSecond.toPrecision(3)),

@@ -61,6 +61,7 @@ export interface Flows {
     verdict: 'approve' | 'deny',
     text?: string,
     name?: string,
+    tokenName?: string,
   ): Promise<void>;
   /** Triggers a round of a recurring workflow now. `event` becomes its `{{event}}`. */
   wake(id: string, event?: string): Promise<void>;
@@ -76,6 +77,9 @@ export interface Flows {
     options?: { readonly repeatsEffects?: boolean },
   ): Promise<string>;
 }
+
+/** The keepers' limit for what a note is about. */
+const aboutCharsMax = 128;
 
 export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
   const queue = agent.queue<FlowOrder, FlowOutcome>(flowsQueue, init);
@@ -184,8 +188,12 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       });
       return show(id);
     },
-    answer: (id, question, verdict, text, name = agent.name) =>
-      tell(id, `${verdict}:${question}:${name.replaceAll(/[^\w.-]/g, '_').slice(0, 40)}`, text),
+    answer(id, question, verdict, text, name = agent.name, tokenName = undefined) {
+      const names = [name, tokenName ?? []]
+        .flat()
+        .map((given) => given.replaceAll(/[^\w.-]/g, '_').slice(0, 40));
+      return tell(id, [verdict, question, ...names].join(':').slice(0, aboutCharsMax), text);
+    },
     wake: (id, event = 'a person woke it') => tell(id, 'wake', event),
     cancel: (id) => tell(id, 'cancel'),
     async retry(id, set = {}, { repeatsEffects = false } = {}) {

@@ -7,6 +7,7 @@ import {
   type ModelUsage,
   type NodeUsage,
   noUsage,
+  type UsageLevel,
   type UsageQuery,
   type UsageReport,
   UsageTable,
@@ -74,18 +75,25 @@ export async function readStoredUsage(
   question: UsageQuestion,
 ): Promise<StoredUsageByNode> {
   const { since, run } = question;
-  const level = needsRuns(question) ? 'runs' : 'agents';
   const tables = new Map<string, UsageTable>();
 
-  let after: string | undefined;
-  do {
-    const page = await askKeepers<StoredUsage, 'booked'>('booked', { level, since, run, after });
-    for (const row of page?.items ?? []) {
-      const table = tables.getOrInsertComputed(row.node, () => new UsageTable());
-      if (isWanted(question, row)) table.add(label(question, row, row.machine));
-    }
-    after = page?.next;
-  } while (after !== undefined);
+  async function* readLevel(level: UsageLevel) {
+    let after: string | undefined;
+    do {
+      const page = await askKeepers<StoredUsage, 'booked'>('booked', { level, since, run, after });
+      yield* page?.items ?? [];
+      after = page?.next;
+    } while (after !== undefined);
+  }
+
+  for await (const row of chooseRows(
+    question,
+    () => readLevel('agents'),
+    () => readLevel('runs'),
+  )) {
+    const table = tables.getOrInsertComputed(row.node, () => new UsageTable());
+    if (isWanted(question, row)) table.add(label(question, row, row.machine));
+  }
 
   return new Map(tables.entries().map(([node, table]) => [node, table.listAll()]));
 }
@@ -123,14 +131,26 @@ export async function sumUsage(
   };
 }
 
-const needsRuns = ({ by, run }: UsageQuery) => by.includes('run') || run !== undefined;
-
 function readRows({ rows }: Ledger, query: UsageQuery & { readonly since: string }) {
   const { since, by, agent } = query;
-  if (needsRuns(query)) return rows.readDetails('runs', since);
-
   const needsAgents = by.includes('agent') || by.includes('model') || agent !== undefined;
-  return needsAgents ? rows.readAgents(since) : rows.readTotals(since);
+  const readAll = () => (needsAgents ? rows.readAgents(since) : rows.readTotals(since));
+  return chooseRows(query, readAll, () => rows.readDetails('runs', since));
+}
+
+async function* chooseRows<Row extends UsageRow>(
+  { by, run, outside }: UsageQuery,
+  readAll: () => AsyncIterable<Row> | Iterable<Row>,
+  readRuns: () => AsyncIterable<Row>,
+): AsyncGenerator<Row> {
+  const needsRuns = by.includes('run') || run !== undefined;
+  if (!needsRuns || outside) yield* readAll();
+
+  for await (const row of needsRuns ? readRuns() : []) {
+    yield row;
+    // Its calls were also in the rows without a run.
+    if (outside) yield { ...row, run: '', ...addUsage(noUsage, row, -1) };
+  }
 }
 
 function isWanted({ only, person, agent, run, nameOf }: UsageQuestion, row: UsageRow): boolean {

@@ -116,6 +116,7 @@ function describeRun(head: Head, looks: readonly ShardLook[], sums: ShardSums): 
     grows: order.grows === true && wish.concurrency === undefined,
     limit,
     window,
+    pace: (task.progress as FeedProgress | undefined)?.pace,
     perSecond: perSecond || undefined,
     leftMs: perSecond && leftCount ? Math.round((1_000 * leftCount) / perSecond) : undefined,
     pause: wish.isCancelled ? undefined : findPause(head, looks),

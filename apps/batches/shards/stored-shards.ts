@@ -89,7 +89,8 @@ export const firstFeedState: FeedState = {
 };
 
 /** The progress of the head. */
-export interface FeedProgress extends Pick<BatchProgress, 'round' | 'limit' | 'window' | 'perSecond'> {
+export interface FeedProgress
+  extends Pick<BatchProgress, 'round' | 'limit' | 'window' | 'perSecond' | 'pace'> {
   /** No shard runs, and the files of the paused ones are written. */
   readonly isStill?: boolean | undefined;
 }
