@@ -51,7 +51,7 @@ test.each(await listStores())(
       const before = readLines((await office.ampmesh(['run', 'result', 'night'], person)).stdout);
       const earlier = office.listStarts().length;
       const retried = await office.ampmesh(
-        ['run', 'retry', 'night', '--budget', 'calls=999', '--out', 'out.jsonl'],
+        ['run', 'retry', 'night', '--force', '--budget', 'calls=999', '--out', 'out.jsonl'],
         person,
       );
 

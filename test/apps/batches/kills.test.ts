@@ -51,7 +51,7 @@ async function play(world: BatchWorld, kind: SkillKind): Promise<void> {
     expect(round).toBeLessThan(12);
     const before = round === 0 ? [] : await world.results(id);
     const begunBefore = world.begun.length;
-    if (round > 0) await world.runs.retry(id, { budget: toBudget(allowedCalls) });
+    if (round > 0) await world.runs.retry(id, { budget: toBudget(allowedCalls), force: true });
 
     for (let kills = round < 2 ? 2 : 0; kills > 0; kills -= 1) await kill();
     const run = await world.follow(id);
@@ -72,7 +72,7 @@ async function play(world: BatchWorld, kind: SkillKind): Promise<void> {
     });
     expect(inputs).toHaveLength(count);
 
-    // A retry runs only what is not done, and an unsafe skill runs at most once for each time that it is asked.
+    // A forced retry runs only what is not done, and an unsafe skill runs at most once for each time that it is asked.
     for (const earlier of before.filter(({ state }) => state === 'done')) {
       expect(begun).not.toContain(earlier.number);
       expect(inputs[earlier.number - 1]).toEqual(earlier);
