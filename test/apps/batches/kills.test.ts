@@ -72,7 +72,7 @@ async function play(world: BatchWorld, kind: SkillKind): Promise<void> {
     });
     expect(inputs).toHaveLength(count);
 
-    // A retry runs only what is not done, and an unsafe skill runs at most once for each time that it is asked.
+    // A forced retry runs only what is not done, and an unsafe skill runs at most once for each time that it is asked.
     for (const earlier of before.filter(({ state }) => state === 'done')) {
       expect(begun).not.toContain(earlier.number);
       expect(inputs[earlier.number - 1]).toEqual(earlier);
