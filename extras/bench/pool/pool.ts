@@ -2,7 +2,6 @@
 import { writeFile } from 'node:fs/promises';
 import { drawPlot, type PlotLine } from '../../../analysis/plot.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { BenchFlags } from '../index.ts';
 import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine, round } from '../report.ts';
 import { runBaselines } from './central-router.ts';
 import { findSteadyRate, jobs, type Trial } from './jobs.ts';
@@ -24,12 +23,19 @@ const parts = {
   unequal: { job: jobs.agents, isUnequal: true },
 };
 
+interface PoolInit {
+  readonly size?: keyof typeof sizes | undefined;
+  readonly part?: string | undefined;
+  readonly plot?: string | undefined;
+  readonly progress?: ((line: string) => void) | undefined;
+}
+
 export async function runPoolBench({
   size = 'normal',
   part,
   plot,
   progress,
-}: BenchFlags): Promise<BenchReport> {
+}: PoolInit): Promise<BenchReport> {
   const names = part?.split(',') ?? Object.keys(parts);
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];

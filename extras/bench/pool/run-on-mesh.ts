@@ -1,5 +1,6 @@
 /** A batch of dialogues with no option, on the real runner and routers, in virtual time. */
-import { defineAgent, defineSkill, type LlmMessage, openRuns, type RunShown } from '../../../index.ts';
+import type { RunShown } from '../../../apps/runs/index.ts';
+import { defineAgent, defineSkill, type LlmMessage, openRuns } from '../../../index.ts';
 import { charsPerToken } from '../../../sim/model-servers/prefix-cache.ts';
 import { type TestMesh, testMesh } from '../../../testing/index.ts';
 import { describeGpu, planDialogue, type Trial } from './jobs.ts';

@@ -81,7 +81,11 @@ export async function runThroughKills(
     const { counts } = ((await runs.show(id)) as RunShown & { kind: 'batch' }).batch;
     const showMs = Math.round(performance.now() - askedAt);
     if (counts.done >= (samples.length * count) / 20) {
-      const processes = { feeder: feeder.child, worker: workers[1]!, ...mesh.nodes };
+      const processes = {
+        feeder: feeder.child,
+        worker: workers[1]!,
+        ...Object.fromEntries(mesh.nodes.entries()),
+      };
       const memory = Object.fromEntries(
         Object.entries(processes).map(([name, { pid }]) => [name, readMemory(pid)]),
       );

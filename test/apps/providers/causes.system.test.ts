@@ -134,7 +134,7 @@ async function observeCall(row: Row, skill: string) {
 
 async function observeYaml(row: Row) {
   const { did } = (await user.agent.listAgents()).find(({ name }) => name === `${row.model}-0`)!;
-  const asking = requestTask(user.agent, did, `[yaml] ${makeNoise()}`, { timeoutMs });
+  const asking = requestTask(user.agent, did, `[yaml] ${makeNoise()}`, { deadlineMs: timeoutMs });
   const [end] = await Promise.allSettled([asking]);
   return describeEnd(row, '[yaml]', end);
 }
