@@ -99,7 +99,7 @@ test("the requester's empty budget costs a worker no reputation", async () => {
 test.each([
   ['suspect', 0, { health: 'failed', ratings: [0], drop: 'suspect' }],
   ['lost', 0, { health: 'failed', ratings: [0], drop: 'lost' }],
-  ['withdrawn', 0, { health: 'abandoned', ratings: [] }],
+  ['withdrawn', 0, { health: 'skipped', ratings: [] }],
   ['expired', 29_999, { health: 'abandoned', ratings: [0] }],
   ['expired', 30_000, { health: 'abandoned', ratings: [] }],
 ])(
