@@ -29,6 +29,10 @@ interface Worker {
   released: string[];
   syncing?: Promise<void> | undefined;
   failureCount: number;
+  /** When the first of those requests failed. */
+  failingSince?: number | undefined;
+  /** Aborts once it counts as lost. That ends the adoptions, which all begin with the attempt. */
+  readonly gone: AbortController;
 }
 
 export interface Adoption {
@@ -62,6 +66,7 @@ export class WorkerSync {
       ending: new Map(),
       released: [],
       failureCount: 0,
+      gone: new AbortController(),
     }));
     worker.open.add(name);
     worker.failureCount = 0;
@@ -110,14 +115,20 @@ export class WorkerSync {
   async adopt({ did, name: workerName, instance }: CallKeeper, call: Adoption): Promise<unknown> {
     const { name, skill, signal, timeoutMs, mayRepeat } = call;
     const fail = (error: CallError) => failureOf(workerName, skill, error);
-    const limits = { timeoutMs, signal, awayMsMax: awayMs, silenceMsMax: mayRepeat ? awayMs : undefined };
+    const gone = this.#workers.get(did)!.gone.signal;
+    const limits = {
+      timeoutMs,
+      signal: AbortSignal.any([signal, gone]),
+      awayMsMax: awayMs,
+      silenceMsMax: mayRepeat ? awayMs : undefined,
+    };
 
     for (let failureCount = 0; failureCount * 1_000 < awayMs; failureCount++) {
       const startedAt = Date.now();
       const [asked] = await Promise.allSettled([this.#call(did, { do: 'adopt', name, instance }, limits)]);
       signal.throwIfAborted();
       if (asked.status === 'rejected') {
-        if (mayRepeat && Date.now() - startedAt >= awayMs) break;
+        if (gone.aborted || (mayRepeat && Date.now() - startedAt >= awayMs)) break;
         await sleep(1_000, signal);
         continue;
       }
@@ -158,6 +169,8 @@ export class WorkerSync {
     const [asked] = await Promise.allSettled([this.#call(did, request, { timeoutMs: syncTimeoutMs })]);
     const reply = asked.status === 'fulfilled' ? syncReplyForm.safeParse(asked.value).data : undefined;
     worker.failureCount = reply === undefined ? worker.failureCount + 1 : 0;
+    worker.failingSince = reply === undefined ? (worker.failingSince ?? Date.now()) : undefined;
+    if (isLost(worker)) worker.gone.abort();
     if (reply === undefined) worker.released = [...release, ...worker.released];
 
     const reports = new Map(Object.entries(reply?.reports ?? {}));
@@ -184,4 +197,9 @@ export class WorkerSync {
     };
     return agent.calls.call(call, { replicas: () => [{ did }] });
   }
+}
+
+/** A runner that was frozen sees one request fail, however long that took. */
+function isLost({ failureCount, failingSince = Infinity }: Worker): boolean {
+  return failureCount >= failuresMax || (failureCount > 2 && Date.now() - failingSince >= awayMs);
 }

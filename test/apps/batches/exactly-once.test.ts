@@ -1,5 +1,7 @@
 /** Generated faults and operations around a batch with effects. The oracles are the logs of the handlers and of the provider. */
 import { expect, test } from 'vitest';
+import { defineAgent, defineSkill, openRuns } from '../../../index.ts';
+import { testMesh } from '../../../testing/index.ts';
 import { listSeeds } from '../../tiers.ts';
 import { below, countLlmCalls, inFaultWorld, listInvoices, pick, writeReceipt } from './fault-world.ts';
 
@@ -115,4 +117,27 @@ test('two LLM calls at once fit a budget, although the first reserves all its to
     world.findRestMs = () => 0;
     const run = await world.follow(await world.start(6, { budget: { calls: 25, tokens: 2_000 } }));
     expect(run).toMatchObject({ state: 'done', spent: { calls: countLlmCalls(6) } });
+  }));
+
+test('the inputs of a worker that is lost with the runner soon end as unknown', () =>
+  testMesh({ timeLimitMs: 200_000 }, async (mesh) => {
+    const paid: string[] = [];
+    const paying = defineSkill({ name: 'pay', description: 'Pays an invoice' }).handle(
+      async (invoice, self) => {
+        paid.push(invoice);
+        await self.sleep(20_000);
+        return 'paid';
+      },
+    );
+    await mesh.deploy(defineAgent({ name: 'clerk', skills: [paying] }));
+    const runs = openRuns(mesh.user.agent, { timeoutMs: Infinity });
+    const id = await runs.startBatch('pay', listInvoices(24));
+    await mesh.until(() => paid.length === 16);
+
+    const { lease } = await mesh.user.agent.queue('@flows').show(id);
+    await mesh.crash(Number(lease!.name.slice(1)));
+    const { counts } = await runs.follow(id);
+    expect(counts!.unknown).toBeGreaterThan(0);
+    expect(counts!.done).toBe(24 - counts!.unknown);
+    expect(paid.toSorted(byNumber)).toEqual(listInvoices(24));
   }));
