@@ -40,8 +40,10 @@ function openWorld({ isPersonal = false, tags = [] as string[] } = {}) {
 test.each([
   ['x', 0, true],
   ['x.', 0, false],
-  ['xxx.......', 0, true],
-  ['xxx........', 0, false],
+  ['xxx..', 0, true],
+  ['xxx...', 0, false],
+  ['xx......x.', 0, true],
+  ['xx.......x.', 0, false],
   ['xxx', 23, true],
   ['xxx', 25, false],
 ])('after the outcomes %s and %i hours, a skill is failing: %s', (outcomes, hours, isFailing) => {

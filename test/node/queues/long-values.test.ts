@@ -42,6 +42,7 @@ test('an expired value leaves the rows at once, and the log of a quiet mesh with
     store,
     peer,
     blobs,
+    fileUses: { watchRunFiles: () => undefined },
   } as unknown as StateCleanupParts);
   const findCopies = () =>
     [keeperBuckets.rows, keeperBuckets.entries].filter((bucket) =>
