@@ -7,6 +7,6 @@
  *   const feeder = feedRun(agent, { owner }, id, onNote);
  *   await openRuns(agent, { owner }).follow(id).finally(feeder.stop);
  */
-export { type Feeder, feedRun } from './feed-run.ts';
+export { feedRun } from './feed-run.ts';
 export { hasRunFolder, readShardFile } from './run-folder.ts';
-export { type ShardedRunInit, startShardedRun } from './start-sharded-run.ts';
+export { startShardedRun } from './start-sharded-run.ts';

@@ -10,7 +10,7 @@
  */
 export type { BatchComparison } from '../batches/compare-batches.ts';
 export { type BatchInput, type BatchShown, withoutNulls } from '../batches/read-batch.ts';
-export { batchShape, checkCount, type StartBatchInit } from '../batches/start-batch.ts';
+export { batchShape, type StartBatchInit } from '../batches/start-batch.ts';
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
 export { describeUnknown, openRuns, type Runs, retryShape } from './open-runs.ts';
 export type { RunKind, RunShown, RunState, RunSummary } from './summarize-run.ts';

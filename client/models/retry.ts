@@ -37,7 +37,9 @@ export function createTries(): Tries {
 function findPauseMs(error: unknown, failureCount: number): number {
   const stated = causeOf(error)?.retryAfterMs ?? (error instanceof AmpError && error.facts.retryAfterMs);
   const statedMs = Number(stated) || 0;
-  return statedMs >= pauseMs.first ? statedMs : Math.min(pauseMs.max, pauseMs.first * 2 ** (failureCount - 1));
+  return statedMs >= pauseMs.first
+    ? statedMs
+    : Math.min(pauseMs.max, pauseMs.first * 2 ** (failureCount - 1));
 }
 
 interface RetryLimits {

@@ -76,7 +76,8 @@ export class SlotEstimate {
     const surplus = this.#slots - Math.max(slotLimits.min, wanted);
 
     if (surplus > 0) this.#slots -= fallingWeight * surplus;
-    else if (running >= this.#slots / 2) this.#slots += Math.min(-surplus, rising.slots + rising.share * this.#slots);
+    else if (running >= this.#slots / 2)
+      this.#slots += Math.min(-surplus, rising.slots + rising.share * this.#slots);
   }
 }
 

@@ -84,7 +84,11 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, 'ampmesh ask "pump prices"', /40 euros/);
   await type(first, 'ampmesh query', /lines of pump/);
-  await type(first, `ampmesh query --whole "SELECT file, count(*) FROM lines WHERE text ILIKE '%pump%' GROUP BY file"`, /pump\.md\W+1/);
+  await type(
+    first,
+    `ampmesh query --whole "SELECT file, count(*) FROM lines WHERE text ILIKE '%pump%' GROUP BY file"`,
+    /pump\.md\W+1/,
+  );
 
   await type(first, 'echo y | ampmesh mcp install claude', /Claude Code/);
 

@@ -1,6 +1,13 @@
 /** The layout of the page Models for a large pool, in Chromium. */
 import { expect, onTestFinished, test } from 'vitest';
-import { addPoolSums, findPeriodStart, type NodePools, noPoolSums, poolPeriods, sumPools } from '../../protocol/models/pool-report.ts';
+import {
+  addPoolSums,
+  findPeriodStart,
+  type NodePools,
+  noPoolSums,
+  poolPeriods,
+  sumPools,
+} from '../../protocol/models/pool-report.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { hasChromium, inspectThemes, launchBrowser } from './browser.ts';
@@ -43,25 +50,29 @@ function makeLargePool() {
   return sumPools(replies, 'day', sinceMs + (stepCount - 1) * stepMs + 1);
 }
 
-test.runIf(hasChromium)('Models stays short with 250 servers, and begins with those in trouble', { timeout: 300_000 }, async () => {
-  const mesh = nodesInProcess({ openIntegrations });
-  onTestFinished(() => mesh.stop());
-  const browser = await launchBrowser();
-  onTestFinished(() => browser.close());
-  const page = await browser.newPage();
-  page.setDefaultTimeout(90_000);
-  await page.goto(`${await linkOf(await mesh.start({ name: 'office' }))}&page=models`);
-  await page.getByText('No model is shared').waitFor();
+test.runIf(hasChromium)(
+  'Models stays short with 250 servers, and begins with those in trouble',
+  { timeout: 300_000 },
+  async () => {
+    const mesh = nodesInProcess({ openIntegrations });
+    onTestFinished(() => mesh.stop());
+    const browser = await launchBrowser();
+    onTestFinished(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(90_000);
+    await page.goto(`${await linkOf(await mesh.start({ name: 'office' }))}&page=models`);
+    await page.getByText('No model is shared').waitFor();
 
-  await page.route(/page\/pools\?period=day/, (route) => route.fulfill({ json: makeLargePool() }));
-  await page.getByRole('link', { name: 'Last day' }).click();
-  await expect.poll(() => page.locator('.squares > *').count(), patience).toBe(250);
+    await page.route(/page\/pools\?period=day/, (route) => route.fulfill({ json: makeLargePool() }));
+    await page.getByRole('link', { name: 'Last day' }).click();
+    await expect.poll(() => page.locator('.squares > *').count(), patience).toBe(250);
 
-  const servers = page.locator('.rows td:first-child');
-  expect(await servers.count()).toBe(8);
-  expect((await servers.allInnerTexts()).slice(0, 2)).toEqual(['vllm-1\non node-13', 'vllm-0\non node-6']);
-  expect(await inspectThemes(page, 'models-250')).toEqual([]);
+    const servers = page.locator('.rows td:first-child');
+    expect(await servers.count()).toBe(8);
+    expect((await servers.allInnerTexts()).slice(0, 2)).toEqual(['vllm-1\non node-13', 'vllm-0\non node-6']);
+    expect(await inspectThemes(page, 'models-250')).toEqual([]);
 
-  await page.getByLabel('Filter by server').fill('node-32');
-  await expect.poll(() => servers.count(), patience).toBe(2);
-});
+    await page.getByLabel('Filter by server').fill('node-32');
+    await expect.poll(() => servers.count(), patience).toBe(2);
+  },
+);

@@ -4,7 +4,7 @@
  * @example await runShell('npm test', { cwd, signal, timeoutMs: 60_000, sandbox: await openSandbox({}) });
  */
 export { networkChoices } from '../../host/network-choices.ts';
-export { type Confinement, confine, findConfinementProblem } from './confine.ts';
+export { findConfinementProblem } from './confine.ts';
 export { type GpuPool, openGpus } from './gpus.ts';
 export { openSandbox, type Sandbox, type SandboxSettings } from './open-sandbox.ts';
 export { removeFolder, runShell, type ShellInit, type ShellResult } from './run-shell.ts';

@@ -73,7 +73,13 @@ function runCentrally(trial: Trial, { cacheWeight, openPerServer }: Policy): num
         written += turn.written;
         setTimer(turns[0]?.pauseMs ?? 0, turns.length > 0 ? () => takeTurn(tokens) : converse);
       }
-      choose(blockKeys).add({ blockKeys, inputTokens, outputTokens: turn.written, onProgress: undefined, onEnd });
+      choose(blockKeys).add({
+        blockKeys,
+        inputTokens,
+        outputTokens: turn.written,
+        onProgress: undefined,
+        onEnd,
+      });
     }
     takeTurn(job.opening);
   }

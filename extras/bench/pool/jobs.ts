@@ -43,11 +43,14 @@ export function planDialogue({ job, serverCount, seed }: Trial, id: number) {
   const around = (mean: number) => Math.round(mean * (0.25 + 1.5 * random()));
   const openingCount = job.isFixed ? job.openings : (job.openings * serverCount) / 16;
 
-  const turns = Array.from({ length: job.turns > 1 ? around(job.turns) : 1 }, (_, at): Turn => ({
-    asked: around(job.asked),
-    written: around(job.written),
-    pauseMs: at === 0 ? 0 : -job.pauseMs * Math.log(1 - random()),
-  }));
+  const turns = Array.from(
+    { length: job.turns > 1 ? around(job.turns) : 1 },
+    (_, at): Turn => ({
+      asked: around(job.asked),
+      written: around(job.written),
+      pauseMs: at === 0 ? 0 : -job.pauseMs * Math.log(1 - random()),
+    }),
+  );
   return { opening: Math.floor(random() * openingCount), turns };
 }
 

@@ -36,7 +36,10 @@ test.each([
 
   fail(1, reply);
   expect(request().narrow([a, b, c])).toEqual([]);
-  expect(request().conclude(reply, true).headers).toMatchObject({ ...reply.headers, 'x-should-retry': 'false' });
+  expect(request().conclude(reply, true).headers).toMatchObject({
+    ...reply.headers,
+    'x-should-retry': 'false',
+  });
   expect(request().narrow([a, b])).toEqual([a, b]);
 });
 

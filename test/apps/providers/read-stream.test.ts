@@ -51,7 +51,11 @@ test.each([
 });
 
 test.each([
-  ['content-filter', 'SAFETY', { isFinal: true, isRefused: true, cause: { fault: 'input', isRefused: true } }],
+  [
+    'content-filter',
+    'SAFETY',
+    { isFinal: true, isRefused: true, cause: { fault: 'input', isRefused: true } },
+  ],
   ['stop', 'pause_turn', {}],
   ['other', undefined, {}],
 ])('the end %s (%s) is billed, and fails with %j', async (reason, rawReason, expected) => {

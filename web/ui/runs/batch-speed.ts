@@ -85,7 +85,11 @@ export function SpeedCard({ now, run }: { readonly now: ShownNow; readonly run: 
   const limited = limit &&
     pause === undefined && [
       para('', strong('Limited by '), withCode(run.limitText!), '.'),
-      limit === 'budget' && para('quiet', 'Each running LLM call reserves the most that it can cost, and the budget has room for no more.'),
+      limit === 'budget' &&
+        para(
+          'quiet',
+          'Each running LLM call reserves the most that it can cost, and the budget has room for no more.',
+        ),
       div(
         'row names',
         drawRemedy(now, run, limitRemedies[limit]),

@@ -101,7 +101,8 @@ test.each([
   'a call at the machine %s, for which the node states %j, is billed as %j',
   async (machine, stated, bill) => {
     const headers = { [modelHeaders.machine]: machine, [modelHeaders.bill]: JSON.stringify(stated) };
-    const { tokens, cost, unstated } = await call({ model: 'small' }, complete(answer, undefined, headers)).reply;
+    const { tokens, cost, unstated } = await call({ model: 'small' }, complete(answer, undefined, headers))
+      .reply;
     expect({ tokens, cost, unstated }).toEqual(bill);
   },
 );
