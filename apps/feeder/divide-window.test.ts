@@ -22,13 +22,13 @@ test.each<[string, number, ShardDemand[], boolean, number[]]>([
   expect(divideWindow(size, shards, expectsMore)).toEqual(shares);
 });
 
-test('however late the runners hear of their shares, the sum holds, and no room stays unused', () => {
+test('however late the runners hear of their shares, the sum holds, and no room stays unused', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 8 });
   const steps = fc.array(fc.record({ at: fc.nat(), ends: fc.nat(20), hears: fc.boolean() }), {
     maxLength: 200,
   });
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), sizes, steps, (size, counts, moves) => {
       const shards = counts.map((openCount) => ({ ...idle(openCount), heard: 0 }));
       const sum = (of: (shard: (typeof shards)[number]) => number) =>

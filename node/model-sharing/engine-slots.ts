@@ -75,9 +75,11 @@ export class SlotEstimate {
     const wanted = Math.min(fitting, isQueueing ? 1.1 * running + 2 : slotLimits.max);
     const surplus = this.#slots - Math.max(slotLimits.min, wanted);
 
-    if (surplus > 0) this.#slots -= fallingWeight * surplus;
-    else if (running >= this.#slots / 2)
+    if (surplus > 0) {
+      this.#slots -= fallingWeight * surplus;
+    } else if (running >= this.#slots / 2) {
       this.#slots += Math.min(-surplus, rising.slots + rising.share * this.#slots);
+    }
   }
 }
 

@@ -32,7 +32,7 @@ const entry = fc.oneof(
 );
 const header = fc.array(entry, { maxLength: 40 }).map((entries) => entries.join());
 
-test('no header sets, changes or displaces a term', () => {
+test('no header sets, changes or displaces a term', async () => {
   const property = fc.property(
     header,
     fc.constantFrom<RequestTerms>({}, { account }, longest),
@@ -46,7 +46,7 @@ test('no header sets, changes or displaces a term', () => {
       if (form === 'typed') expect(readTerms(carried, sender).tracestate).toBe(tracestate);
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('the text form holds the longest account, user and listener, and other vendors yield', () => {
