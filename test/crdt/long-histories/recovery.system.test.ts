@@ -114,7 +114,11 @@ test('claims that a failover dropped return under a retention, unless they were 
 test('a healthy store raises no alarm, and only its owner deletes what 0.9.0 has replaced', () =>
   playUpgrade(async (mesh, upgrade) => {
     const writer = await mesh.connect('writer', 0);
-    await repeat(20, (value) => writer.graph.claim(`v${value}`, valveIs(value)));
+    // A node of 0.9.0 replaces no claim by itself, so its libraries retracted the earlier one.
+    await repeat(19, async (value) =>
+      writer.graph.retract(await writer.graph.claim(`v${value}`, valveIs(value))),
+    );
+    await writer.graph.claim('v19', valveIs(19));
     await writer.graph.erase(await writer.graph.claim('Erased'));
     await repeat(1_100, (at) =>
       writer.memory.deposit({ location: `${at % 50}`, kind: 'k', amount: 1, halfLifeMs: 100 }),
