@@ -42,11 +42,10 @@ export async function expectUpgradeInPlace(installed: string): Promise<void> {
   machine.write('notes/valve.html', '<p>The Boreas valve costs 7 euros.</p>');
   await machine.untilOutput(/7 euros/, 'search', 'Boreas valve');
   machine.write('more/hose.md', 'The Notus hose costs 3 euros.');
-  expect((await machine.try('add', 'more')).said).toContain('The service still runs release 0.13.0');
+  await machine.run('add', 'more');
 
   await machine.run('up', ...flags);
   await machine.untilOutput(/40 euros/, 'search', 'Zephyr pump');
-  await machine.run('add', 'more');
   await machine.untilOutput(/3 euros/, 'search', 'Notus hose');
   expect((await machine.status()).did).toBe(did);
 }

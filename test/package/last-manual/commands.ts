@@ -97,7 +97,13 @@ export function compareReference(parser: Command, page: string): readonly Refere
         name: `${name} ${/--[\w-]+|-\w$/.exec(flags!)?.[0] ?? flags}`,
         problem: compareFlag(command, flags!, description!),
       }));
-      return [{ name, problem: compareArguments(command, usage) }, ...flags];
+      const shared = (/^\[Shared flags\].*/m.exec(section)?.[0].match(/(?<=`)--[\w-]+/g) ?? []).map(
+        (flag) => ({
+          name: `${name} ${flag}`,
+          problem: command.options.some(({ long }) => long === flag) ? undefined : 'The flag is gone.',
+        }),
+      );
+      return [{ name, problem: compareArguments(command, usage) }, ...flags, ...shared];
     });
 }
 
