@@ -149,12 +149,16 @@ describe.each(Object.entries(sdks))('%s', (_, ask) => {
     expect((await inHandler((client) => ask({ ...client, ...own }, stream))).result).toBe(alone);
     expect(provider.calls).toHaveLength(1);
 
+    // A whole reply fails before any content, so the node knows its bill, and an outage is waited out.
+    const failing = [step];
+    if (step.fault !== undefined && !stream) provider.decide = () => failing.pop() ?? { text: 'Tea' };
+
     provider.bill = 0;
     const { result, bill } = await inHandler((client) => ask(client, stream));
     if (step.fault === undefined) expect(result).toBe(alone);
     expect(bill).toMatchObject({
       cost: expect.closeTo(provider.bill, 9),
-      unknown: step.fault ? ['run'] : [],
+      unknown: step.fault && stream ? ['run'] : [],
     });
   });
 });
