@@ -91,7 +91,7 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
     const own = textsOf(facts.filter((fact) => !others.includes(fact)));
     const callWith = (clues: readonly Known[]) => {
       const value = { question, own, clues: textsOf(clues), job: makeId(), budget: {} };
-      return { value, from: request.author, signal } as IncomingCall;
+      return { value, from: request.author, signal, terms: {} } as IncomingCall;
     };
     const matches = async (clues: readonly Known[], scoreMin: number) =>
       (await skills![poolingSkills.match](callWith(clues))).some((score) => score >= scoreMin);

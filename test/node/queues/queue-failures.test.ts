@@ -53,7 +53,8 @@ test.for([
   function llm(): string {
     if (!isSpent) return 'ok';
     refusedCount += 1;
-    throw new AmpError('AMP-2704', `The LLM answered 429: {"message":"AMP-2703 ${whose} budget of $1 a day`);
+    const cause = { fault: 'account', isCommon: whose === 'The common' };
+    throw new AmpError('AMP-2704', 'The budget of $1 a day is spent.', { cause });
   }
 
   return inMesh(
