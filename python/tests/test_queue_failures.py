@@ -10,6 +10,7 @@ import pytest
 from pydantic import BaseModel
 
 from ampmesh import Agent, AmpError, QueuedTask, Skill, State, Task
+from ampmesh.calls.failure_cause import mark_cause
 from ampmesh.protocol.wire import log
 from ampmesh.testing import Mesh
 
@@ -79,7 +80,7 @@ async def test_a_task_outlasts_the_spent_common_budget_of_a_model(mesh: Mesh, wh
     async def work(task: QueuedTask) -> str:
         attempts.append(task.attempt)
         if not returned.is_set():
-            raise RuntimeError(f"Error code: 429 - AMP-2703 {whose} budget of $1 a day does not cover this call")
+            raise mark_cause(RuntimeError("It is spent."), {"fault": "account", "isCommon": whose == "The common"})
         return "done"
 
     returned = asyncio.Event()
