@@ -14,6 +14,7 @@ from ampmesh.define.directory import Replica
 from ampmesh.define.keyed.keyed import KeyOptions
 from ampmesh.protocol.auction.machine import OpenPart
 from ampmesh.protocol.origin import Origin
+from ampmesh.protocol.request_terms import RequestTerms
 from ampmesh.protocol.wire import Message
 
 PART = OpenPart("text", Skill("draft", "Drafts a text"), "", "task", state_key="guide")
@@ -44,7 +45,7 @@ async def test_a_part_that_is_awarded_twice_has_one_result(second: Replica, is_o
         return Mock(run=run, is_open=AsyncMock(return_value=is_open))
 
     records = PartRecords(None, Mock(), None)
-    auction = Mock(origin=Origin(), connection=make_connection(), head={})
+    auction = Mock(origin=Origin(), terms=RequestTerms(), connection=make_connection(), head={})
     parts = KeyedParts(auction, AsyncMock(), records, ("notes/outer",), AsyncMock())
 
     with patch("ampmesh.define.auction.keyed_parts.KeyedCall", open_call):

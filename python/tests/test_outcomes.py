@@ -11,6 +11,7 @@ from ampmesh import AmpError, Skill, State
 from ampmesh.define.directory import Peer
 from ampmesh.define.keyed.keyed import KeyedCall, KeyOptions
 from ampmesh.define.mail import request_task
+from ampmesh.protocol.request_terms import RequestTerms
 from ampmesh.queue.queues import Queue
 
 
@@ -32,7 +33,7 @@ def test_a_keyed_call_whose_attempts_were_lost_may_have_acted(monkeypatch: pytes
     monkeypatch.setattr("ampmesh.define.keyed.keyed.Queue", lambda *_: queue)
     connection: Any = Mock(spawn=asyncio.ensure_future)
     connection.name = "caller"
-    request = Mock(skill="add", head={}, traceparent=None, consent=None, value=1, seconds=60)
+    request = Mock(skill="add", head={}, terms=RequestTerms(), traceparent=None, consent=None, value=1, seconds=60)
     skill = Skill("add", "Adds a number", state=State("tally", {}))
     with pytest.raises(AmpError) as raised:
         asyncio.run(KeyedCall(connection, skill, request, KeyOptions(key="ada")).run())

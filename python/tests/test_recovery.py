@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from ampmesh import Agent, AmpError, Ballot, CallForBids, Skill, State, Task
-from ampmesh.calls.error_origin import is_outage, mark_provider_failure, origin_of
+from ampmesh.calls.error_origin import is_outage, origin_of
+from ampmesh.calls.failure_cause import mark_provider_failure
 from ampmesh.decisions.lost_voters import discard
 from ampmesh.testing import Mesh
 

@@ -40,7 +40,7 @@ class Worker:
 
     def list_answers(self) -> list[tuple[str, str, Message | None]]:
         sent = [one.kwargs for one in self.connection.send.call_args_list if one.kwargs["type"] != "progress"]
-        return [(one["task"], one["type"], one.get("ext", {}).get(REFUSAL_MARK)) for one in sent]
+        return [(one["task"], one["type"], (one.get("ext") or {}).get(REFUSAL_MARK)) for one in sent]
 
     async def _drain(self) -> None:
         self.connection.workload.draining.set()

@@ -13,28 +13,37 @@ from ampmesh import AmpError
 from ampmesh.define.scope import Scope, in_scope, living, read_scope
 from ampmesh.protocol.account import AccountAddress, outlive_account
 from ampmesh.protocol.request_terms import RequestTerms
-from ampmesh.protocol.trace_context import read_account, write_account
+from ampmesh.protocol.text_terms import read_text_terms, write_text_terms
 from ampmesh.thinking.reports import Reporter
 from ampmesh.thinking.thinking import Thought
 
-ACCOUNT = AccountAddress("did:key:boss", "one", is_limited=True, is_last_try=True, heir="did:key:team")
+BOSS = "did:key:z6MkjaeWcXor54Ji9fbvLgTmAmdHwHgBP5JQApuDsMDGvDKC"
+ACCOUNT = AccountAddress(BOSS, "one", is_limited=True, is_last_try=True, heir="did:key:team")
+
+
+def write_account(account: AccountAddress, tracestate: str | None = None) -> str:
+    return write_text_terms(RequestTerms(account, tracestate=tracestate), "did:key:sender") or ""
+
+
+def read_account(tracestate: str) -> AccountAddress | None:
+    return read_text_terms(tracestate, "did:key:sender", "sender").account
 
 
 @pytest.mark.parametrize("terms", [{}, {"is_limited": True}, {"is_last_try": True}, {"heir": "bill"}])
-def test_an_inner_account_replaces_the_outer_and_keeps_other_entries(terms: dict[str, object]) -> None:
-    inner = AccountAddress("did:key:own", "two", **terms)
-    written = write_account(inner, write_account(ACCOUNT, "vendor=1"))
-    assert read_account(written) == inner
-    assert written == f"{write_account(inner)},vendor=1"
+def test_the_text_form_has_an_account_before_other_entries(terms: dict[str, object]) -> None:
+    account = AccountAddress(BOSS, "two", **terms)
+    written = write_account(account, "vendor=1")
+    assert read_account(written) == account
+    assert written == f"{write_account(account)},vendor=1"
 
 
 def test_terms_that_an_older_client_passes_on_do_not_apply_to_its_account() -> None:
     passed_on = write_account(ACCOUNT).replace("ampmesh=one", "ampmesh=two")
-    assert read_account(passed_on) == AccountAddress("did:key:boss", "two")
+    assert read_account(passed_on) == AccountAddress(BOSS, "two")
 
 
 def test_a_call_that_outlives_an_account_keeps_all_terms_but_its_limit() -> None:
-    assert read_account(outlive_account(write_account(ACCOUNT))) == replace(ACCOUNT, is_limited=False)
+    assert outlive_account(ACCOUNT) == replace(ACCOUNT, is_limited=False)
 
 
 @pytest.mark.parametrize(("has_failed", "account"), [(True, ACCOUNT), (False, None)])

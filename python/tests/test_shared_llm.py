@@ -41,7 +41,7 @@ class ScriptedNode:
 
 
 @pytest.mark.parametrize(
-    ("named", "sent", "mode", "billed"), [(None, "small", "any", "qwen3:8b"), ("large", "large", "named", "large")]
+    ("named", "sent", "mode", "billed"), [(None, "", "any", "qwen3:8b"), ("large", "large", "named", "large")]
 )
 def test_the_node_chooses_the_model_unless_the_call_names_one(
     named: str | None, sent: str, mode: str, billed: str
@@ -57,7 +57,7 @@ def test_the_node_chooses_the_model_unless_the_call_names_one(
     )
 
 
-@pytest.mark.parametrize(("headers", "used"), [(BILLED, {"tokens": 7, "cost": 0.5}), ({}, {"tokens": 4})])
+@pytest.mark.parametrize(("headers", "used"), [(BILLED, {"tokens": 7, "cost": 0.5}), ({}, {"tokens": 4, "cost": 0})])
 def test_the_usage_in_a_reply_counts_only_if_the_node_states_no_bill(headers: Message, used: Message) -> None:
     node = ScriptedNode(respond(headers))
     node.ask()
@@ -97,7 +97,11 @@ def test_a_failed_request_costs_nothing_and_says_when_to_retry(headers: Message,
 
 @pytest.mark.parametrize(
     ("status", "body", "code"),
-    [(400, b"too long", "AMP-2704"), (429, b"no credit", "AMP-2704"), (403, b"AMP-1212 Not for you.", "AMP-1212")],
+    [
+        (400, b"too long", "AMP-2704"),
+        (429, b"no credit", "AMP-2704"),
+        (403, b'{"error": {"code": "AMP-1212", "message": "AMP-1212 Not for you."}}', "AMP-1212"),
+    ],
 )
 def test_a_refusal_of_the_provider_has_the_code_of_llms_and_one_of_the_node_keeps_its_own(
     status: int, body: bytes, code: str

@@ -42,7 +42,7 @@ async def test_a_call_is_reported_as_open_from_its_admission_until_it_is_refused
     connection = make_connection()
     async with thinking(Mock(connection=connection), ACCOUNT) as thought:
         await thought.admit()
-        thought.withdraw()
+        thought.withdraw(None)
         await asyncio.sleep(1)
         await thought.admit()
         await asyncio.sleep(5)

@@ -82,7 +82,7 @@ test('pytest passes test_requests.py', () =>
     `test_requests.py${isGate ? '::test_a_task_that_one_handler_starts_never_acts_for_its_user_in_other_requests' : ''}`,
   ));
 
-test.skipIf(isGate).each(['first_parts', 'queue_failures', 'replica_budget'])(
+test.skipIf(isGate).each(['belief_waits', 'first_parts', 'long_values', 'queue_failures', 'replica_budget'])(
   'pytest passes test_%s.py',
   (name) => runPytest(`test_${name}.py`),
 );
