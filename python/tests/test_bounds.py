@@ -48,8 +48,10 @@ async def test_only_the_last_partial_text_before_a_report_is_shown(mesh: Mesh) -
     assert [one["delta"] for one in events if "delta" in one] == ["Row 999"]
 
 
-@pytest.mark.parametrize(("status", "succeeds"), [(429, True), (503, False)])
-async def test_only_a_rate_limit_is_waited_for_until_the_deadline(mesh: Mesh, status: int, succeeds: bool) -> None:
+@pytest.mark.parametrize(("status", "succeeds"), [(429, True), (503, True), (500, False)])
+async def test_only_a_rate_limit_or_an_outage_is_waited_for_until_the_deadline(
+    mesh: Mesh, status: int, succeeds: bool
+) -> None:
     writer, prompts = Agent("writer"), list[str]()
 
     def answer(prompt: str) -> str:
