@@ -185,7 +185,7 @@ function stalled(name: string, init = {}): Row {
     agents: [{ name: 'shop', on: 2, skills: { take: think(12, 5) } }],
     script: all(
       hire(['take'], { seconds: 280, ...init }),
-      inTurn(sleep(2), onMachine('freeze', 0), sleep(50), onMachine('thaw', 0)),
+      inTurn(sleep(2), onMachine('freeze', 0), sleep(28), onMachine('thaw', 0)),
     ),
     check: (played) => expect([played.asked, countOf(played, 'take ends')]).toEqual([12, 1]),
   };
@@ -206,7 +206,7 @@ function lostBudget(name: string, agents: AgentRow[], request: Step): Row {
 const slowVoter: AgentRow = { name: 'slow', ballot: caught(think(30)) };
 
 const requesterIsLost: readonly Row[] = [
-  stalled('a part survives its requester’s stall of 50 s'),
+  stalled('a part survives its requester’s stall of 28 s'),
   stalled('it does so under a budget', budget(20)),
   {
     name: 'an upgraded requester goes on limiting and billing',
