@@ -5,7 +5,7 @@
 
 export interface ShardDemand {
   readonly share: number;
-  /** Its inputs that run, and those that have not ended. Neither has inputs that wait for a person. */
+  /** The shard's inputs that run now, and all that have not ended. Neither count includes inputs that wait for a person. */
   readonly runningCount: number;
   readonly openCount: number;
   /** It cannot be told another share now. */

@@ -50,7 +50,7 @@ export class FeedAttempt {
   readonly #store: ShardStore;
   readonly #steering: ShardSteering;
   readonly #samples: { readonly at: number; readonly endedCount: number }[] = [];
-  /** The attempts of paused shards whose results are in their files. */
+  /** For each paused shard: the attempt whose results have been written to its file. */
   readonly #written = new Map<string, number>();
   #reader: AsyncGenerator<ReadShard> | undefined;
   /** The leftovers after this number may have to run again. */

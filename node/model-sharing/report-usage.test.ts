@@ -76,22 +76,22 @@ describe('the usage of temporary machines', () => {
   async function openCluster() {
     const mesh = openServingMesh();
     const server = serverOf();
-    const [gone, idle, live] = ['gone', 'idle', 'live'].map((name) =>
-      mesh.startNode(name, { temporaryName: name }),
-    );
-    for (const { ledger } of [gone!, idle!, live!]) await finish(ledger.begin(server));
+    const gone = mesh.startNode('gone', { temporaryName: 'gone' });
+    const idle = mesh.startNode('idle', { temporaryName: 'idle' });
+    const live = mesh.startNode('live', { temporaryName: 'live' });
+    for (const { ledger } of [gone, idle, live]) await finish(ledger.begin(server));
 
     mesh.keepers.state = 'away';
-    await finish(gone!.spend(server, 'dana', 2));
-    ((await gone!.admit(server, 'erik', 'night')) as () => number)();
-    await finish(live!.spend(server, 'dana', 1));
+    await finish(gone.spend(server, 'dana', 2));
+    ((await gone.admit(server, 'erik', 'night')) as () => number)();
+    await finish(live.spend(server, 'dana', 1));
     await pass(5_000);
     mesh.keepers.state = 'up';
     await pass(2_000);
 
     function ask(terms: object, only?: string) {
       const query = { ...usageQuerySchema.parse(terms), since: '2000' };
-      const own = { ledger: live!.ledger, servers: [server], machine: 'live', nameOf: String };
+      const own = { ledger: live.ledger, servers: [server], machine: 'live', nameOf: String };
       const machines = new Map(['idle', 'live', 'laptop'].map((name) => [name as NodeId, name]));
       const stored = readStoredUsage(mesh.connect('head'), { ...query, only, nameOf: String });
       return finish(

@@ -26,7 +26,7 @@ type Opened = Awaited<ReturnType<typeof openPart>> & PartOrder;
 const pollMs = 2_000;
 /** Progress arrives with every file, and is sent at most this often. */
 const reportMs = 200;
-/** Other parts may keep this process busy while they load. */
+/** This timeout is long, because other parts can block the process while they load. */
 const reachMs = 10_000;
 
 /** Within a part's asynchronous calls, holds the function that fails this run of the part. */

@@ -27,7 +27,7 @@ function defineTalker(trial: Trial) {
   return defineAgent({ name: 'talker', skills: [handler] });
 }
 
-/** Each GPU has one replica beside it, because a replica makes 16 tool calls at once. */
+/** Starts one replica for each GPU. A replica runs only 16 tool calls at once, so fewer would limit the batch. */
 async function startPool(mesh: TestMesh, trial: Trial) {
   const reply = ({ prompt }: { readonly prompt: string }) => Number.parseInt(prompt, 10);
   const nodes = Array.from({ length: trial.serverCount }, (_, at) => Math.floor(at / gpusPerMachine));

@@ -1,4 +1,4 @@
-/** Files of inputs, the folders of results, and the operator's view of the mesh. */
+/** Helpers for the feeder's tests: they write inputs, read results, and look at runs as the operator. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
