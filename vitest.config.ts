@@ -84,7 +84,8 @@ export default defineConfig({
     ...shared,
     include: fresh,
     globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
-    ...(process.env.CI && { reporters: ['default', new DurationReporter()] }),
+    // The failures come last, because a log may be cut to its end.
+    ...(process.env.CI && { reporters: [new DurationReporter(), 'default'] }),
     ...(sharing.length > 0 && {
       projects: [
         { extends: false, test: { ...shared, name: 'isolated', include: fresh } },

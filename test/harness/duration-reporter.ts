@@ -1,4 +1,4 @@
-/** Ends a run with the duration and CPU time of each file, including its imports and hooks. The slowest comes last. */
+/** After a run, prints the duration and CPU time of each file, including its imports and hooks. The slowest comes last. */
 import { cpus } from 'node:os';
 import type { Reporter, TestModule } from 'vitest/node';
 

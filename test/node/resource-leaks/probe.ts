@@ -34,7 +34,7 @@ const longTimerMs = 30_000;
 const pollMs = 5;
 const root = join(import.meta.dirname, '../../..');
 /** A collection of these files is named after the code that uses it. */
-const containers = /\/(compact-map|bounded-cache|probe)\.ts$/;
+const containers = /\/(compact-map|bounded|bounded-cache|probe)\.ts$/;
 /** Each weighing empties these. The oldest vectors also belong to the DHT's codebook, so cutting them frees nothing. */
 const vectorCaches = ['discovery/builtin-vectors.ts known', 'discovery/embed/word-table.ts kept'];
 
