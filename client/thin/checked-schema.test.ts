@@ -85,7 +85,7 @@ test('a check that would take for ever ends with a problem', async () => {
 
 test.each([
   [{ $ref: 'https://example.org/schema' }, '$ref'],
-  [{ properties: { a: { uniqueItems: true } } }, 'uniqueItems'],
+  [{ properties: { a: { not: {} } } }, '`not`'],
   [{ pattern: '(?=a)' }, 'RE2'],
   [{ type: 'text' }, 'type'],
   [{ anyOf: Array.from({ length: 1_000 }, () => ({})) }, '1000 parts'],

@@ -7,7 +7,6 @@
  * agent.receive('{"type":"call_reply","id":"h0","value":"yes"}');
  */
 
-export { supportedKeywords } from './checked-schema.ts';
 export { frameSchemas } from './frames.ts';
 export { handlers } from './handlers.ts';
 export { methods, omittedMethods } from './methods.ts';

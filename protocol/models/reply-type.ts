@@ -1,6 +1,5 @@
 /** The type of an LLM's reply: its JSON Schema for the server, and the parser of the text. */
-import * as z from 'zod';
-import type { LlmOptions, ZodLike } from '../programs/study.ts';
+import type { ZodLike } from '../programs/study.ts';
 
 export interface ReplyType {
   readonly schema: Readonly<Record<string, unknown>>;
@@ -11,7 +10,10 @@ export interface ReplyType {
 export function toReplyType({
   choices,
   schema,
-}: LlmOptions & { readonly choices?: readonly unknown[]; readonly schema?: object }): ReplyType | undefined {
+}: {
+  readonly choices?: readonly unknown[] | undefined;
+  readonly schema?: ZodLike<unknown> | undefined;
+}): ReplyType | undefined {
   if (choices !== undefined) {
     const accept = (value: unknown) => {
       const at = choices.findIndex((choice) => String(choice) === String(value));
@@ -23,12 +25,9 @@ export function toReplyType({
     return { ...typed, parse: (text) => typed.parse(text) ?? accept(text.trim()) };
   }
   if (schema === undefined) return undefined;
-  const parser = 'safeParse' in schema ? (schema as ZodLike<unknown>) : z.fromJSONSchema(toPlain(schema));
-  const { $schema: _, ...described } = toPlain(
-    'safeParse' in schema ? (schema as ZodLike<unknown>).toJSONSchema() : schema,
-  );
+  const { $schema: _, ...described } = toPlain(schema.toJSONSchema());
   const accept = (value: unknown) => {
-    const { success, data } = parser.safeParse(value);
+    const { success, data } = schema.safeParse(value);
     return success ? { value: data } : undefined;
   };
   if (described.type !== 'object') return wrap(described, accept);

@@ -3,8 +3,9 @@
  * order of the calls, so the order in which a server finishes them has no effect.
  */
 import * as z from 'zod';
+import { compileTrustedPattern, SchemaValidator } from '../../protocol/json-schema/index.ts';
 import { toReplyType } from '../../protocol/models/reply-type.ts';
-import type { LlmOptions } from '../../protocol/programs/study.ts';
+import type { LlmOptions, ZodLike } from '../../protocol/programs/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { Thinker } from '../llm/index.ts';
 import { PromiseRunner } from '../programs/promise-runner.ts';
@@ -32,6 +33,18 @@ const runCallsMax = 1_000_000;
 
 function refuseUnawaited(): never {
   throw new TypeError('The result of `llm` was used without `await`. Write `await context.llm(…)`');
+}
+
+function toZodLike(schema: object): ZodLike<unknown> {
+  if ('safeParse' in schema) return schema as ZodLike<unknown>;
+
+  // The copy leaves the model's realm.
+  const json: object = JSON.parse(JSON.stringify(schema));
+  const validator = new SchemaValidator(json, { what: '`llm`', compilePattern: compileTrustedPattern });
+  return {
+    safeParse: (data) => ({ success: validator.check(data) === undefined, data }),
+    toJSONSchema: () => json,
+  };
 }
 
 interface Waiting {
@@ -87,8 +100,8 @@ export class StepLlm {
         `The options of \`llm\` are invalid: ${z.prettifyError(read.error).replaceAll(/\s+/g, ' ')}`,
       );
     }
-    const { model, system, history, maxTokens } = read.data;
-    const type = toReplyType(given);
+    const { model, system, history, maxTokens, choices, schema } = read.data;
+    const type = toReplyType({ choices, schema: schema && toZodLike(schema) });
     const more = {
       ...(history.length > 0 && { history: history.map(({ role, content }) => ({ role, text: content })) }),
       ...(maxTokens !== undefined && { answerTokensMax: maxTokens }),

@@ -1,13 +1,13 @@
 /**
  * Validates a task or result against a capability's JSON Schema. The schema is untrusted, so only features whose cost
  * is proportional to its 4 KiB size are used. A schema with `$ref` or `patternProperties` is not checked at all.
- * `pattern`, `propertyNames` and `format` are ignored to prevent ReDoS. All other keywords that zod supports apply.
+ * `pattern`, `propertyNames` and `format` are ignored to prevent ReDoS. All other keywords of the validator apply.
  */
-import * as z from 'zod';
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { callMark } from '../../../protocol/calls/index.ts';
 import type { Refusal } from '../../../protocol/errors.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
+import { SchemaValidator } from '../../../protocol/json-schema/index.ts';
 import { longReferenceOf } from '../../../protocol/long-content/index.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
 
@@ -26,14 +26,17 @@ const leftOut = new Set(['pattern', 'propertyNames', 'format']);
 export function checkContent(schema: Schema, content: unknown): SchemaVerdict {
   // The value of a call is inside this text, and only agents read it.
   if (typeof fieldsOf(content)[callMark] === 'string') return 'not-checkable';
-  let reader: z.ZodType;
+  let validator: SchemaValidator;
   try {
-    reader = z.fromJSONSchema(simplify(schema) as never);
+    validator = new SchemaValidator(simplify(schema) as object);
   } catch {
     // The schema uses a forbidden or unsupported keyword. Give the agent the benefit of the doubt.
     return 'not-checkable';
   }
-  return readings(content).some((reading) => reader.safeParse(reading).success) ? 'kept' : 'broken';
+
+  const problems = readings(content).map((reading) => validator.check(reading));
+  if (problems.includes(undefined)) return 'kept';
+  return problems.some((problem) => problem?.isUndecided) ? 'not-checkable' : 'broken';
 }
 
 /** Returns an error if all of a worker's capabilities declare an `input` schema and the task's content matches none. */

@@ -94,6 +94,24 @@ test.each([
   [{ oneOf: [{ minimum: 0 }, { minimum: 2 }] }, 1, 2, []],
   [{ $defs: { 'a/~1': { minimum: 1 } }, $ref: '#/$defs/a~1~01' }, 1, 0, []],
   [{ $defs: { a: {} }, $ref: '#/$defs/a', allOf: [{ maximum: 1 }] }, 1, 2, []],
+  [{ multipleOf: 0.1 }, 0.3, 0.35, []],
+  [{ enum: [{ a: 1, b: [2] }] }, { b: [2], a: 1 }, { a: 1 }, []],
+  [
+    { uniqueItems: true },
+    [1, '1'],
+    [
+      { a: 1, b: 2 },
+      { b: 2, a: 1 },
+    ],
+    [],
+  ],
+  [{ contains: { const: 1 } }, [0, 1], [0], []],
+  [{ contains: { const: 1 }, minContains: 0, maxContains: 1 }, [0], [1, 1], []],
+  [{ items: [{ const: 1 }], additionalItems: false }, [1], [1, 2], [1]],
+  [{ minProperties: 1 }, { a: 1 }, {}, []],
+  [{ maxProperties: 0 }, {}, { a: 1 }, []],
+  [{ patternProperties: { '^a': { const: 1 } } }, { ab: 1, b: 2 }, { ab: 2 }, ['ab']],
+  [{ patternProperties: { '^a': true }, additionalProperties: false }, { ab: 1 }, { b: 1 }, ['b']],
   [{ required: ['valueOf'] }, { valueOf: null }, {}, ['valueOf']],
   [{ properties: { a: { prefixItems: [true], items: false } } }, { a: [1] }, { a: [1, 2] }, ['a', 1]],
 ])('the schema %j takes %j, and refuses %j at %j', async (schema, fitting, other, path) => {
@@ -112,8 +130,7 @@ test('each value has its own 3,000,000 steps', async () => {
 });
 
 test.each([
-  ...['if', 'contains', 'multipleOf', 'minProperties', 'maxProperties'].map((key) => ({ [key]: 1 })),
-  ...['patternProperties', 'dependentRequired', 'unevaluatedProperties'].map((key) => ({ [key]: {} })),
+  ...['if', 'not', 'dependentRequired', 'unevaluatedProperties'].map((key) => ({ [key]: {} })),
   { $ref: '#/$defs/missing' },
   { allOf: Array.from({ length: 11 }, () => ({ pattern: 'a{1000}' })) },
 ])('a schema that the node would not enforce is refused (%#)', (schema) => {

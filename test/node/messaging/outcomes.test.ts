@@ -205,12 +205,18 @@ describe('checking an output schema of a stranger', () => {
     ['kept', { type: 'string' }, '17'],
     ['kept', { type: 'string', pattern: '^(a+)+$' }, `${'a'.repeat(40)}b`],
     ['broken', { type: 'array', items: { enum: ['x'] } }, ['y']],
+    ['broken', { type: 'array', uniqueItems: true }, [1, 1]],
     ['not-checkable', { $ref: '#' }, {}],
     ['not-checkable', { type: 'object', patternProperties: { '(a+)+$': {} } }, {}],
     ['not-checkable', { type: 'no such type' }, {}],
   ] as const)('%s: %j', (verdict, schema, content) => {
     expect(checkContent(schema, content)).toBe(verdict);
     expect(checkContent(schema, { 'amp/call': JSON.stringify({ value: content }) })).toBe('not-checkable');
+  });
+
+  test('a check that runs out of steps blames nobody', () => {
+    const schema = { items: { allOf: Array(900).fill({}) } };
+    expect(checkContent(schema, Array(1_000).fill(0))).toBe('not-checkable');
   });
 });
 
