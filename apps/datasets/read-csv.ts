@@ -1,15 +1,14 @@
-/** Reads CSV and TSV. The header decides the separator, so no value can change how the others are read. */
+/** Reads CSV and TSV. The separator must split the header, so a value cannot bring in another one. */
 import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
 import { parse as parseAtOnce } from 'csv-parse/sync';
+import { delimiters, sniffDelimiter } from '../../analysis/tables/dialect.ts';
 import { readCsvField } from '../../protocol/formatting/csv.ts';
 import { limits } from '../../protocol/limits.ts';
 import { type Dataset, type DatasetInit, refuse } from './dataset.ts';
 import { findHeader, headerRowsMax, listTableRows } from './frame-table.ts';
 import type { TextStream } from './stream-text.ts';
 
-/** Of two that give as many columns, the earlier wins. */
-const separators = ['\t', ';', ',', '|'];
 /** No text has this noncharacter, so a single column keeps its commas. */
 const noSeparator = '\uFDD0';
 /** In a file with these columns, a batch has guarded its formulas with apostrophes. */
@@ -68,14 +67,20 @@ export function readCsv(name: string, { start, chunks }: TextStream, init: Datas
 function findDialect(start: string, wanted: readonly string[] | undefined) {
   // Excel's line `sep=;` is no header.
   const text = start.replace(/^sep=.(?=\r?\n)/, '');
-  const dialects = [noSeparator, ...separators].map((separator) => {
+  const headerWith = (separator: string) => {
     const options = { ...optionsFor(separator), to: headerRowsMax, skip_records_with_error: true };
-    return { separator, header: findHeader(parseAtOnce(text, options), wanted) };
+    return findHeader(parseAtOnce(text, options), wanted);
+  };
+
+  const candidates = delimiters.filter((delimiter) => {
+    const { fits, columns } = headerWith(delimiter);
+    return fits && columns.length > 1;
   });
-  const [best] = dialects.sort(
-    ({ header: a }, { header: b }) => Number(b.fits) - Number(a.fits) || b.columns.length - a.columns.length,
-  );
-  return best!;
+  const isSingleColumn = candidates.length === 0 && headerWith(noSeparator).fits;
+  const separator = isSingleColumn
+    ? noSeparator
+    : sniffDelimiter(text, candidates.length > 0 ? candidates : delimiters);
+  return { separator, header: headerWith(separator) };
 }
 
 /** A cell such as `"Hi" she said` is plain text. But a stray mark must not swallow rows, nor lose a character. */

@@ -107,6 +107,7 @@ test.each([
   ['a.txt', 'one, two\n\n{"a": 1}\n', {}, ['one, two', '{"a": 1}']],
   ['a.jsonl', '"one\\ntwo"\n', {}, ['one\ntwo']],
   ['a.csv', 'question\nWho, and why?\nWhen?\n', {}, ['Who, and why?', 'When?']],
+  ['a.csv', 'P(a|b),q\n1|2|3,Who?\n', { column: 'q' }, ['Who?']],
   ['a.csv', 'id,question\n1,Who?\n', { column: 'question' }, ['Who?']],
   ['a.jsonl', '{"id": 1, "question": "Who?"}\n', { column: 'question' }, ['Who?']],
   ['a.jsonl', '{"turns": [{"text": "Who?"}]}\n', { column: 'turns.0.text' }, ['Who?']],

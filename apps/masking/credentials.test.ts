@@ -285,6 +285,9 @@ test('rows are masked by column, row and content, and an allowed field still hid
 test.each([
   ['a.csv', 'Report,May\nuser,Password,note\nann,§,ok\n\nbo,"§","a,\nb"\n'],
   ['a.csv', 'password\n§\n'],
+  ['a.csv', 'user;password;roles\nann;§;a,b,c,d\nbo;§;a,b,c,d\n'],
+  ['a.csv', 'user,password,roles\nann,§,a|b|c|d\nbo,§,a|b|c|d\n'],
+  ['export', 'user\tpassword\nann\t§\nbo\t§\n'],
   ['a.csv', 'key,token,has_password\nSHOP-12,ETH,yes\n'],
   ['a.csv', 'reason,ticket\nForgot password,SHOP-1234\n'],
   ['psql', ' user | password\n------+---------\n ann  | §\n(1 row)\n'],

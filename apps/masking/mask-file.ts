@@ -1,6 +1,7 @@
 /** Masks a whole text that may contain tables: a file, an earlier version of one, or a command's output. */
 
 import { basename } from 'node:path';
+import { delimiters, sniffDelimiter } from '../../analysis/tables/dialect.ts';
 import {
   credentialMask,
   type FoundCredential,
@@ -17,7 +18,6 @@ interface Cell {
   readonly value: string;
 }
 
-const delimiters = ['\t', ';', ',', '|'];
 const headRowsMax = 12;
 const sampledChars = 16_384;
 const sampledLinesMax = 50;
@@ -66,16 +66,12 @@ export function findSecretCells(file: string, text: string, init: MaskInit): Fou
     .replaceAll(/"[^"]*"/g, '')
     .split(/\r\n?|\n/, sampledLinesMax)
     .filter(Boolean);
-  const { delimiter, width, count } = delimiters
-    .map((delimiter) => measure(lines, delimiter))
-    .sort((a, b) => b.count - a.count)[0]!;
-  const names = lines[0]?.split(delimiter) ?? [];
-  const looksLikeTable =
-    count > Math.max(1, 0.8 * lines.length) &&
-    names.length === width &&
-    names.every((name) => columnName.test(name.trim()));
+  const isNamedAsTable = /\.[ct]sv$/i.test(file);
+  const candidates = delimiters.filter((delimiter) => isNamedAsTable || looksLikeTable(lines, delimiter));
 
-  if (/\.[ct]sv$/i.test(file) || looksLikeTable) {
+  if (candidates.length > 0) {
+    const delimiter = sniffDelimiter(text, candidates);
+    const width = lines.some((line) => line.includes(delimiter)) ? 2 : 1;
     return [...judgeRows(file, splitRows(text, delimiter, 0), width, init)].map(toFound);
   }
   if (!text.includes('|')) return [];
@@ -93,11 +89,13 @@ export function findInGrid(file: string, text: string, init: MaskInit, offset = 
   return [...judgeRows(file, splitRows(text, '|', offset), text.includes('|') ? 2 : 1, init)].map(toFound);
 }
 
-/** The most common number of cells, and how many lines have it. */
-function measure(lines: readonly string[], delimiter: string) {
-  const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1);
-  const [most = []] = [...Map.groupBy(widths, (width) => width).values()].sort((a, b) => b.length - a.length);
-  return { delimiter, width: most[0] ?? 1, count: most.length };
+/** The first line has names of columns, and nearly all lines have as many cells. */
+function looksLikeTable(lines: readonly string[], delimiter: string): boolean {
+  const names = lines[0]?.split(delimiter) ?? [];
+  if (names.length < 2 || !names.every((name) => columnName.test(name.trim()))) return false;
+
+  const fullCount = lines.filter((line) => line.split(delimiter).length === names.length).length;
+  return fullCount > Math.max(1, 0.8 * lines.length);
 }
 
 /** A CSV parser would not give the positions of the cells. */

@@ -1,6 +1,7 @@
 /** Reads and describes undirected graphs as edge lists, the format of NetworkX, igraph and SNAP. */
 import { CsvError, parse as parseCsv } from 'csv-parse/sync';
 import { extent } from 'd3-array';
+import { sniffDelimiter } from '../../analysis/tables/dialect.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
 import type { AgentGraph } from '../scenario/model.ts';
@@ -62,7 +63,8 @@ function splitRows(text: string, failAt: (line: number) => never) {
     .flatMap((content, at) => (/^[\s,;]*([#%]|$)/.test(content) ? [] : { line: at + 1, content }));
   // NetworkX writes an edge's attributes in braces.
   const bare = (lines[0]?.content ?? '').replace(/"[^"]*"|\{.*/g, '');
-  const delimiter = ['\t', ';', ','].find((candidate) => bare.includes(candidate)) ?? ' ';
+  const sniffed = sniffDelimiter(bare, ['\t', ';', ',']);
+  const delimiter = bare.includes(sniffed) ? sniffed : ' ';
   const table = lines.map(({ content }) => content).join('\n');
   const isSpaced = delimiter === ' ';
   let records: (string | null)[][];

@@ -48,6 +48,8 @@ test.each([
   '"Ann Lee"   "Bo Li" \n% a "comment\n"Bo Li"\tCy\n',
   '"" "source" "target"\n"1" 0 1\n"2" 1 2\n',
   'Id\tSource\tTarget\n\t"Ann" \tBo\n""\t"Bo"\t"Cy"\n',
+  'Lee, Ann\tKim, Bo\nKim, Bo\tOh, Cy\n',
+  'Lee, Ann;Kim, Bo\nKim, Bo;Oh, Cy\n',
   '  0   1\n1 \t2\n',
   'Weight,Source,Target\n1,0,1\n1,1,2\n',
   'Id;Target;Source\n7;Bo;Ann\n8;Cy;Bo\n',
