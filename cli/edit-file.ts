@@ -1,26 +1,22 @@
 /** Reads and replaces a text file that belongs to the user. */
 import { existsSync, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import iconv from 'iconv-lite';
 import { writePrivateFile } from '../node/local/private-file.ts';
+import { decodeUtf8 } from '../protocol/text/index.ts';
 
-const encodingByMark: Readonly<Record<string, string>> = {
-  fffe: 'utf-16le',
-  feff: 'utf-16be',
-  efbb: 'utf-8',
-};
+const byteOrderMark = '\ufeff';
 
-/** A file keeps its encoding and its byte order mark. */
+/**
+ * A file keeps its byte order mark.
+ * @throws Error if the file is not in UTF-8, because saving it could change other characters
+ */
 export function readEditable(path: string) {
   const bytes = existsSync(path) ? readFileSync(path) : undefined;
-  const marked = encodingByMark[bytes?.toString('hex', 0, 2) ?? ''];
-  const encoding = marked ?? 'utf-8';
-  const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  return {
-    bytes,
-    text,
-    encode: (next: string) => iconv.encode(next, encoding, { addBOM: marked !== undefined }),
-  };
+  const whole = decodeUtf8(bytes ?? new Uint8Array());
+  if (whole === undefined) throw new Error('it is not saved as UTF-8');
+
+  const mark = whole.startsWith(byteOrderMark) ? byteOrderMark : '';
+  return { bytes, text: whole.slice(mark.length), encode: (next: string) => Buffer.from(mark + next) };
 }
 
 /** Replaces a file atomically. It follows a symbolic link and keeps the file's mode. */

@@ -231,7 +231,7 @@ describe.runIf(hasChromium)('a person at the web UI', () => {
     await inspect('jobs');
     await page
       .locator('[type=file]')
-      .setInputFiles({ name: 'Süd.csv', mimeType: 'text/csv', buffer: Buffer.from('München;4', 'latin1') });
+      .setInputFiles({ name: 'Süd.csv', mimeType: 'text/csv', buffer: Buffer.from('München;4') });
     await page.getByText('Süd.csv').waitFor();
     await go('Knowledge');
     await goToJobs();

@@ -13,7 +13,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import iconv from 'iconv-lite';
 import { parseRecords, sniffDialect } from '../../../analysis/tables/dialect.ts';
 import type { Corrections } from '../../../apps/documents/files/table/corrections.ts';
-import { decodeText, nameBinary } from '../../../apps/documents/files/table/decode.ts';
+import { decodeUnpadded, nameBinary } from '../../../apps/documents/files/table/decode.ts';
 import { findFrame, usualWidth } from '../../../apps/documents/files/table/frame.ts';
 import {
   buildTable,
@@ -71,7 +71,7 @@ async function toText(connection: DuckDBConnection): Promise<Written | { readonl
     return { path: text, notes: [] };
   }
   const head = wholeLines(await readAt(path, 0, headBytes));
-  const decoded = decodeText(head);
+  const decoded = decodeUnpadded(head);
   if (decoded === null) return { refused: `${name} is too large to read as ${nameBinary(head)}` };
   if (/^\s*(?:\{\s*"|\[\s*\{)/.test(decoded.text)) {
     return copy(connection, `read_json(${literal(path)}, maximum_object_size=268435456)`);

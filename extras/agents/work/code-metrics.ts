@@ -3,7 +3,7 @@
  * by the language's branching words), nesting, long lines and marks of unfinished work. By words, not by a parser.
  */
 
-import { decodeText } from '../../../apps/documents/files/table/decode.ts';
+import { decodeUnpadded } from '../../../apps/documents/files/table/decode.ts';
 import { factOf, isCode, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { finding } from './table-work.ts';
@@ -231,7 +231,7 @@ const complexityNotable = 10;
 function measureFiles(input: WorkInput): ReturnType<typeof finish> {
   const files = input.attachments.filter((file) => isCode(factOf(file)));
   const measured = files.slice(0, 100).flatMap((file) => {
-    const decoded = decodeText(file.bytes);
+    const decoded = decodeUnpadded(file.bytes);
     return decoded === null ? [] : [measureCode(file.name, decoded.text)];
   });
   const rows = measured

@@ -1,7 +1,7 @@
 /** Detects an attachment's file type from its name or, failing that, from its first lines. */
 
 import { parseRecords, sniffDialect } from '../../../analysis/tables/dialect.ts';
-import { decodeText } from '../../../apps/documents/files/table/decode.ts';
+import { decodeUnpadded } from '../../../apps/documents/files/table/decode.ts';
 import { countFilled, usualWidth } from '../../../apps/documents/files/table/frame.ts';
 
 /** `other`: an image, a document, an archive: nothing that any agent here can read. */
@@ -52,7 +52,7 @@ export function formByHead(head: Uint8Array): FileForm {
   if (/^(1f8b|28b52ffd|504b0304|d0cf11e0|50415231)/.test(Buffer.from(head.subarray(0, 4)).toString('hex'))) {
     return 'table';
   }
-  const text = decodeText(head.length % 2 === 1 ? head.subarray(0, -1) : head)?.text;
+  const text = decodeUnpadded(head.length % 2 === 1 ? head.subarray(0, -1) : head)?.text;
   if (text === undefined) return 'other';
   if (/^\s*(?:\{\s*"|\[\s*[[{"\d])/.test(text)) return 'table';
   const { records } = parseRecords(text, sniffDialect(text), 200);

@@ -33,7 +33,6 @@ test.each([
   ],
   ['cells that a spreadsheet must not touch', 'town,n\n="Bern",5\n="Chur",7\n'],
   ['objects over several lines', '{\n "town": "Bern",\n "n": 5\n}\n{\n "town": "Chur",\n "n": 7\n}\n'],
-  ['UTF-8 saved twice', 'town,n\nZÃ¼rich,5\nGenÃ¨ve,7\n'],
 ])('%s: a table like any other', (name, text) => {
   const towns = name === 'UTF-8 saved twice' ? 'Zürich,Genève' : 'Bern,Chur';
   expect(told(read(text))).toBe(`town ${towns} | n 12`);

@@ -35,12 +35,7 @@ test.each(Object.keys(assistantSettings))(
   (name) => {
     const text = name === 'codex' ? toml : json;
     const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`;
-    for (const bytes of [
-      Buffer.from(''),
-      Buffer.from(text),
-      Buffer.from(windows),
-      Buffer.from(windows, 'utf16le'),
-    ]) {
+    for (const bytes of [Buffer.from(''), Buffer.from(text), Buffer.from(windows)]) {
       const { path, plan } = homeWith(name, bytes);
       plan({ command: 'earlier' })!.write();
       plan(entry)!.write();
@@ -67,6 +62,7 @@ test.each([
 
 test.each([
   ['claude', '{\n"a": '],
+  ['claude', Buffer.from('\ufeff{}', 'utf16le')],
   ['cursor', '[]'],
   ['codex', 'a = '],
   ['codex', 'mcp_servers = { a = {} }'],

@@ -35,24 +35,12 @@ async function readAsDataUrl({ sha256, from, mediaType: type }: AgentsFile): Pro
   });
 }
 
-/** Decodes a file for display: UTF-16 by its byte order mark, else UTF-8, else Windows-1252. */
-function decodeShown(bytes: Uint8Array): string {
-  if (bytes[0]! + bytes[1]! === 0xff + 0xfe) {
-    return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(bytes);
-  }
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    return new TextDecoder('windows-1252').decode(bytes);
-  }
-}
-
 /** The frame can load nothing, so a document's pictures, styles and scripts go into it. */
 async function readForShow(file: AgentsFile, beside: readonly AgentsFile[]): Promise<string> {
   if (file.bytes > shownBytesMax) throw new Error(`${file.name} is too large to show: download it.`);
   if (file.mediaType.startsWith('image/')) return readAsDataUrl(file);
-  let text = decodeShown(new Uint8Array(await (await fetchBlob(file.sha256, file.from)).arrayBuffer()));
-  if (text.includes('\0')) throw new Error(`${file.name} is not a text file: download it.`);
+  let text = await (await fetchBlob(file.sha256, file.from)).text();
+  if (text.includes('\0')) throw new Error(`${file.name} is not a text file in UTF-8: download it.`);
   if (!file.mediaType.startsWith('text/html')) return text;
   const folder = file.name.replace(/[^/]*$/, '');
   for (const href of new Set(text.match(/(?<=\b(?:src|href)=")[^"]{1,255}/g))) {

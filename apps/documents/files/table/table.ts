@@ -10,7 +10,7 @@ import { readSheets, type Sheet } from '../spreadsheet.ts';
 import { fillBlockLabels } from './block-labels.ts';
 import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.ts';
 import type { Corrections } from './corrections.ts';
-import { decodeText, nameBinary } from './decode.ts';
+import { decodeUnpadded, nameBinary } from './decode.ts';
 import { findFooter } from './footer.ts';
 import { countFilled, findFrame, hasQuantity, type TableFrame } from './frame.ts';
 import { readJsonRecords } from './json-records.ts';
@@ -86,7 +86,7 @@ export function readRecords(
   { bytes }: { readonly bytes: Uint8Array },
   { isShared = false } = {},
 ): readonly Records[] | { readonly refused: string } {
-  const decoded = decodeText(bytes);
+  const decoded = decodeUnpadded(bytes);
   const sheets = readSheets(bytes, isShared) ?? readSheets(decoded?.text ?? '', isShared);
   if (sheets !== null) {
     return 'refused' in sheets

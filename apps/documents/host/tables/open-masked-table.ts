@@ -1,7 +1,7 @@
 /** SQL can reshape a value, and a table's notes quote cells. So a table is masked before its layout is read. */
 import { findCredentials, type MaskInit, maskEach } from '../../../masking/credentials.ts';
 import { maskFile, maskSheet } from '../../../masking/mask-file.ts';
-import { decodeText } from '../../files/table/decode.ts';
+import { decodeUnpadded } from '../../files/table/decode.ts';
 import { chooseTable, type OpenTable, openTable, readSheets } from './open-table.ts';
 
 /** As `openTable`. */
@@ -11,7 +11,7 @@ export async function openMaskedTable(
   wanted: string | undefined,
   init: MaskInit,
 ): Promise<OpenTable> {
-  const text = /\.[ct]sv$/i.test(name) ? decodeText(bytes)?.text : undefined;
+  const text = /\.[ct]sv$/i.test(name) ? decodeUnpadded(bytes)?.text : undefined;
   if (text !== undefined) return openTable(name, Buffer.from(await maskFile(name, text, init)), wanted);
 
   const sheets = readSheets(bytes).map(async (sheet) => {

@@ -4,7 +4,7 @@ import { parseRecords, sniffDialect } from '../../../../analysis/tables/dialect.
 import { readNumber } from '../../../../analysis/tables/numbers.ts';
 import { countOf } from '../../../../protocol/formatting/count-of.ts';
 import { oneLine } from '../../../../protocol/models/fence.ts';
-import { decodeText } from '../../files/table/decode.ts';
+import { decodeUnpadded } from '../../files/table/decode.ts';
 import { keepRows, rowsMax } from '../../files/table/rows.ts';
 import {
   describeTotals,
@@ -158,7 +158,7 @@ function skipRecords(read: Records, count: number): Records {
 }
 
 function openLargeTable(given: Buffer): OpenTable {
-  const bytes = isUtf8(given) && !given.includes(0) ? given : Buffer.from(decodeText(given)?.text ?? '');
+  const bytes = isUtf8(given) && !given.includes(0) ? given : Buffer.from(decodeUnpadded(given)?.text ?? '');
   const head = bytes.toString('utf8', 0, findCut(bytes, 0)).replace(/^\ufeff/, '');
   const dialect = sniffDialect(head);
   const parse = (text: string) => parseRecords(text, dialect, rowsMax);

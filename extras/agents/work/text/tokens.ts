@@ -1,5 +1,5 @@
 /** Prose to paragraphs, sentences and words; English and German stop words; a guess at the language. */
-import { decodeText } from '../../../../apps/documents/files/table/decode.ts';
+import { decodeUnpadded } from '../../../../apps/documents/files/table/decode.ts';
 import type { GivenFile } from '../work.ts';
 
 /** The maximum number of characters analysed per text, about 500 pages. */
@@ -7,7 +7,7 @@ export const textCharsMax = 1_500_000;
 
 /** The text of a file with HTML tags and Markdown marks taken off; `null` when it is binary. */
 export function readProse(file: GivenFile): string | null {
-  const decoded = decodeText(file.bytes);
+  const decoded = decodeUnpadded(file.bytes);
   if (decoded === null) return null;
   const text = decoded.text.slice(0, textCharsMax).replace(/\r\n?/g, '\n');
   if (/\.html?$/i.test(file.name) || /^text\/html/.test(file.mediaType)) return stripHtml(text);
