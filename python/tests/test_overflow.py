@@ -173,7 +173,11 @@ async def test_work_that_a_stop_might_cut_off_moves_if_a_replica_answers(
         waiting = asyncio.ensure_future(overflow.await_place(CALL, math.inf, 10))
         await asyncio.sleep(10)
 
-    with pytest.raises(Refusal, check=lambda one: (one.kind, one.to) == ("moved", "idle")) if moves else nullcontext():
+    with (
+        pytest.raises(Refusal, check=lambda refusal: (refusal.kind, refusal.to) == ("moved", "idle"))
+        if moves
+        else nullcontext()
+    ):
         await waiting
     assert limiter.is_full != moves
 

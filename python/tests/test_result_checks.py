@@ -69,7 +69,7 @@ async def test_prices_count_in_all_attempts_but_the_last(
 
     attempt = WaitingAttempt("draft", excluded=("other",) * raised, refused=("cheap",) * refused)
     weighed = requester.checks.weigh(bids, attempt, {name: name for name in prices})
-    assert max(weighed, key=lambda one: one.score).bidder == favourite
+    assert max(weighed, key=lambda bid: bid.score).bidder == favourite
 
 
 @pytest.mark.parametrize(

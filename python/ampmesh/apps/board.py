@@ -222,7 +222,7 @@ class Board:
         sensed = await self._connection.request(type="sense", space="commons", location=prefix, prefix=True)
         paths = [
             trace["location"].removeprefix(prefix)
-            for trace in sorted(sensed["traces"], key=lambda one: -one["amount"])
+            for trace in sorted(sensed["traces"], key=lambda trace: -trace["amount"])
             if trace["kind"] == TRACE["kind"]
             and trace["amount"] >= FRESH_AMOUNT_MIN
             and trace["authors"] != [self._connection.did]

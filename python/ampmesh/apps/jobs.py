@@ -51,7 +51,9 @@ class Job(Request):
 
     async def wait_for(self, fits: Callable[[Message], bool] = bool, timeout: float = 60) -> Message:
         """The first matching contribution. This agent's part then references it as an input."""
-        found = await asyncio.wait_for(self._space.first(lambda one: one in self.contributions and fits(one)), timeout)
+        found = await asyncio.wait_for(
+            self._space.first(lambda message: message in self.contributions and fits(message)), timeout
+        )
         self._used.append(found["id"])
         return found
 
@@ -62,7 +64,7 @@ async def take_seat(
     """Runs until it is cancelled, at the end of the job."""
     where = {"space": invite["space"], "thread": invite.get("thread")}
     await connection.send(type="accept", to=invite["from"], invitation=invite["id"], **where)
-    goal = await space.first(lambda one: bool(one["type"] == "broadcast"))
+    goal = await space.first(lambda message: bool(message["type"] == "broadcast"))
     job = Job(connection, goal, space)
     log.info("contributes to %r", job.text[:80])
 

@@ -103,7 +103,7 @@ class Overflow:
         """Returns a replica that may take the work, and that has just answered, so it is not stopping."""
         since = time.monotonic() - REPLY_SECONDS
         answering = [one for one in self._replicas.values() if one.answered_at > since and one.may_take(work)]
-        return max(answering, key=lambda one: one.answered_at).did if answering else None
+        return max(answering, key=lambda replica: replica.answered_at).did if answering else None
 
     def _is_closed(self) -> bool:
         workload = self._outgoing.connection.workload
@@ -143,7 +143,7 @@ class Overflow:
         now = time.monotonic()
         due = [one for one in self._replicas.values() if not one.is_asked and one.due_at <= now]
         wanted_count = min(REQUESTS_MAX, len(self._queue) + SPARE_REQUEST_COUNT) - self._request_count
-        for replica in sorted(due, key=lambda one: one.due_at)[: max(0, wanted_count)]:
+        for replica in sorted(due, key=lambda replica: replica.due_at)[: max(0, wanted_count)]:
             replica.is_asked = True
             self._request_count += 1
             self._outgoing.connection.spawn(self._ask(replica))

@@ -93,7 +93,7 @@ class Vacancies:
         # A new replica doubles its work step by step, so a broken one fails one call and not one for each place.
         free_count = min(self._describe().free_count, max(1, self._started_count))
 
-        for request in sorted(requests, key=lambda one: one.since):
+        for request in sorted(requests, key=lambda request: request.since):
             count = min(request.count, free_count - len(self._offers), PLACES_PER_OFFER_MAX)
             if count <= 0:
                 return

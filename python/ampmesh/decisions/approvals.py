@@ -11,7 +11,7 @@ from ..protocol.wire import Message, new_id
 async def ask_person(connection: Connection, question: str, opinions: Message, options: list[str] | None) -> Message:
     """The `approve` message of the node's operator. The question is asked again if the agent moves to another node."""
     asked: dict[str, str] = {}
-    with connection.inbox(lambda one: one["type"] == "approve" and one["of"] in asked) as inbox:
+    with connection.inbox(lambda message: message["type"] == "approve" and message["of"] in asked) as inbox:
         try:
             while True:
                 if connection.node_did not in asked.values():

@@ -12,7 +12,7 @@ from ..protocol.wire import Message
 
 
 def take_least_loaded(instances: list[Message], loads: Counter[str]) -> Message:
-    least = min(instances, key=lambda one: loads[one["node"]])
+    least = min(instances, key=lambda instance: loads[instance["node"]])
     loads[least["node"]] += 1
     return least
 
@@ -34,7 +34,7 @@ async def spread_voters(connection: Connection, voters: list[Peer], refs: Sequen
 
     loads: Counter[str] = Counter()
     spread = [*voters]
-    choices = dict(sorted(enumerate(map(list_choices, voters)), key=lambda one: len(one[1])))
+    choices = dict(sorted(enumerate(map(list_choices, voters)), key=lambda entry: len(entry[1])))
     holders = match_machines({position: [one["node"] for one in own] for position, own in choices.items()})
     matched = {at: [one for one in choices[at] if one["node"] == node] for node, at in holders.items()}
     others = {position: own for position, own in choices.items() if own and position not in matched}
@@ -50,7 +50,7 @@ def match_machines(nodes_by_voter: dict[int, list[str]]) -> dict[str, int]:
     holders: dict[str, int] = {}
 
     def place(voter: int, tried: set[str]) -> bool:
-        for node in sorted(nodes_by_voter[voter], key=lambda one: one in holders):
+        for node in sorted(nodes_by_voter[voter], key=lambda node: node in holders):
             if node in tried:
                 continue
             tried.add(node)

@@ -252,8 +252,8 @@ class Handlers:
 
     def _start(self, connection: Connection) -> None:
         def deliver(prefix: str, function: Callable[[Trace], Any]) -> Callable[[Trace, Chain | None, float], object]:
-            return lambda one, chain, at: self._react(
-                connection, "on_trace", one.location, function, lambda: one, chain, f"{prefix} {one.kind}", at
+            return lambda trace, chain, at: self._react(
+                connection, "on_trace", trace.location, function, lambda: trace, chain, f"{prefix} {trace.kind}", at
             )
 
         for prefix, function in self._trace_listeners:

@@ -96,7 +96,9 @@ async def call(
     try:
         is_async = inspect.iscoroutinefunction(function)
         made = (
-            function(argument, *more) if is_async else await _call_in_thread(lambda one: function(one, *more), argument)
+            function(argument, *more)
+            if is_async
+            else await _call_in_thread(lambda value: function(value, *more), argument)
         )
         return await made if inspect.isawaitable(made) else made
     except asyncio.CancelledError:

@@ -26,7 +26,7 @@ def read_spans(exported: str) -> list[ExportedSpan]:
     # A viewer's API returns one page at a time.
     if len(documents) == 1 and isinstance(documents[0], dict) and documents[0].get("next_cursor"):
         raise misuse("The text has only one page of the spans. Export them with a larger `limit`.", "debug")
-    return sorted(_find_spans(documents), key=lambda one: one.start_seconds)
+    return sorted(_find_spans(documents), key=lambda span: span.start_seconds)
 
 
 def _parse_documents(text: str) -> list[Any]:

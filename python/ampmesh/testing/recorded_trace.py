@@ -184,7 +184,7 @@ def _describe_difference(asked: tuple[str, str], recorded: list[_RecordedCall]) 
     def share_of(own: str, other: str) -> float:
         return 1 if own == other else len(os.path.commonprefix([own, other])) / max(len(own), len(other))
 
-    nearest = max(((one.system, one.prompt) for one in recorded), key=lambda one: sum(map(share_of, asked, one)))
+    nearest = max(((one.system, one.prompt) for one in recorded), key=lambda texts: sum(map(share_of, asked, texts)))
     field = 0 if asked[0] != nearest[0] else 1
     at = len(os.path.commonprefix([asked[field], nearest[field]]))
     own, other = (one[field][max(0, at - EXCERPT_LENGTH) : at + EXCERPT_LENGTH] for one in (asked, nearest))

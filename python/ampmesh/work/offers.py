@@ -61,7 +61,7 @@ async def collect_offers(connection: Connection, account: Account, text: str, se
     if account.consent is not None and account.consent.is_given:
         terms[SHOW_MARK] = True
 
-    with connection.inbox(lambda one: one.get("parent") == key and is_offer_or_decline(one)) as inbox:
+    with connection.inbox(lambda message: message.get("parent") == key and is_offer_or_decline(message)) as inbox:
         await connection.send(type="broadcast", id=key, query=text, ext=terms, trace=account.traceparent)
         waiting = await_receivers(
             connection, inbox, expected, lambda: account.extend(OFFER_SECONDS) if seconds is None else seconds

@@ -170,7 +170,7 @@ def _release(waiter: asyncio.Future[None]) -> None:
 
 
 def _release_first(waiters: Waiters, limit: float) -> bool:
-    waiters.sort(key=lambda one: one[0])
+    waiters.sort(key=lambda waiter: waiter[0])
     if not waiters or waiters[0][0] >= limit:
         return False
     _release(waiters.pop(0)[1])

@@ -58,7 +58,7 @@ class RecordedSteps:
         for id, text in texts.items():
             if found := NOTE_START.match(text):
                 self._index(id, json.JSONDecoder().raw_decode(text, found.end())[0])
-        for id, note in sorted(self.notes.items(), key=lambda one: one[1]["order"]):
+        for id, note in sorted(self.notes.items(), key=lambda entry: entry[1]["order"]):
             if not any(first <= note["order"] <= last for first, last in self.retries):
                 self.expected[note.get("parent")][id] = note
 

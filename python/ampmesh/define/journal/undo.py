@@ -68,7 +68,7 @@ async def _undo_all(journal: Journal, undoables: dict[str, Step]) -> None:
         if note.get("hasUndo") and "error" not in note and id not in undoables:
             journal.writer.warn(f'did not undo the step "{note["name"]}", because its handler no longer takes it')
 
-    for step in reversed(sorted(undoables.values(), key=lambda one: one.order if one.text else math.inf)):
+    for step in reversed(sorted(undoables.values(), key=lambda step: step.order if step.text else math.inf)):
         if step.text is None or "failure" not in json.loads(step.text):
             await _undo_step(journal, step)
 

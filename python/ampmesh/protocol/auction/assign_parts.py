@@ -144,7 +144,7 @@ def excuse_lateness(bids: Sequence[Bid]) -> list[Bid]:
 def rank_free(bids: Sequence[Bid]) -> list[Bid]:
     """The bids with a free place, in the order in which coalitions of one part take them."""
     free = [one for one in (_with_times(bids) if bids else []) if one[0].capacity.free_count > 0]
-    return [bid for bid, _ in sorted(free, key=lambda one: -one[0].score / one[1])]
+    return [bid for bid, _ in sorted(free, key=lambda pair: -pair[0].score / pair[1])]
 
 
 def _has_timely_bid(bids: Sequence[Bid], left_ms: float) -> bool:
@@ -157,7 +157,7 @@ def _with_times(bids: Sequence[Bid]) -> list[tuple[Bid, float]]:
     usual = sorted(one.capacity.usual_ms for one in bids if one.capacity.usual_ms) or [UNKNOWN_TASK_MS]
     common_ms = max(one.time_ms or 0 for one in bids) or usual[len(usual) // 2]
 
-    ranked = sorted(bids, key=lambda one: (-one.chance, one.time_ms or one.capacity.usual_ms, -one.capacity.idle_ms))
+    ranked = sorted(bids, key=lambda bid: (-bid.chance, bid.time_ms or bid.capacity.usual_ms, -bid.capacity.idle_ms))
     timed: list[tuple[Bid, float]] = []
     floor_ms = 0.0
     slowest_ms = 0.0
@@ -194,18 +194,18 @@ def _find_regret(options: Sequence[_Option]) -> float:
 
 
 def _choose(lot: int, options: Sequence[_Option]) -> Award:
-    winner = max(options, key=lambda one: one.value)
+    winner = max(options, key=lambda option: option.value)
     if winner.wait_ms == 0:
         score_min = 0 if winner.bid.merit is None else PEER_SHARE * winner.score
         free = (one for one in options if one.wait_ms == 0 and one.score >= score_min)
-        winner = max(free, key=lambda one: one.value / (1 + one.held_count))
+        winner = max(free, key=lambda option: option.value / (1 + option.held_count))
 
     others = [one for one in options if one is not winner]
     busy = [one for one in others if winner.wait_ms > 0 and one.bid.capacity.free_count == 0]
     better = [one for one in busy if one.score / one.time_ms > winner.value]
-    backups = [one.bid for one in sorted(better, key=lambda one: -one.value)[:BACKUPS_MAX]]
+    backups = [one.bid for one in sorted(better, key=lambda option: -option.value)[:BACKUPS_MAX]]
 
-    rival = max(others, key=lambda one: one.bid.score, default=None)
+    rival = max(others, key=lambda option: option.bid.score, default=None)
     return Award(lot, winner.bid, backups, _explain(winner, rival), rival.bid if rival else None)
 
 

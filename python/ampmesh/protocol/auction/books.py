@@ -293,13 +293,13 @@ class TicketBook:
         self, demands: Mapping[Offer, Sequence[float]], open_lots: Collection[str], at: int
     ) -> list[TakeTicket | LeaveTicket]:
         """Takes the missing tickets, and gives up the useless ones. A demand lists each part's chance to come."""
-        closed = self._leave(lambda one: one.offer.lot not in open_lots)
+        closed = self._leave(lambda ticket: ticket.offer.lot not in open_lots)
         taken = [one for offer, chances in demands.items() for one in self._take(offer, chances, at)]
 
         # A bidder that only seems free may turn out busy, so a held place waits for its answer.
         sent = (one for one in self.open.values() if one.state == "sent" and one.offer in demands)
         is_answer_due = any(at - one.sent_at < REPLY_MS for one in sent)
-        return [*closed, *taken, *self._leave(lambda one: one.state == "held" and not is_answer_due)]
+        return [*closed, *taken, *self._leave(lambda ticket: ticket.state == "held" and not is_answer_due)]
 
     def _take(self, offer: Offer, chances: Sequence[float], at: int) -> list[TakeTicket]:
         pool = offer.pool

@@ -261,7 +261,7 @@ class AuctionMachine:
         self._waiting.clear()
 
         for group in groups:
-            favourite = max(bids_by_lot[group.lot], key=lambda one: one.score, default=None)
+            favourite = max(bids_by_lot[group.lot], key=lambda bid: bid.score, default=None)
             self._lanes[group.lot] = f"{group.skill} {favourite.bidder if favourite else ''}"
             for part in group.parts:
                 self._add(part, group.excluded, group.since)
