@@ -1,6 +1,7 @@
 /** Checks a batch's inputs against the announced schema of its skill, so that a bad one starts nothing. */
-import * as z from 'zod';
 import { adapt, type JsonSchema } from '../../client/internal.ts';
+import { fieldsOf } from '../../protocol/fields-of.ts';
+import { compileTrustedPattern, SchemaValidator } from '../../protocol/json-schema/index.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 
 /** Returns a function that says what is wrong with an input. The worker checks the rules that JSON Schema cannot state. */
@@ -8,17 +9,22 @@ export function openInputCheck(schema: JsonSchema | undefined): (input: unknown)
   if (schema === undefined) return () => undefined;
 
   const plain = withoutNatives(schema);
-  const form = toForm(plain);
-  return (input) => {
-    const [issue] = form.safeParse(adapt(plain, input, false), { reportInput: true }).error?.issues ?? [];
-    if (issue === undefined) return undefined;
+  const validator = compileIfSupported(plain);
+  return (given) => {
+    const input = adapt(plain, given, false);
+    const problem = validator?.check(input);
+    if (problem === undefined || problem.isUndecided) return undefined;
 
-    const isDate = issue.code === 'invalid_format' && issue.pattern?.includes(isoDateStart);
-    const problem = isDate ? 'Write a date as 2027-03-04' : issue.message;
-    const value = issue.input === undefined ? 'missing' : oneLine(JSON.stringify(issue.input), 60);
-    return issue.path.length === 0 ? problem : `${issue.path.join('.')} is ${value}. ${problem}`;
+    const advice = problem.pattern === isoDateStart ? 'write a date as 2027-03-04' : problem.message;
+    if (problem.path.length === 0) return advice;
+
+    const place = problem.path.join('.');
+    const value = problem.path.reduce((part, key) => fieldsOf(part)[key], input);
+    return value === undefined ? `${place} is missing` : `${place} is ${showValue(value)}: ${advice}`;
   };
 }
+
+const showValue = (value: unknown) => oneLine(JSON.stringify(value), 60);
 
 /** Other spellings of a date would be read differently by each worker. */
 const isoDateStart = String.raw`^\d{4}-\d\d-\d\d`;
@@ -33,11 +39,11 @@ function withoutNatives(schema: JsonSchema): JsonSchema {
   });
 }
 
-function toForm(schema: JsonSchema): z.ZodType {
+function compileIfSupported(schema: JsonSchema): SchemaValidator | undefined {
   try {
-    return z.fromJSONSchema(schema as never);
+    return new SchemaValidator(schema, { compilePattern: compileTrustedPattern });
   } catch {
-    // zod refuses keywords such as `not` and `if`. Only the worker checks such a schema.
-    return z.looseObject({});
+    // The validator refuses keywords such as `not` and `if`. Only the worker checks such a schema.
+    return undefined;
   }
 }

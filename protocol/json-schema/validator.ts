@@ -14,6 +14,8 @@ export const schemaLimits = {
 interface Problem {
   readonly message: string;
   readonly path: readonly (string | number)[];
+  /** The pattern that a text does not match. */
+  readonly pattern?: string;
   /** The check ran out of steps, so the value may fit all the same. */
   readonly isUndecided?: true;
 }
@@ -147,8 +149,8 @@ export class SchemaValidator {
         if (length < minLength) return problem(`expected at least ${minLength} characters`);
         if (length > maxLength) return problem(`expected at most ${maxLength} characters`);
       }
-      const isMismatch = expression !== undefined && !this.#matches(expression, value);
-      return isMismatch ? problem(`expected the pattern ${pattern}`) : undefined;
+      if (expression === undefined || this.#matches(expression, value)) return undefined;
+      return { ...problem(`expected the pattern ${pattern}`), pattern: pattern! };
     };
   }
 
