@@ -1,6 +1,7 @@
 /** What may be larger after 4N life cycles than after N. */
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import { callLimits } from '../../../protocol/calls/index.ts';
+import { poolPeriods } from '../../../protocol/models/pool-report.ts';
 
 /** By the file and variable that create a cache: the most entries that it holds. Its file names that limit. */
 const nodeCaches = {
@@ -76,6 +77,16 @@ const pythonCaches = {
   'ampmesh.thinking.reports by_id': 1_000,
 };
 
+/** The test has one model server. A step that has left its period stays until the next flush. */
+const hourSteps = poolPeriods.hour.stepCount + 2;
+const daySteps = poolPeriods.day.stepCount + 2;
+const poolHistory = {
+  'node/model-sharing/pool-history.ts hour': hourSteps,
+  'node/model-sharing/pool-history.ts day': daySteps,
+  'node/model-sharing/pool-history.ts step': hourSteps + daySteps,
+  'rows of pool-history-1': hourSteps + daySteps + 1,
+};
+
 /** These are limited in bytes. The counts are for entries of 200 bytes. */
 const inMebibytes = (size: number) => (size * 2 ** 20) / 200;
 const sizedCaches = {
@@ -125,6 +136,7 @@ export const bounds: Record<string, number> = {
   ...nodeCaches,
   ...agentCaches,
   ...pythonCaches,
+  ...poolHistory,
   ...sizedCaches,
   ...absentAgents,
   ...departedMachines,
@@ -141,7 +153,7 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   // One for each skill and outcome. A race decides whether a call ends by its deadline or by its cancellation.
   [/^series ampmesh_calls_total$/, 8],
   // One counter for each reason to ignore an input. A `CompactMap` shows its entries only from the ninth.
-  [/^node\/runtime\/core\/peer-core.ts ignoredCounts$/, 16],
+  [/^node\/runtime\/core\/peer-core.ts ignoredCounts$|^series ampmesh_ignored_inputs$/, 16],
   // A node's timers become visible as a map once it has had more than 32 at a time.
   [/^node\/runtime\/core\/timers.ts named$/, 32],
   // Entries for each day or hour with requests, which stay for two months in memory and for three on disk.
