@@ -13,7 +13,7 @@ export interface DeadlineInit {
   readonly endsAt: number;
   /** The error's `facts.outcome`. @default 'unknown' */
   readonly outcome?: 'not-started' | 'unknown';
-  /** It is aborted with the error. */
+  /** A controller to abort with the error when the deadline passes. */
   readonly late?: AbortController;
 }
 

@@ -132,7 +132,7 @@ export interface Provenance {
   /** Records that were refused: forged, expired, rolled back or dead. */
   readonly refusedCount: number;
   readonly isMaybeIncomplete: boolean;
-  /** Why it may be incomplete, as stable words. */
+  /** Why the answer may be incomplete, as stable words. */
   readonly reasons: readonly string[];
 }
 

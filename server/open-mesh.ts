@@ -31,7 +31,8 @@ export function refuseOpenNode({
 
   // A node that has run and lacks this file is of release 0.12.0 or earlier. A key would change the id of its mesh.
   const isUpgraded = !existsSync(grantsFileOf(data)) && existsSync(join(data, 'token'));
-  if (isOpen && !open && !isUpgraded && !isInheritedOpen(data)) {
+  const mayBeOpen = () => open || isUpgraded || isInheritedOpen(data);
+  if (isOpen && !mayBeOpen()) {
     throw new AmpError(
       'AMP-1501',
       `This node has no swarm key, so every node that reaches ${outer[0]} could read all work.`,

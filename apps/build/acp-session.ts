@@ -30,7 +30,10 @@ export interface AcpSessionInit {
   /** Permission requests go to the approval queue of this agent's node, with `about` as their background. */
   readonly agent: Agent;
   readonly about: { readonly task: string; readonly from: string };
-  /** They also appear at the node of this task's requester, where an approval counts only if it is trusted. */
+  /**
+   * Approval requests also appear at the node of this task's requester, where an approval counts only if it
+   * is trusted.
+   */
   readonly requester?: { readonly work: AwardedTask; readonly isTrusted: boolean } | undefined;
   /** Tells the requester and the user that the session waits for a person, or why it got no permission. */
   readonly onNotice: (text: string) => void;

@@ -2,7 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface DataRow {
-  /** Its place in the file, from 1, as an editor or a spreadsheet shows it. */
+  /** The row's place in the file, from 1, as an editor or a spreadsheet shows it. */
   readonly number: number;
   /** For a table: the list of its cells, in the order of the columns. */
   readonly value: unknown;
@@ -17,7 +17,7 @@ export interface Dataset {
   readonly columns?: readonly string[];
   /** How a text cell writes fractions if it does not show that itself. @default 'point' */
   readonly decimalMark?: 'point' | 'comma';
-  /** It can be read once. Leaving the loop closes the file. */
+  /** The iterable can be read once. Leaving the loop closes the file. */
   readonly rows: AsyncIterable<DataRow>;
 }
 

@@ -8,7 +8,7 @@ type Cells = readonly unknown[];
 export interface Header {
   readonly at: number;
   readonly columns: readonly string[];
-  /** It has all wanted columns. */
+  /** The header has all wanted columns. */
   readonly fits: boolean;
 }
 
@@ -61,7 +61,7 @@ export async function* listTableRows(
   else yield held;
 }
 
-/** Its first value says nothing but "Total", and all others are numbers. */
+/** Whether a row's first value says nothing but "Total", and all others are numbers. */
 function isTotal(cells: Cells): boolean {
   const [label, ...amounts] = cells.filter((cell) => !isBlank(cell)).map(String);
   return isTotalLabel(label!, true) && amounts.length > 0 && amounts.every(isNumber);

@@ -7,11 +7,11 @@ import { checkValue, isRecord, openFields } from './open-fields.ts';
 
 /** Each name is a column, a field, or the path of a nested field, such as `output.team`. */
 export interface ReadInputsInit extends Omit<DatasetInit, 'wanted'> {
-  /** It has each input's key. */
+  /** The column that holds each input's key. */
   readonly key?: string | undefined;
-  /** It has the whole input. */
+  /** The column that holds the whole input. */
   readonly column?: string | undefined;
-  /** They appear in the results. */
+  /** The columns to copy into the results. */
   readonly keep?: readonly string[] | undefined;
 }
 

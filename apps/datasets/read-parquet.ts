@@ -39,7 +39,7 @@ export async function readParquet(path: string): Promise<Dataset> {
           yield { number, value: parseRow(`[${row.map(String).join()}]`, `Row ${number} of ${path}`) };
         }
       }
-      // A stream can end at an error without reporting it.
+      // A stream can end at an error without reporting it, so check the number of rows.
       if (number !== Number(count)) refuse(`${path} is damaged after row ${number} of ${count}.`);
     } catch (cause) {
       fail(cause);

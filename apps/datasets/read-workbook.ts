@@ -37,7 +37,7 @@ export function readWorkbook(name: string, bytes: Uint8Array, init: DatasetInit)
 }
 
 function openBook(name: string, bytes: Uint8Array): WorkBook {
-  // The library has no limit on what it unpacks.
+  // The spreadsheet library has no limit on what it unpacks, so check the size first.
   const checked = unpack({ name, bytes }, tableBytesMax);
   if ('refused' in checked) refuse(`${checked.refused}.`);
 

@@ -4,7 +4,7 @@ import { decodeText, decodeUtf8, nameBinary } from '../../protocol/text/index.ts
 import { type DatasetInit, refuse } from './dataset.ts';
 
 export interface TextStream {
-  /** Enough of its start to find a header. */
+  /** Enough of the text's start to find a header. */
   readonly start: string;
   /** The whole text. */
   readonly chunks: AsyncIterable<string>;
@@ -61,7 +61,7 @@ export async function streamText(
   }
 }
 
-/** Without a chunk, it ends the text. */
+/** Decodes the next chunk. A call without a chunk ends the text. */
 type Decode = (chunk?: Uint8Array) => string;
 
 function findEncoding(name: string, head: Buffer, { encoding: stated, onNote }: DatasetInit): string {

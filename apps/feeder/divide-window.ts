@@ -8,7 +8,7 @@ export interface ShardDemand {
   /** The shard's inputs that run now, and all that have not ended. Neither count includes inputs that wait for a person. */
   readonly runningCount: number;
   readonly openCount: number;
-  /** It cannot be told another share now. */
+  /** The shard cannot be told another share now. */
   readonly isFixed: boolean;
 }
 

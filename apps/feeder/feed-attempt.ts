@@ -40,7 +40,7 @@ const restoredReason =
   'Its store was restored from an earlier state, so its next inputs may have run already. Only a retry with --force continues it.';
 
 export class FeedAttempt {
-  /** Whether it has opened or closed a shard. */
+  /** Whether the attempt has opened or closed a shard. */
   hasAdvanced = false;
   readonly #agent: Agent;
   readonly #link: QueueLink;

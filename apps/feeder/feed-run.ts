@@ -17,7 +17,7 @@ export interface Feeder {
 const failuresMax = 5;
 const againMs = 2_000;
 
-/** It also feeds the run after a retry. @param init its `owner` must own the run */
+/** Feeds a run, also after a retry. @param init its `owner` must own the run */
 export function feedRun(agent: Agent, init: QueueInit, id: string, onNote: (note: string) => void): Feeder {
   const link = new QueueLink(agent, flowsQueue, { ...init, timeoutMs: Infinity });
   const failed = Promise.withResolvers<never>();

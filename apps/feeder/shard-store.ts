@@ -191,7 +191,7 @@ export class ShardStore {
       concurrency: 1,
       budget: this.#wish.budget,
       ledger: this.ledger,
-      // It must stay until its file is written, however long no feeder runs.
+      // A named run is kept. A shard must stay until its file is written, however long no feeder runs.
       isNamed: true,
       shard: { run, first: shard.first, key: shard.key },
       format,

@@ -63,7 +63,7 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
 
   signal.addEventListener('abort', stop);
   child.once('exit', stop);
-  /** Why it failed; `undefined` after exit code 0. */
+  /** Why the process failed; `undefined` after exit code 0. */
   const failure = new Promise<string | undefined>((resolve) => {
     child.once('error', (error: NodeJS.ErrnoException) => {
       startCode = error.code;

@@ -8,12 +8,12 @@ const resourceVariable = new RegExp(`^((${families.join('|')})_\\w+|LD_LIBRARY_P
 /** As in `HF_TOKEN`, `VLLM_API_KEY` and `SLURM_JWT`. */
 const secretWord = /_(KEY|TOKEN|SECRET|PASSWORD|JWT|AUTH|CREDENTIALS?|HEADERS)(_|$)/;
 
-/** Such a variable is no secret, so every part gets it. */
+/** A resource variable is no secret, so every part gets it. */
 export function isResourceVariable(name: string): boolean {
   return resourceVariable.test(name) && !secretWord.test(name);
 }
 
-/** Such a variable holds only for one job or shell, so a permanent service must not keep it. */
+/** An allocation variable holds only for one job or shell, so a permanent service must not keep it. */
 export function isAllocationVariable(name: string): boolean {
   return /^SLURMD?_|_VISIBLE_DEVICES$|_NUM_THREADS$/.test(name);
 }

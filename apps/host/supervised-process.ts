@@ -18,9 +18,12 @@ export interface SupervisedProcessInit {
   launch(): Launch;
   /** @default the IPC channel of Node.js */
   readonly channel?: ProcessChannel;
-  /** Its launcher decides what runs after a crash. It also stays in that launcher's process group. */
+  /**
+   * The process's launcher decides what runs after a crash. The process also stays in that launcher's process
+   * group.
+   */
   readonly runsOnce?: boolean | undefined;
-  /** Whether it must answer pings now. @default always */
+  /** Whether the process must answer pings now. @default always */
   isWatched?(): boolean;
   /** Tests shorten the interval of pings. */
   readPingMs?(launch: Launch): number | undefined;
@@ -92,7 +95,7 @@ export class SupervisedProcess {
     if (this.#retry !== undefined) this.#start();
   }
 
-  /** Unless it is being stopped, this counts as a crash. */
+  /** Unless the process is being stopped, this counts as a crash. */
   kill(reason: string): void {
     this.#killReason ??= reason;
     this.#child?.kill('SIGKILL');

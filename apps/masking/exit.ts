@@ -22,7 +22,7 @@ export type Receivers =
 
 /** The share that sends the files. */
 export interface SendingShare {
-  /** Without it, the share's exclusions do not follow renames. */
+  /** If this is absent, the share's exclusions do not follow renames. */
   readonly agentFolder?: string | undefined;
   readonly exclude?: readonly string[] | undefined;
 }

@@ -22,10 +22,10 @@ export interface RunSummary {
   readonly kind: RunKind;
   /** That of a batch, a schedule or a workflow. */
   readonly name?: string | undefined;
-  /** What it does, in words. */
+  /** What the run does, in words. */
   readonly what: string;
   readonly state: RunState;
-  /** Its state with the reason, in words. */
+  /** The run's state with the reason, in words. */
   readonly note: string;
   /** The DID of the key that has started it. */
   readonly owner: string;

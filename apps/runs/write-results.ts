@@ -3,7 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { stringifyCsv } from '../../protocol/formatting/csv.ts';
 import type { BatchInput } from '../batches/read-batch.ts';
 
-/** Without it, Excel reads UTF-8 as a legacy encoding. */
+/** Without this mark, Excel reads UTF-8 as a legacy encoding. */
 const byteOrderMark = '\uFEFF';
 
 export const toResultLine = (input: BatchInput) => `${JSON.stringify(input)}\n`;

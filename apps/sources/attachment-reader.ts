@@ -6,7 +6,7 @@ import { PassageIndex } from '../documents/host/passage-index.ts';
 import { searchPassages } from '../documents/host/search/search-passages.ts';
 import { queryFile } from './sql/query-file.ts';
 
-/** It searches by words: embedding a long file would take longer than the question is worth. */
+/** This reader searches by words: embedding a long file would take longer than the question is worth. */
 export const attachmentReader: AttachmentReader = {
   extract: extractDocument,
   hasOcr: () => listOcrLanguages().length > 0,

@@ -19,13 +19,13 @@ export interface SourceInput {
   readonly modifiedAtMs?: number;
   /** For a database: the only tables that its owner shares. */
   readonly sharedTables?: readonly string[] | undefined;
-  /** What its owner has stated about its times. */
+  /** What the input's owner has stated about its times. */
   readonly times?: TimeSettings | undefined;
   /** The owner's formats of access logs, in the notation of nginx or Apache. */
   readonly logFormats?: readonly string[] | undefined;
   /** The encoding that its owner has stated, unless it is in Unicode. */
   readonly encoding?: string | undefined;
-  /** Its owner has accepted that it is not fully read, so its gaps are only notices. */
+  /** The input's owner has accepted that it is not fully read, so its gaps are only notices. */
   readonly isAccepted?: boolean | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface SourceKind<Input extends SourceInput> {
     /** Returns `undefined` if the input turns out to have no lines. */
     open(input: Input): OpenText | undefined;
   };
-  /** It must be cheap, because every query calls it. */
+  /** This method must be cheap, because every query calls it. */
   listTables?(input: Input): readonly Table[] | Promise<readonly Table[]>;
   /** Passes records to a lookup, a match or a comparison. @default all lines and rows */
   scan?(input: Input, scan: Scan): void | Promise<void>;

@@ -112,7 +112,7 @@ async function showSharedUsage(agent: string, flags: UsageFlags): Promise<void> 
   const terms = { agent, since: '2000', by: ledgerGroups[flags.by] };
   const isKnown =
     listLocalNodes().length > 0 && (await readModelUsage({}, { ...terms, by: 'agent' })).usage.length > 0;
-  // It says that no such agent is known.
+  // `findKeptAgent` throws an error that says that no such agent is known.
   if (!isKnown) findKeptAgent(agent, { withTools: true });
 
   await showModelUsage({ ...terms, json: flags.json === true });

@@ -89,7 +89,8 @@ function findMeshFlags(): readonly string[] | undefined {
   const { AMPMESH_CONFIG: config, AMPMESH_DATA: data = homeFolder('node') } = process.env;
   const isProject = config === undefined && existsSync('ampmesh.yaml');
   const isSaved = config !== undefined || existsSync(join(data, 'mesh.json'));
-  if (!hasService() && !isProject && !isSaved && readMachineMesh() === undefined) return undefined;
+  const hasKnownMesh = hasService() || isProject || isSaved || readMachineMesh() !== undefined;
+  if (!hasKnownMesh) return undefined;
   waitForStartingNode();
   if (listLocalNodes().length > 0) return [];
   if (hasService()) throw describeMissingNode();

@@ -48,7 +48,7 @@ function renderBlock(token: Token, columns: number): string {
     case 'hr':
       return '─'.repeat(Math.min(columns, columnsDefault));
     case 'code':
-      // Every character that it has.
+      // Code keeps every character, so it is not wrapped.
       return indent(token.text as string, '  ');
     default:
       return wrap(inlineText(token), columns);

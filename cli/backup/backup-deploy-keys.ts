@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 
-/** Holds them in a backup. */
+/** The folder that holds the deploy keys in a backup. */
 export const deployKeysFolder = 'home-deploy';
 
 /** The user's key, and for each allowed deployer this host's pass, key and last plan. */

@@ -94,7 +94,7 @@ export async function writeBackup(
     for (const path of listFiles(homeFolder('agents')).filter((file) => !ofShareIndex.test(file))) {
       const file = homeFolder('agents', path);
       const copy = isDatabase(path) ? join(draft, 'snapshot-agent') : undefined;
-      // A running agent may have deleted it since.
+      // A running agent may have deleted the file since it was listed.
       if (!existsSync(file)) continue;
       if (copy !== undefined) await copyOpenDatabase(file, copy);
       await add(join(agentsFolder, path), copy ?? file);
@@ -113,7 +113,8 @@ export async function writeBackup(
     }
     // Complete files never change, so every file that the snapshot refers to is among these.
     for (const path of listFiles(data)) {
-      if (!Object.hasOwn(snapshots, path) && !ofThisHost.test(path) && !ofOpenCall.test(path)) {
+      const isLeftOut = Object.hasOwn(snapshots, path) || ofThisHost.test(path) || ofOpenCall.test(path);
+      if (!isLeftOut) {
         await add(path, join(data, path));
       }
     }

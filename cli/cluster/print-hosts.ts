@@ -7,7 +7,7 @@ import { json, print, table } from '../terminal/screen.ts';
 import type { ClusterFlags } from './open-cluster.ts';
 
 export type ShownHost = CheckedHost & {
-  /** Its task of a Slurm job has not reported yet. */
+  /** The host's task of a Slurm job has not reported yet. */
   readonly isStarting?: boolean;
 };
 

@@ -198,7 +198,7 @@ export function addServiceCommands(program: Command): void {
     '  ampmesh service',
   ).action(async (home: string | undefined) => {
     if (home !== undefined) process.env.AMPMESH_HOME = home;
-    // Success keeps the service manager from starting it again.
+    // Exit with success, so that the service manager does not start this command again.
     if (existsSync(hostFolder()) && !hasService()) {
       return note('The service in this home folder belongs to another machine.');
     }

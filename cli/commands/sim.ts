@@ -71,7 +71,7 @@ export function addSimCommand(program: Command): void {
   addAuthoring(sim);
   addReplicate(sim);
   addCalibrate(sim);
-  // Python's fixture `mesh` starts it for a test with a seed.
+  // Python's fixture `mesh` starts this hidden command for a test with a seed.
   sim
     .command('test-worker', { hidden: true })
     .argument('<terms...>')

@@ -87,7 +87,9 @@ export function findServiceNode(
   const own = running.find(({ pid }) => pid === service?.node.pid);
   const isNamed = (choice.node ?? process.env.AMPMESH_NODE) !== undefined;
   const isInProject = running.some((node) => node !== own && node.folder === process.cwd());
-  if (!isNamed && !isInProject && (service !== undefined || running.length === 0)) {
+  const isOnlyOtherRunning = service === undefined && running.length > 0;
+  const mayMeanOtherNode = isNamed || isInProject || isOnlyOtherRunning;
+  if (!mayMeanOtherNode) {
     return own && findNodes({ ...choice, node: own.httpUrl }, 'operator')[0];
   }
   const chosen = findNodes(choice, 'operator')[0]!;
@@ -100,18 +102,33 @@ export function findServiceNode(
 export function waitForStartingNode(named?: string): void {
   const names = named?.split(',').map((entry) => entry.trim());
   const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
-  const isStarting = () => listStarting().some(isAlive);
-  const canStart = () => describeFullDisk(homeFolder(), homeFolder('node')) === undefined;
-  const mustWait = () => isStarting() && !listLocalNodes().some(isMeant) && canStart();
-  const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
-  // A node started by the previous shell command may not have registered yet. The grace period counts from this
-  // command's start.
+
+  // A node started by the previous shell command may not have registered yet. The grace period counts from
+  // this command's start.
   const graceMs = existsSync('ampmesh.yaml') ? 4_000 : 1_500;
   const isByName = names?.every((name) => originOf(name) === undefined) === true;
-  const isMissing = () => (isByName ? !listLocalNodes().some(isMeant) : listLocalNodes().length === 0);
-  while (process.uptime() * 1_000 < graceMs && isMissing() && !isStarting()) pause();
+  const hasCandidate = () => (isByName ? listLocalNodes().some(isMeant) : listLocalNodes().length > 0);
+  while (process.uptime() * 1_000 < graceMs) {
+    if (hasCandidate() || isNodeStarting()) break;
+    blockBriefly();
+  }
+
+  const mustWait = () => isNodeStarting() && !listLocalNodes().some(isMeant) && hasDiskSpace();
   if (mustWait()) note('A node is starting; waiting for it.');
-  while (mustWait()) pause();
+  while (mustWait()) blockBriefly();
+}
+
+function isNodeStarting(): boolean {
+  return listStarting().some(isAlive);
+}
+
+function hasDiskSpace(): boolean {
+  return describeFullDisk(homeFolder(), homeFolder('node')) === undefined;
+}
+
+/** Sleeps for 100 ms without returning to the event loop. */
+function blockBriefly(): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
 }
 
 export function describeMissingNode(): AmpError {

@@ -6,9 +6,9 @@ import { AmpError } from '../../protocol/errors.ts';
 export interface CaseSplit {
   /** The only cases that the proposer reads. */
   readonly training: readonly EvalCase[];
-  /** They choose among the candidates. */
+  /** These cases choose among the candidates. */
   readonly validation: readonly EvalCase[];
-  /** They judge the winner, once. */
+  /** These cases judge the winner, once. */
   readonly test: readonly EvalCase[];
 }
 

@@ -19,7 +19,7 @@ export async function labelByValues(queue: Queue, tasks: readonly TaskRecord[]):
     try {
       return { ...task, label: describeInput((await queue.show(task.id)).input) };
     } catch (error) {
-      // It was deleted meanwhile.
+      // The task was deleted meanwhile.
       if (isErrorNamed(error, 'no-such-task')) return task;
       throw error;
     }

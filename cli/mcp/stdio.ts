@@ -202,7 +202,8 @@ function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined):
     wake(`New in your inbox; call read_inbox.\n${fenced.replaceAll('<', '&lt;')}`, { id, from });
   });
   news.on('job', ({ id, state }) => {
-    // A call that waits for the job shows it first.
+    // A call that waits for the job shows its end first, so check a tick later whether a wake is still
+    // needed.
     if (state !== 'running') {
       setImmediate(
         () =>

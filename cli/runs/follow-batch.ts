@@ -120,7 +120,7 @@ export function adviseOnBatch({ id, state, batch }: ShownBatch) {
 /** The readers and writers of tables load only where a file needs them. */
 export const loadDatasets = () => import('../../apps/datasets/index.ts');
 
-/** Without a path, it prints them. */
+/** Writes the results to a file, or prints them if no path is given. */
 export async function deliverResults(
   all: AsyncIterable<BatchInput>,
   { out, skipNull }: { readonly out?: string | undefined; readonly skipNull?: boolean | undefined },

@@ -13,7 +13,7 @@ const specialistSchema = z.object({
   requests: z.array(z.string()).readonly(),
   trial: z.string(),
   state: z.enum(['proposed', 'running', 'ended']),
-  /** Its latest work or decision, in Unix ms. */
+  /** The specialist's latest work or decision, in Unix ms. */
   at: z.number(),
 });
 export type Specialist = z.infer<typeof specialistSchema>;

@@ -11,7 +11,9 @@ const cellCharsMin = 8;
 /** A column of single words up to this length, such as ids, is not wrapped while other columns can shrink. */
 const wordCharsMax = 36;
 
-/** Such text needs neither library, and loading them costs as much as starting Node.js. */
+/**
+ * ASCII text needs neither `stringWidth` nor `wrapAnsi`, and loading them costs as much as starting Node.js.
+ */
 const isAscii = (text: string) => /^[ -~]*$/.test(text);
 const measure = (text: string) => (isAscii(text) ? text.length : stringWidth(text));
 const wrap = (text: string, width: number) =>

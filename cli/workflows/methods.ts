@@ -14,9 +14,9 @@ export type MethodSteps = Readonly<Record<string, Readonly<Record<string, unknow
 export interface Method {
   /** Methods of one name are alternatives, and are tried in order. */
   readonly name: string;
-  /** Goals that it reaches. Without any, it is used only by name. */
+  /** Goals that the method reaches. Without any, it is used only by name. */
   readonly for: readonly string[];
-  /** Defaults of its placeholders. */
+  /** Defaults of the method's placeholders. */
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly steps: MethodSteps;
 }

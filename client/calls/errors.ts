@@ -62,7 +62,7 @@ export class ReportedError extends Error {
 const messageCharsMax = 2_000;
 
 export function describeError(error: unknown): CallError {
-  // The caller adds its own code and advice.
+  // Only the reason is sent. The caller adds its own error code and advice.
   const text = error instanceof AmpError ? error.what : String(fieldsOf(error).message ?? error);
   const message = text.slice(0, messageCharsMax).toWellFormed().replace(/\.$/, '');
   if (error instanceof UserRefusal) return { kind: error.kind, message, name: UserRefusal.name };

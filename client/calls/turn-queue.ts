@@ -39,7 +39,7 @@ export class TurnQueue<Item> {
     return undefined;
   }
 
-  /** The number of items that would begin before a new one of this caller. */
+  /** The number of items that would begin before a new item of `caller`. */
   countAhead(caller: string | undefined): number {
     const ownCount = this.#lanes.get(caller)?.size ?? 0;
     let count = 0;
@@ -51,7 +51,10 @@ export class TurnQueue<Item> {
     return count;
   }
 
-  /** The newest item of the caller that has most, if that caller would still have as many as this one. */
+  /**
+   * The newest item of the caller with the longest queue, if without it that queue is still as long as
+   * `caller`'s.
+   */
   findSurplus(caller: string | undefined): Item | undefined {
     let longest: Set<Item> | undefined;
     for (const lane of this.#lanes.values()) if (lane.size > (longest?.size ?? 1)) longest = lane;

@@ -20,13 +20,13 @@ export interface VacanciesInit {
   describe(): PlaceCounts;
   /** A worker that fails quickly is always idle, and would attract everything. */
   isFailing(): boolean;
-  /** It has withdrawn the skill, so it takes no work and passes its queue on. */
+  /** This agent has withdrawn the skill, so it takes no work and passes its queue on. */
   isRetiring(): boolean;
 }
 
 interface OpenRequest {
   readonly from: Did;
-  /** When its oldest work began to wait. */
+  /** When the request's oldest work began to wait. */
   readonly since: number;
   readonly count: number;
   answer(count: number): void;

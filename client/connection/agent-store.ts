@@ -6,7 +6,7 @@ import type { Store } from '../../protocol/ports.ts';
 
 export interface AgentStore {
   load(bucket: string, key: string): string | undefined;
-  /** Durable when it returns; `null` deletes. */
+  /** Durable when this method returns; `null` deletes. */
   save(bucket: string, key: string, value: string | null): void;
   /** Lists the keys of a bucket in byte order. */
   keys(bucket: string): readonly string[];

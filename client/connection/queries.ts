@@ -70,7 +70,7 @@ export interface AttachedAgent {
   readonly node: NodeId;
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
-  /** It is a source on another machine, which is serve-only. */
+  /** The agent is a source on another machine, which is serve-only. */
   readonly isServeOnly?: boolean;
   readonly isOnline: boolean;
   /** Set if it has left without withdrawing these skills, while its node runs or has stopped in order. */
@@ -83,11 +83,11 @@ export interface AttachedAgent {
   readonly versions?: readonly string[];
   /** For an LLM agent that need not hear a request: its capability's text, and the labels that state its bid. */
   readonly bid?: { readonly offer: string; readonly labels: readonly string[] };
-  /** It is an LLM agent with instructions or documents, even if it has stopped. */
+  /** The agent is an LLM with instructions or documents, even if it has stopped. */
   readonly hasNotes?: boolean;
-  /** It is a coding assistant that has announced work or skills. */
+  /** The agent is a coding assistant that has announced work or skills. */
   readonly isAssistant?: boolean;
-  /** When its attachment ends unless it is renewed, Unix ms. */
+  /** When the agent's attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;
   /** The measured round trip to its node in ms, if the answering node is connected to that. */
   readonly roundTripMs?: number;

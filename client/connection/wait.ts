@@ -64,7 +64,7 @@ export function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T | u
 
 /** Stops waiting for `promise` when `signal` aborts. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  // Its rejection may come later, when nobody waits.
+  // `promise` may reject after the abort, when nobody awaits it. That must not be an unhandled rejection.
   promise.catch(() => undefined);
   return waitFor<T>({ signal }, (resolve, reject) => {
     promise.then(resolve, reject);

@@ -89,13 +89,13 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
   }
 
   async function sendAll(): Promise<void> {
-    for (let one = waiting[0]; one !== undefined && !isClosed; one = waiting[0]) {
+    for (let edit = waiting[0]; edit !== undefined && !isClosed; edit = waiting[0]) {
       try {
-        settle(one, (await writeSurely(agent, space, one.message)).entity);
+        settle(edit, (await writeSurely(agent, space, edit.message)).entity);
       } catch (error) {
         // After a lost connection the write stays pending. A rejection is final.
         if (!agent.isUp || isLost(error)) break;
-        settle(one, error as AmpError);
+        settle(edit, error as AmpError);
       }
     }
     isSending = false;

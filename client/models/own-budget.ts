@@ -43,7 +43,7 @@ export interface WantedCall {
 
 export interface AdmittedCall {
   readonly hold: Hold;
-  /** For its serving node. */
+  /** The grant for the node that serves the call. */
   readonly grant: Grant | undefined;
   /** Call it if the grant did not cover the call. Returns that budget's error, unless the grant was all that it wanted. */
   fallShort(): AmpError | undefined;

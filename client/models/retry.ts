@@ -10,7 +10,7 @@ export interface Tries {
   worked(): void;
 }
 
-/** These attempts outlast a restart of the model server, and cost little if it never returns. */
+/** This many attempts outlast a restart of the model server, and cost little if it never returns. */
 const triesMax = 4;
 const pauseMs = { first: 1_000, max: 8_000 };
 /** The total time limit for retries. It applies when calls hang and so fail slowly. */

@@ -45,7 +45,7 @@ export interface ItemResult {
   readonly content: TeamContent;
   readonly spent: Amount;
   readonly complete: boolean;
-  /** Why it is not complete, such as `over-budget`. */
+  /** Why the item is not complete, such as `over-budget`. */
   readonly reason?: string;
 }
 
@@ -73,7 +73,10 @@ export type CoalitionEvent =
   | { readonly kind: 'ended'; readonly outcome: UnsignedOutcome };
 
 export interface CoalitionEnd {
-  /** It has a `sig` if the requester holds its own key. Otherwise its node signs only the copy in the space's `dissolve`. */
+  /**
+   * The outcome has a `sig` if the requester holds its own key. Otherwise the requester's node signs only the
+   * copy in the space's `dissolve`.
+   */
   readonly outcome: UnsignedOutcome | TeamOutcome;
   /** Accepted results by skill. */
   readonly results: ReadonlyMap<string, ItemResult>;

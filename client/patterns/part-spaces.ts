@@ -13,7 +13,7 @@ const gatherMs = 500;
 
 interface RecentCoalition {
   readonly requester: Did;
-  /** As its invitation says. */
+  /** As the coalition's invitation says. */
   winnerCount?: number;
 }
 

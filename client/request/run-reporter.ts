@@ -60,7 +60,8 @@ export class RunReporter {
     if (this.#isClosed) return;
 
     this.#nextPartial = text;
-    // A drain without steps would end before it is stored here.
+    // Start the drain a tick later. With no steps to send, it would otherwise end before `#sending` is
+    // assigned.
     this.#sending ??= Promise.resolve().then(() => this.#drain());
   }
 

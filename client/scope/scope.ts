@@ -11,10 +11,10 @@ import { toPlainSignal } from './plain-signal.ts';
 export interface WorkTerms {
   /** Aborted when the requester cancels. */
   readonly signal: AbortSignal;
-  /** Without it, the handler's calls keep their own deadlines. */
+  /** If this is absent, the handler's calls keep their own deadlines. */
   readonly deadlineAt?: number | undefined;
   readonly traceparent: string | undefined;
-  /** They never have a user, a listener or consent. */
+  /** These terms never have a user, a listener or consent. */
   readonly terms?: RequestTerms | undefined;
   /** The requester. */
   readonly from?: string | undefined;

@@ -11,7 +11,7 @@ export class ItemBatches {
   readonly #send: (items: readonly unknown[]) => Promise<unknown>;
   #waiting: unknown[] = [];
   #waitingChars = 0;
-  /** It stays after a failure, which then ends the stream. */
+  /** The send in progress. The promise stays after a failure, which then ends the stream. */
   #sending: Promise<void> | undefined;
   #hasFailed = false;
 

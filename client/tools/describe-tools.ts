@@ -67,7 +67,7 @@ export function describeToolCommand({
   return `ampmesh tools call ${quote(id)} ${quote(`{${fields.join(',')}}`)}`;
 }
 
-/** It has the quotes or brackets of the field's type, so that the user replaces only the dots. */
+/** A placeholder has the quotes or brackets of the field's type, so that the user replaces only the dots. */
 function toPlaceholder(schema: unknown): string {
   const { type, anyOf = [] } = fieldForm.safeParse(schema).data ?? {};
   const first = [type, ...anyOf.map((option) => option.type)]

@@ -31,7 +31,7 @@ export interface WorkHand {
 export interface WorkResult {
   readonly content: TeamContent;
   readonly complete: boolean;
-  /** Why it is not complete. */
+  /** Why the result is not complete. */
   readonly reason?: string;
 }
 

@@ -22,7 +22,7 @@ import { Account, sendReport } from '../thinking/index.ts';
 export interface TaskAccountInit {
   /** The requester's account, which gets all reports too. */
   readonly outer?: AccountAddress | undefined;
-  /** Without it, the work reports only to the requester's account. */
+  /** If this is absent, the work reports only to the requester's account. */
   readonly ceiling?: Ceiling | undefined;
   /** The handler reports all its LLM calls. Any other has an unknown bill, unless it calls `spend`. */
   readonly isMetered?: boolean | undefined;

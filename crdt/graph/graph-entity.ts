@@ -102,7 +102,7 @@ export interface GraphChange {
   readonly id: string;
   readonly before: EntityStatus | undefined;
   readonly status: EntityStatus | undefined;
-  /** True if its text has changed. */
+  /** True if the entity's text has changed. */
   readonly isRewritten?: true;
 }
 

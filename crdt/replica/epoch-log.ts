@@ -68,7 +68,7 @@ export class EpochLog {
     return Math.min(this.frozenAt ?? Number.POSITIVE_INFINITY, this.cutAt ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Its frames or its keys, whichever are more. */
+  /** The number of the epoch's frames or of its keys, whichever is greater. */
   get writeCount(): number {
     return Math.max(this.seq + 1, this.index.count - Number(this.index.has(copyTimesKey)));
   }

@@ -346,7 +346,8 @@ export function requestRange(
   const open = state.wanted.get(id);
   const { requestTimeoutMs } = state.settings;
   const isOpen = open !== undefined && open.dueAtMs > state.atMs && open.fromSeq === fromSeq;
-  // Otherwise a peer that always offers first but never delivers would be the only one ever asked.
+  // Ask another peer once half the timeout has passed. A peer that always offers first but never delivers
+  // would otherwise be the only one asked.
   if (isOpen && (open.from === to || open.dueAtMs - state.atMs > requestTimeoutMs / 2)) return;
   if (open === undefined && state.wanted.size >= wantedMax) return state.ignore('too-many-requests');
   if (!isOpen) state.wanted.set(id, { from: to, fromSeq, dueAtMs: state.atMs + requestTimeoutMs });

@@ -4,7 +4,7 @@ import { type CodeSettings, drawConceptCodes } from './concept-codes.ts';
 import { buildTables, type Tables } from './vocabulary.ts';
 
 interface CompiledConcept extends Pick<LexiconConcept, 'name' | 'domain' | 'weight'> {
-  /** Its most representative terms, which determine its direction in the DHT's codebook. */
+  /** The concept's most representative terms, which determine its direction in the DHT's codebook. */
   readonly leadingTerms: string;
 }
 

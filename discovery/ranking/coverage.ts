@@ -8,7 +8,7 @@ const passingMention = { loss: 0.2, fromChars: 100, toChars: 600 };
 export interface WeightedTerm {
   /** Between spaces. */
   readonly stem: string;
-  /** Its inverse document frequency. A term that this owner lacks weighs most. */
+  /** The term's inverse document frequency. A term that this owner lacks weighs most. */
   readonly weight: number;
   /** The stems of this term with its neighbours, if it is part of a longer name such as "Corey Taylor". */
   readonly namePairs: readonly string[];
@@ -16,7 +16,7 @@ export interface WeightedTerm {
 
 /** A passage as stems. */
 export interface Stemmed {
-  /** Its file's name and title. */
+  /** The file's name and title. */
   readonly name: string;
   readonly headings: string;
   readonly text: string;

@@ -18,7 +18,7 @@ export interface Subject {
   readonly kind: 'person' | 'guest' | 'machine';
   /** One for each machine, token and key. */
   readonly identities: readonly Identity[];
-  /** It has an operator node or an `operate` token, and so can give itself any access. */
+  /** The subject has an operator node or an `operate` token, and so can give itself any access. */
   readonly isOperator: boolean;
 }
 
@@ -27,7 +27,7 @@ export interface RunningPart extends Resource {
   readonly parent?: Resource | undefined;
   /** Set for a part of another machine. */
   readonly machine?: string | undefined;
-  /** It has an audience that its record does not name. */
+  /** The part has an audience that its record does not name. */
   readonly isRuleUnknown?: boolean;
 }
 

@@ -69,7 +69,7 @@ export function isProven(
 export function answerInvitations(answer: (request: InvitationRequest) => Promise<InvitationReply>) {
   return asEncrypter('secureInbound', async (stream, signal) => {
     writeJson(stream, await answer(requestSchema.parse(await readJson(stream, signal))));
-    // The other side hangs up when it has the reply.
+    // Keep the stream open until the other side hangs up, which it does once it has the reply.
     await readJson(stream, signal);
   });
 }

@@ -84,7 +84,8 @@ export function createLibp2pDirectory(
     cancelJoin = undefined;
   });
   const serving = transport.handleStream(protocol, answer);
-  // This fails only if the transport already has a directory. Every request then reports the error.
+  // Registering the handler fails only if the transport already has a directory. Every request then reports
+  // the error.
   serving.catch(() => undefined);
 
   function answer(stream: Stream, from: NodeId): void {

@@ -20,7 +20,10 @@ export function mayUseProxy(url: string): boolean {
   );
 }
 
-/** It has no timeout of its own behind a proxy, so the caller's `signal` must limit the call. */
+/**
+ * Fetches through a proxy if one applies. There is then no built-in timeout, so the caller's `signal` must
+ * limit the call.
+ */
 export const proxyFetch = (input: string | URL | Request, init?: RequestInit): Promise<Response> =>
   input instanceof Request || !mayUseProxy(String(input)) ? fetch(input, init) : fetchPublic(input, init);
 

@@ -12,9 +12,9 @@ export const stunFeature = 'stun:';
 export const webRtcFeature = 'webrtc';
 
 export class WebRtc {
-  /** Whether it runs. */
+  /** Whether WebRTC runs. */
   isOn = false;
-  /** Why it could not be loaded. */
+  /** Why WebRTC could not be loaded. */
   failure: string | undefined;
   /** The STUN servers as `host:port`. No other server is contacted. */
   servers: readonly string[] = [];
@@ -40,7 +40,7 @@ export class WebRtc {
     await this.#loading?.catch(() => undefined);
     this.isOn = false;
     await this.#transport?.stop();
-    // Its threads would keep the process alive.
+    // Shut the WebRTC library down, or its threads would keep the process alive.
     if (this.#transport !== undefined) Reflect.get(this.#transport, 'shutdownController').abort();
   }
 

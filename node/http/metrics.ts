@@ -18,7 +18,10 @@ export function createNodeMetrics(): NodeMetrics {
   const registry = new Registry();
   let processMetrics: Promise<void> | undefined;
 
-  /** They start with the first scrape, because sampling the event loop every 10 ms takes 1 % of a core. */
+  /**
+   * Process metrics start with the first scrape, because sampling the event loop every 10 ms takes 1 % of a
+   * core.
+   */
   async function startProcessMetrics(): Promise<void> {
     collectDefaultMetrics({ register: registry, prefix: 'ampmesh_' });
     // The histogram of the event loop's delay must not be empty.

@@ -11,7 +11,7 @@ export interface ResponseLimits {
 interface Backlog {
   bytes: number;
   writeCount: number;
-  /** It changes whenever the reader takes bytes. */
+  /** This value changes whenever the reader takes bytes. */
   position: string;
   movedAtMs: number;
 }

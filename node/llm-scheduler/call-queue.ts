@@ -13,7 +13,7 @@ export interface QueuedCall {
   /** The agent or person that gets a fair share. */
   readonly agent: string;
   readonly priority: CallPriority;
-  /** While it returns false, other callers go first. */
+  /** While this returns false, other callers go first. */
   canStart?(): boolean;
 }
 

@@ -28,7 +28,7 @@ export function followRename(homes: readonly string[], mayBeOthers: (home: strin
 
   const home = own[0]!;
   const [before] = readMark(home);
-  // The service's unit and its settings have the old path.
+  // The service's unit and settings still name the old path, so leave a link to it.
   if (home !== sharedFolder()) symlinkSync(basename(home), hostFolder());
 
   const cwd = join(sharedFolder(), 'clusters');

@@ -7,7 +7,7 @@ import { releaseFreePages } from '../blobs/collect-buffers.ts';
 export const lowMemoryLaunch = {
   /** A small young generation. Most other flags would make V8 reject all cached code, also that of Node.js itself. */
   flags: ['--max-semi-space-size=1'],
-  /** Otherwise glibc keeps the freed buffers of a scan or a transfer. */
+  /** Without this threshold, glibc keeps the freed buffers of a scan or a transfer. */
   env: { MALLOC_MMAP_THRESHOLD_: '32768' },
 } as const;
 

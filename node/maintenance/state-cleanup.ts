@@ -133,7 +133,7 @@ export function startStateCleanup(parts: StateCleanupParts) {
   return { sweep };
 }
 
-/** Such a file is a JSON string that holds a JSON object, whose first field is the mark. */
+/** A single-use file is a JSON string that holds a JSON object, whose first field is the mark. */
 function isSingleUseFile(blobs: BlobStore, sha256: string): boolean {
   const start = `"{\\"${singleUseMark}\\":`;
   return blobs.readStart(sha256, start.length) === start;

@@ -61,7 +61,7 @@ export class JobJournal {
     this.#onEnd = onEnd;
     for (const { value } of store.scan(buckets.heads, '', '', Number.MAX_SAFE_INTEGER)) {
       const head = JSON.parse(value as string) as JobHead;
-      // Its job runner ended with this node's previous run.
+      // The job's runner ended with this node's previous run.
       if (head.detached !== undefined && head.isAskedHere) head.end ??= { at: head.lastAt, how: 'moved' };
       this.#heads.set(head.id, head);
       if (head.space !== undefined) this.#bySpace.set(head.space, head);

@@ -48,10 +48,10 @@ export interface MeshMember {
   readonly name?: string | undefined;
   readonly state: 'operator' | 'member' | 'removed' | 'invitation ended' | 'asks to join';
   readonly answers: boolean;
-  /** For whom its built-in tokens act. */
+  /** For whom the machine's built-in tokens act. */
   readonly person?: string | undefined;
   readonly isPersonal?: boolean;
-  /** It has left on purpose, so answers do not miss it. */
+  /** The machine has left on purpose, so answers do not miss it. */
   readonly isRetired?: boolean;
   readonly isServeOnly?: boolean;
   readonly labels?: readonly string[];

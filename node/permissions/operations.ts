@@ -105,7 +105,7 @@ const envelopes: Record<EnvelopeType, Rule> = {
   bid: join,
   refuse: join,
   decline: join,
-  // Requesters use it too, for budget grants and heartbeats.
+  // Requesters send `progress` too, for budget grants and heartbeats.
   progress: ask,
   partial: join,
   result: join,

@@ -120,7 +120,7 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
       return isNamed || maySeeRequests(viewer.access);
     case 'space':
       if (typeof event.space !== 'string') return false;
-      // A vote without a space names its own id.
+      // A vote without a space has its own id in the `space` field.
       if (event.space === event.decision) return viewer.takesPart?.(event.space) === true;
       return isInSpace(viewer, event.space);
     case 'named':

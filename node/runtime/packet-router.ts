@@ -140,7 +140,7 @@ export class PacketRouter {
 
   #routeMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope, text } = message;
-    // Without a receipt, it is sent again.
+    // A message for voters that are not known yet gets no receipt, so its sender sends it again.
     const senderNowMs = this.#core.clock.nowMs() + this.#core.clocks.aheadMsOf(from);
     if (isAheadOfMembers(this.#modules.spaces.service.machine, envelope, senderNowMs)) {
       return this.#core.countIgnored('mail', 'voters-not-known-yet');
@@ -183,7 +183,8 @@ export class PacketRouter {
       return this.#judge(origin, packet.value);
     }
 
-    // A rejection would penalise an older neighbour, which forwards it unchecked.
+    // Ignore the packet instead of rejecting it. A rejection would penalise an older neighbour, which
+    // forwards it unchecked.
     this.#core.countIgnored('packet', 'serve-only');
     return 'ignore';
   }

@@ -57,7 +57,7 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
     return this.#byAgent.size;
   }
 
-  /** How full it is, from 0 to 1. */
+  /** How full the registry is, from 0 to 1. */
   get share(): number {
     return this.#byAgent.size / this.#attachmentsMax;
   }

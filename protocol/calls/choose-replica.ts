@@ -5,13 +5,13 @@ export interface BalancedReplica {
   readonly openCount: number;
   /** The round trip without the work, if it was measured. */
   readonly roundTripMs?: number | undefined;
-  /** It is attached to the caller's node. */
+  /** The replica is attached to the caller's node. */
   readonly isHere?: boolean | undefined;
-  /** It is silent or offline, so it is only the last choice. */
+  /** The replica is silent or offline, so it is only the last choice. */
   readonly isSuspect?: boolean | undefined;
-  /** One request to it weighs as this many to another. @default 1 */
+  /** One request to the replica weighs as this many to another. @default 1 */
   readonly slowdown?: number | undefined;
-  /** Orders its latest use among the others'. */
+  /** Orders the replica's latest use among the others'. */
   readonly usedAt?: number | undefined;
 }
 

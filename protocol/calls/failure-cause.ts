@@ -32,7 +32,7 @@ export function markCause<Marked>(error: Marked, cause: FailureCause | undefined
 /** The cause of an error that a handler has caught or thrown, or that of the failed call behind it. */
 export function causeOf(error: unknown): FailureCause | undefined {
   for (const link of listCauses(error)) {
-    // A budget that the handler has set itself is its own choice.
+    // A handler that exhausts a budget which it set itself has no outside cause to report.
     if (link instanceof AmpError && link.facts.isOwnBudget === true) return undefined;
 
     const cause = link instanceof AmpError ? readFacts(link) : marked.get(link);

@@ -8,9 +8,9 @@ import * as f from '../message-fields.ts';
 
 /** Among a skill's guarantees. */
 export const keepsGuarantee = 'amp/keeps';
-/** A runner calls it at a worker, with a `keptRequestForm`. */
+/** A runner calls this skill at a worker, with a `keptRequestForm`. */
 export const keptSkill = 'amp:kept';
-/** A worker calls it at a runner, with a `leaseRequestForm`. */
+/** A worker calls this skill at a runner, with a `leaseRequestForm`. */
 export const leaseSkill = 'amp:lease';
 
 const amount = z.number().min(0).max(1e16);
@@ -35,7 +35,7 @@ export type Lease = z.infer<typeof leaseForm>;
 /** In a call's `terms`. */
 export const keptTermsForm = z.object({
   name,
-  /** It grows with each runner. A worker obeys only the latest. */
+  /** The fencing token grows with each runner. A worker obeys only the latest. */
   fencing: f.count,
   /** Absent without a budget. */
   lease: leaseForm.optional(),
@@ -63,7 +63,7 @@ export const keptOutputForm = z.object({ output: z.unknown().optional(), report:
 /** With a request, the worker gives back all of its lease beyond `uses`. */
 export const leaseRequestForm = z.object({
   name,
-  /** It grows with each request of the call. */
+  /** The number grows with each request of the call. */
   serial: f.count,
   /** What is gone, and what running LLM calls hold. */
   uses: spendingForm,

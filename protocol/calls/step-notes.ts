@@ -25,7 +25,7 @@ export const stepNoteSchema = z.object({
   /** Set in a record which only says that the step with this id has begun. */
   begins: text.optional(),
   hasUndo: z.boolean().optional(),
-  /** It calls a read-only skill. */
+  /** The step calls a read-only skill. */
   isRead: z.boolean().optional(),
   /** The step has succeeded, and its inner records can be deleted. */
   endsInner: z.boolean().optional(),

@@ -20,7 +20,7 @@ export function readTraceContext({ traceparent, tracestate }: TraceContext): Tra
 
   const others = removeTextTerms(tracestate) ?? '';
   const state = /^[ -~\t]*$/.test(others) ? `${others},` : '';
-  // A longer list loses whole entries from its end.
+  // A `tracestate` over the limit loses whole entries from its end.
   const kept = state.slice(0, Math.max(0, state.lastIndexOf(',', tracestateLengthMax)));
   return { traceparent: `00-${fields}`, tracestate: kept || undefined };
 }

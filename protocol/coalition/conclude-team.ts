@@ -23,7 +23,7 @@ export interface EndedTeam {
   readonly spent: Amount;
   /** True if the team was formed and began work. */
   readonly isStarted: boolean;
-  /** Why it ends; `done` when every item is accepted. */
+  /** Why the team ends; `done` when every item is accepted. */
   readonly reason: string;
   /** Integer Unix ms, as `atMs`. */
   readonly startedAt: number;

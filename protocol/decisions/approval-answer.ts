@@ -32,7 +32,10 @@ export interface ApprovalAnswer {
 /** The start of the `reason` of a withdrawn request. */
 export const withdrawnPrefix = 'withdrawn: ';
 
-/** Such as "dana on laptop". The answering node has chosen `by`, so that never stands in a verified name's place. */
+/**
+ * Names an approver, such as "dana on laptop". The answering node chooses `by`, so `by` never takes the place
+ * of a verified name.
+ */
 export function nameApprover({ by = '', approver }: Pick<ApprovalAnswer, 'by' | 'approver'>): string {
   if (approver === undefined) return by;
 

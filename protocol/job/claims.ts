@@ -68,7 +68,7 @@ export interface ClaimInit {
 }
 
 export interface ClaimMachine extends Machine<ClaimInput, ClaimEffect> {
-  /** Whether this agent holds it at `nowMs`. */
+  /** Whether this agent holds the claim on `about` at `nowMs`. */
   isHeld(about: string, nowMs: number): boolean;
 }
 

@@ -49,7 +49,10 @@ export interface Contribution {
   readonly changes: readonly WantedChange[];
   /** A domain-independent defect, such as being empty. */
   readonly fault: string | undefined;
-  /** Its author states that it depends only on the request, the files and the author's announced version. */
+  /**
+   * The author states that the contribution depends only on the request, the files and the author's announced
+   * version.
+   */
   readonly cacheable?: true;
 }
 

@@ -67,7 +67,7 @@ const toolCallSchema = z.object({
   step: z.int().min(0).optional(),
   /** The names of the machines that its server runs on. */
   machines: lines,
-  /** Why it gave no result. */
+  /** Why the tool gave no result. */
   error: line.optional(),
 });
 export type TeamToolCall = z.infer<typeof toolCallSchema>;
@@ -213,7 +213,7 @@ const recordPartSchema = z.object({
   entries: unsignedMessages.optional(),
   /** The request, the offers, the invitations and the usage. */
   notes: unsignedMessages.optional(),
-  /** It replaces the parts before it. */
+  /** This part replaces the parts before it. */
   isFirst: z.boolean().optional(),
 });
 export type JobRecordPart = z.infer<typeof recordPartSchema>;

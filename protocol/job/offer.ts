@@ -39,7 +39,7 @@ export interface JobOffer {
   readonly isPure?: boolean;
   /** For a plain agent with several skills: the one that will run. */
   readonly skill?: string;
-  /** It changes code. Two such agents would make rival patches, so only one is hired. */
+  /** The agent changes code. Two such agents would make rival patches, so only one is hired. */
   readonly isCoder?: boolean;
 }
 

@@ -41,7 +41,7 @@ export const factsReplySchema = z.object({
   spent: spendingSchema,
   /** Why the agent could not choose its facts. */
   problem: z.string().max(1_000).optional(),
-  /** It has tools, a memory or documents that this reply has not used. A lead may still ask it. */
+  /** The agent has tools, a memory or documents that this reply has not used. A lead may still ask it. */
   hasMore: z.boolean().optional(),
 });
 export type FactsReply = z.infer<typeof factsReplySchema>;

@@ -79,7 +79,7 @@ export class SchemaValidator {
       this.#refuse(`it has more than ${schemaLimits.partsMax} parts`);
     }
 
-    // It is registered first, because a part may refer to itself.
+    // The check is registered before it is filled, because a part of a schema may refer to itself.
     const checks: Check[] = [];
     const check: Check = (value) => {
       this.#spend(checks.length);

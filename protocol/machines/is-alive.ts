@@ -14,10 +14,10 @@ export function isAlive(pid: number): boolean {
 function isZombie(pid: number): boolean {
   try {
     const status = process.getBuiltinModule('node:fs').readFileSync(`/proc/${pid}/status`, 'utf8');
-    // Its files and ports stay open until its last thread has ended.
+    // A zombie's files and ports stay open until its last thread has ended.
     return /^State:\s+Z/m.test(status) && /^Threads:\s+1$/m.test(status);
   } catch {
-    // It is not Linux, or the process is hidden.
+    // The system is not Linux, or the process is hidden.
     return false;
   }
 }

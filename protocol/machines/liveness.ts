@@ -23,7 +23,7 @@ export interface LivenessEvent {
   readonly node?: NodeId | undefined;
   /** The node's name. */
   readonly machine?: string | undefined;
-  /** It changes when the agent attaches again. */
+  /** This value changes when the agent attaches again. */
   readonly attachment?: string | undefined;
 }
 

@@ -17,7 +17,7 @@ export interface LocalNode {
   readonly config?: string | undefined;
   /** The module that its setting `rules` names. */
   readonly rules?: string | undefined;
-  /** Whether it was started without another node to connect to. */
+  /** Whether the node was started without another node to connect to. */
   readonly isFirst?: boolean;
   /** The link with which other nodes join. */
   readonly link?: string;
@@ -105,7 +105,7 @@ export function readMachine(): Machine {
     const boot = fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
     return { name, kernel: `${boot} ${fs.readlinkSync('/proc/self/ns/pid')}` };
   } catch {
-    // It is not Linux.
+    // The system is not Linux.
     return { name };
   }
 }

@@ -19,7 +19,7 @@ export interface MachineSource {
   readonly capability: string;
   readonly tags: readonly string[];
   readonly guarantees: readonly string[];
-  /** Its announcement goes only to certain agents. */
+  /** The source's announcement goes only to certain agents. */
   readonly isHidden?: boolean | undefined;
   readonly isOnline: boolean;
 }
@@ -30,9 +30,9 @@ export interface Machine {
   /** No other machine of the list has this name. */
   readonly name: string;
   readonly labels: readonly string[];
-  /** It is another machine and serve-only, so its replies are checked more strictly. */
+  /** The machine is remote and serve-only, so its replies are checked more strictly. */
   readonly isServeOnly?: boolean | undefined;
-  /** Why it cannot answer, if the listing node knows that. */
+  /** Why the machine cannot answer, if the listing node knows that. */
   readonly absence?: string | undefined;
   /** The listing node gets none of its heartbeats, so only a request shows whether it runs. */
   readonly isUnwatched?: boolean | undefined;

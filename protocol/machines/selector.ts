@@ -68,7 +68,7 @@ function hasWord({ name, labels, node }: Named, word: string): boolean {
   return isMatch(name) || isMatch(name.split('/', 1)[0]!) || labels.some(isLabel);
 }
 
-/** It takes linear time, which a regular expression with many wildcards would not. */
+/** Matches in linear time, which a regular expression with many wildcards would not. */
 function matchesWildcards(text: string, pattern: string): boolean {
   const [first = '', ...middle] = pattern.split('*');
   const last = middle.pop();

@@ -23,7 +23,7 @@ export const modelPriceSchema = modelRatesSchema.extend({
     .optional(),
   /** By service tier: the factor of all rates. @default `usualFactors` */
   serviceTiers: z.record(z.string().max(32), amount).optional(),
-  /** It comes from a catalogue, and not from the model's owner. */
+  /** The price comes from a catalogue, and not from the model's owner. */
   isListed: z.boolean().optional(),
 });
 export type ModelPrice = z.infer<typeof modelPriceSchema>;

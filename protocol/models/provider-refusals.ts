@@ -19,7 +19,7 @@ interface Refusal {
   readonly status: number;
   readonly error: Json;
   readonly message: string;
-  /** Its `type`, `code` and `status`, and the codes in its details. */
+  /** The error's `type`, `code` and `status`, and the codes in its details. */
   readonly names: readonly unknown[];
   readonly pauseMs: number | undefined;
 }
@@ -32,7 +32,7 @@ interface ProviderRow {
   /** The provider will never take this request. */
   isOfInput?(refusal: Refusal): boolean;
   isOutage?(refusal: Refusal): boolean;
-  /** It may be the request or the account, so it fails one call, and pauses nobody. */
+  /** The cause may be the request or the account, so the refusal fails one call, and pauses nobody. */
   isAmbiguous?(refusal: Refusal): boolean;
 }
 
@@ -85,7 +85,7 @@ export const providerRows: readonly ProviderRow[] = [
   {
     provider: 'Azure',
     source: 'https://learn.microsoft.com/azure/ai-foundry/openai/quotas-limits',
-    // It asks for a whole day if a request exceeds the tokens of a minute, and states no sizes.
+    // Azure asks for a pause of a whole day if a request exceeds the tokens of a minute, and states no sizes.
     isAmbiguous: ({ status, pauseMs }) => status === 429 && pauseMs === 86_400_000,
   },
   {
@@ -97,7 +97,7 @@ export const providerRows: readonly ProviderRow[] = [
   {
     provider: 'OpenRouter',
     source: 'https://openrouter.ai/docs/errors',
-    // Its moderation answers with 403.
+    // OpenRouter's moderation answers with 403.
     isOfInput: ({ status, error }) => status === 403 && Array.isArray(error.metadata?.reasons),
   },
   {

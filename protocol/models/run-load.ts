@@ -4,14 +4,16 @@ import * as z from 'zod';
 const count = z.number().min(0);
 
 export const runLoadSchema = z.object({
-  /** Its calls that have a slot now, and those that wait for one. A call may wait at several servers. */
+  /**
+   * The run's calls that have a slot now, and those that wait for one. A call may wait at several servers.
+   */
   running: count,
   waiting: count,
-  /** Its calls that a provider's rate has held up so far. */
+  /** The run's calls that a provider's rate has held up so far. */
   limited: count,
   /** The free slots of all servers of the models that it has called. */
   free: count,
-  /** It has called shared models, and none of a provider. */
+  /** The run has called shared models, and none of a provider. */
   isLocal: z.boolean(),
 });
 export type RunLoad = z.infer<typeof runLoadSchema>;

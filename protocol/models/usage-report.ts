@@ -84,7 +84,7 @@ export const nodeUsageSchema = z.object({
   /** The servers that are shared now, with the asker's budgets. The operator gets those of a person who has used nothing. */
   servers: z.array(z.object({ server: z.string(), machine: z.string(), budgets })),
   isCut: z.boolean(),
-  /** Otherwise the rows are only those that the asker has paid for. */
+  /** Whether the rows cover all payers. If not, they are only those that the asker has paid for. */
   isEverybody: z.boolean(),
 });
 export type NodeUsage = z.infer<typeof nodeUsageSchema>;

@@ -31,7 +31,9 @@ export interface Resource extends AudienceRule {
   /** The agent that serves it. A guest's token names folders and agents by this. */
   readonly did?: string | undefined;
   readonly owner?: Pick<Identity, 'signer' | 'person'> | undefined;
-  /** Its name belongs to its owner even without an audience, for example because it is deployed. */
+  /**
+   * The resource's name belongs to its owner even without an audience, for example because it is deployed.
+   */
   readonly isReserved?: boolean | undefined;
   /** The budget of each person, in requests for each UTC day. {@link Gate} applies it. */
   readonly daily?: number | undefined;

@@ -21,7 +21,7 @@ export type SourceRule = z.infer<typeof sourceRuleSchema>;
 
 export interface RuledSource {
   readonly agent: string;
-  /** Without it, the source admits only itself. */
+  /** If this is absent, the source admits only itself. */
   readonly rule: SourceRule | undefined;
 }
 
@@ -41,7 +41,8 @@ export function createLabelCheck<Source extends RuledSource>(
     // A server gets the team's questions as a trusted machine does. Its agents and models read no passages.
     const receiver = host.isServeOnly ? { ...host, machineOwner: undefined } : host;
 
-    // Such an owner has admitted readers, but has not agreed that its values are looked up in other sources.
+    // A source that does not admit teams has admitted readers, but its owner has not agreed that its values
+    // are looked up in other sources.
     if (isClue && withoutTeam && !own.has(receiver.agent)) return withoutTeam;
 
     const admits = ({ rule }: Source, owner = rule?.owner ?? {}) =>

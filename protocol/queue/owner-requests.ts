@@ -27,7 +27,8 @@ export function answerAboutTask(
     return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
   }
   const isResent = call.request.do === 'retry' && found.state === 'dead';
-  if (!isOwnTask(call, found) && !mayForAll(call) && !isResent && !isWorkers) {
+  const isAllowed = isOwnTask(call, found) || mayForAll(call) || isResent || isWorkers;
+  if (!isAllowed) {
     return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
   }
   const isSettled = found.changedBy === call.ticket || call.request.do === 'show';
@@ -90,7 +91,7 @@ function change(
     book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
   }
   if (request.do === 'rollback') {
-    // An approval would count a second time.
+    // A workflow run cannot be rolled back, because its approvals would count a second time.
     if (book.name === flowsQueue) return 'is a workflow run, which can be undone but not rolled back';
     const { to } = request.with;
     const numbers = task.checkpoints.map(({ number }) => number);
@@ -186,7 +187,8 @@ export function removeTasks(
     if (task === undefined) return false;
     const isOver =
       book.name === flowsQueue ? isBatch(task) && task.endedAt !== undefined : task.state === 'done';
-    if (!isOver || (!isOwnTask(call, { owner: task.owner }) && !mayForAll(call))) {
+    const isOverAndAllowed = isOver && (isOwnTask(call, { owner: task.owner }) || mayForAll(call));
+    if (!isOverAndAllowed) {
       return maySee(call, task);
     }
     book.rows.forget(task);

@@ -103,7 +103,7 @@ function decideRequest(
       return isStateOwner(book, call) ? undefined : decide(who, 'use', resource);
     case 'keys':
     case 'erase':
-      // These need the state key.
+      // These requests need the state key.
       return undefined;
     case 'schedule':
     case 'unschedule': {

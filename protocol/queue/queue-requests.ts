@@ -102,7 +102,7 @@ export function deleteQueue({ book, schedules, waiting }: OpenQueue, atMs: numbe
     return refuse('AMP-2004', `The queue ${book.name} still has ${count} tasks. Its schedules are removed.`);
   }
   if (isStateQueue(book.name)) {
-    // Their nodes send the waiting claims again, and the next owner's rule then applies to them.
+    // Drop the waiting claims. The workers' nodes send them again, and the next owner's rule then applies.
     waiting.forget(({ request }) => request.do === 'claim');
     const unfinished = deleteStates(book.rows);
     if (unfinished !== undefined) return unfinished;

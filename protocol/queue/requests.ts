@@ -45,7 +45,10 @@ export const queueLimits = {
   stateKeyBytesMax: 128,
   /** The records of one call: one or two for each step. The leader deletes them in one turn, and a worker loads them all. */
   recordsMax: 20_000,
-  /** Its inner records, such as finished parts. They count separately, and are deleted when their step has succeeded. */
+  /**
+   * A call's inner records, such as finished parts. They count separately, and are deleted when their step
+   * has succeeded.
+   */
   innerRecordsMax: 20_000,
   /** How long a call that was cancelled, or is past its deadline, may take to undo its steps. */
   undoMs: 3_600_000,
@@ -398,7 +401,9 @@ export function readQueueRequest(said: {
     return refuse('AMP-1005', `"${verb}" is not one of ${Object.keys(queueRequests).join(', ')}.`, 'do');
   }
   const isReserved = isMeshQueue(queue) || isStateQueue(queue);
-  if (!/^[\w.:-]{1,64}$/.test(queue) && !isReserved && !(queue === '' && aboutAll.includes(verb))) {
+  const meansAllQueues = queue === '' && aboutAll.includes(verb);
+  const isValidName = /^[\w.:-]{1,64}$/.test(queue) || isReserved || meansAllQueues;
+  if (!isValidName) {
     return refuse(
       'AMP-1005',
       'A queue\'s name has up to 64 alphanumeric characters, ".", ":", "_" and "-".',

@@ -38,7 +38,7 @@ export class Schedules {
       cron,
       timezone,
       owner,
-      // Each of its tasks is a run of its own.
+      // Each task of a schedule is a separate run, so only the payer's name is kept.
       payer: findPayer(0)?.name,
       terms,
       nextAt: next.value,

@@ -33,7 +33,10 @@ const foundingMs = 30_000;
 const namedMax = 16;
 const knownMax = 64;
 const absorbedMax = 64;
-/** Such an id sorts before every Raft group's, so a Raft group that meets a log in a work store merges into it. */
+/**
+ * An id with this prefix sorts before every Raft group's, so a Raft group that meets a log in a work store
+ * merges into it.
+ */
 const externalIdPrefix = '000000000000000-store-';
 
 type Intent = NonNullable<RaftMessageOf<'here'>['intent']>;

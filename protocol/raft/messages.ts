@@ -78,7 +78,7 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
     intent: z.enum(['never', 'leaving']).optional(),
     /** This node follows the log in the work store, and could lead it. */
     isStandby: z.literal(true).optional(),
-    /** Its release knows queues with partitions. */
+    /** The sender's release knows queues with partitions. */
     knowsPartitions: z.literal(true).optional(),
     /** The sender has not heard the leader of `group` since one of the two restarted. */
     isStale: z.boolean().optional(),

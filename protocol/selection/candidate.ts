@@ -53,6 +53,6 @@ export interface JudgedQuestion {
   readonly scores: readonly (number | null)[];
   /** Set in a task with fixed labels. `answers` are then their positions in alphabetical order. */
   readonly labelCount?: number;
-  /** It belongs to another task than the request, so it says nothing about the confidence. */
+  /** The question belongs to another task than the request, so it says nothing about the confidence. */
   readonly isForeign?: boolean;
 }

@@ -18,7 +18,7 @@ export const votePlanSchema = z.object({
    * winner. Without it, every voter is asked.
    */
   caution: z.number().min(0).max(1).optional(),
-  /** They affect the winner, but not who is asked, on which all voters must agree. */
+  /** Label weights affect the winner, but not who is asked, on which all voters must agree. */
   labels: labelWeightsSchema.optional(),
   /** Turns a count into the log odds that its winner is right. Absent if there are too few known answers. */
   calibration: z

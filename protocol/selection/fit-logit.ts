@@ -3,7 +3,7 @@
 export interface Alternative {
   /** The nonzero features, each as its position among the weights and its value. */
   readonly features: readonly (readonly [number, number])[];
-  /** It is the right one, or one of several that may be. */
+  /** This alternative is the right one, or one of several that may be. */
   readonly mayBeRight: boolean;
 }
 

@@ -74,7 +74,7 @@ export function readRatedTask(task = ''): RatedTask | undefined {
 
 /** How often one agent's rated results in a skill, or its rated ballots, were right. */
 export interface SkillRecord extends RatedTask {
-  /** Its lasting identity, or else its DID. */
+  /** The agent's lasting identity, or else its DID. */
   readonly agent: string;
   /** Absent if this node does not know the agent. */
   readonly agentName?: string | undefined;

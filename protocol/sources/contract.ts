@@ -51,7 +51,7 @@ export const recordSchema = z.object({
   line: z.int().min(1).optional(),
   /** A position other than a line, such as a row or a commit. */
   place: line.optional(),
-  /** When it happened, in Unix ms. */
+  /** When the record happened, in Unix ms. */
   at: time.optional(),
   /** A log's lines count once for each template, and their wording is not followed. */
   isLog: z.boolean().optional(),

@@ -6,7 +6,7 @@ const failureLevels = 'error|err|fatal|panic|crit|critical|emerg|severe';
 export const healthyLevelPattern = String.raw`(?:^|[\s{,])"?(?:level|lvl|severity|levelname|log\.level)"?(?:=|: ?)"?(?:trace|debug|info|information|notice|[123]0)\b`;
 /** Servers log their failed requests at the level of all others. */
 export const failedRequestPattern = String.raw`(?:HTTP/[\d.]+"? |status"?[=:] ?"?)5\d\d\b`;
-/** Every error matches it, and so do some healthy lines. */
+/** Every error matches this pattern, and so do some healthy lines. */
 export const errorPattern = String.raw`\b(?:${failureLevels})\b|(?:exception|error):|"level": ?[56]0\b|${failedRequestPattern}`;
 
 const healthyLevel = new RegExp(healthyLevelPattern, 'i');

@@ -15,7 +15,7 @@ const timestamps = new RegExp(
 const quantity =
   /^(?:\d{1,5}|\d+\.\d+|\d{1,4}[-/]\d{1,2}|\d{1,3}(?:\.\d+)?(?:-\p{L}+)+|\d{1,5}(?:\.\d+)?\p{L}{1,3}|(?:\d+(?:\.\d+)?[mnu]?[hms])+)$/u;
 const shortCode = /^\p{Lu}{1,2}-?\d{1,2}$/u;
-/** Its digit is the version of a package, as in `org.acme.v2.Handler`. */
+/** Matches a class name, whose only digit may be the version of a package, as in `org.acme.v2.Handler`. */
 const className = /^[a-z]+(?:\.\w+){2,}\.[A-Z][a-z][A-Za-z]*$/;
 const charsMax = 200;
 

@@ -76,7 +76,7 @@ export interface Catalogue {
 }
 
 export interface FoundRecord extends SourceRecord, SourceName {
-  /** It does not match, and stands beside a line that does. */
+  /** The record does not match, and stands beside a line that does. */
   readonly isContext?: boolean;
 }
 

@@ -13,7 +13,7 @@ const levelNames = new Map<unknown, string>([
 ]);
 const calendarDate = /\b(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d? (?=\d\d:)|\b\d\d[/ ][A-Z][a-z]{2}[/ ]\d{4}/g;
 const httpStatus = /(?:HTTP\/[\d.]+"? |status(?:_?code)?"?[=:] ?"?)([1-5]\d\d)\b/i;
-/** It would use up two of the words. */
+/** A container's line prefix, which would use up two of a template's words. */
 const containerPrefix = /^\S+ std(?:out|err) F /;
 const sourceLocation = /^\D+#\d+$/;
 

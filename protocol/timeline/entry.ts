@@ -34,7 +34,7 @@ export interface Sentence {
   readonly isFault?: boolean | undefined;
 }
 
-/** Its texts come from agents, so make them printable before you show them. */
+/** An entry's texts come from agents, so make them printable before you show them. */
 export interface TimelineEntry extends Sentence {
   readonly atMs: number;
   /** The id of its coalition, contract or vote. */

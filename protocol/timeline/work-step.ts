@@ -36,9 +36,9 @@ const reportedBid = z.object({
   passRate: f.share.optional(),
   /** The expected share of its results that are rated as right. */
   rating: f.share.optional(),
-  /** The time that it promises. */
+  /** The time that the bidder promises. */
   timeMs: z.int().min(0).optional(),
-  /** Set if it is busy: the time until it expects a free place. */
+  /** Set if the bidder is busy: the time until it expects a free place. */
   waitMs: z.int().min(0).optional(),
 });
 export type ReportedBid = z.infer<typeof reportedBid>;

@@ -129,7 +129,7 @@ export class WorkerHealth {
     const openMs = atMs - oldest.startedAtMs;
     if (openMs <= late.msMin) return undefined;
 
-    // Its own usual time excuses it, unless it has had a bad result recently.
+    // A worker's own usual time extends the limit, unless the worker has had a bad result recently.
     const usualMs = own.trialCount > 0 || oldest.promisedMs !== undefined ? 0 : late.ofPeers * own.peakMs;
     const lateMs = Math.max(usualMs, this.#findLateMs(own, oldest) ?? (usualMs || late.unknownMs));
     return openMs > lateMs ? { reason: 'overdue' } : undefined;
@@ -190,6 +190,6 @@ const isResting = ({ rest }: Worker, atMs: number) => rest !== undefined && atMs
 function startRest(own: Worker, why: Avoidance, atMs: number): void {
   own.restMs = Math.min(restMs.max, 2 * own.restMs || restMs.first);
   own.rest = { ...why, untilAt: atMs + own.restMs };
-  // A few successes after the rest do not clear it.
+  // Suspicion starts above the limit, so that a few successes after the rest do not clear the worker.
   own.suspicion = 1.5 * suspicionMax;
 }

@@ -4,7 +4,7 @@ import type { Assistant } from '../mcp/assistant.ts';
 import { nameInFullList } from '../mcp/short-list.ts';
 
 export interface Reminder {
-  /** It is shown if one of these is new to the session. */
+  /** The reminder is shown if one of these keys is new to the session. */
   readonly keys: readonly string[];
   readonly line: string;
 }

@@ -32,7 +32,7 @@ export type Sessions = ReturnType<typeof createSessions>;
 export const sessionsMax = 64;
 const rememberedMax = 4_096;
 
-/** Otherwise a stream of mail could keep a turn going for ever, without being charged as a wake. */
+/** Without this limit, a stream of mail could keep a turn going for ever, without being charged as a wake. */
 const mailRemindersMax = 16;
 
 export const takesMail = (session: Session) => session.mailReminderCount < mailRemindersMax;

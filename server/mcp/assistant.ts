@@ -25,9 +25,9 @@ export interface Listener {
 
 export interface AssistantInit {
   readonly exchangeMax?: number | undefined;
-  /** Its server lists few tools, and one that calls the others. */
+  /** The assistant's server lists few tools, and one that calls the others. */
   readonly hasShortList?: boolean;
-  /** Its owner states that its model runs on the team's machines. */
+  /** The assistant's owner states that its model runs on the team's machines. */
   readonly isLocal?: boolean;
   /** The assistant makes no offer for such a request. */
   isAnsweredByNotes?(agent: Agent, query: string): Promise<boolean>;

@@ -156,7 +156,7 @@ export async function addFolder(
   }: Omit<FolderSettings, 'folder'> & {
     readonly name?: string | undefined;
     readonly force?: boolean | undefined;
-    /** It may be open although the mesh has people. A private folder stays private. */
+    /** The folder may be open although the mesh has people. A private folder stays private. */
     readonly open?: boolean | undefined;
     readonly secrets?: readonly string[];
     /** Extends the folder's patterns, whereas `exclude` replaces them. */

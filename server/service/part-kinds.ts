@@ -47,7 +47,7 @@ export function describeEffects({ run }: PartEntry): { readonly summary?: string
 export const isShare = (entry: PartEntry) =>
   ['folder', 'source', 'postgres'].includes(describeEntry(entry).kind);
 
-/** Such a part stops after the others, because their last work may need its models. */
+/** A part that shares models stops after the others, because their last work may need its models. */
 export const sharesModels = (entry: PartEntry) => ['models', 'serve'].includes(describeEntry(entry).kind);
 
 /**

@@ -62,7 +62,7 @@ export async function planShare(path: string, { alsoExclude = [], ...options }: 
   };
 }
 
-/** It takes the options of `addFolder`. @throws AmpError AMP-1502 if the path does not exist */
+/** Takes the options of `addFolder`. @throws AmpError AMP-1502 if the path does not exist */
 export async function previewFolder(
   path: string,
   options: FolderChoices = {},

@@ -135,7 +135,7 @@ export class LightTraces {
     const space = this.#spaceOf(id);
     const replica = this.#replicaOf[agent]!;
     const cells = prefix === true ? findByPrefix(space, location) : (space.byLocation.get(location) ?? []);
-    // `push` would reserve 17 places.
+    // Allocate the exact size, because `push` would reserve 17 elements.
     const found = new Array<Sensed>(cells.length);
     let count = 0;
     for (const cell of cells) {

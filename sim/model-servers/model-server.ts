@@ -126,7 +126,7 @@ export class ModelServer implements SimulatedModel {
 
   #serveChat(chat: Chat | undefined, reply: HttpReply): () => void {
     const startedAtMs = this.#parts.nowMs();
-    // A slice would keep the whole prompt in memory.
+    // Copy the text, because V8's slice of a string would keep the whole prompt in memory.
     const prompt = structuredClone(cutText(chat?.prompt ?? '', loggedPromptCharsMax));
     const note = (end: ModelLogEntry['end'], used: ModelBill) =>
       this.log.push({ prompt, startedAtMs, endedAtMs: this.#parts.nowMs(), end, ...used });

@@ -143,7 +143,7 @@ function openFifo(): { readonly read: number; readonly write: number } {
     const path = join(folder, 'pipe');
     execFileSync('mkfifo', [path]);
 
-    // Opening one end would wait for the other.
+    // Opening one end of a FIFO blocks until the other is open, so open both at once first.
     const both = openSync(path, 'r+');
     const ends = { read: openSync(path, 'r'), write: openSync(path, 'w') };
     closeSync(both);

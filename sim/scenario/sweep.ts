@@ -53,7 +53,8 @@ export function parseValues(value: ScalarValue | readonly ScalarValue[]): readon
   const last = Number(match[2]);
   const step = Number(match[3] ?? 1);
   const count = Math.floor((last - first) / step + 1e-9) + 1;
-  if (!(step > 0) || !(count >= 1 && count <= runsMax)) {
+  const isValidRange = step > 0 && count >= 1 && count <= runsMax;
+  if (!isValidRange) {
     throw new AmpError('AMP-1903', `"${value}" is not a range. Write 0..40 step 5.`);
   }
   // Rounded, so that 0.15 is 0.15 and not 0.15000000000000002 in every table.

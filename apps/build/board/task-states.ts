@@ -13,7 +13,7 @@ export interface BoardTask {
   readonly title: string;
   readonly paths: readonly string[];
   readonly after: readonly string[];
-  /** Who holds it, what blocks it, or why it was reopened. */
+  /** Who holds the task, what blocks it, or why it was reopened. */
   readonly reason?: string | undefined;
 }
 

@@ -27,7 +27,7 @@ export interface ShellInit {
 }
 
 export interface ShellResult {
-  /** How it failed, such as "ended with exit code 1". */
+  /** How the command failed, such as "ended with exit code 1". */
   readonly failure: string | undefined;
   /** The end of stdout and stderr. */
   readonly log: string;

@@ -15,7 +15,7 @@ import { findShortfall, listUnguarded, readTestCounts, type TestCounts } from '.
 
 export interface CheckResult {
   readonly command: string;
-  /** How it failed, if it did, and the end of its output. */
+  /** How the check failed, if it did, and the end of its output. */
   readonly failure?: string | undefined;
   readonly log?: string | undefined;
   readonly counts: TestCounts;

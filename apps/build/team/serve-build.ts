@@ -62,7 +62,8 @@ export async function serveBuild(init: MemberInit): Promise<void> {
   async function lead(lease: TaskLease): Promise<void> {
     if (lease.fencing > 1) note(`${build.agent.name} takes over as the lead.`);
     await leadBuild(lease, { ...init, signal }).catch((error: unknown) => {
-      if (!signal.aborted && !lease.signal.aborted && !isTemporary(error)) {
+      const wasStopped = signal.aborted || lease.signal.aborted;
+      if (!wasStopped && !isTemporary(error)) {
         failures.push(error) && ended.abort();
       }
     });

@@ -6,7 +6,7 @@ import { readSavedText } from '../../host/settings-file.ts';
 
 export interface EnvFile {
   readonly values: Readonly<Record<string, string>>;
-  /** They never quote a value. */
+  /** Warnings never quote a value. */
   readonly warnings: readonly string[];
 }
 

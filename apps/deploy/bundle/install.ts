@@ -126,7 +126,7 @@ export async function installDependencies(
     const cwd = join(folder, lock.folder);
     const baseEnv = readHostVariables();
     const lacking = `This host lacks ${command[0]}, which ${lock.name} needs. Install it on the PATH of the service.`;
-    // bubblewrap would report it like any other failure.
+    // Check for the command first, because bubblewrap would report its absence like any other failure.
     if (confine !== undefined && !isOnPath(command[0]!, cwd, baseEnv)) {
       throw new AmpError('AMP-2802', lacking);
     }

@@ -14,7 +14,7 @@ export interface HostView {
   readonly host: string;
   readonly machine: string;
   readonly room: number;
-  /** Its replicas of all deployments. */
+  /** The host's replicas of all deployments. */
   readonly running: number;
   readonly replicas: readonly ReplicaReport[];
   readonly lacks?: DeploymentReport['lacks'];

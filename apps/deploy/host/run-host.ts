@@ -321,7 +321,7 @@ export async function runHost({
   }
 }
 
-/** They change all the time, and travel with the next heartbeat. */
+/** These fields change all the time, and travel with the next heartbeat. */
 const unsteadyFields = new Set([
   'runningMs',
   'open',

@@ -22,7 +22,7 @@ export const planLimits = {
   bytesMax: 16 * 2 ** 20,
 } as const;
 
-/** It names folders, so it is safe on every file system. */
+/** A name is used for folders, so it must be safe on every file system. */
 export const namePattern = /^[a-z0-9][a-z0-9_-]{0,39}$/;
 export const nameSchema = z.string().regex(namePattern);
 const didSchema = z.string().regex(didPattern);
@@ -48,7 +48,7 @@ const releaseSchema = z.object({
   entries: z.array(z.string().refine(isSafePath)).min(1).max(100),
   /** The same secrets, encrypted for the deployer and for each pass that may run this release. By DID. */
   secrets: z.record(didSchema, z.string()),
-  /** What its YAML agents need together. GPU memory is in MiB. */
+  /** What the release's YAML agents need together. GPU memory is in MiB. */
   needs: z
     .object({ gpuMemory: z.number().min(0), model: z.array(z.string()), tools: z.array(z.string()) })
     .optional(),
@@ -58,7 +58,7 @@ const releaseSchema = z.object({
   audience: z.array(z.string().max(64)).min(1).optional(),
   guards: guardsSchema.optional(),
   trialMs: z.int().min(0),
-  /** It has passed a trial, so it needs no other. */
+  /** The release has passed a trial, so it needs no other. */
   isProven: z.boolean(),
 });
 

@@ -3,7 +3,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import type { Credential } from '../../../protocol/privacy/index.ts';
 
 export interface Declaration {
-  /** Its replies go to a hosted model. */
+  /** The source's replies go to a hosted model. */
   readonly isHosted?: boolean | undefined;
   /** Who has ordered its detached job. This is for the access log, and grants nothing. */
   readonly orderedBy?: Credential | undefined;

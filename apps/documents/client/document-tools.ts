@@ -336,7 +336,7 @@ export function toBriefed(passage: Passage): Evidence {
 
 /** Names a source for an LLM: its owner, place, title, headings and date. */
 export function labelOf({ by, place, context, sourceQuery }: Evidence): string {
-  // An LLM knows the query that it has sent.
+  // A query result needs no place in its label, because the LLM knows the query that it has sent.
   return place === undefined || sourceQuery !== undefined
     ? by
     : `${by}: ${place}${context ? ` (${context})` : ''}`;

@@ -28,9 +28,9 @@ export interface Owner {
   /** Absent for the agent's own documents. */
   readonly placement?: Placement | undefined;
   readonly hasOnlyRecords?: boolean;
-  /** It also has logs, rows, commits or a command's output. */
+  /** The source also has logs, rows, commits or a command's output. */
   readonly hasRecords?: boolean;
-  /** They name the operations that it answers. */
+  /** The guarantees name the operations that the source answers. */
   readonly guarantees?: readonly string[] | undefined;
   /** The folder is private, and only its owner knows whether this agent may use it. */
   readonly isRestricted?: boolean;

@@ -167,9 +167,9 @@ export interface DocumentSource {
   isEmbedding?(): boolean;
   /** The links between names and documents: around the names that contain `text`, or else the strongest ones. */
   links?(text: string, limit: number): LinkGraph;
-  /** Without it, the documents can only be searched. */
+  /** If this is absent, the documents can only be searched. */
   readonly files?: FileSource<Excerpt & Pick<ScoredExcerpt, 'notices'>> | undefined;
-  /** Without it, the owner keeps no findings, corrections or gaps. */
+  /** If this is absent, the owner keeps no findings, corrections or gaps. */
   readonly notes?: NoteKeeper | undefined;
   /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
   readonly share: 'passages' | 'answers';

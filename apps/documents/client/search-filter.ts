@@ -63,7 +63,7 @@ export function isOwnerNamed(
 
 const fold = (text: string) => text.normalize('NFC').toLowerCase();
 
-/** It uses no regular expression, so that no pattern can make an owner backtrack. */
+/** Matches without a regular expression, so that no pattern can make an owner backtrack. */
 function matchesPath(file: string, pattern: string): boolean {
   const names = fold(pattern)
     .replaceAll('**/', '*')

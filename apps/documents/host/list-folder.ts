@@ -142,7 +142,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     }
   }
 
-  /** Its owner has named the file, so no `.gitignore` applies. */
+  /** Visits a file that the owner has named, so no `.gitignore` applies. */
   function visitFile(): void {
     const paths = readdirSync(root, { withFileTypes: true })
       .filter((entry) => entry.isFile())

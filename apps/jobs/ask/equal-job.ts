@@ -178,7 +178,8 @@ async function findEqual(agent: Agent, key: string, tried: ReadonlySet<string>):
     throw error;
   });
   const running = (found.items as Running[]).filter((item) => !tried.has(item.id));
-  // The other job would lack this requester's private folders.
+  // A requester with its own permissions joins nobody else's job, which would lack this requester's private
+  // folders.
   return running.some((request) => request.from !== agent.did) && (await hasOwnPermissions(agent))
     ? []
     : running;
@@ -313,7 +314,7 @@ async function answer(
 async function invite(agent: Agent, thread: string, job: OwnJob, to: Did): Promise<void> {
   if (job.space === undefined) return;
   if (isPrivateJob(job.space.view())) return answer(agent, thread, to, { equalAsk: 'over' });
-  // Before it reads along it knows who makes what.
+  // Send the offers before the invitation, so that the joiner knows who makes what when it reads the space.
   await answer(agent, thread, to, { equalAsk: 'joined', offers: job.offers });
   await agent.send({
     type: 'invite',

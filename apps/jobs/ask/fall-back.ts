@@ -18,7 +18,8 @@ export async function fallBack(
   init: RecallInit,
   { makers, run }: { readonly makers: readonly string[]; run(init: RecallInit): Promise<JobResult> },
 ): Promise<JobResult> {
-  // A second job would have the whole budget again.
+  // With these options there is no second job to fall back on. For example, it would get the whole budget
+  // again.
   if ((init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined) return run(init);
   const startedAtMs = Date.now();
   const first = await run(init).catch(keepNobodyOffered);

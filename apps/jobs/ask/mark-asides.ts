@@ -2,7 +2,10 @@
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { findLaterVersions, findTitlesIn, type Passage, toBriefed } from '../../documents/client/index.ts';
 
-/** Such a passage is no aside if the query or the best direct matches have its title, or if it may amend another. */
+/**
+ * Marks the passages that were found indirectly as asides. Such a passage is no aside if the query or the
+ * best direct matches have its title, or if it may amend another.
+ */
 export function markAsides(used: readonly Passage[], query: string): Evidence[] {
   const evidence = used.map(toBriefed);
   const direct = used.filter(({ via }) => via === undefined);

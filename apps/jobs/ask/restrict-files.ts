@@ -17,7 +17,7 @@ export async function restrictFiles(agent: Agent, init: AskInit): Promise<void> 
   const body = JSON.stringify(audience ? [audience, ...audiences] : audiences);
 
   for (const { sha256, name } of files) {
-    // An upload after a reconnection would lift the limit.
+    // Forget the local copy, because uploading it again after a reconnection would lift the restriction.
     agent.blobs.forget?.(sha256);
     const { url, authorization } = agent.blobs.address(sha256);
     const response = await fetch(`${url}/audiences`, { method: 'PUT', headers: { authorization }, body });

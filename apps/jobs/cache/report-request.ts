@@ -9,7 +9,10 @@ import type { AskInit, JobResult } from '../job/index.ts';
 
 export const proposerName = `${autoscalerPrefix}proposals`;
 
-/** It has no text, because any agent can take that name. The real one has heard the broadcast. */
+/**
+ * A report has no text, because any agent can take its receiver's name. The real receiver has heard the
+ * broadcast.
+ */
 export const requestReportSchema = z.object({
   /** Absent for a bad rating, which counts only if its space was reported before. */
   digest: z.string().optional(),

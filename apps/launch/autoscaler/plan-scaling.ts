@@ -84,7 +84,7 @@ export function judgeVersion(
 ): 'worse' | 'good' | undefined {
   const count = fresh.done + fresh.failed;
   const share = Math.max(failureShareMin, old.failed / (old.done + old.failed + 1));
-  // The binomial chance of fewer failures than it had.
+  // The binomial chance of fewer failures than the new version had.
   let fewer = 0;
   for (let k = 0, log = count * Math.log(1 - share); k < fresh.failed; k++) {
     fewer += Math.exp(log);

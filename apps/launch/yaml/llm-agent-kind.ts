@@ -39,7 +39,7 @@ import { checkFolder, serveFolder } from '../../sources/folder/serve-folder.ts';
 import { editWithLlm, joinRepositorySearches } from '../../swarm/host/index.ts';
 import { openWorkspace } from './open-builder.ts';
 
-/** Its tables are large, so the agents of a process share them. */
+/** The similarity function's tables are large, so the agents of a process share them. */
 let sharedSimilarity: ReturnType<typeof createWordSimilarity> | undefined;
 
 /**

@@ -73,7 +73,7 @@ interface AgentLoopComponents {
   /** The agent's capability and instructions. */
   readonly role: string;
   readonly journal: Journal;
-  /** It learns from ratings, which may come after a restart. */
+  /** The agent learns from ratings, which may come after a restart. */
   readonly isLearning: boolean;
   readonly calls: ModelCalls;
   readonly memory: LongTermMemory | undefined;

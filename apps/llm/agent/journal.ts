@@ -10,7 +10,7 @@ import { toCanonicalJson } from '../../../protocol/signing/canonical.ts';
 /** Rows of JSON. */
 export interface Rows {
   load<Value>(key: string): Value | undefined;
-  /** Durable when it returns; `undefined` deletes. */
+  /** Durable when this method returns; `undefined` deletes. */
   save(key: string, value: unknown): void;
 }
 

@@ -33,7 +33,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
     description: init.can,
     isPaused: init.isPaused,
     ...(init.store && { store: init.store }),
-    // Its tools have their own approvals.
+    // The agent's tools have their own approvals, so an LLM may call this skill.
     llm: 'allow',
     warn: (line) => init.onProblem?.(line),
   });
@@ -51,7 +51,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
       agent,
       (question) => voteByModel({ agent, agentLoop }, question, signal, init.onProblem),
       undefined,
-      // Only a member of the job or the search can judge these.
+      // Only a member of a job or a search can judge the ballots of that job or search.
       (_, { kind }) => kind !== 'job' && kind !== 'search',
     ),
   );

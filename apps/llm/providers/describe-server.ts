@@ -6,7 +6,7 @@ import type { ModelFacts } from '../../../protocol/models/shared-models.ts';
 export interface ServerAddress {
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** It has none of the further routes of Ollama, llama.cpp and LM Studio. */
+  /** The server has none of the further routes of Ollama, llama.cpp and LM Studio. */
   readonly isPlain?: boolean;
 }
 
@@ -15,9 +15,9 @@ export interface ServerFacts {
   readonly status: number;
   /** `isRemote` marks Ollama's cloud models, which run at a third party. */
   readonly models: readonly (ModelFacts & { readonly isRemote?: boolean })[];
-  /** The calls that it runs at once, if that is known. */
+  /** The calls that the server runs at once, if that is known. */
   readonly slots?: number | undefined;
-  /** It is a node's own `/v1`. */
+  /** The server is a node's own `/v1`. */
   readonly isMesh: boolean;
 }
 

@@ -18,7 +18,8 @@ function decode(code: string): string {
   if (code.length === 2) return controls[code[1]!] ?? code[1]!;
   if (code.includes('[')) return '';
   const character = String.fromCharCode(Number.parseInt(code.slice(-2), 16));
-  // Encoders leave these alone, and the prefilter relies on that.
+  // Encoders never escape word characters, dots or hyphens. The prefilter relies on that, so these stay
+  // encoded.
   return /[\w.-]/.test(character) ? code : character;
 }
 

@@ -12,7 +12,7 @@ interface Name {
   readonly field: string;
   readonly kind: NameKind;
   readonly end: number;
-  /** The character before it. */
+  /** The character before the name. */
   readonly lead: string;
 }
 
@@ -24,7 +24,10 @@ interface Candidate {
   readonly rest: string;
 }
 
-/** They are tested on a name together with the word before it, as in `API key`. The first match decides. */
+/**
+ * These patterns are tested on a name together with the word before it, as in `API key`. The first match
+ * decides.
+ */
 const nameEndings = {
   password:
     /(?:pass_?(?:word|wd|phrase|code)|pwd|(?:_|bind|root)pw|_psk|(?:auth|db|require|ssh|store)pass|masterauth|secure_string)s?$/,
@@ -38,7 +41,7 @@ const nameEndings = {
   inner: /_(?:password|secret|token|api_key)_[a-z]+$/,
 };
 const nameKinds = Object.keys(nameEndings) as NameKind[];
-/** These words after a name make it that of something else, as in `token_id`. */
+/** After a secret's name, these words make it the name of something else, as in `token_id`. */
 const otherField =
   /(?:ids?|name|type|url|uri|path|file|ref|arn|version|revision|family|hint|prefix|bucket|accessor|digest|fingerprint|request|jti|address)$/;
 const storedForm =
@@ -200,7 +203,7 @@ function isOwnValue({ kind, field, lead }: Name, { value, gap, rest }: Candidate
   }
   if (kind === 'vague' && /^x-.*key$/i.test(field)) return opacity >= opacities.random && !isUuid(value);
   if (kind === 'vague') return /key/i.test(field) && value.length >= 20 && isBareKey(value);
-  // These are also plain words, which an id may follow.
+  // These field names are also plain words, which an id may follow.
   if (gap === ' ' && (lead === '=' || /^(?:[Ss]ession|[Aa]uthorization|pass|tokens|secrets)$/.test(field))) {
     return false;
   }
@@ -221,7 +224,7 @@ function isOwnValue({ kind, field, lead }: Name, { value, gap, rest }: Candidate
   // Go prints a form as `map[password:[…]]`.
   if (gap === ':[' && rest.startsWith(']')) return value.length >= 4 && value !== 'credential';
   const isListed = /^["'], ?b?["']$/.test(gap);
-  // Such a value names a stored secret.
+  // A value made of hyphenated words is the name of a stored secret, not the secret.
   if (
     kind === 'secret' &&
     /^ ["']?$/.test(gap) &&

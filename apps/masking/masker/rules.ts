@@ -14,7 +14,7 @@ export interface Rule {
   readonly triggers: readonly string[];
   /** Further suspect positions, in ascending order, for a rule that has no such text. */
   readonly suspect?: (text: string) => number[];
-  /** It gets the whole text if any line is suspect. */
+  /** The rule gets the whole text if any line is suspect. */
   readonly spansLines?: boolean;
   find(text: string): Iterable<FoundCredential>;
 }

@@ -94,7 +94,7 @@ async function askOne(
   }
 
   if ('skill' in address) {
-    // Code answers only the operations that it announces.
+    // A source defined in code answers only the operations that it announces.
     if (!isAnnounced) return {};
     const reply = await callCodeSource(agent, address, request, init);
     if (reply === undefined) return undefined;

@@ -12,14 +12,14 @@ import { listOwners, type SearchInit } from '../../documents/client/search-docum
 export interface CodeSource {
   readonly name: string;
   readonly skill: string;
-  /** It stays the same when the source restarts. */
+  /** The id stays the same when the source restarts. */
   readonly id: string;
   readonly placement: Placement;
   readonly replicas: readonly { readonly did: Did; readonly name: string }[];
   readonly hasRecords: true;
   /** From `ampmesh add --with`. */
   readonly isRestricted?: boolean;
-  /** They name the operations that it answers. */
+  /** The guarantees name the operations that the source answers. */
   readonly guarantees: readonly string[];
 }
 

@@ -35,7 +35,8 @@ export async function runWithProvisional<Access extends ProvisionalAccess, Resul
     const own = AbortSignal.any([ended.signal, ...(signal ? [signal] : [])]);
     const result = await run({ ...access, suspects, signal: own, onProgress: undefined });
     const { coverage } = result as { coverage: MeshCoverage };
-    // It would look complete if only private sources were left out.
+    // Show only an incomplete result as provisional. It would look complete if only private sources were left
+    // out.
     if (!own.aborted && !coverage.isComplete) onProvisional!({ ...result, coverage });
   }
   function onOnlySuspects(suspects: ReadonlySet<string>): void {

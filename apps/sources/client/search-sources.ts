@@ -53,7 +53,7 @@ export async function searchSources(
     skipsRecords,
   });
 
-  // Otherwise the folders have searched their records too.
+  // Unless `skipsRecords` is set, the folders have already searched their records.
   const isWanted = ({ address }: SelectedSource) => skipsRecords || 'skill' in address;
   const scope = { ...selectors, ...(hasClock && { since, until }) };
   const identifiers = findIdentifiers(text).slice(0, identifiersMax);

@@ -14,7 +14,7 @@ import { listNames } from './describe-coverage.ts';
 import { idOf, listSources, type Source, type SourceAccess } from './list-sources.ts';
 
 export interface SelectedSource extends SourceName {
-  /** It stays the same when the source restarts or is renamed. */
+  /** The id stays the same when the source restarts or is renamed. */
   readonly id: string;
   readonly address: Source;
 }

@@ -39,7 +39,7 @@ export function identifyTables(text: string, headers: readonly Header[]): string
   return [...new Set(starts)].map((line) => hash('sha256', line).slice(0, 16));
 }
 
-/** It also finds a header in which some columns are renamed or left out. */
+/** Also finds a header in which some columns are renamed or left out. */
 export function hasHeader(text: string, headers: readonly Header[]): boolean {
   const lines = text
     .replaceAll(/<\/t[dh]>\s*(?=<t[dh])/gi, '|')

@@ -21,14 +21,14 @@ import { createExportJudge } from './later-exports.ts';
 import { hasTables, isOrdinaryFile, readShape } from './read-shape.ts';
 
 export interface FolderConsentInit extends Choices, MaskInit {
-  /** Without it nothing waits, as in a preview. */
+  /** If this is absent, nothing waits, as in a preview. */
   readonly consent?: ConsentFile | undefined;
 }
 
 export interface Review {
   readonly waitingFiles: ReadableFile[];
   readonly waitingColumns: ColumnName[];
-  /** These are masked besides the waiting columns. */
+  /** These columns are masked besides the waiting columns. */
   readonly maskedColumns: ColumnName[];
   /** New files that are served because they repeat an agreed one. */
   readonly laterExports: string[];
@@ -122,7 +122,7 @@ export function openFolderConsent(init: FolderConsentInit) {
       result.shapes.push(shape);
       result.waitingColumns.push(...waiting.filter(({ table }) => isShared(table)));
       result.maskedColumns.push(
-        // A shared view may read these.
+        // Mask the waiting columns of unshared tables too, because a shared view may read them.
         ...waiting.filter(({ table }) => !isShared(table)),
         ...listDerived(shape.tables, init),
       );

@@ -16,7 +16,7 @@ import {
 export interface PostgresConsentInit extends Choices, MaskInit {
   readonly server: Server;
   readonly tables: readonly string[];
-  /** Without it nothing waits, as in a preview. */
+  /** If this is absent, nothing waits, as in a preview. */
   readonly consent?: ConsentFile | undefined;
 }
 

@@ -17,7 +17,7 @@ type RecordFile = FileInput<Extract<Input, FileInput>['kind']>;
 
 export interface ClassifiedFile extends RecordFile {
   readonly bytes: number;
-  /** It is also a document, and so can be found by meaning. */
+  /** The file is also a document, and so can be found by meaning. */
   readonly isIndexed: boolean;
   /** Set if the stored settings of a share of 0.6.0 do not cover it, so that an upgrade does not share it unasked. */
   readonly needs: Inclusion | undefined;
@@ -72,7 +72,7 @@ export function createClassifier({
       const key = `${isGrowing ? '' : `${bytes} ${modifiedAtMs}`} ${path}`;
       // Opening a database again would drop the lock of a scan that is reading it.
       const kind = earlier.get(path) ?? (earlier.has(key) ? earlier.get(key) : readKind(listed, converters));
-      // A change of permissions may make it readable.
+      // An unreadable file is not remembered, because a change of permissions may make it readable.
       if (kind === 'unreadable') return [];
       known.set(kind === 'database' ? path : key, kind);
       if (kind === undefined) return [];
@@ -103,7 +103,7 @@ function readKind(listed: Listed, converters: object): Kind | 'unreadable' | und
     const isText = isPlainText(name, Buffer.from(text.head)) && text.head.trim().includes('\n');
     return isText ? judgeContent(name, text, listed) : undefined;
   } catch {
-    // It stays a document. The index and `findUnread` report why it cannot be read.
+    // The file stays a document. The index and `findUnread` report why it cannot be read.
     return 'unreadable';
   } finally {
     text?.close();

@@ -28,7 +28,7 @@ const remedies: Readonly<Record<string, string>> = {
 };
 /** Binary records of logins, which have no lines. */
 const loginRecords = /^(?:[bw]tmp|lastlog|faillog|tallylog)\b/;
-/** It may hold files that the owner has excluded, so it is not unpacked. */
+/** An archive of logs may hold files that the owner has excluded, so it is not unpacked. */
 const logArchive = /(?:^|[._-]|sys)logs?(?:[._-].*)?\.(?:zip|7z|rar|t[gx]z|tar(?:\.\w+)?|Z|br|lzo|lzma)$/;
 const otherTable = /^([^.]+)\.(?:[ct]sv\.(?:gz|xz|zst|bz2|lz4|zip)|orc|avro|arrow|feather)$/i;
 

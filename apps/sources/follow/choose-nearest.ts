@@ -47,7 +47,8 @@ export function chooseNearest<One extends Match & { readonly cover: number }>(
     .map((match) => ({ one: match, rating: rate(match) }))
     .sort((a, b) => b.rating - a.rating);
 
-  // It is unknown which word matters, so each gets its turn.
+  // Nobody knows which word matters, so demote matches that share the same words, and each word gets its
+  // turn.
   for (const alike of Map.groupBy(rated, ({ one }) => weights.listShared(one.text).join()).values()) {
     for (const [turn, entry] of alike.entries()) entry.rating *= factors.sameWords ** turn;
   }

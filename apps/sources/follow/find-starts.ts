@@ -25,9 +25,9 @@ import { weighQuestion } from './weigh-question.ts';
 export interface Start {
   readonly find: Find;
   readonly strength: number;
-  /** It counts only if it leads to something: it matches weakly, or the team has it anyway. */
+  /** The start counts only if it leads to something: it matches weakly, or the team has it anyway. */
   readonly isTentative: boolean;
-  /** If it leads to nothing, it is still shown, as an aside. */
+  /** If the start leads to nothing, it is still shown, as an aside. */
   readonly isNearest?: boolean;
 }
 

@@ -112,7 +112,7 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
 
   const alike = isLog ? all.filter((other) => foldRecord(other) === foldRecord(record)) : all;
   if (alike.length <= shownMax.alike || record.change !== undefined) return clues;
-  // The last one stands for the others, if they are failures.
+  // The last of the similar records stands for the others, if they are failures.
   if (record === all.at(-1) && failureMark.test(text)) return clues;
   return clues.filter((clue) => alike.every((other) => other.text.includes(clue.text)));
 }

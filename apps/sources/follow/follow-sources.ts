@@ -87,7 +87,8 @@ export async function followSources(
     } = sources.describe(inJob);
     const isTimed = hasBound(sources.window);
     const hasFollowed = shown.some(({ link, by }) => link !== undefined || by === graphName);
-    if (!hasFollowed && !sources.hasRecords && !isTimed && unanswered.length === 0) return undefined;
+    const hasAnythingToReport = hasFollowed || sources.hasRecords || isTimed || unanswered.length > 0;
+    if (!hasAnythingToReport) return undefined;
 
     const dropped = [...search.listDropped(shown)].map(
       ([reason, clues]) => `${limitLines(clues, droppedShownMax).join(', ')} (${reason})`,

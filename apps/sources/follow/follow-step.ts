@@ -67,7 +67,7 @@ interface Candidate {
   readonly lead: Lead;
   readonly origin: Pick<PooledFact, 'by' | 'file'>;
   readonly strength: number;
-  /** It shares only wording with its fact, which may be chance. */
+  /** The candidate shares only wording with its fact, which may be chance. */
   readonly isGuess: boolean;
   /** Leaves out what has become known meanwhile. */
   read(): Find | undefined;
@@ -102,7 +102,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     }
   }
 
-  /** It is empty for a fact whose clues may go to every source. */
+  /** The name is empty for a fact whose clues may go to every source. */
   const nameConfinement = (fact: PooledFact) =>
     sources
       .confinementOf(fact)

@@ -12,7 +12,7 @@ const requestMs = 2_000;
 /** Proxies commonly end a request after this time. */
 const slowRequestMs = 60_000;
 
-/** Such a clue leads to a commit only by its subject, because diffs have most words. */
+/** A phrase or value leads to a commit only by its subject, because diffs have most words. */
 export const isWord = ({ kind }: Pick<Clue, 'kind'>) => kind === 'phrase' || kind === 'value';
 
 export const listHits = ({ records }: SourceAnswer, clue: string) =>

@@ -149,7 +149,7 @@ export function focusOn(text: string, link: string | undefined, question: Terms,
   return isMixed || findIdentifiers(chosen).length > 0 || isLeaf(text) ? chosen : text;
 }
 
-/** Such items are about different things, unlike the fields of a form. */
+/** The items of a list of sentences are about different things, unlike the fields of a form. */
 function isListOfSentences(parts: readonly string[]): boolean {
   const items = parts.filter((part) => /^\s*[-*•] (?![^:\n]{1,24}:)/.test(part));
   return items.length >= itemsMin;

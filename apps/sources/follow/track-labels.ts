@@ -51,7 +51,10 @@ export function trackLabels(agent: Agent, sources: readonly Source[]) {
     confinementOf,
     /** Whether it would make a job private. Nothing that an open job shows may name it. */
     isPrivate: (fact: Fact) => labelOf(fact).length > 0,
-    /** Such a fact is ranked apart, so that it displaces no open one. Any other is ranked as in an open mesh. */
+    /**
+     * A confined fact is ranked apart, so that it displaces no open one. Any other is ranked as in an open
+     * mesh.
+     */
     isConfined: (fact: Fact) => confinementOf(fact).length > 0,
     isUnconfined: (owner: string) => unconfined.has(owner),
     listPrivateOwners: (facts: readonly Fact[]) => mergeOwners(facts.flatMap(labelOf)),

@@ -94,7 +94,7 @@ async function followOutput(
   batch: Batch,
   order: FollowOrder,
 ): Promise<Position[]> {
-  // It prints a state, which has no new lines.
+  // A command whose lines have no time format prints a state, which has no new lines to follow.
   if (lines.format === undefined && known === undefined && lines.text.bytes > 0) return [];
   if (lacksConsent(input, order)) {
     batch.report(noConsent(input));

@@ -14,13 +14,13 @@ export interface LogFile {
   readonly inode: number;
   readonly stamp: string;
   readonly modifiedAtMs: number;
-  /** Without it, the whole file is new. */
+  /** If this is absent, the whole file is new. */
   start?: Position | undefined;
-  /** Its lines are read from that file instead. */
+  /** This file's lines are read from that file instead. */
   copyOf?: LogFile | undefined;
   /** That log has all its lines too, but both are read. */
   resembles?: Input;
-  /** Why it could not be checked for being a copy. */
+  /** Why the file could not be checked for being a copy. */
   comparisonError?: string;
   error?: unknown;
 }
@@ -52,7 +52,7 @@ export async function locatePositions(
   known: readonly Position[],
 ): Promise<Position[]> {
   const lost = new Set(known);
-  /** They lie in a file that continues from a later position. */
+  /** The positions that lie in a file which continues from a later position. */
   const passed = new Set<Position>();
   const byInode = Map.groupBy(known, ({ inode }) => inode);
   const heads = new Map<LogFile, readonly number[]>();
@@ -110,7 +110,7 @@ export async function locatePositions(
 
   // 3. Content that has moved to another file, or within an edited one.
   const byHead = Map.groupBy(lost, ({ head }) => head[1]);
-  // These files began with zeros, or with a very long line.
+  // A head of 0 means that the file began with zeros, or with a very long line.
   const headless = byHead.get(0)?.filter(({ offset }) => offset > 0) ?? [];
   await forEach(others, async (file) => {
     const alike = [...heads.get(file)!.flatMap((head) => byHead.get(head) ?? []), ...headless];

@@ -18,7 +18,7 @@ const newline = 10;
 export interface Block {
   readonly bytes: Buffer;
   readonly position: number;
-  /** What precedes it, because a credential may begin there. */
+  /** The bytes before the block, because a credential may begin there. */
   readonly before: Buffer;
 }
 

@@ -39,7 +39,7 @@ export function openScanner() {
 }
 
 export function startScanWorker(): Worker {
-  // It gets none of the service's secrets. Readers find programs such as git.
+  // The worker gets none of the service's secrets. Readers find programs such as git.
   const { NODE_COMPILE_CACHE = join(tmpdir(), 'node-compile-cache'), PATH = '', HOME = '' } = process.env;
   return new Worker(new URL(`./scan-worker${extname(import.meta.url)}`, import.meta.url), {
     env: { NODE_COMPILE_CACHE, PATH, HOME },

@@ -22,14 +22,14 @@ interface Job extends PromiseWithResolvers<unknown> {
   readonly order: { readonly deadlineAtMs: number };
   readonly signal: AbortSignal;
   usedMs: number;
-  /** Where it has begun. */
+  /** The thread in which the job has begun. */
   thread?: Thread | undefined;
 }
 
 interface Thread {
   readonly worker: Worker;
   isReady?: boolean;
-  /** It holds abandoned orders, so it takes no new ones. */
+  /** The thread holds abandoned orders, so it takes no new ones. */
   isRetired?: boolean;
   turn?: { readonly job: Job; readonly timers: NodeJS.Timeout[]; isSlow?: boolean } | undefined;
 }

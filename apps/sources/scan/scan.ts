@@ -11,13 +11,13 @@ export interface Entry
   readonly table?: string | undefined;
   /** The numeric cells of a row. */
   readonly values?: ReadonlyMap<string, number> | undefined;
-  /** Its short text cells, which say what the numbers measure. */
+  /** The record's short text cells, which say what the numbers measure. */
   readonly labels?: string | undefined;
   /** In a lookup, it is what this identifier names, and so ranks above the records that mention it. */
   readonly defines?: string;
   /** In a lookup, it is a sample of this many entries, of which the others were not read. */
   readonly sampledCount?: number | undefined;
-  /** It is a change in itself, as a commit is. */
+  /** The record is a change in itself, as a commit is. */
   readonly isChange?: boolean | undefined;
 }
 
@@ -31,7 +31,7 @@ export interface Collector {
   /** How much of a log to read, at most, and how much before the window. */
   readonly bytesMax: number;
   readonly pastBytes: number;
-  /** Otherwise the records of a large log are cited by byte, which is faster. */
+  /** If this is not set, the records of a large log are cited by byte, which is faster. */
   readonly needsLineNumbers?: boolean;
   /** Called before each file. It returns false if the file would add nothing. */
   begin?(file: string, isBeforeWindow: boolean): boolean;

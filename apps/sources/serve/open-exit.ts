@@ -39,7 +39,7 @@ export interface Listing {
   hasChanged?(): boolean;
   /** Further columns to mask in this request, as `table.column`. */
   readonly mask?: readonly string[];
-  /** Those among them that wait for their owner's consent. */
+  /** The columns that wait for their owner's consent. */
   readonly waitingColumns?: readonly string[];
   /** The tables that a query names, and that are not among the inputs. */
   readonly tableGaps?: readonly Gap[];
@@ -55,12 +55,12 @@ export interface Share extends MaskInit {
   listInputs(request: SourceRequest | OperationRequest, scope: ShareScope): Listing | Promise<Listing>;
   /** Changes whenever a follower could get new lines or gaps. */
   readVersion?(): string;
-  /** Its own lookup, match or comparison. With `undefined`, its inputs are scanned. */
+  /** The share's own lookup, match or comparison. With `undefined`, its inputs are scanned. */
   collect?(request: SourceRequest, scope: RecordScope, scanner: Scanner): Promise<Found | undefined>;
 }
 
 export interface ExitInit {
-  /** Without it, queries cache nothing. */
+  /** If this is absent, queries cache nothing. */
   readonly cacheFolder?: string;
   readonly cursorKey: Uint8Array;
   /** A scanner that the caller closes. */
@@ -95,7 +95,7 @@ export function openExit(share: Share, { cacheFolder, cursorKey, scanner = openS
   function clearCache(): void {
     if (cacheFolder !== undefined) rmSync(cacheFolder, { recursive: true, force: true });
   }
-  // The rules may have changed since it was written.
+  // The rules may have changed since the cache was written.
   clearCache();
 
   const isDiskLow = () =>

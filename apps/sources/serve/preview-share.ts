@@ -16,7 +16,7 @@ import { credentialMask } from '../../masking/credentials.ts';
 import { type Exit, openExit, type Share } from './open-exit.ts';
 
 export interface TablePreview {
-  /** Its name in SQL. */
+  /** The table's name in SQL. */
   readonly name: string;
   readonly file: string;
   /** `isMasked` holds for the sampled rows. */

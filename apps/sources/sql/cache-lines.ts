@@ -101,15 +101,18 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
   ): Promise<readonly LineFacts[]> {
     const toTimed = (texts: readonly string[]) =>
       addTimes(input, texts, lines.format, segments.at(-1)?.facts[0], shape);
-    // Masking and storing cost most, so a block that is probably not wanted gets only its times read.
-    const isLikely = segments.length > 0 && isWanted(segments.at(-1)!, context);
-    const isMasked = needsMasker(shape, context);
-    if (!isLikely || !isMasked) {
-      const unmasked = toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n'));
-      if (!isWanted({ facts: [unmasked.facts] }, context)) return [unmasked.facts];
-      if (!isMasked) return writeSegment(cache, key, { ...target, shape }, [unmasked]);
-    }
-    return writeSegment(cache, key, { ...target, shape }, [toTimed(await lines.mask(block))]);
+    const store = (timed: ReturnType<typeof toTimed>) =>
+      writeSegment(cache, key, { ...target, shape }, [timed]);
+
+    // A block that follows a wanted one is probably wanted too, so it is masked without a first look.
+    const followsWantedBlock = segments.length > 0 && isWanted(segments.at(-1)!, context);
+    const needsMasking = needsMasker(shape, context);
+    if (followsWantedBlock && needsMasking) return store(toTimed(await lines.mask(block)));
+
+    // Masking and storing cost most, so read the times first, and skip both if the block is not wanted.
+    const unmasked = toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n'));
+    if (!isWanted({ facts: [unmasked.facts] }, context)) return [unmasked.facts];
+    return store(needsMasking ? toTimed(await lines.mask(block)) : unmasked);
   }
 
   await withLines(input, order, async (lines) => {

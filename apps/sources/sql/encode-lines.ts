@@ -6,7 +6,9 @@ import { fullShape, hasOnlyNumbers } from './segment-shape.ts';
 /** ASCII's unit separator. No field is quoted. */
 export const separator = 0x1f;
 const newline = 0x0a;
-/** These would end a field or a row, so they become their symbols among Unicode's Control Pictures. */
+/**
+ * These characters would end a field or a row, so they become their symbols among Unicode's Control Pictures.
+ */
 const reserved = ['\0', '\r', '\x1f'];
 /** Three numbers, those of a request, and the separators. */
 const overheadBytesMax = 128;
@@ -18,7 +20,7 @@ export interface NumberedLines {
   readonly texts: readonly string[];
   /** Unix ms. */
   readonly times: readonly (number | undefined)[];
-  /** Without it, no line is a request. */
+  /** If this is absent, no line is a request. */
   readonly requests: RequestReader | undefined;
 }
 

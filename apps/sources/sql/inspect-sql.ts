@@ -7,16 +7,16 @@ import { integerOf, isSelect, listAll, type Syntax, textOf } from './syntax/tree
 
 export interface SqlNames {
   readonly root: Syntax;
-  /** It may read columns that it does not name. */
+  /** The statement may read columns that it does not name. */
   readonly usesAll: boolean;
-  /** It has `LIMIT 0`, as the question for a table's columns has. */
+  /** The statement has `LIMIT 0`, as the question for a table's columns has. */
   readonly isOnlyColumns: boolean;
   /** Whether it joins on this column, or counts its distinct values. */
   comparesColumn(name: string): boolean;
   filtersColumn(name: string): boolean;
-  /** The columns that it orders without a cast. */
+  /** The columns that the statement orders without a cast. */
   readonly ordered: readonly string[];
-  /** Its constant texts. */
+  /** The statement's constant texts. */
   readonly constants: readonly string[];
   /** In lower case, without the query's own common table expressions. */
   readonly tables: ReadonlySet<string>;
@@ -30,7 +30,7 @@ export interface SqlNames {
 
 /** The others read files, settings or SQL that was not inspected. */
 const tableFunctions = ['range', 'generate_series', 'unnest', 'json_each', 'json_tree'];
-/** These would show the owner's paths. */
+/** These built-in names would show the owner's paths. */
 const internalName = /^(?:current_setting$|getenv$|json_serialize_|pg_|duckdb_|sqlite_|pragma_)/;
 
 interface SyntaxNode {

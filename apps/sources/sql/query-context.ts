@@ -12,7 +12,7 @@ import type { SqlNames } from './inspect-sql.ts';
 import { LimitError, type SegmentCache } from './segment-cache.ts';
 
 export interface QueryOrder extends Order<OperationRequest<'query'>> {
-  /** Without it, nothing is cached. */
+  /** If this is absent, nothing is cached. */
   readonly cacheFolder?: string | undefined;
   /** An older query is running, and may read the same cache. */
   readonly sharesCache?: boolean;

@@ -2,7 +2,7 @@
 import { existsSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
-/** Linux has it. */
+/** A file system in memory, which exists on Linux. */
 const memoryFolder = '/dev/shm';
 /** A container's has only 64 MiB in all. */
 const freeBytesMin = { disk: 256 * 2 ** 20, memory: 8 * 2 ** 20 } as const;

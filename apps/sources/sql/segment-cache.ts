@@ -25,7 +25,7 @@ export const cacheBytesMax = 2 * 2 ** 30;
 const parquetOptions = (hasDictionary: boolean) =>
   `FORMAT parquet, COMPRESSION lz4, WRITE_BLOOM_FILTER false, DICTIONARY_SIZE_LIMIT ${hasDictionary ? 4_000 : 0}`;
 
-/** It ends the whole query, and not only the reading of one file. */
+/** This error ends the whole query, and not only the reading of one file. */
 export class LimitError extends Error {}
 
 const digest = (value: unknown) => hash('sha256', JSON.stringify(value)).slice(0, 20);

@@ -119,7 +119,8 @@ function start(): ChildProcess {
   const { NODE_COMPILE_CACHE = join(tmpdir(), 'node-compile-cache'), TZ, PATH, HOME } = process.env;
   const program = new URL(`./sql-worker${extname(import.meta.url)}`, import.meta.url);
   const child = fork(program, indexing.isLowPriority ? ['background'] : [], {
-    // It gets none of the service's secrets. Readers need the zone, and find programs such as git.
+    // The child process gets none of the service's secrets. Readers need the zone, and find programs such as
+    // git.
     env: { NODE_COMPILE_CACHE, TZ, PATH, HOME },
     execArgv: ['--v8-pool-size=1'],
     serialization: 'advanced',

@@ -54,7 +54,7 @@ export const entrySchema = z.discriminatedUnion('kind', [
     lesson: text.optional(),
     direction: text.optional(),
     strategy: text.optional(),
-    /** The attempt that it combines or repairs. */
+    /** The earlier attempt that this one combines or repairs. */
     source: id.optional(),
     candidate: z.unknown().optional(),
     /** On the scale of `startScore`, whatever the speed of the author's machine. A failed attempt has none. */

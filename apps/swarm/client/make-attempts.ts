@@ -185,7 +185,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     }
   }
 
-  /** Returns whether it is better than its parent. */
+  /** Returns whether the proposal is better than its parent. */
   async function publish(
     proposal: Proposal,
     parent: Attempt,

@@ -10,7 +10,7 @@ import type { SwarmProblem, SwarmWorker } from './types.ts';
 import { awaitsVerdict, listContenders, verifyAttempts } from './verify-attempts.ts';
 
 export interface MemberInit<Candidate = unknown, Data = unknown> {
-  /** They run at the same time. Without any, the member only verifies. */
+  /** The workers run at the same time. Without any, the member only verifies. */
   readonly workers?: readonly SwarmWorker<Candidate, Data>[];
   /** @default chooseParent */
   readonly parent?: ParentRule | undefined;

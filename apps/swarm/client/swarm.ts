@@ -118,7 +118,7 @@ export class Swarm {
     if (!this.view.has(id)) await sleep(0);
     if (!this.view.has(id)) {
       const [known] = await Array.fromAsync(readClaims(agent, { ids: [`${agent.did}/${id}`] }));
-      // The node has died with it.
+      // The node died before it stored the claim, so write the entry again.
       if (known === undefined) return this.write(entry, agent);
       if (!this.#receive(known)) {
         throw new AmpError('AMP-1007', "This agent's node is too old for swarm searches.");

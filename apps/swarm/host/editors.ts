@@ -24,9 +24,9 @@ import { readOutput } from './score-commits.ts';
 type Summary = Pick<Proposal, 'idea' | 'lesson'>;
 export interface Editor {
   (task: EditTask): Promise<Summary>;
-  /** It runs outside the sandbox. */
+  /** The editor runs outside the sandbox. */
   readonly isUnconfined?: boolean;
-  /** It can follow an assignment, such as to repair a failed attempt. */
+  /** The editor can follow an assignment, such as to repair a failed attempt. */
   readonly takesStrategies?: boolean;
 }
 

@@ -16,7 +16,7 @@ const finders: readonly ((flags: OperatorFlags) => Promise<readonly WideGrant[]>
   findOpenStates,
 ];
 
-/** It needs this machine's node. */
+/** Needs a running node on this machine. */
 export async function listWideGrants(flags: OperatorFlags): Promise<readonly WideGrant[]> {
   // `json` silences the note that names the node.
   const found = await Promise.all(finders.map((find) => find({ ...flags, json: true })));

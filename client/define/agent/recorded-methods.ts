@@ -13,7 +13,7 @@ import { hideCertificate } from '../votes/hold-vote.ts';
 export interface Recording<Given extends unknown[], Result> {
   /** What identifies the step. @default the arguments, without a `signal` */
   input?(...given: Given): unknown;
-  /** Its name in the history. @default the first argument, if that is a text */
+  /** The step's name in the history. @default the first argument, if that is a text */
   name?(...given: Given): unknown;
   /** Shown in the history instead of the result. */
   summarize?(result: Result): string;

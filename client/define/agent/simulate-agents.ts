@@ -10,7 +10,7 @@ import { hasState, startAgents } from './start-agents.ts';
 /** Time for all nodes to start and for capabilities to spread. */
 const warmUpMs = 5_000;
 
-/** Each run loads this module again, and its nodes share it. */
+/** Each run loads this module again, and all nodes of the run share this key. */
 let stateKey: Promise<AgentKey> | undefined;
 let script: ScriptedLlm | undefined;
 

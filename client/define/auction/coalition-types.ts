@@ -24,7 +24,7 @@ export type FinishedPart<Parts> = {
 /** A result that the check has refused. The error of a coalition has them by part, in `facts.refused`. */
 export interface RefusedResult {
   readonly worker: string;
-  /** As it was delivered, before the skill's schema has parsed it. */
+  /** The result as it was delivered, before the skill's schema has parsed it. */
   readonly result: unknown;
   /** What the check has thrown. */
   readonly error?: { readonly name: string; readonly message: string };

@@ -65,7 +65,7 @@ export async function formCoalition(
   const failed = new AbortController();
   const notices: Promise<unknown>[] = [];
 
-  /** It runs in the handler's own scope, so that a durable run records its steps. */
+  /** Calls `onPart` in the handler's own scope, so that a durable run records the callback's steps. */
   function onFinished(key: string, worker: string, value: unknown): void {
     const notify = async () =>
       init.onPart!({ key, worker, result: await readPart(init, key, worker, value) });

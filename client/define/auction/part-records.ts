@@ -83,7 +83,8 @@ export class PartRecords {
   async load(parts: readonly OpenPart[], isChecked: boolean): Promise<void> {
     const records = this.#records;
     if (records === undefined) return;
-    // The steps that `onPart` takes depend on this one.
+
+    // `#onFinished` may take journal steps, which depend on the coalition's step. So record its start first.
     if (this.#onFinished) this.#within!.journal.addStart(this.#within!.step);
     this.isResumed = (await records.read('begun', this.retry)) !== undefined;
 
@@ -93,11 +94,15 @@ export class PartRecords {
       if (result !== undefined) this.#add(key, result);
       else if (isChecked) await this.#loadChecks(records, key);
 
-      for (let number = 1; stateKey !== undefined; number++) {
-        const award = await records.read<KeyedAward>('award', this.retry, key, number);
-        if (award === undefined) break;
-        this.awards.set(key, award);
-      }
+      if (stateKey !== undefined) await this.#loadLatestAward(records, key);
+    }
+  }
+
+  async #loadLatestAward(records: InnerRecords, key: string): Promise<void> {
+    for (let number = 1; ; number++) {
+      const award = await records.read<KeyedAward>('award', this.retry, key, number);
+      if (award === undefined) return;
+      this.awards.set(key, award);
     }
   }
 

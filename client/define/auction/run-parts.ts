@@ -360,7 +360,7 @@ function explainFailure(
     };
   }
 
-  // Each bidder and worker would repeat it.
+  // Every bidder and worker reports the spent budget. Drop those errors, so that the reason appears once.
   const others = [...failures].flatMap(([reason, error]) => (originOf(error) === 'budget' ? [] : reason));
   return {
     reasons: [usedUp, ...others, ...checked, ...absent],

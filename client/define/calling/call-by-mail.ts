@@ -89,10 +89,11 @@ export async function callByMail(
   const { skill, timeoutMs: deadlineMs, signal, checked, chooser, credential, traceId } = request;
   const trace = request.traceparent ?? (traceId && startSpan(undefined, traceId).trace);
   const terms = stateConsent(request);
-  // Mail does not say whether its answer is private.
+  // An answer by mail cannot say whether it is private, so withdraw the consent to show texts.
   request.consent?.withdraw();
   const { award, coalition } = request.part ?? {};
-  // A step must find its stored answer again.
+  // A journal step must not move to another replica, because a repetition must find the worker's stored
+  // answer.
   const moveScope = request.step === undefined ? scope : undefined;
   const content = await toContent(agent, `The input of ${skill}`, request.value, worker.readsText);
   const result = await sendAward(agent, worker.did, content, {

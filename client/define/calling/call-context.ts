@@ -32,7 +32,8 @@ export function chooseConsent(
   }
 
   const consent = readConsent(scope);
-  // Events and questions do not say whether they are private.
+  // Events and questions cannot say whether they are private, so a listener withdraws the consent to show
+  // texts.
   if (init.showTexts === false || (init.onEvent ?? init.onQuestion)) consent?.withdraw();
   if (init.showTexts && !consent?.isGiven) {
     hint('`showTexts: true` has no effect inside a handler. Set it in the first call of the request.');

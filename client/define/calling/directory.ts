@@ -43,7 +43,7 @@ export interface SkillReplica extends Replica, MailWorker, Pick<AttachedAgent, '
   readonly output?: JsonSchema | undefined;
   /** The skill has an audience. It is `undefined` if no record is known. */
   readonly isRestricted?: boolean;
-  /** It has no such skill, but fits the description of a part. */
+  /** The replica has no such skill, but fits the description of a part. */
   readonly takesOnlyTasks?: boolean;
   readonly mustBeNamed?: boolean;
   readonly reputation?: number | undefined;
@@ -296,7 +296,8 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       const wanted = readAddress(ref);
       if (typeof wanted !== 'string') fail('Name an agent by its name, its DID or one result of `find`.');
       if (isDid(wanted)) {
-        // A recorded result of `find` can outlive its instance.
+        // A recorded result of `find` can outlive the instance that it names, so look up the identity
+        // instead.
         const listed = await unlessAborted(
           agent.listAgents([(fieldsOf(ref).instanceOf as Did | undefined) ?? wanted]),
           signal,

@@ -45,7 +45,7 @@ export function chainOfCall(
   if (scope === undefined) return undefined;
   if (chain !== undefined && delayMs < scheduledMs) return extendChain(chain, agent);
 
-  // Its worker cannot tell it from an awaited call, so the sender begins the chain.
+  // The worker cannot tell a submitted call from an awaited one, so the sender begins the chain.
   return beginChain(`${scope.traceparent} ${++submittedCount}`);
 }
 

@@ -29,7 +29,7 @@ const reviewMs = 2_000;
 /** A replica that gets an event this late was probably frozen, so it asks first whether another has taken over. */
 const lateMs = 10_000;
 const replyMs = 5_000;
-/** Their keys fit into one call. */
+/** The most events whose keys fit into one call. */
 const batchMax = 200;
 /** The events that are kept, and those that are remembered as done. */
 const eventsMax = 20_000;

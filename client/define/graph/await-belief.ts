@@ -79,7 +79,7 @@ function subscribe(agent: Agent, predicate: string): Watch {
   const listeners: Watch['listeners'] = new Map();
   const unsubscribe = agent.subscribe({ topic: 'graph', space, predicate, by: 'voices' }, ({ changes }) => {
     for (const { subject } of changes as { subject?: string }[]) {
-      // A change without a subject may concern any of them.
+      // A change without a subject may concern any subject, so notify all listeners.
       const sets = subject === undefined ? [...listeners.values()] : [listeners.get(subject) ?? []];
       for (const listener of sets.flatMap((set) => [...set])) listener();
     }

@@ -33,9 +33,9 @@ export interface HeldValue {
   readonly agents: readonly Did[];
   /** The number of agents that hold another value, or dispute this one. */
   readonly against: number;
-  /** When it was last claimed or supported, in Unix ms. */
+  /** When the value was last claimed or supported, in Unix ms. */
   readonly at: number;
-  /** Its newest claim. */
+  /** The newest claim of this value. */
   readonly claim: GraphClaim;
 }
 

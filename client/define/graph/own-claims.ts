@@ -69,7 +69,7 @@ export async function isOwnClaim(
 ): Promise<boolean> {
   if (author === agent.did || identity === undefined) return author === agent.did;
 
-  // An agent can get its identity while it runs.
+  // An agent can get its identity while it runs, so ask again as long as none is known.
   if (identities.get(agent) === undefined) {
     identities.set(agent, (await unlessAborted(agent.listAgents([agent.did]), signal))[0]?.identity);
   }
@@ -162,7 +162,8 @@ export class OwnClaims {
 
   /** Returns whether the node did lack the claim. */
   async #resend(id: string, claim: Claim): Promise<boolean> {
-    // A hosted agent is another author at its next node.
+    // A hosted agent gets a new author DID when it moves to another node, so its earlier writes are no longer
+    // its own.
     const isOwn = id.startsWith(`${this.#agent.did}/`);
     if (!isOwn || this.#isEnded(id) || (claim.expiresAt ?? Infinity) <= Date.now()) return false;
     if ((await this.#query({ ids: [id] })).claims.length > 0) return false;

@@ -73,15 +73,17 @@ export interface RunningStep {
 }
 
 interface HandlerLife extends WorkLife {
-  /** It has waited for an agent, an LLM or a person. */
+  /** The handler has waited for an agent, an LLM or a person. */
   hasAskedOthers?: boolean;
   /** How many of those waits are open. */
   askingCount?: number;
   /** When the latest of them ended. */
   answeredAtMs?: number;
-  /** One of them has failed. */
+  /** One of the handler's waits has failed. */
   hasFailedWait?: boolean;
-  /** It has waited for an LLM or a person. For a reply, an LLM call of its nested work counts too. */
+  /**
+   * The handler has waited for an LLM or a person. For a reply, an LLM call of its nested work counts too.
+   */
   hasHadCost?: boolean;
   /** A budget has refused a call of `modelClient`. */
   refusal?: Error;

@@ -26,7 +26,7 @@ type Handler<Value> = (self: Self) => Value | Promise<Value>;
 type SelfIn = (scope: Scope) => Self;
 
 export interface HandlerTerms extends ScopeTerms {
-  /** Without it, the handler has no span. */
+  /** If this is absent, the handler has no span. */
   readonly traced?: TracedHandler & {
     readonly agent: string;
     /** The `traceparent` of its span's parent. @default `traceparent` */
@@ -45,7 +45,7 @@ interface HandlerRequest extends Pick<HandlerTerms, 'traced' | 'consent'>, Pick<
   readonly account: AccountAddress | undefined;
   readonly deadlineAt: number;
   readonly traceparent: string | undefined;
-  /** It has waited for this agent's start, so its requester may have gone on. */
+  /** The request has waited for this agent's start, so its requester may have gone on. */
   readonly isOld?: boolean | undefined;
 }
 

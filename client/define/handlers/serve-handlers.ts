@@ -194,7 +194,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     }
   }
 
-  /** Its requester would otherwise wait for this agent's offer. */
+  /** Declines a broadcast, whose requester would otherwise wait for this agent's offer. */
   function declineBroadcast(message: Delivered): void {
     if (message.type === 'broadcast' && message.space === undefined && !message.delivery?.history) {
       void Promise.allSettled([answerBroadcast(agent, message, undefined)]);

@@ -53,7 +53,8 @@ function buildError(failure: Failure, fields: unknown, declared: readonly ErrorC
     return Object.assign(new AmpError(code, what, Object(fields)), { name, message });
   }
 
-  // Its constructor may take anything, and its prototype may have getters.
+  // The error class's constructor may take any arguments, and its prototype may have getters. So call
+  // neither.
   const { prototype } =
     [...declared, ...builtIn].find((errorClass) => errorClass.name === failure.class) ?? Error;
   const error = Object.setPrototypeOf(new Error(message), prototype);

@@ -32,7 +32,7 @@ export class StepOrder {
   readonly #init: StepOrderInit;
   /** The recorded steps that the code has not begun, by id and in order. */
   readonly unreached = new Map<string, StepNote>();
-  /** Those of them that `isGuarded` has chosen. */
+  /** The steps that `isGuarded` has chosen. */
   readonly guarded = new Set<StepNote>();
   /** The outcomes that the code has yet to get, in order, and whether each is from an earlier attempt. */
   readonly #pending = new Map<number, boolean>();

@@ -123,7 +123,7 @@ export async function recordItems<Item>(
       const texts: string[] = [];
       const after: Record<number, number> = {};
       let { delivered } = order;
-      // The steps that its reader takes depend on it.
+      // Record the stream's start first, because the steps that its reader takes depend on this step.
       journal.addStart(step);
 
       async function add(item: Item): Promise<void> {

@@ -34,7 +34,7 @@ export type Score = boolean | number;
 
 /** The agent that has done a part, and the version of its code at that time. */
 export interface Author {
-  /** Its lasting identity, or else its DID. */
+  /** The agent's lasting identity, or else its DID. */
   readonly agent: Did;
   readonly version?: string | undefined;
 }

@@ -16,7 +16,7 @@ export async function requireUser(
   journal: Journal | undefined,
 ): Promise<string> {
   const check = async () => [(await findPassFault(agent, origin, usersFrom)) ?? ''];
-  // A call may wait for longer than its pass lasts.
+  // A call may wait for longer than the user's pass lasts, so a replay uses the recorded result of the check.
   const [fault] = await (journal?.remember('the user', check) ?? check());
   if (fault) throw new UserRefusal(fault);
 
@@ -32,7 +32,7 @@ interface RunTerms {
   readonly name: string;
   /** The same in each attempt at a part, a step or a call with a key. */
   readonly workId: string;
-  /** All its attempts are one run. */
+  /** All the handler's attempts are one run. */
   readonly isKeyed: boolean;
 }
 

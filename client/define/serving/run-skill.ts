@@ -63,7 +63,7 @@ export interface SkillRequest extends Omit<IncomingCall, 'id' | 'skill'> {
     };
   /** The `trace` of a task's message. It can borrow a place, but the handler does not continue it. */
   readonly messageTrace?: string | undefined;
-  /** It arrived as a call, which its caller can repeat on another replica. */
+  /** The request arrived as a call, which its caller can repeat on another replica. */
   readonly isCall?: boolean;
   /** For a part: returns the place that is held for it. */
   readonly takePlace?: () => Place | undefined;
@@ -176,7 +176,7 @@ export function createSkillRunner(
         ? new CallRefusal('denied', `no person could be asked: ${error.what}`)
         : error;
     });
-    // A refusal would send the call on to the next replica.
+    // A denial is reported as an error, because a refusal would send the call on to the next replica.
     if (answer.verdict !== 'approve') throw new ReportedError('Denied', describeDenial(answer), undefined);
   }
 
@@ -279,7 +279,7 @@ export function createSkillRunner(
     if (needsPerson && request.fetchValue) await fetchInput(request);
     let input = request.fetchValue ? undefined : await readInput(request);
     if (needsPerson) await unlessSuspended(whileWaiting(() => awaitApproval(request, person)));
-    // The next replica would ask the person again.
+    // A call that needed approval must not move, because the next replica would ask the person again.
     const moveScope = needsPerson ? undefined : request.moveScope;
     const awaitPlace = () => overflow.awaitPlace(request, moveScope);
     const place =
@@ -327,7 +327,7 @@ export function createSkillRunner(
       pauseDuring!(() => (limiter === shared ? place.lendDuring(wait, did, stalledMs) : wait()));
     const emit = request.emit && ((item: unknown) => request.emit!(item, awaitReader));
     keyed?.onBegin?.();
-    // A stream may miss its deadline because of its reader.
+    // A stream's handler is not watched, because a slow reader can make the stream miss its deadline.
     if (!skill.stream) open.noteHandler(scope.life);
     let isSuspended = false;
     let hasFailed = false;

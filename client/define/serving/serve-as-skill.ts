@@ -22,7 +22,7 @@ import { serveSkills } from './serve-skills.ts';
 export interface ServeAsSkillInit
   extends Pick<ServeWorkInit, 'store' | 'concurrencyMax'>,
     Pick<SkillInit, 'description' | 'readOnly' | 'idempotent' | 'llm'> {
-  /** While it holds, the agent makes no bids. */
+  /** While this returns true, the agent makes no bids. */
   readonly isPaused?: (() => boolean) | undefined;
   readonly warn: (line: string) => void;
 }
@@ -86,7 +86,7 @@ async function doWork(handler: WorkHandler, text: string, work: Work): Promise<T
   const isPacked = typeof content !== 'string' && content?.[callMark] !== undefined;
   const isCall = mail === undefined || mail.facts.checked === true;
 
-  // Reading `space` would make the coalition open one.
+  // Hide `space` from the handler, because reading it would make the coalition open a space.
   const own = { content: { value: isCall || isPacked ? text : content }, space: { value: undefined } };
   const result = await handler.work(Object.create(work, own));
   if (isCall && typeof result === 'string' && result.endsWith(truncationNote)) throw describeCutOff(result);

@@ -267,7 +267,7 @@ export function serveSkills(
       ...worker,
       work: (work) =>
         takeTask(work).catch((error: unknown) => {
-          // The caller adds its own code and advice.
+          // Only the reason is sent. The caller adds its own error code and advice.
           throw new Error(reasonOf(error instanceof AmpError ? error.what : error).replace(/\.$/, ''), {
             cause: error,
           });

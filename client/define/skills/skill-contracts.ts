@@ -10,7 +10,10 @@ import type { JsonSchema } from './json-schema.ts';
 export interface SkillContract extends Omit<SkillInit, 'input' | 'output'> {
   /** One of the agents that have the skill. */
   readonly agent: string;
-  /** They are absent for text. One that is too large for a capability only says that it is an object. */
+  /**
+   * The schemas are absent for text. One that is too large for a capability only says that the value is an
+   * object.
+   */
   readonly schemas: { readonly input?: JsonSchema | undefined; readonly output?: JsonSchema | undefined };
 }
 

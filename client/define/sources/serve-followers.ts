@@ -142,10 +142,10 @@ export function serveFollowers(definition: AgentDefinition, self: Self, init: Se
   async function runTurn(work: Turn, quietMs: number): Promise<void> {
     const { key, signal, deadlineAt = Infinity, traceparent } = work;
     const follower = followers.get(key);
-    // During an upgrade, only another version may have it.
+    // During an upgrade, the follower with this key may exist only in another version of the agent.
     if (follower === undefined) return;
 
-    // It has no journal, so that the keepers store no records.
+    // The turn's scope has no journal, so that the keepers store no records.
     const own = deadlineAt === Infinity ? undefined : deadlineAt;
     const scope = openScope({ signal, deadlineAt: own, traceparent, isReaction: true });
     await started.promise;

@@ -9,7 +9,7 @@ type Rows = readonly Readonly<Record<string, Cell>>[];
 export interface SourceTable {
   /** A time window applies to the first column of the type `time`. */
   readonly columns: Readonly<Record<string, keyof typeof codeColumnTypes>>;
-  /** It may leave out the rows outside the window. */
+  /** The implementation may leave out the rows outside the window. */
   rows(window: TimeWindow): Rows | Promise<Rows>;
 }
 

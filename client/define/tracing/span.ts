@@ -22,12 +22,12 @@ export type Texts = Readonly<Record<string, unknown>>;
 
 export interface SpanInit {
   readonly name: string;
-  /** They must hold no text of a user. */
+  /** The attributes must hold no text of a user. */
   readonly attributes: Attributes;
   /** A W3C `traceparent`. */
   readonly parent: string | undefined;
   readonly consent: TextConsent | undefined;
-  /** It covers a request to another service. */
+  /** The span covers a request to another service. */
   readonly isClient?: boolean;
 }
 

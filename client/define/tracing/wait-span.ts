@@ -5,7 +5,7 @@ import { hasSdk } from './sdk.ts';
 import { findParent, Span } from './span.ts';
 
 export interface WaitSpanInit {
-  /** It must hold no text of a user. */
+  /** The name must hold no text of a user. */
   readonly name: string;
   readonly agent: string;
   readonly scope: Scope | undefined;

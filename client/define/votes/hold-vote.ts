@@ -136,7 +136,7 @@ async function holdRounds(caller: Caller, init: StartedVote, voters: readonly Vo
 
     caller.note('asks another replica for a lost ballot');
     const replaced = round.voters.flatMap((voter) => (next.includes(voter) ? [] : voter.did));
-    // The reports of a lost voter's nested work went through it.
+    // A lost voter forwarded the usage reports of its nested work, so that usage is now unknown.
     for (const { did, name } of round.voters) if (replaced.includes(did)) init.account.addUnknown(name);
     round = {
       voters: next,
@@ -235,7 +235,7 @@ function describeRound(
     deadlineMs: Math.ceil(Math.max(timeoutMs / 2, deadlineOf(init) - Date.now())),
     signal: caller.signal,
     closeEarly: true,
-    // A slow voter would otherwise never get a record.
+    // Wait for voters that are alive, or a slow voter would never get a track record.
     waitForLive: hasTime && (init.timeoutMs !== undefined || record !== undefined),
     onBallots(voters, isFragile) {
       for (const did of voters) {

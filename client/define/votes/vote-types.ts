@@ -15,7 +15,7 @@ export interface Ballot {
 export interface VoteResult<Option extends string = string> {
   /** The option that has won, or `undecided`. */
   readonly outcome: Option | 'undecided';
-  /** Why it is undecided, or `tie-break` if one voter broke a tie. */
+  /** Why the vote is undecided, or `tie-break` if one voter broke a tie. */
   readonly reason: string | undefined;
   /** The counted ballots by the voter's name. An empty list is an abstention. */
   readonly ballots: Readonly<Record<string, readonly Option[]>>;

@@ -82,10 +82,12 @@ export async function openEmbedder(
   const waiting = new Map<string, readonly string[]>();
   let listener: ((event: EmbedderEvent | FellBack) => void) | undefined;
   let onReady: (() => void) | undefined;
-  let hasReturned = false;
+  /** Set after startup. A failure during startup is reported by the warning below instead. */
+  let reportLateFailure: OpenEmbedderComponents['onFailure'];
   let chosen: StoppableEmbedder | undefined;
   let failure = hasModel ? 'it has not answered yet' : 'no model is chosen';
   let reopenAtMs = Number.POSITIVE_INFINITY;
+  /** Whether `retryDownload` was called during the current attempt to open. */
   let isRetryWanted = false;
 
   async function open(): Promise<void> {
@@ -101,7 +103,7 @@ export async function openEmbedder(
       reopenAtMs = Date.now() + (choice.kind === 'remote' ? reopenMs : redownloadMs);
       if (stopping.signal.aborted) return;
       if (isRetryWanted) await open();
-      else if (hasReturned) onFailure?.(failure);
+      else reportLateFailure?.(failure);
     }
   }
 
@@ -118,8 +120,11 @@ export async function openEmbedder(
   if (hasModel && needsDownload(choice)) {
     failure = 'the model is being downloaded';
     void open();
-  } else if (hasModel) await Promise.race([open(), sleep(openMs, undefined, { ref: false })]);
-  hasReturned = true;
+  } else if (hasModel) {
+    await Promise.race([open(), sleep(openMs, undefined, { ref: false })]);
+  }
+
+  reportLateFailure = onFailure;
   if (hasModel && chosen === undefined) {
     log.warn(
       { embedder: choice.kind, space: builtin.space, reason: failure },

@@ -39,7 +39,7 @@ type EditRow = [
 ];
 
 interface Chain {
-  /** 0 before its first write. */
+  /** 0 before the chain's first write. */
   id: number;
   readonly author: Did;
   readonly epoch: string;

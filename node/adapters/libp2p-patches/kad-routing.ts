@@ -49,7 +49,7 @@ export function routeByConnections(libp2p: MeshLibp2p): void {
   dht.routingTable.pingContact = async ({ peerId }) => isConnected(peerId);
   libp2p.addEventListener('peer:disconnect', ({ detail }) => {
     offered.clear();
-    // This fails only while the node stops.
+    // Removing a peer fails only while the node stops.
     dht.routingTable.remove(detail).catch(() => undefined);
   });
 }
@@ -66,7 +66,7 @@ export function spareRefreshes(libp2p: MeshLibp2p, isComplete: () => boolean): v
 
 /** Follows a connected peer's switch between DHT server and client. kad-dht learns of it only from a new connection. */
 export function noteDhtRole(libp2p: MeshLibp2p, peer: PeerId, isClient: boolean): void {
-  // This fails only while the node stops.
+  // Updating the routing table fails only while the node stops.
   kadOf(libp2p)
     .routingTable[isClient ? 'remove' : 'add'](peer)
     .catch(() => undefined);

@@ -35,7 +35,7 @@ export interface AccountLimits {
 
 export async function readAccountLimits(manager: JetStreamManager): Promise<AccountLimits> {
   const account = await manager.getAccountInfo().catch((error: Error) => {
-    // An account need not have the permission to read this.
+    // An account may lack the permission to read its own limits.
     if (!/permissions violation/i.test(error.message)) throw error;
   });
   const tier = account?.tiers?.R3 ?? account?.tiers?.R1;

@@ -11,7 +11,7 @@ import { serverLabelsSchema } from '../../../protocol/privacy/index.ts';
 export const invitationsMax = 1_000;
 
 export const invitationTerms = {
-  /** Whom it is meant for. */
+  /** Whom the invitation is meant for. */
   label: z.string().max(64).optional(),
   /** The machines that use it become this person's personal machines. */
   person: z.string().max(64).optional(),
@@ -30,7 +30,7 @@ export const invitationSchema = z.object({
   /** Verifies a new node's request. Only the issuer stores the secret, so a former operator cannot use the link. */
   publicKey: z.string().max(64),
   isRevoked: z.boolean().optional(),
-  /** It stays valid although its issuer is no longer an operator. */
+  /** The invitation stays valid although its issuer is no longer an operator. */
   isKept: z.boolean().optional(),
   /** `by` is the operator node that spent the use, unless that is the issuer. */
   uses: z.array(z.object({ node: f.did, name: z.string(), at: z.number(), by: f.did.optional() })),

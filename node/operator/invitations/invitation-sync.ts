@@ -103,7 +103,7 @@ export async function openInvitationSync(
       if (news.invitations.length > 0) apply(node, await call(node, news));
       return true;
     } catch {
-      // It is offline. The caller reports that where it matters.
+      // The other node is offline. The caller reports that where it matters.
       return false;
     }
   }

@@ -28,7 +28,7 @@ export function openInvitationTable(store: Store, self: string, nowMs: () => num
     isFull: () =>
       list().filter((invitation) => invitation.issuer === self && isUsable(invitation, nowMs())).length >=
       invitationsMax,
-    /** It is durable when this returns. Outdated invitations are deleted with it. */
+    /** The invitation is durable when this returns. Outdated invitations are deleted in the same commit. */
     save(invitation: StoredInvitation): void {
       const old = [...invitations.values()].filter((other) => !isListed(other));
       store.commit([

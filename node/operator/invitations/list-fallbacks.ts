@@ -4,7 +4,7 @@ import { toPeerId } from '../../adapters/node-id.ts';
 import { createKnownPeers, isLoopback, isRelayed, withoutName } from '../../adapters/peers/index.ts';
 import type { MeshPeer } from '../../runtime/mesh-peer.ts';
 
-/** They must fit into a link, and into one frame of the invitation protocol. */
+/** The fallback addresses must fit into a link, and into one frame of the invitation protocol. */
 const machinesMax = 4;
 const addressesEach = 2;
 

@@ -20,7 +20,7 @@ export function describeMessage(envelope: Envelope): Readonly<Record<string, unk
   const { supersedes, concern, of, task } = envelope as Readonly<Record<string, unknown>>;
   const isFormCheck =
     envelope.type === 'review' && envelope.verdict === 'accept' && envelope.ext?.judged !== true;
-  // This is the sender's own statement, so a reader must show the sender too.
+  // `ext.for` is the sender's unverified claim, so a reader must show the sender too.
   const postedFor: unknown = fieldsOf(envelope.ext?.for).agent;
   return {
     type,

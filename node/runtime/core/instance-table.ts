@@ -21,9 +21,9 @@ export interface InstanceRow {
   readonly name: string;
   readonly scope: string;
   readonly issuer: string;
-  /** When this node last saw its proof. */
+  /** When this node last saw the instance's proof. */
   readonly atMs: number;
-  /** When this node learned that its issuer was dismissed. */
+  /** When this node learned that the instance's issuer was dismissed. */
   readonly endedAtMs?: number;
 }
 

@@ -199,7 +199,7 @@ export function createApprovalService(
   function hold(agent: LocalAgent, { envelope, text }: SealedEnvelope): boolean {
     const gate = gateOf(envelope);
     if (gate === undefined) return false;
-    // A requester repeats its vote after a reconnection.
+    // A requester repeats its opening ballot after a reconnection. Hold only the first copy.
     if (envelope.type === 'ballot' && isOpeningHeld(agent, envelope.decision)) return true;
     const { id, context, space } = envelope;
     keep({
@@ -235,7 +235,7 @@ export function createApprovalService(
     if (opening.type !== 'ballot' || opening.from === voter.did) return accept(false);
     if (!init.gates?.includes(gate) || !skipsInvitations(opening, listEntries)) return accept(false);
 
-    // A voter repeats its vote after a reconnection.
+    // A voter repeats its vote after a reconnection. Hold only the first copy.
     const isKnown = [...waiting.values()].some(
       ({ from, heldVote }) => from === voter.did && heldVote?.decision === vote.decision,
     );

@@ -30,7 +30,9 @@ export class ClosingWatch {
   readonly #machines: ReadonlyMap<string, NodeId | undefined>;
   /** Without invitations: the nodes that may have been silent since the vote opened. */
   readonly #unheard: Set<NodeId | undefined>;
-  /** It is counted in ticks, so that a pause of this process makes no voter late. */
+  /**
+   * How long the vote has been open, counted in ticks, so that a pause of this process makes no voter late.
+   */
   #openMs = 0;
   #slowestMs = 0;
   #reportedCount = 0;
@@ -169,7 +171,7 @@ export class ClosingWatch {
   #reportBallots(): void {
     const asker = this.#asker;
     const voters = [...this.#known.ballots.keys()].slice(this.#reportedCount);
-    // Such a committee cannot finish without a lost machine, even if it has that machine's ballots.
+    // A non-Byzantine committee cannot finish without a lost machine, even if it has that machine's ballots.
     const isFragile = this.#known.opened.roster?.record.label === 'not-byzantine';
     if (asker === undefined || voters.length === 0) return;
 

@@ -64,7 +64,8 @@ export class DirectVotes {
     this.#askVoters(known);
 
     if (this.#isAskerHere(known)) {
-      // After a crash, the requester would otherwise open another vote with this id.
+      // Send the opening only after the commit. After a crash, the requester would otherwise open another
+      // vote with this id.
       core.turn.afterCommit(() => this.#sendOpening(known));
       return this.#tickLater(known, tickMs);
     }

@@ -13,7 +13,7 @@ export class ValueHolders {
   /** The kinds and rounds of the proposals and certificates that have gone out once. */
   readonly #sent = new Set<string>();
 
-  /** This needs no check of the signature, because a false vote deprives only its sender of the value. */
+  /** The vote's signature is not checked, because a false vote deprives only its sender of the value. */
   noteVote(sender: Did, { round, value }: Vote): void {
     if (round >= (this.#latestVotes.get(sender)?.round ?? 0)) this.#latestVotes.set(sender, { round, value });
   }

@@ -24,7 +24,7 @@ export interface RefusedRecords {
 export class RecordQuota {
   readonly #local: LocalAgents;
   readonly #index: GossipIndex;
-  /** They end with their connection. */
+  /** The refusals of each connection, which are forgotten when it ends. */
   readonly #refused = new WeakMap<AgentLink, Map<string, RecordLimit>>();
 
   constructor(local: LocalAgents, index: GossipIndex) {

@@ -16,7 +16,7 @@ export function loadAnnexes(
   for (const { key, value } of core.store.scan(annexBucket, '', '', Number.MAX_SAFE_INTEGER)) {
     const annex = decodeAnnex(value as Uint8Array, { mesh: core.mesh, keys: core.keys, nowMs });
     const capability = annex.ok ? byId.get(annex.value.body.of) : undefined;
-    // The step's effects are left out: they would only write it again.
+    // The step's effects are ignored, because they would only store the annex again.
     if (annex.ok && capability !== undefined) {
       index.step({ type: 'record-received', entry: { capability, annex: annex.value }, atMs: nowMs });
     } else {

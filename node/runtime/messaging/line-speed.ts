@@ -9,7 +9,7 @@ const bunchChars = 64 * 1024;
 const bunchMs = 64;
 /** How long that counts. */
 const quickMs = 2_000;
-/** It is slow if it has moved this much of one backlog without being quick. */
+/** A line counts as slow once it has moved this much of one backlog without being quick. */
 const evidenceChars = 128 * 1024;
 
 export class LineSpeed {

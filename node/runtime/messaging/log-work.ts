@@ -19,7 +19,7 @@ export function logWork(
   }
   if (report.step === 'reactions') reporter.loopAtMs = core.clock.nowMs();
 
-  // The event would tell a guest the name of any agent.
+  // A guest's report is not logged, because the event would tell that guest the name of any agent.
   if (link?.access?.limits !== undefined) return;
 
   const { task, step, text, bids, bidCount, declined, declinedCount, missing, missingCount } = report;
@@ -54,7 +54,7 @@ export function logWork(
     usage: report.usage,
     names: Object.fromEntries(attachments.map((attachment) => [attachment.agent, attachment.name])),
   };
-  // Any member of a private job may put its text into a goal.
+  // Any member of a private job may copy the job's text into a goal, so redact the event.
   core.events.noteUnhurried(core.privateSpaces.redact(event, { space: task, from: agent, to: agent }));
 }
 

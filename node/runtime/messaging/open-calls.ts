@@ -7,9 +7,9 @@ export interface OpenCall extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'trace'
   readonly worker: Did;
   readonly atMs: number;
   readonly deadlineAt: number;
-  /** It belongs to an auction, whose requester tracks and rates it. */
+  /** The call belongs to an auction, whose requester tracks and rates it. */
   readonly part?: FrameOf<'call'>['part'];
-  /** Its caller's node when it began. It is absent for a call that outlives its caller. */
+  /** The caller's node when the call began. It is absent for a call that outlives its caller. */
   readonly callerNode?: NodeId | undefined;
 }
 

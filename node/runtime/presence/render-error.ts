@@ -21,7 +21,7 @@ export function renderError(
   facts?: Readonly<Record<string, unknown>>,
 ): string {
   const { code, path } = refusal;
-  // Clients show only the message, so it must name the field too.
+  // Clients show only the message and not the `path`, so the message must name the field too.
   const lacksField =
     isCodeNamed(code, ...fieldErrors) && path !== '' && !refusal.message.includes(`\`${path}\``);
   const field = lacksField ? `\`${cutText(path, limits.keyLengthMax)}\`: ` : '';

@@ -61,13 +61,22 @@ export function createCallReader(
   const callers = new Map<string, Caller & { readonly signer: string | undefined }>();
   const permits = new Set<string>();
 
-  const readTimeMs = () => core.clock.nowMs() - leaderClock.clockErrorMs();
+  const readLeaderTimeMs = () => core.clock.nowMs() - leaderClock.clockErrorMs();
 
-  /** A node dates its agents' records with its own clock. That may be behind, but a node can also claim so falsely. */
+  /** How far a node's clock is behind the leaders' median time. It is 0 for a clock that is ahead. */
+  function measureLagMs(node: string): number {
+    const aheadOfThisNodeMs = core.clocks.aheadMsOf(node);
+    const aheadOfLeadersMs = aheadOfThisNodeMs + leaderClock.clockErrorMs();
+    return Math.max(0, -aheadOfLeadersMs);
+  }
+
+  /**
+   * A node dates its agents' attachments with its own clock, so a lagging node gets a grace period. That
+   * period has a limit, because a node can fake its lag.
+   */
   function hasExpired({ node, expiresAt }: Caller['attachment']): boolean {
-    const behindMs = -core.clocks.aheadMsOf(node) - leaderClock.clockErrorMs();
-    const allowedMs = limits.clockSkewMs + Math.min(Math.max(0, behindMs), limits.attachmentLifetimeMs);
-    return expiresAt + allowedMs < readTimeMs();
+    const graceMs = limits.clockSkewMs + Math.min(measureLagMs(node), limits.attachmentLifetimeMs);
+    return expiresAt + graceMs < readLeaderTimeMs();
   }
 
   function readCaller(text: string) {
@@ -78,7 +87,9 @@ export function createCallReader(
     if (callers.size >= rememberedMax) callers.clear();
     const { attachment, credential } = caller;
     const signer =
-      credential === true ? attachment.node : identities.verify(attachment.agent, credential, readTimeMs());
+      credential === true
+        ? attachment.node
+        : identities.verify(attachment.agent, credential, readLeaderTimeMs());
     callers.set(text, { ...caller, signer });
     return callers.get(text);
   }

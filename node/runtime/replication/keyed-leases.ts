@@ -65,7 +65,7 @@ export class KeyedLeases {
     const reports = listReports(request);
     if (reports === undefined) return undefined;
 
-    // This also finds the leases of a worker that has reconnected.
+    // Tracking each renewal also finds the leases of a worker that has reconnected.
     if (request.do === 'renew') for (const attempt of reports) this.#track(agent, message, attempt);
 
     return (answer) => {

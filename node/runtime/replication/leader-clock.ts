@@ -9,9 +9,9 @@ import { chooseMedian } from '../../../protocol/machines/clocks.ts';
 import type { PeerCore } from '../core/index.ts';
 
 export interface LeaderClock {
-  /** How far this node's clock is ahead of that time. */
+  /** How far this node's clock is ahead of the leaders' median time. */
   clockErrorMs(): number;
-  /** Whether a node's clock is too far from that time to exchange messages. */
+  /** Whether a node's clock is too far from the leaders' median time to exchange messages. */
   isClockOff(node: NodeId): boolean;
 }
 

@@ -11,7 +11,7 @@ export interface RatedWork {
 
 interface Streak {
   readonly work: RatedWork;
-  /** Its record has the first task. */
+  /** The streak's first task, which has a stored record. */
   readonly first: string;
   /** The later tasks, which have no record yet. */
   readonly tasks: Set<string>;

@@ -41,9 +41,9 @@ const entrySchema = z.strictObject({
   offers: z.array(z.string()),
   isEphemeral: z.boolean(),
   isRetired: z.boolean(),
-  /** It has further sources or offers, which did not fit. `roster-overflow.ts` has them. */
+  /** The node has further sources or offers, which did not fit. `roster-overflow.ts` has them. */
   isCut: z.boolean(),
-  /** It relies on the DHT, and is connected to a node that keeps no roster. */
+  /** The node relies on the DHT, and is connected to a node that keeps no roster. */
   hasOlderNeighbour: z.boolean(),
   sig: z.string().regex(/^[\w-]{86}$/),
 });

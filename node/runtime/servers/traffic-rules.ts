@@ -40,13 +40,13 @@ export type MachineName = keyof typeof machineRules;
 
 /** By NAME in the protocol `/amp/MESH/NAME/VERSION`. */
 export const streamRules = {
-  /** Its handler answers only trusted machines. */
+  /** This stream's handler answers only trusted machines. */
   access: 'directory',
   credentials: 'directory',
   record: 'directory',
   /** A server gets only the files that a call to it has named. */
   blob: 'question',
-  /** Its handler answers only operator nodes. */
+  /** This stream's handler answers only operator nodes. */
   invitations: 'work',
   channel: 'agent',
   models: 'model',

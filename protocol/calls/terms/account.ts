@@ -4,9 +4,12 @@ import type { Did } from '../../brand.ts';
 export interface AccountAddress {
   readonly requester: Did;
   readonly id: string;
-  /** It has a budget, or an outer account has. */
+  /** The account has a budget, or an outer account has. */
   readonly isLimited?: boolean | undefined;
-  /** It has a budget that this work may outlive. An LLM call waits for it only while its durable run may be moving. */
+  /**
+   * The account has a budget that this work may outlive. An LLM call waits for it only while its durable run
+   * may be moving.
+   */
   readonly isAwaited?: boolean | undefined;
   /** Too many runs have been wasted, so a nested part that throws is not repeated. */
   readonly isLastTry?: boolean | undefined;

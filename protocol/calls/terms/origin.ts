@@ -19,11 +19,11 @@ export interface ListenerAddress {
   readonly did: Did;
   readonly takesEvents: boolean;
   readonly takesQuestions: boolean;
-  /** Its person may answer the approvals at its node. Only the requester of a job says so. */
+  /** The listener's person may answer the approvals at its node. Only the requester of a job says so. */
   readonly takesApprovals?: boolean | undefined;
-  /** It listens again after a restart, and `did` may stand for several replicas. */
+  /** The caller listens again after a restart, and `did` may stand for several replicas. */
   readonly isLasting: boolean;
-  /** It reads the questions that durable runs store. */
+  /** The listener reads the questions that durable runs store. */
   readonly readsStored: boolean;
   /** The run of the calling handler. */
   readonly run?: string | undefined;

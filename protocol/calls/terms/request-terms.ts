@@ -8,13 +8,13 @@ import type { Payer } from './payer.ts';
 export interface RequestTerms {
   /** Limits and counts its LLM calls. */
   readonly account?: AccountAddress | undefined;
-  /** Pays for its LLM calls. */
+  /** Pays for the request's LLM calls. */
   readonly payer?: Payer | undefined;
-  /** Its user and its listener. */
+  /** The call's user and its listener. */
   readonly origin?: Origin | undefined;
   /** The events that have caused it. */
   readonly chain?: Chain | undefined;
-  /** Its caller consents to texts in spans. */
+  /** The caller consents to texts in spans. */
   readonly consent?: boolean | undefined;
   /** Names the request if a program's own spans have put this call into another trace. @see requestIdOf */
   readonly requestId?: string | undefined;

@@ -12,7 +12,7 @@ export type RouteKind = 'generate' | 'embed' | 'count' | 'compact';
 /** A part of a prompt that is not text. `file` includes audio and video. */
 export interface Media {
   readonly kind: 'image' | 'file';
-  /** Its encoded content or its URL. */
+  /** The encoded content, or its URL. */
   readonly data: unknown;
 }
 
@@ -40,7 +40,7 @@ export interface Prompt {
 }
 
 export interface ToolCall {
-  /** It is empty if the server states none. */
+  /** The id is empty if the server states none. */
   readonly id: string;
   name: string;
   input: string;
@@ -122,7 +122,7 @@ export interface PreparedRequest {
 
 export interface ModelApi {
   readonly routes: Partial<Record<InferenceRoute, RouteKind>>;
-  /** Where its clients send their key, if not as a bearer token. */
+  /** Where this API's clients send their key, if not as a bearer token. */
   readonly keyHeader?: string;
   /** The only headers of a caller that reach the server. */
   readonly requestHeaders: readonly string[];
@@ -130,7 +130,7 @@ export interface ModelApi {
   readonly replyHeaders: readonly string[];
   /** The data of a stream's last event, if that is no JSON. */
   readonly endMarker?: string;
-  /** Its servers announce hidden reasoning, and may then send nothing for minutes. */
+  /** This API's servers announce hidden reasoning, and may then send nothing for minutes. */
   readonly maySilentlyReason?: boolean;
   isServedBy(provider: HostedApi, route: InferenceRoute): boolean;
   mergeHeaders(owner: Record<string, string>, caller: Record<string, string>): Record<string, string>;

@@ -88,8 +88,8 @@ export class LiveStreams {
     const { fencing = 0, chunks = [] } = this.#streams.get(task) ?? {};
     const from = fencing === follower.fencing ? (follower.from ?? 0) : 0;
     const page = new AnswerPage();
-    for (let at = from; follower.from !== undefined && at < chunks.length && !page.isFull; at++) {
-      page.add(chunks[at]);
+    if (follower.from !== undefined) {
+      for (let at = from; at < chunks.length && !page.isFull; at++) page.add(chunks[at]);
     }
 
     const keepsWorker = task.wait?.heldBy === task.fencing || undefined;

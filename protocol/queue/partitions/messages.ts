@@ -35,7 +35,7 @@ const heldLog = z.object({
   log: logName,
   /** Whether this node has read the log to its end. */
   isCurrent: z.boolean(),
-  /** Set while it serves the partition. */
+  /** Set while this node serves the partition. */
   term: whole.optional(),
   stats: z.custom<QueueStats>((value) => statsForm.safeParse(value).success).optional(),
   problem: f.line.optional(),

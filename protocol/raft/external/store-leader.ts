@@ -40,7 +40,7 @@ export class StoreLeader implements LogLeader {
   readonly released: readonly NodeId[] = [];
   readonly quota = new StorageQuota();
   readonly #parts: StoreParts;
-  /** They are sent one at a time, or a later one could succeed after a failed one. */
+  /** Writes are sent one at a time, or a later one could succeed after a failed one. */
   readonly #unsent: Unsent[] = [];
   #isSending = false;
   #tick = 0;

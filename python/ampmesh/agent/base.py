@@ -44,7 +44,7 @@ Implementation = Callable[[In], Out | Made[Out]] | Callable[[In, Task], Out | Ma
 
 
 class AgentBase(Handlers, Steps):
-    # `Agent` sets these when it joins.
+    # `Agent` sets these attributes when it joins.
     _typed: list[SkillHandler]
     _caller: SkillCaller
     _tasks: Tasks
@@ -91,7 +91,7 @@ class AgentBase(Handlers, Steps):
         """Register the handler of a typed skill. It gets the input, and the `Task` if it has a second parameter."""
         if self._joined:
             raise misuse(f"Before the agent joins, add its skills. To change one, define and start a new {self.name}.")
-        if not isinstance(skill, Skill) or skill.name in [one.id for one in self._skills]:
+        if not isinstance(skill, Skill) or skill.name in [capability.id for capability in self._skills]:
             raise misuse(
                 'Before the agent joins, write @agent.skill(Skill("name", "description")) once for each skill.'
             )
@@ -100,7 +100,7 @@ class AgentBase(Handlers, Steps):
 
         def add(function: Callable[..., Any]) -> Callable[..., Any]:
             typed = SkillHandler(skill, function, dict(options))
-            check_shared_state(typed, [one.typed for one in self._skills if one.typed])
+            check_shared_state(typed, [capability.typed for capability in self._skills if capability.typed])
             self._skills.append(Capability(skill.name, skill.description, 0.6, function, False, False, [], typed))
             return function
 

@@ -67,7 +67,7 @@ class AgentInbox(AgentQuestions):
         spawn, space = self._connection.spawn, message.get("space", "")
         voter = self._handlers.get("on_ballot")
         match message["type"]:
-            # With `terms` it may only tell who else has won.
+            # An award with `terms` may only announce that another agent has won.
             case "award" if message.get("terms", {}).get("winner", self.did) == self.did:
                 self._tasks.start(message)
             case "cancel":
@@ -78,7 +78,7 @@ class AgentInbox(AgentQuestions):
             case "cfp" | "broadcast" | "invite" if (
                 self._connection.workload.draining.is_set() and space not in self._seats
             ):
-                # Its requester would otherwise wait for this agent's offer.
+                # Decline a broadcast, or its requester would wait for this agent's offer.
                 if message["type"] == "broadcast":
                     spawn(decline(self._connection, message))
             case "cfp":
@@ -134,8 +134,8 @@ class AgentInbox(AgentQuestions):
         return offer
 
     def _is_for_typed_skill(self, task: Task) -> bool:
-        is_named = any(one.skill.name == read_label(task.skill or "") for one in self._typed)
-        return is_named or all(one.typed for one in self._bidder.workers)
+        is_named = any(handler.skill.name == read_label(task.skill or "") for handler in self._typed)
+        return is_named or all(skill.typed for skill in self._bidder.workers)
 
     async def _work(self, task: Task) -> Any:
         connection = self._connection

@@ -64,7 +64,7 @@ class AgentQuestions(AgentRequests):
         node = self._joined.node if self._joined else self._find()[0]
         labels = None if options is None else list(options)
         given = {"budget": budget, "vote": vote, "options": labels, "since": since, "until": until, "on": on}
-        settings = {name: one for name, one in {**given, "audience": audience}.items() if one is not None}
+        settings = {name: value for name, value in {**given, "audience": audience}.items() if value is not None}
         if settings and to is not None:
             raise AmpError(
                 "AMP-1502", "`budget`, `vote`, `since`, `on` and `audience` apply only to a team job, not to `to`."

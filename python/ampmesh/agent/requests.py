@@ -65,7 +65,7 @@ class AgentRequests(AgentBase):
         return Queue(self._connection, name, on_added=self._note_outside_work)
 
     async def _note_outside_work(self) -> None:
-        """Such work reports no usage, and its result does not say whether it is private."""
+        """Outside work reports no usage, and its result does not say whether it is private."""
         withdraw_consent()
         await report_unknown(self._connection)
 
@@ -83,7 +83,7 @@ class AgentRequests(AgentBase):
     def traces(self) -> Traces:
         return Traces(self._connection)
 
-    @recorded("find", lambda peers: ", ".join(one.name for one in peers))
+    @recorded("find", lambda peers: ", ".join(peer.name for peer in peers))
     async def find(self, description: str, *, count: int | None = None) -> list[Peer]:
         """Find other agents by meaning, the best first: exactly `count`, or else all that match.
 
@@ -159,13 +159,13 @@ class AgentRequests(AgentBase):
             return await ask_user(connection, text, schema, timeout, self._find_answers())
 
     @binding_request
-    @recorded("broadcast", lambda offers: "; ".join(f"{one.name}: {one.offer}" for one in offers))
+    @recorded("broadcast", lambda offers: "; ".join(f"{offer.name}: {offer.offer}" for offer in offers))
     async def broadcast(self, text: str, *, wait: float | None = None) -> list[Offer]:
         """Ask the mesh who can help. The most confident offer is first. `wait` is 2 s, or more for thinkers."""
         with self._open_span("broadcast", text) as span:
             async with lending_to_listeners(), self._find_caller().accounts.open() as account:
                 offers = await collect_offers(self._connection, account, text, wait)
-            span.show({"output.value": [vars(one) for one in offers]})
+            span.show({"output.value": [vars(offer) for offer in offers]})
             return offers
 
     @binding_request
@@ -309,11 +309,11 @@ class AgentRequests(AgentBase):
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
         with holding_deadline(self._connection, "The vote", ends_at, "not-started"):
             peers = [await resolve(self._connection, voter) for voter in voters]
-            distinct = list({one.identity or one.did: one for one in peers}.values())
+            distinct = list({peer.identity or peer.did: peer for peer in peers}.values())
             distinct = await spread_voters(self._connection, distinct, [] if who else voters)
         if type(machines_min) is not int or not 1 <= machines_min <= len(distinct):
             raise misuse(f"`machines_min` takes a number from 1 to that of the voters, {len(distinct)}.")
-        if any(one.did == self.did for one in distinct) and "on_ballot" not in self._handlers:
+        if any(peer.did == self.did for peer in distinct) and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
 
         with self._open_span("vote", question) as span:

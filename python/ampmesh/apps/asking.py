@@ -97,11 +97,11 @@ def _read_answer(node: Node, task: Message, code: str) -> Answer:
     if not is_complete and not task.get("artifacts"):
         raise AmpError(code, as_text(content))
     files = [
-        File(one["filename"], one["mediaType"], node, one["url"][one["url"].index("/blobs/") :])
-        for one in parts
-        if "url" in one
+        File(part["filename"], part["mediaType"], node, part["url"][part["url"].index("/blobs/") :])
+        for part in parts
+        if "url" in part
     ]
-    authors = [one.get("name", one["did"]) for one in facts.get("authors", [])]
+    authors = [author.get("name", author["did"]) for author in facts.get("authors", [])]
     outcome = facts.get("outcome", "answered" if is_complete else "partial")
     confidence = facts.get("confidence")
     open_parts = facts.get("open", [])

@@ -32,7 +32,7 @@ class BoardTask:
     paths: list[str]
     after: list[str]
     reason: str | None
-    """Who holds it, what blocks it, or why it was reopened."""
+    """Who holds the task, what blocks it, or why it was reopened."""
 
 
 @dataclass
@@ -112,9 +112,15 @@ class Board:
                 page = await self._queue._request("list", {"state": state, **cursor})
                 found.update((task["id"], task) for task in page["items"])
                 cursor = {"after": page["explain"]["next"]} if "next" in page["explain"] else None
-        holders = [one for one in found.values() if "endedAt" not in one and ("lease" in one or one.get("isReserved"))]
-        reserved = {key: one["id"] for one in holders for key in one.get("keys", [])}
-        return [_describe(one, reserved) for one in sorted(found.values(), key=lambda t: t.get("firstSeq") or t["seq"])]
+        holders = [
+            message
+            for message in found.values()
+            if "endedAt" not in message and ("lease" in message or message.get("isReserved"))
+        ]
+        reserved = {key: holder["id"] for holder in holders for key in holder.get("keys", [])}
+        return [
+            _describe(task, reserved) for task in sorted(found.values(), key=lambda t: t.get("firstSeq") or t["seq"])
+        ]
 
     async def take(self, id: str | None = None, *, wait: float = 0) -> HeldTask | None:
         """Claim a ready task with its paths, preferably away from recent edits. Waits up to `wait` seconds."""
@@ -212,7 +218,9 @@ class Board:
         if fork == commit:
             raise AmpError("AMP-1502", f"{revision} has no commit that the board lacks. Commit your work first.")
         changed = (await self._git("diff-tree", "-r", "--name-only", "-z", fork, commit)).split("\0")
-        for path in [one for one in changed if 0 < len(one) <= PATH_CHARS_MAX and one.isprintable()][:KEYS_MAX]:
+        for path in [
+            character for character in changed if 0 < len(character) <= PATH_CHARS_MAX and character.isprintable()
+        ][:KEYS_MAX]:
             location = f"{self.name}/{unicodedata.normalize('NFC', path)}"
             await self._connection.request(type="deposit", space="commons", location=location, **TRACE)
         return {"value": {"commit": commit}, "files": [await self._upload(commit, base)]}

@@ -45,9 +45,11 @@ class Job(Request):
     @property
     def contributions(self) -> list[Message]:
         """The current contributions, each with `name`, `from` and `content`."""
-        replaced = {one.get("supersedes") for one in self._space.entries}
-        made = [one for one in self._space.entries if one["type"] in ("proposal", "build_on", "revise")]
-        return [one for one in made if one["id"] not in replaced and one["from"] != self._connection.did]
+        replaced = {entry.get("supersedes") for entry in self._space.entries}
+        made = [entry for entry in self._space.entries if entry["type"] in ("proposal", "build_on", "revise")]
+        return [
+            message for message in made if message["id"] not in replaced and message["from"] != self._connection.did
+        ]
 
     async def wait_for(self, fits: Callable[[Message], bool] = bool, timeout: float = 60) -> Message:
         """The first matching contribution. This agent's part then references it as an input."""

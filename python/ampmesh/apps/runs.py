@@ -55,7 +55,7 @@ class Runs:
         if isinstance(inputs, str | bytes | dict):
             raise misuse("`start_batch` takes a skill, and then a list.", "batches")
 
-        values = [_to_json(skill, f"Input {number}", one) for number, one in enumerate(inputs, 1)]
+        values = [_to_json(skill, f"Input {number}", value) for number, value in enumerate(inputs, 1)]
         body = {
             "inputs": values,
             "name": name,
@@ -96,8 +96,8 @@ class Runs:
         query: dict[str, object] = {"count": PAGE_SIZE, "states": ",".join(states)}
         while True:
             page = [json.loads(line) for line in (await self._send("GET", path, query=query)).splitlines()]
-            for one in page:
-                yield one
+            for record in page:
+                yield record
             if len(page) < PAGE_SIZE:
                 return
             query["after"] = page[-1]["number"]

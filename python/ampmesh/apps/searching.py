@@ -84,8 +84,10 @@ class Documents:
         until: str | None = None,
     ) -> DocumentList:
         found = await self._send("list", owners=owners and [*owners], path=path, since=since, until=until)
-        files = [Document(**{name: one.get(name) for name in Document.__annotations__}) for one in found["files"]]
-        return DocumentList(files, found["matchCount"], [(one["name"], one["reason"]) for one in found["unanswered"]])
+        files = [Document(**{name: file.get(name) for name in Document.__annotations__}) for file in found["files"]]
+        return DocumentList(
+            files, found["matchCount"], [(source["name"], source["reason"]) for source in found["unanswered"]]
+        )
 
     @recorded("documents.read")
     async def read(
@@ -128,5 +130,7 @@ async def search(node: Node, text: str, limit: int, all_owners: bool, **filters:
     given = {name: value for name, value in filters.items() if value is not None}
     body = json.dumps({"text": text, "limit": limit, "all": all_owners, **given}).encode()
     found = json.loads(await asyncio.to_thread(node.fetch, "POST", "/page/search", body))
-    passages = [_to_passage(one) for one in found["passages"]]
-    return SearchResult(passages, found["asked"], [(one["name"], one["reason"]) for one in found["unanswered"]])
+    passages = [_to_passage(passage) for passage in found["passages"]]
+    return SearchResult(
+        passages, found["asked"], [(source["name"], source["reason"]) for source in found["unanswered"]]
+    )

@@ -13,7 +13,7 @@ MARK = "_ampmesh_origin"
 
 def _read_origin(given: object) -> Origin | None:
     """Reads an origin from a message. A later release may know further ones."""
-    return next((one for one in get_args(Origin) if one == given), None)
+    return next((origin for origin in get_args(Origin) if origin == given), None)
 
 
 def mark_origin[Marked: BaseException](error: Marked, origin: Origin | None) -> Marked:
@@ -47,21 +47,21 @@ def _read_one(error: BaseException) -> Origin | None:
 
 def is_outage(error: BaseException) -> bool:
     """Whether an error says that an LLM provider is down, or that a called agent could not start."""
-    own = [one for one in list_causes(error) if isinstance(one, AmpError)]
-    has_not_started = any(one.facts.get("outcome") == "not-started" or one.code == "AMP-1406" for one in own)
+    own = [cause for cause in list_causes(error) if isinstance(cause, AmpError)]
+    has_not_started = any(cause.facts.get("outcome") == "not-started" or cause.code == "AMP-1406" for cause in own)
     origin = origin_of(error)
     return origin == "llm" or (origin == "nested" and has_not_started)
 
 
 def is_thrown_by_callee(error: BaseException) -> bool:
     """Whether the handler of a called agent has raised by itself. A wrong input may be the cause."""
-    all_facts = [one.facts for one in list_causes(error) if isinstance(one, AmpError)]
+    all_facts = [cause.facts for cause in list_causes(error) if isinstance(cause, AmpError)]
     return any(facts.get("kind") == "failed" and "origin" not in facts for facts in all_facts)
 
 
 def is_repetition(error: BaseException) -> bool:
     """Whether it is the stored failure of an earlier call with the same idempotency key. Nothing has run again."""
-    return any(isinstance(one, AmpError) and "repeats" in one.facts for one in list_causes(error))
+    return any(isinstance(cause, AmpError) and "repeats" in cause.facts for cause in list_causes(error))
 
 
 def list_causes(error: BaseException) -> list[BaseException]:

@@ -23,7 +23,7 @@ CAUSE_MARK = "amp/cause"
 MARK = "_ampmesh_cause"
 # No node, no majority, busy keepers, an overloaded worker, full queues, and a failed store.
 MESH_CODES = ("AMP-1503", "AMP-2001", "AMP-2007", "AMP-1431", "AMP-2005", "AMP-1301")
-# With these, a provider refuses one request, and would refuse it again.
+# With these statuses, a provider refuses one request, and would refuse it again.
 REQUEST_STATUSES = (400, 413, 422)
 # A gateway finds no server, or the provider is overloaded. 498 is Groq's, and 529 Anthropic's.
 OUTAGE_STATUSES = (498, 502, 503, 529)
@@ -52,7 +52,7 @@ def cause_of(error: BaseException | None) -> Message | None:
         if not isinstance(link, AmpError):
             cause = read_cause(vars(link).get(MARK))
         elif link.facts.get("isOwnBudget"):
-            # A budget that the handler has set itself is its own choice.
+            # A handler that exhausts a budget which it set itself has no outside cause to report.
             return None
         else:
             cause = read_cause(link.facts.get("cause")) or ({"fault": "mesh"} if link.code in MESH_CODES else None)

@@ -50,15 +50,18 @@ class PlaceCounts:
 
 @dataclass(eq=False)
 class Loan:
-    """A place that is free only for the borrower's calls of other skills."""
+    """A concurrency slot that a waiting handler lends out. Only the borrower's calls of other skills may use it."""
 
     skill: str | None
+    """The skill of the lending handler."""
     borrower: str | None
-    """A caller, or the id of a trace. Without one, the place is lent to all callers."""
+    """A caller, or the id of a trace. If `None`, the slot is lent to all callers."""
     admitted: set[str]
-    """The callers that have had this handler's place while it was lent to all. Its reader may wait for them again."""
+    """The callers that used the slot while it was lent to all. They may use the handler's later loans at once,
+    because the reader of the handler's stream may be waiting for them again.
+    """
     paused_at: float = math.inf
-    """For a stream: since when it waits for its reader."""
+    """When the lending handler's stream began to wait for its reader."""
 
     def admits(self, skill: str | None, origins: tuple[str | None, ...]) -> bool:
         is_known = self.borrower in origins or not self.admitted.isdisjoint(origins)
@@ -99,7 +102,7 @@ class Limiter:
         self.is_shared = is_shared
         """Several skills may use its places."""
         self.watchers: list[PlaceWatcher] = []
-        """They learn when work takes a place, and when a place is free that nothing waits for."""
+        """Watchers learn when work takes a place, and when a place is free that nothing waits for."""
         self._queue: dict[asyncio.Future[None], Claim] = {}
         self._turns: TurnQueue[asyncio.Future[None]] = TurnQueue()
         # Handlers that have finished waiting. They go before the queue.
@@ -123,10 +126,10 @@ class Limiter:
 
     def _count_barred(self, skill: str | None, origins: tuple[str | None, ...]) -> int:
         """The lent places that such work may not borrow."""
-        return sum(not any(one.admits(skill, origins) for one in own) for own in self.loans.values())
+        return sum(not any(loan.admits(skill, origins) for loan in own) for own in self.loans.values())
 
     def usual_seconds_of(self, skill: str | None) -> float:
-        """It is 0 until work of the skill has ended."""
+        """The usual duration of the skill's work, or 0 until some has ended."""
         return self._usual_by_skill[skill].took
 
     def _has_room(self, claim: Claim) -> bool:
@@ -203,7 +206,9 @@ class Limiter:
     def _sum_queued_seconds(self, default: float) -> float:
         """The time that the queue needs of one place. Each task counts with the duration of its own skill."""
         counts = self._queued_counts.items()
-        return self._queued_seconds + sum(count * (self._usual_by_skill[one].held or default) for one, count in counts)
+        return self._queued_seconds + sum(
+            count * (self._usual_by_skill[skill].held or default) for skill, count in counts
+        )
 
     def describe_for(self, skill: str | None) -> PlaceCounts:
         capacity = self.describe()
@@ -281,7 +286,7 @@ class Limiter:
         self.admit()
 
     def _refuse_if_paused(self, claim: Claim) -> None:
-        for turn in [turn for turn, one in self._queue.items() if one is claim] if self.paused_count else []:
+        for turn in [turn for turn, waiter in self._queue.items() if waiter is claim] if self.paused_count else []:
             reason = "a paused stream holds the place. Read that stream to its end first, or raise `concurrency`"
             self._refuse(turn, Refusal("overloaded", reason))
 

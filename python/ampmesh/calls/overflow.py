@@ -44,7 +44,7 @@ class OverflowInit:
     """By DID: whether the replica is an instance of the same agent."""
     is_failing: Callable[[], bool]
     is_retiring: Callable[[], bool]
-    """It has withdrawn the skill, so it takes no work and passes its queue on."""
+    """This agent has withdrawn the skill, so it takes no work and passes its queue on."""
 
 
 @dataclass(frozen=True)
@@ -66,7 +66,7 @@ class _KnownReplica:
     did: str
     is_instance: bool
     due_at: float
-    """When it may be asked again."""
+    """When the replica may be asked again."""
     is_asked: bool = False
     answered_at: float = -math.inf
 
@@ -102,7 +102,7 @@ class Overflow:
     def find_successor(self, work: MovableWork) -> str | None:
         """Returns a replica that may take the work, and that has just answered, so it is not stopping."""
         since = time.monotonic() - REPLY_SECONDS
-        answering = [one for one in self._replicas.values() if one.answered_at > since and one.may_take(work)]
+        answering = [other for other in self._replicas.values() if other.answered_at > since and other.may_take(work)]
         return max(answering, key=lambda replica: replica.answered_at).did if answering else None
 
     def _is_closed(self) -> bool:
@@ -131,7 +131,7 @@ class Overflow:
             self._review_at = math.inf
 
     async def _review(self) -> None:
-        """It repeats while work waits, because no event announces a new replica."""
+        """Looks for other replicas. The review repeats while work waits, because no event announces a new replica."""
         is_due = self._waited_ms >= 1000 * FIRST_ASK_SECONDS
         if is_due:
             await self._refresh_replicas()
@@ -141,7 +141,7 @@ class Overflow:
             return
 
         now = time.monotonic()
-        due = [one for one in self._replicas.values() if not one.is_asked and one.due_at <= now]
+        due = [other for other in self._replicas.values() if not other.is_asked and other.due_at <= now]
         wanted_count = min(REQUESTS_MAX, len(self._queue) + SPARE_REQUEST_COUNT) - self._request_count
         for replica in sorted(due, key=lambda replica: replica.due_at)[: max(0, wanted_count)]:
             replica.is_asked = True
@@ -155,7 +155,7 @@ class Overflow:
             # Without its node, the worker moves nothing, and the work stays in its queue.
             listed = {}
 
-        # Each worker starts with other replicas.
+        # A new replica gets a random due time, so that the workers do not all ask the same replicas first.
         self._replicas = {
             did: self._replicas.get(did) or _KnownReplica(did, is_instance, draw_past_time())
             for did, is_instance in listed.items()
@@ -207,9 +207,9 @@ class Overflow:
         if offer.usual_ms > SLOWDOWN_MAX * (places.wait_ms + places.usual_ms):
             return 0
 
-        fitting = (one for one in self._queue if replica.may_take(one.work))
+        fitting = (waiter for waiter in self._queue if replica.may_take(waiter.work))
         if self._init.is_retiring():
-            # It passes on all work that has no more work ahead of it at the other replica.
+            # A retiring agent passes on all work that would have no more work ahead of it at the other replica.
             chosen = list(islice(fitting, offer.queued_count, None))
         else:
             chosen = list(islice(fitting, self._count_batch(offer)))

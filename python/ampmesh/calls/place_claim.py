@@ -14,20 +14,20 @@ class Claim:
     """What is known about work that queues or runs."""
 
     share: float = 1
-    """The chance that it will run here."""
+    """The chance that the work will run here."""
     time_ms: int | None = None
     """The time that its bid has promised."""
     is_used: bool = False
     skill: str | None = None
     """Skills that share their places keep their own durations."""
     origins: tuple[str | None, ...] = ()
-    """Its caller, and the id of its trace. Either may have borrowed a place."""
+    """The work's caller, and the id of its trace. Either may have borrowed a place."""
     on_queued: Callable[[Callable[["Refusal"], None]], Callable[[], None]] | None = None
     """If it has to wait, this gets a function that refuses it. Its result is called when it leaves the queue."""
     is_lender: bool = False
-    """It resumes on the place that it has lent."""
+    """The work resumes on the place that it has lent."""
     ends_at: float = math.inf
-    """Its deadline, on the monotonic clock."""
+    """The work's deadline, on the monotonic clock."""
     may_give_way: bool = False
     """A full queue may refuse it for the sake of another caller's work."""
 

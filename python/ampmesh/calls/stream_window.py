@@ -59,10 +59,10 @@ class StreamWindow:
         taken = [self._unacknowledged.popleft() for _ in range(count)]
         self._chars -= sum(chars for _, chars in taken)
         self._round_trip = min(self._round_trip, at - taken[-1][0])
-        self._recent = [*(one for one in self._recent if at - one[0] < self._round_trip / 2), (at, count)]
+        self._recent = [*(sample for sample in self._recent if at - sample[0] < self._round_trip / 2), (at, count)]
 
         # One acknowledgement says nothing about the reader's speed.
-        recent_count = sum(one for _, one in self._recent) - ITEMS_PER_ACK
+        recent_count = sum(sample for _, sample in self._recent) - ITEMS_PER_ACK
         for_line = 0 if self._round_trip < FAR_SECONDS else 4 * recent_count
         for_reader = 4 * count if self._follows_reader and count >= self._usual else 0
         self._wide = min(ITEMS_MAX, max(for_line, for_reader))

@@ -29,7 +29,7 @@ class TurnQueue[Item]:
         return None
 
     def count_ahead(self, caller: str | None) -> int:
-        """The number of items that would begin before a new one of this caller."""
+        """The number of items that would begin before a new item of `caller`."""
         own_count = len(self._lanes.get(caller, {}))
         count = 0
         round_count = own_count + 1
@@ -40,6 +40,8 @@ class TurnQueue[Item]:
         return count
 
     def find_surplus(self, caller: str | None) -> Item | None:
-        """The newest item of the caller that has most, if that caller would still have as many as this one."""
+        """The newest item of the caller with the longest queue, if without it that queue is still as long as
+        `caller`'s.
+        """
         longest = max(self._lanes.values(), key=len, default={})
         return next(reversed(longest)) if len(longest) > len(self._lanes.get(caller, {})) + 1 else None

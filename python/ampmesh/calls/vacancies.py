@@ -22,7 +22,7 @@ QUICK_FAILURE_SECONDS = 0.05
 class _OpenRequest:
     sender: str
     since: float
-    """When its oldest work began to wait."""
+    """When the request's oldest work began to wait."""
     count: int
     offered: asyncio.Future[int]
 
@@ -53,7 +53,7 @@ class Vacancies:
 
         offered_count = 0
         if count == 0:
-            self._offers = [one for one in self._offers if one.to != sender]
+            self._offers = [offer for offer in self._offers if offer.to != sender]
         elif not self._is_closed():
             offered_count = await self._await_places(sender, count, read_number(request, "waitedMs") / 1000)
         self.note_free()
@@ -86,10 +86,10 @@ class Vacancies:
 
     def note_free(self) -> None:
         """Call it when a place may be free. The work that has waited longest gets it."""
-        if not (requests := [one for one in self._requests if not one.offered.done()]):
+        if not (requests := [pending for pending in self._requests if not pending.offered.done()]):
             return
         now = time.monotonic()
-        self._offers = [one for one in self._offers if one.until > now]
+        self._offers = [offer for offer in self._offers if offer.until > now]
         # A new replica doubles its work step by step, so a broken one fails one call and not one for each place.
         free_count = min(self._describe().free_count, max(1, self._started_count))
 

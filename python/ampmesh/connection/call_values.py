@@ -75,7 +75,7 @@ class CallValues:
 
     def forget(self, sha256: str) -> None:
         """Leaves a value out of `restore`, because its call has ended."""
-        if value := next((one for one in self._sent if one.sha256 == sha256), None):
+        if value := next((sent for sent in self._sent if sent.sha256 == sha256), None):
             self._drop(value)
 
     async def restore(self) -> None:

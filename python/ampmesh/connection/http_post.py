@@ -45,7 +45,7 @@ async def post(origin: str, path: str, body: bytes, headers: Mapping[str, str]) 
     except (OSError, http.client.HTTPException) as error:
         raise AmpError("AMP-1503", f"No node answers at {origin}: {error}") from None
     finally:
-        # The thread may close it at the same moment.
+        # The request's thread may close the socket at the same moment.
         with suppress(OSError):
             if (opened := link.sock) is not None:
                 opened.shutdown(socket.SHUT_RDWR)

@@ -28,44 +28,44 @@ def is_addressed(agent: Message, wanted: object) -> bool:
 
 def list_by_name(agents: list[Message], name: str) -> list[Message]:
     """A lasting identity that is online has a name before a plain agent, and a server's source last."""
-    named = [one for one in agents if is_addressed(one, name)]
-    lasting = [one for one in named if "identity" in one and one["isOnline"]]
-    return lasting or [one for one in named if not one.get("isServeOnly")] or named
+    named = [instance for instance in agents if is_addressed(instance, name)]
+    lasting = [instance for instance in named if "identity" in instance and instance["isOnline"]]
+    return lasting or [instance for instance in named if not instance.get("isServeOnly")] or named
 
 
 def list_serving(instances: list[Message]) -> list[Message]:
     """The instances that can best take work. One that is stopping has withdrawn its capabilities."""
 
-    def rank(one: Message) -> tuple[bool, bool]:
-        return one["isOnline"], bool(one["capabilities"])
+    def rank(instance: Message) -> tuple[bool, bool]:
+        return instance["isOnline"], bool(instance["capabilities"])
 
     best = max(map(rank, instances), default=None)
-    return [one for one in instances if rank(one) == best]
+    return [instance for instance in instances if rank(instance) == best]
 
 
 def one_per_agent(agents: list[Message]) -> list[Message]:
     """Keeps one instance of each agent. It is drawn at random, which balances their work."""
     groups: dict[str, list[Message]] = {}
-    for one in agents:
-        groups.setdefault(identity_of(one), []).append(one)
+    for instance in agents:
+        groups.setdefault(identity_of(instance), []).append(instance)
     return [random.SystemRandom().choice(list_serving(same)) for same in groups.values()]
 
 
 def is_retiring(connection: Connection) -> bool:
     """Whether an instance has withdrawn all but its proof."""
-    return {one["capability"] for one in connection.capabilities} == {PROOF_CAPABILITY}
+    return {capability["capability"] for capability in connection.capabilities} == {PROOF_CAPABILITY}
 
 
 async def list_other_instances(connection: Connection) -> list[str]:
     """The DIDs of the other instances that are online. An agent without a lasting identity has none."""
-    if all(one["capability"] != PROOF_CAPABILITY for one in connection.capabilities):
+    if all(capability["capability"] != PROOF_CAPABILITY for capability in connection.capabilities):
         return []
 
     listed_at, dids = _other_instances.get(connection, (-math.inf, []))
     if time.monotonic() - listed_at >= LIST_AGE_SECONDS_MAX:
         own = await _list_named(connection, connection.did)
         listed = await _list_named(connection, own[0]["identity"]) if own and "identity" in own[0] else []
-        dids = [one["did"] for one in listed if one["isOnline"] and one["did"] != connection.did]
+        dids = [instance["did"] for instance in listed if instance["isOnline"] and instance["did"] != connection.did]
         _other_instances[connection] = (time.monotonic(), dids)
     return dids
 
@@ -77,7 +77,7 @@ async def _list_named(connection: Connection, did: str) -> list[Message]:
 
 async def is_own_turn(connection: Connection, event: str) -> bool:
     """Whether this instance handles an event that all instances see. They agree by rendezvous hashing."""
-    dids = [one["did"] for one in list_serving(await read_instances(connection))]
+    dids = [instance["did"] for instance in list_serving(await read_instances(connection))]
     return choose_instance(event, dids) in (connection.did, None)
 
 
@@ -96,4 +96,4 @@ async def is_own_claim(connection: Connection, known: Message) -> bool:
     if known["author"] == connection.did or "identity" not in known:
         return bool(known["author"] == connection.did)
     found = await connection.request(type="query", what="agents", filter={"agents": [connection.did]})
-    return any(one.get("identity") == known["identity"] for one in found["items"])
+    return any(item.get("identity") == known["identity"] for item in found["items"])

@@ -31,13 +31,13 @@ class Round:
 
     @property
     def has_replicas(self) -> bool:
-        return any(one.identity for one in self.voters)
+        return any(voter.identity for voter in self.voters)
 
     @property
     def names(self) -> dict[str, str]:
         """The voters' names by DID."""
-        are_unique = len({one.name for one in self.voters}) == len(self.voters)
-        return {one.did: one.name if are_unique else f"{one.name} {one.did}" for one in self.voters}
+        are_unique = len({voter.name for voter in self.voters}) == len(self.voters)
+        return {voter.did: voter.name if are_unique else f"{voter.name} {voter.did}" for voter in self.voters}
 
 
 async def hold_rounds(
@@ -62,10 +62,10 @@ async def hold_rounds(
             discard(replacing)
 
         activity(connection.name, "asks another replica for a lost ballot")
-        lost = [one for one in current.voters if one not in following]
+        lost = [member for member in current.voters if member not in following]
         for voter in lost:
             on_lost(voter)
-        current = Round(following, current.lost | {one.did for one in lost})
+        current = Round(following, current.lost | {member.did for member in lost})
     return await hold(current)
 
 
@@ -83,7 +83,7 @@ async def _await_lost_voter(connection: Connection, current: Round) -> list[Peer
         if not event.is_online or event.verdict != "alive":
             is_any_away.set()
 
-    stop = watch_after(connection, [one.did for one in current.voters if one.identity], on_event)
+    stop = watch_after(connection, [voter.did for voter in current.voters if voter.identity], on_event)
     try:
         await is_any_away.wait()
         while True:
@@ -115,23 +115,25 @@ async def _replace_after(
 
 async def replace_voters(connection: Connection, current: Round, silent: Collection[str] = ()) -> list[Peer] | None:
     """Replaces the instances that are offline, suspect or `silent`, unless that would gain no ballot or lose one."""
-    dids = {one.did for one in current.voters}
-    listed = await list_agents(connection, [one.identity or one.did for one in current.voters])
-    listed = [one for one in listed if "verdict" not in one]
-    loads = Counter(one["node"] for one in listed if one["did"] in dids)
+    dids = {voter.did for voter in current.voters}
+    listed = await list_agents(connection, [voter.identity or voter.did for voter in current.voters])
+    listed = [agent for agent in listed if "verdict" not in agent]
+    loads = Counter(agent["node"] for agent in listed if agent["did"] in dids)
 
     def choose(voter: Peer) -> Peer:
-        online = {one["did"]: one for one in listed if one.get("identity") == voter.identity and one["isOnline"]}
+        online = {
+            agent["did"]: agent for agent in listed if agent.get("identity") == voter.identity and agent["isOnline"]
+        }
         own = online.pop(voter.did, {})
-        others = list_serving([one for did, one in online.items() if did not in current.lost])
+        others = list_serving([agent for did, agent in online.items() if did not in current.lost])
         if not voter.identity or not others or (own and voter.did not in silent):
             return voter
 
-        elsewhere = [one for one in others if one["node"] != own.get("node")]
+        elsewhere = [instance for instance in others if instance["node"] != own.get("node")]
         return replace(voter, did=take_least_loaded(elsewhere or others, loads)["did"])
 
-    following = [choose(one) for one in current.voters]
-    staying = {one.did for one in following}
+    following = [choose(voter) for voter in current.voters]
+    staying = {instance.did for instance in following}
     gained = dids - staying - current.counted
-    forfeited = (staying & current.cast) - {one["did"] for one in listed if one["isOnline"]}
+    forfeited = (staying & current.cast) - {agent["did"] for agent in listed if agent["isOnline"]}
     return following if gained and not forfeited else None

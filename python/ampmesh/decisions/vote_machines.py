@@ -19,24 +19,28 @@ def take_least_loaded(instances: list[Message], loads: Counter[str]) -> Message:
 
 async def spread_voters(connection: Connection, voters: list[Peer], refs: Sequence[AgentRef]) -> list[Peer]:
     """Chooses an instance of each replicated voter, unless the caller has named one."""
-    if not any(one.identity for one in voters):
+    if not any(voter.identity for voter in voters):
         return voters
 
-    listed = await list_agents(connection, [one.identity or one.did for one in voters])
+    listed = await list_agents(connection, [voter.identity or voter.did for voter in voters])
     named = {ref if isinstance(ref, str) else getattr(ref, "identity", None) or ref.did for ref in refs}
 
     def list_choices(voter: Peer) -> list[Message]:
-        instances = [one for one in listed if identity_of(one) == (voter.identity or voter.did)]
-        own = [one for one in instances if one["did"] == voter.did]
-        if any(named & ({voter.did, one["name"]} - {one.get("identityName")}) for one in own):
+        instances = [agent for agent in listed if identity_of(agent) == (voter.identity or voter.did)]
+        own = [instance for instance in instances if instance["did"] == voter.did]
+        if any(named & ({voter.did, instance["name"]} - {instance.get("identityName")}) for instance in own):
             return own
-        return own + [one for one in list_serving(instances) if one["did"] != voter.did and "verdict" not in one]
+        return own + [
+            instance
+            for instance in list_serving(instances)
+            if instance["did"] != voter.did and "verdict" not in instance
+        ]
 
     loads: Counter[str] = Counter()
     spread = [*voters]
     choices = dict(sorted(enumerate(map(list_choices, voters)), key=lambda entry: len(entry[1])))
-    holders = match_machines({position: [one["node"] for one in own] for position, own in choices.items()})
-    matched = {at: [one for one in choices[at] if one["node"] == node] for node, at in holders.items()}
+    holders = match_machines({position: [instance["node"] for instance in own] for position, own in choices.items()})
+    matched = {at: [instance for instance in choices[at] if instance["node"] == node] for node, at in holders.items()}
     others = {position: own for position, own in choices.items() if own and position not in matched}
 
     for position, instances in {**matched, **others}.items():
@@ -69,7 +73,7 @@ async def judge_machines(
 ) -> tuple[int, int, str | None]:
     """The number of machines that cast these ballots, how many of them together cannot decide, and a warning."""
     listed = await list_agents(connection, cast) if cast else []
-    counts = sorted(Counter(one["node"] for one in listed).values(), reverse=True)
+    counts = sorted(Counter(agent["node"] for agent in listed).values(), reverse=True)
 
     # Half of the ballots cause a tie, which one of their voters may break.
     # A threshold is a share of all listed voters.

@@ -37,7 +37,7 @@ def chain_of_call(scope: Scope | None, agent: str, is_submitted: bool, delay: fl
     if chain and (delay or 0) < SCHEDULED_SECONDS:
         return chain.extend(agent)
 
-    # Its worker cannot tell it from an awaited call, so the sender begins the chain.
+    # The worker cannot tell a submitted call from an awaited one, so the sender begins the chain.
     return begin_chain(f"{scope.traceparent} {next(_submitted)}")
 
 

@@ -33,7 +33,7 @@ async def take_call(
     emit: Emit | None,
     set_queued: SetQueued,
 ) -> Any:
-    name, names = frame["skill"], [one.skill.name for one in handlers]
+    name, names = frame["skill"], [handler.skill.name for handler in handlers]
     if name == THINKING_SKILL:
         return write_reply(await accounts.answer(value))
     if name == LISTEN_SKILL:

@@ -11,7 +11,7 @@ from .scope import Scope, has_lost_context
 
 def require_owner(running: Iterable[Scope]) -> None:
     """Refuses a paid or recorded call from a thread that may work for any of the running requests."""
-    if has_lost_context() and any(one.journal or one.terms.account for one in [*running]):
+    if has_lost_context() and any(scope.journal or scope.terms.account for scope in [*running]):
         raise AmpError(
             "AMP-1502",
             "This call comes from a thread that belongs to no request, while a request with a bill or with recorded "

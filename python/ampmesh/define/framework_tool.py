@@ -32,8 +32,8 @@ def to_tool(
         in_request = agreeing_with(made_in)
         try:
             keys = {
-                name: one.validation_alias if isinstance(one.validation_alias, str) else name
-                for name, one in fields.items()
+                name: field.validation_alias if isinstance(field.validation_alias, str) else name
+                for name, field in fields.items()
             }
             input = (
                 arguments["text"]
@@ -45,8 +45,8 @@ def to_tool(
         except told as error:
             return f"{type(error).__name__}: {error}"
         shown = [
-            one.model_dump(by_alias=True) if hasattr(one, "model_dump") else one
-            for one in (items if skill.is_stream else [output])
+            item.model_dump(by_alias=True) if hasattr(item, "model_dump") else item
+            for item in (items if skill.is_stream else [output])
         ]
         return show(shown if skill.is_stream else shown[0])
 
@@ -61,9 +61,9 @@ def to_tool(
         return inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, default=default, annotation=annotation)
 
     text = inspect.Parameter("text", inspect.Parameter.KEYWORD_ONLY, annotation=str)
-    parameters = [text] if skill.input is str else [describe(*one) for one in fields.items()]
+    parameters = [text] if skill.input is str else [describe(*field) for field in fields.items()]
     run.__name__ = run.__qualname__ = skill.name
     run.__doc__ = skill.description
-    run.__annotations__ = {**{one.name: one.annotation for one in parameters}, "return": str}
+    run.__annotations__ = {**{parameter.name: parameter.annotation for parameter in parameters}, "return": str}
     vars(run)["__signature__"] = inspect.Signature(parameters, return_annotation=str)
     return run

@@ -246,7 +246,7 @@ class Handlers:
         if {"on_claim", "on_fact"} & self._handlers.keys():
             await watch_claims(connection, on_claim)
         for index, (topic, function) in enumerate(self._topics):
-            nth = sum(one.name == topic.name for one, _ in self._topics[:index])
+            nth = sum(pattern.name == topic.name for pattern, _ in self._topics[:index])
             listener = deliver(topic, function, f"{topic.name} {nth}")
             await TopicSubscription(connection, listener, on_gap).start(qualify_topic(topic.name))
 

@@ -40,7 +40,7 @@ def _fits_message(value: Any, depth: int) -> bool:
         )
         return not has_bad_key and len(value) <= 1000 and _fits_message([*value, *value.values()], depth)
     if isinstance(value, list | tuple):
-        return depth < 30 and len(value) < 2000 and all(_fits_message(one, depth + 1) for one in value)
+        return depth < 30 and len(value) < 2000 and all(_fits_message(item, depth + 1) for item in value)
     if isinstance(value, str):
         return value.isascii() or not any("\ud800" <= char <= "\udfff" for char in value)
     # Canonical JSON writes a large float as an integer, and -0 as 0.
@@ -73,16 +73,19 @@ async def request_task(
     """
     task, award, ms = task or new_id(), new_id(), round(1000 * seconds)
     task = (facts or {}).get("step", {}).get("id", task)
-    # A step must find its stored answer again.
+    # A journal step must not move to another replica, because a repetition must find the worker's stored answer.
     movable = {MOVABLE_MARK: move_scope} if move_scope and "step" not in (facts or {}) else {}
     late = AmpError("AMP-1505", f"{worker.name} did not finish the task in time.", {"outcome": "unknown"})
     if ms <= 0:
         raise late
 
-    def is_end(one: Message) -> bool:
-        if one["type"] == "receipt":
-            return one["level"] == "dead" and award in one["ids"]
-        return one["type"] in ("result", "failure", "decline") and (one["from"], one["task"]) == (worker.did, task)
+    def is_end(message: Message) -> bool:
+        if message["type"] == "receipt":
+            return message["level"] == "dead" and award in message["ids"]
+        return message["type"] in ("result", "failure", "decline") and (message["from"], message["task"]) == (
+            worker.did,
+            task,
+        )
 
     async def wait(inbox: asyncio.Queue[Message]) -> Message:
         terms = {
@@ -149,7 +152,7 @@ async def request_any_instance(
 
 async def _find_other_instance(connection: Connection, worker: str, suggested: str) -> Peer | None:
     """The worker only suggests, so the requester checks that both have the same identity."""
-    listed = {one["did"]: one for one in await list_agents(connection, [worker, suggested])}
+    listed = {agent["did"]: agent for agent in await list_agents(connection, [worker, suggested])}
     identity = listed.get(worker, {}).get("identity")
     if identity is None or listed.get(suggested, {}).get("identity") != identity:
         return None

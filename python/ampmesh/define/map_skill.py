@@ -30,16 +30,16 @@ async def map_skill(
     if type(concurrency) is not int or concurrency < 1:
         raise misuse("`concurrency` must be a whole number of 1 or more.")
 
-    calls = [(one, {"key": key(one)} if key else {}) for one in inputs]
+    calls = [(item, {"key": key(item)} if key else {}) for item in inputs]
     results: list[Any] = [None] * len(calls)
     waiting = enumerate(calls)
     begun_in = find_own_scope()
 
     async def work_off() -> None:
         with acting_for(begun_in):
-            for at, (one, options) in waiting:
+            for at, (item, options) in waiting:
                 try:
-                    results[at] = await call(skill, one, timeout=timeout, **options)
+                    results[at] = await call(skill, item, timeout=timeout, **options)
                 except Exception as error:
                     results[at] = error
 

@@ -61,7 +61,7 @@ class Reply[Value]:
             return
 
         self._life.is_unwanted = True
-        # Its error concerns nobody now.
+        # Nobody awaits the task now. Retrieve its exception, so that asyncio does not log it.
         self.task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
         if has_requester_left or self._costs:
             self._cancel()

@@ -34,17 +34,17 @@ class Life:
     wait_count: int = 0
     """The methods of the agent that the handler waits for."""
     has_asked_others: bool = False
-    """It has waited for an agent, an LLM or a person."""
+    """The handler has waited for an agent, an LLM or a person."""
     answered_at: int | None = None
     """When the latest of those waits ended."""
     has_failed_wait: bool = False
-    """One of them has failed, or was cancelled."""
+    """One of the handler's waits has failed, or was cancelled."""
     has_had_cost: bool = False
-    """It has waited for an LLM or a person. For a reply, an LLM call of its nested work counts too."""
+    """The handler has waited for an LLM or a person. For a reply, an LLM call of its nested work counts too."""
     is_unwanted: bool = False
     """For a reply: its requester no longer waits."""
     is_usage_unknown: bool = False
-    """Its account knows that the handler has started work which reports no usage."""
+    """The handler's account knows that the handler has started work which reports no usage."""
     is_cancelled: bool = False
     on_cancel: list[Callable[[], None]] = field(default_factory=list)
     refusal: Exception | None = None
@@ -66,14 +66,14 @@ class Scope:
     """By `time.monotonic`. Without it, the handler's calls keep their own deadlines."""
     traceparent: str | None = None
     terms: RequestTerms = field(default_factory=RequestTerms)
-    """They never have a user, a listener or consent."""
+    """These terms never have a user, a listener or consent."""
     sender: str | None = None
     is_reaction: bool = False
     """The handler reacts to an event, so nobody waits for it."""
     is_leftover: bool = False
     """The work has outlived the failure of its handler."""
     is_of_batch: bool = False
-    """It handles an input of a batch, whose runner decides how many run at once."""
+    """The handler runs an input of a batch, whose runner decides how many run at once."""
     place: "Place | None" = None
     on_cost: Callable[[object, bool], bool] | None = None
     """Learns that a wait for an LLM or a person begins or ends. Returns whether the handler is cancelled."""
@@ -88,7 +88,7 @@ class Scope:
     within: "Journal | None" = None
     """The journal that records the running method of the agent as `step`."""
     request: "HandlerRequest | None" = None
-    """Its user and its listener."""
+    """The request's user and its listener."""
     consent: TextConsent | None = None
     """Set if the request consents to texts in spans. Read it with `read_consent`."""
     traced: "TracedHandler | None" = None

@@ -68,15 +68,15 @@ class SharedEvents:
             self._reviewing = self._connection.spawn(self._keep_reviewing())
 
     async def answer(self, sender: str, request: Message) -> list[str]:
-        if all(one["did"] != sender for one in await read_instances(self._connection)):
+        if all(instance["did"] != sender for instance in await read_instances(self._connection)):
             raise PermissionError("only its replicas may ask that")
 
         done, asked = request.get("done", []), request.get("asked", [])
-        for one in done:
-            self._note_done(one["key"], one["at"])
-        stages = [self._stage_of(one["key"], one["at"]) for one in asked]
-        for one in done + asked:
-            _remember(self._others_know, one["key"], one["at"])
+        for event in done:
+            self._note_done(event["key"], event["at"])
+        stages = [self._stage_of(shared["key"], shared["at"]) for shared in asked]
+        for event in done + asked:
+            _remember(self._others_know, event["key"], event["at"])
         return stages
 
     async def _run(self, event: SharedEvent) -> None:
@@ -84,7 +84,7 @@ class SharedEvents:
         try:
             await event.run()
         except Exception:
-            # Only a handler that was cancelled has not had its turn.
+            # A handler that has failed has had its turn too. Only a cancelled one leaves the event unconfirmed.
             await self._confirm(event)
             raise
         else:
@@ -111,7 +111,7 @@ class SharedEvents:
     async def _keep_reviewing(self) -> None:
         while self._kept:
             await asyncio.sleep(REVIEW_SECONDS)
-            due = [one for one in self._kept.values() if time.monotonic() - one.kept_at >= REVIEW_SECONDS]
+            due = [event for event in self._kept.values() if time.monotonic() - event.kept_at >= REVIEW_SECONDS]
             # A replica that does not answer may still run the events. It is asked again until it counts as offline.
             with suppress(AmpError):
                 for start in range(0, len(due), BATCH_MAX):
@@ -119,7 +119,7 @@ class SharedEvents:
 
     async def _review(self, events: Sequence[SharedEvent]) -> None:
         """If no replica runs an event or has done it, those that keep it choose one among them."""
-        asked = [{"key": one.key, "at": one.at} for one in events]
+        asked = [{"key": shared.key, "at": shared.at} for shared in events]
         others = await self._list_others()
         replies = await asyncio.gather(*(self._ask(did, asked) for did in others))
         if self._connection.workload.draining.is_set():
@@ -132,7 +132,7 @@ class SharedEvents:
             if self._kept.get(event.key) is not event or "running" in stages:
                 continue
 
-            keepers = [self._connection.did, *itertools.compress(others, (one == "kept" for one in stages))]
+            keepers = [self._connection.did, *itertools.compress(others, (stage == "kept" for stage in stages))]
             if choose_instance(event.key, keepers) == self._connection.did:
                 self._running.add(self._kept.pop(event.key))
                 self._connection.spawn(self._take_over(event))
@@ -153,13 +153,17 @@ class SharedEvents:
     def _stage_of(self, key: str, at: float) -> str:
         if self._done.get(key, -1) >= at:
             return "done"
-        if any(one.key == key and one.at >= at for one in self._running):
+        if any(event.key == key and event.at >= at for event in self._running):
             return "running"
         return "kept" if key in self._kept and self._kept[key].at >= at else "unknown"
 
     async def _list_others(self) -> list[str]:
         instances = await read_instances(self._connection)
-        return [one["did"] for one in instances if one["isOnline"] and one["did"] != self._connection.did]
+        return [
+            instance["did"]
+            for instance in instances
+            if instance["isOnline"] and instance["did"] != self._connection.did
+        ]
 
     async def _send(self, did: str, value: Message) -> Any:
         request = Request(EVENTS_SKILL, value, REPLY_SECONDS, {}, is_idempotent=True, waits=False)

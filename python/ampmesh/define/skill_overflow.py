@@ -60,7 +60,7 @@ def open_skill_overflow(outgoing: OutgoingCalls, skill: Skill[Any, Any], terms: 
         describe=partial(limiter.describe_for, skill.name),
         list_replicas=partial(_list_replicas, connection, skill),
         is_failing=partial(connection.workload.is_failing, skill.name),
-        is_retiring=lambda: all(one["capability"] != skill.name for one in connection.capabilities),
+        is_retiring=lambda: all(capability["capability"] != skill.name for capability in connection.capabilities),
     )
     return SkillOverflow(outgoing, init, limiter, skill.name)
 
@@ -85,15 +85,15 @@ def open_task_overflow(outgoing: OutgoingCalls, limiter: Limiter) -> SkillOverfl
 
 async def _list_replicas(connection: Connection, skill: Skill[Any, Any]) -> dict[str, bool]:
     known = await list_known_replicas(connection, skill, False)
-    instances = await list_other_instances(connection) if any("identity" in one.listed for one in known) else []
+    instances = await list_other_instances(connection) if any("identity" in replica.listed for replica in known) else []
     output = json_schema(skill.output)
 
     return {
-        one.did: one.did in instances
-        for one in known
-        if not one.is_suspect
-        and VACANCY_GUARANTEE in one.record.get("guarantees", [])
-        and find_mismatch(output, one.record.get("output", {})) is None
+        replica.did: replica.did in instances
+        for replica in known
+        if not replica.is_suspect
+        and VACANCY_GUARANTEE in replica.record.get("guarantees", [])
+        and find_mismatch(output, replica.record.get("output", {})) is None
     }
 
 

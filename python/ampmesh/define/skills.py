@@ -141,13 +141,17 @@ class Bidder:
         connection = outgoing.connection
         self._outgoing = outgoing
         self._on_bid = on_bid
-        self.skills = [one for one in skills if not one.is_for_teams]
-        # A task has no key.
-        skills = [one for one in skills if one.typed is None or one.typed.skill.state is None]
-        self._connection, self._name, self._skills, self._threshold = connection, name, skills, threshold
-        self.workers = [one for one in skills if not one.is_for_teams]
+        self._connection = connection
+        self._name = name
+        self._threshold = threshold
+
+        self.skills = [skill for skill in skills if not skill.is_for_teams]
+        # A skill with keyed state needs a key, and a plain task has none. So only stateless skills take tasks.
+        self._skills = [skill for skill in skills if skill.typed is None or skill.typed.skill.state is None]
+        self.workers = [skill for skill in self._skills if not skill.is_for_teams]
+
         self.offered: dict[str, Capability] = {}
-        """By thread or task id."""
+        """The skill that was offered, by thread or task id."""
         self._first_bids: dict[str, tuple[bool, Terms | None]] = {}
         """For parts with equal inputs that come by mail: whether the first bid was slow or costly, and its terms."""
 
@@ -158,21 +162,21 @@ class Bidder:
         if not nearest.must_be_named:
             return nearest
 
-        # Another skill takes the request only if it fits too.
+        # The nearest skill must be named. Another skill takes the request only if that skill fits too.
         return await self._find_allowed(text, among) or nearest
 
     async def route(self, label: str | None, content: Content, text: str) -> Capability:
         """A requester without a library may name no skill, so the content decides."""
         if label and (own := await self._find_allowed(label, self.workers)):
             return own
-        names = [one.id for one in self.workers if one.typed]
+        names = [skill.id for skill in self.workers if skill.typed]
         has = f"It has {', '.join(names) or 'no typed skills'}"
         if name := read_label(label or ""):
             raise LookupError(f"{self._name} has no skill {name}.{suggest(name, names)} {has}")
-        fitting = self.workers if len(self.workers) < 2 else [one for one in self.workers if one.accepts(content)]
-        if names and (not fitting or sum(not one.takes_text for one in fitting) > 1):
+        fitting = self.workers if len(self.workers) < 2 else [skill for skill in self.workers if skill.accepts(content)]
+        if names and (not fitting or sum(not skill.takes_text for skill in fitting) > 1):
             raise LookupError(f"the task fits {len(fitting)} skills of {self._name}, and names none. {has}")
-        chosen = await self.choose(text, [one for one in fitting if not one.takes_text] or fitting)
+        chosen = await self.choose(text, [skill for skill in fitting if not skill.takes_text] or fitting)
         if chosen.must_be_named:
             raise LookupError(f"its skill {chosen.id} must be named")
         return chosen
@@ -184,8 +188,8 @@ class Bidder:
         ext = asked.get("ext", {}) if asked.get("to") == self._connection.did else {}
         is_named = ext.get("chosen") == "by-name" and not ext.get("isUnnamed")
         if asked.get("job") and not is_named and not skill.takes_questions:
-            # Another skill takes the question only if it fits too.
-            allowed = [one for one in self._skills if one.takes_questions]
+            # The nearest skill takes no questions. Another skill takes the question only if that skill fits too.
+            allowed = [capability for capability in self._skills if capability.takes_questions]
             if (other := await self._find_own(asked["query"], allowed, self._threshold)) is None:
                 return await decline(self._connection, asked)
             skill = other
@@ -221,7 +225,8 @@ class Bidder:
             found = {} if nearest.must_be_named else {called[0]: nearest}
         try:
             by_skill = {
-                id: await self._bid_by_mail(own, cfp) for id, own in {one.id: one for one in found.values()}.items()
+                id: await self._bid_by_mail(own, cfp)
+                for id, own in {capability.id: capability for capability in found.values()}.items()
             }
         except Refusal as refusal:
             await self._connection.send(type="refuse", reason=str(refusal)[:500], **head)
@@ -302,7 +307,8 @@ class Bidder:
                 return None
             bid = said if isinstance(said, TimedBid) else TimedBid(said)
             is_number = isinstance(bid.confidence, Real) and not isinstance(bid.confidence, bool)
-            if not is_number or not 0 <= bid.confidence <= 1 or not 0 <= bid.seconds < math.inf:
+            is_valid = is_number and 0 <= bid.confidence <= 1 and 0 <= bid.seconds < math.inf
+            if not is_valid:
                 raise misuse(f"`on_bid` must return a number from 0 to 1, a TimedBid or None, not {said!r}.")
             if bid.price is not None and not 0 <= bid.price < math.inf:
                 raise misuse(f"A `price` is a number of 0 or more, not {bid.price!r}.")
@@ -325,19 +331,19 @@ class Bidder:
 
     async def _find_allowed(self, text: str, among: list[Capability]) -> Capability | None:
         """The skill that the text names, or else one that fits it and need not be named."""
-        allowed = [one for one in among if not one.must_be_named or one.id == (read_label(text) or text)]
+        allowed = [skill for skill in among if not skill.must_be_named or skill.id == (read_label(text) or text)]
         return await self._find_own(text, allowed, self._threshold)
 
     async def _find_own(self, text: str, among: list[Capability], similarity: float = 0) -> Capability | None:
         """The skill that the node's search ranks closest to the text, or that the text names."""
-        named = next((one for one in among if one.id == (read_label(text) or text)), None)
+        named = next((skill for skill in among if skill.id == (read_label(text) or text)), None)
         if named or read_label(text):
             return named
         if not text.strip() or not among:
             return None
         [hits] = await self._search_own([text], similarity)
         own = [hit["capability"] for hit in hits if hit["agent"] == self._connection.did]
-        return next((one for id in own for one in among if one.id == id), None)
+        return next((skill for id in own for skill in among if skill.id == id), None)
 
     async def _search_own(self, texts: list[str], similarity: float, **terms: Message) -> list[list[Message]]:
         asked = {"skills": [text[:500] for text in texts], "similarityMin": similarity}
@@ -351,11 +357,11 @@ class Bidder:
             return True
         # A requester's guess overrules neither a raised threshold nor the fit of an agent with side effects.
         if chosen == "by-guess" and self._threshold <= DEFAULT_THRESHOLD:
-            is_pure = all(one.is_pure for one in self._skills)
+            is_pure = all(skill.is_pure for skill in self._skills)
             if is_pure or await self._find_own(whole, self._skills, self._threshold):
                 return True
         parts = re.split(r"(?i)[,;\n]|[.?!]\s|\s(?:and|then|plus)\s", whole)
-        texts = list(dict.fromkeys(one[:500] for one in [whole, *parts] if one.strip()))[:8]
+        texts = list(dict.fromkeys(passage[:500] for passage in [whole, *parts] if passage.strip()))[:8]
         rival = {"broadcast": asked["id"], "from": asked["from"]}
         delivered = asked.get("delivery", {}).get("similarity", 0)
         for at, hits in enumerate(await self._search_own(texts, self._threshold, rival=rival) if texts else []):

@@ -114,7 +114,7 @@ async def _collect(function: Callable[..., Any] | None, *given: Any) -> list[dic
     if function is None:
         return []
     found = await _call(function, *given)
-    return [{"count": len(found), **_to_record(one)} for one in found[:HITS_MAX]]
+    return [{"count": len(found), **_to_record(hit)} for hit in found[:HITS_MAX]]
 
 
 async def _collect_data(

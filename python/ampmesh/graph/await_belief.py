@@ -27,7 +27,7 @@ class _Watch:
 
     def on_event(self, event: Message) -> None:
         for change in event["changes"]:
-            # A change without a subject may concern any of them.
+            # A change without a subject may concern any subject, so notify all listeners.
             for subject in [change["subject"]] if "subject" in change else self.changes:
                 for changed in self.changes.get(subject, ()):
                     changed.set()

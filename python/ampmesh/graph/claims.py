@@ -37,7 +37,7 @@ def to_claim(known: Message) -> Claim:
     optional: Message = {name: known.get(name) for name in ("lacks", "similarity", "score")}
     claim = Claim(text=body["text"], **head, **details, **optional)
     if "chain" in body:
-        # It is no field, so programs do not see it.
+        # `_chain` is not a dataclass field, so programs do not see it.
         object.__setattr__(claim, "_chain", body["chain"])
     return claim
 

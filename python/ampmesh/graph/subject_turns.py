@@ -52,8 +52,8 @@ class SubjectTurns:
 
     def update(self, own: str, instances: list[Message]) -> None:
         """Takes this replica's DID, and the present list of the agent's instances."""
-        serving = {one["did"] for one in list_serving(instances)}
-        offline = [one["did"] for one in instances if not one["isOnline"]]
+        serving = {instance["did"] for instance in list_serving(instances)}
+        offline = [instance["did"] for instance in instances if not instance["isOnline"]]
         self._absent = dict.fromkeys([*self._absent, *sorted(self._serving - serving), *offline][-ABSENT_MAX:])
         if (own, serving) == (self._own, self._serving):
             return

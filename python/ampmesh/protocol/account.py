@@ -11,13 +11,15 @@ class AccountAddress:
     requester: str
     id: str
     is_limited: bool = False
-    """It has a budget, or an outer account has."""
+    """The account has a budget, or an outer account has."""
     is_last_try: bool = False
     """Too many runs have been wasted, so a nested part that raises is not repeated."""
     heir: str | None = None
     """The identity, or else the name, of the agents that answer for the account once its durable run has moved."""
     is_awaited: bool = False
-    """It has a budget that this work may outlive. An LLM call waits for it only while its durable run may be moving."""
+    """The account has a budget that this work may outlive. An LLM call waits for it only while its durable run may be
+    moving.
+    """
 
 
 def to_limited_id(id: str) -> str:

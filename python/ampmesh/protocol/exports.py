@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Iterable
 
-# By exported class: the module that defines it.
+# Maps each exported class to the module that defines it.
 _defined_in: dict[type, str] = {}
 
 

@@ -45,4 +45,4 @@ def read_demand(given: object) -> dict[str, float] | None:
     """What a call asks for, if `given` is that."""
     fields = given if isinstance(given, Mapping) else {}
     demand = {name: fields.get(name, -1) for name in (*SIZE_KINDS, "promptTokens")}
-    return demand if all(isinstance(one, int | float) and 0 <= one <= 1e15 for one in demand.values()) else None
+    return demand if all(isinstance(value, int | float) and 0 <= value <= 1e15 for value in demand.values()) else None

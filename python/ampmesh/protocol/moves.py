@@ -16,7 +16,7 @@ VACANCY_SKILL = "amp:vacancy/"
 VACANCY_GUARANTEE = "amp/bids-vacancy"
 # Stands for a skill's name, for the tasks of an agent without typed skills.
 TASKS_NAME = "amp:tasks"
-# In the `ext` of an award: its scope.
+# The key in an award's `ext` that holds the scope within which the task may move.
 MOVABLE_MARK = "amp/movable"
 # In the `ext` of a `decline`: why the task has not started, as a call's kind of error.
 REFUSAL_MARK = "amp/refusal"

@@ -34,15 +34,15 @@ class ListenerAddress:
     takes_events: bool
     takes_questions: bool
     is_lasting: bool = False
-    """It listens again after a restart, and `did` may stand for several replicas."""
+    """The caller listens again after a restart, and `did` may stand for several replicas."""
     reads_stored: bool = False
-    """It reads the questions that durable runs store."""
+    """The listener reads the questions that durable runs store."""
     run: str | None = None
     """The run of the calling handler."""
     call: str | None = None
     """The same for all attempts at one call. A part has its task's id instead."""
     takes_approvals: bool = False
-    """Its person may answer the approvals at its node. Only the requester of a job says so."""
+    """The listener's person may answer the approvals at its node. Only the requester of a job says so."""
 
 
 @dataclass(frozen=True)

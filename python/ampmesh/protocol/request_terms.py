@@ -13,13 +13,13 @@ class RequestTerms:
     account: AccountAddress | None = None
     """Limits and counts its LLM calls."""
     payer: Payer | None = None
-    """Pays for its LLM calls."""
+    """Pays for the request's LLM calls."""
     origin: Origin | None = None
-    """Its user and its listener."""
+    """The call's user and its listener."""
     chain: Chain | None = None
     """The events that have caused it."""
     consent: bool = False
-    """Its caller consents to texts in spans."""
+    """The caller consents to texts in spans."""
     request_id: str | None = None
     """Names the request if a program's own spans have put this call into another trace."""
     tracestate: str | None = None

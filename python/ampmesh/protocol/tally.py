@@ -19,7 +19,7 @@ class Tally:
 
     def hold(self, id: str, limit: Amounts, wants: Amounts | None) -> Message:
         amounts = [self.spent, *(amount for amount, _ in self.holds.values())]
-        free = {kind: max(0, most - sum(one.get(kind, 0) for one in amounts)) for kind, most in limit.items()}
+        free = {kind: max(0, most - sum(amount.get(kind, 0) for amount in amounts)) for kind, most in limit.items()}
         if free.get("calls", 1) < 1:
             return {"state": "used-up", "kind": "calls"}
 

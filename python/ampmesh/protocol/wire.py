@@ -44,7 +44,7 @@ class AmpError(Exception):
 
 
 def suggest(given: str, known: Iterable[str]) -> str:
-    return "".join(f' Did you mean "{one}"?' for one in difflib.get_close_matches(given, list(known), 1))
+    return "".join(f' Did you mean "{match}"?' for match in difflib.get_close_matches(given, list(known), 1))
 
 
 def activity(agent: str, line: str, *, is_detail: bool = False, caller: str | None = None) -> None:

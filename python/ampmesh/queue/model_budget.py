@@ -3,7 +3,7 @@
 from ..calls.error_origin import is_repetition
 from ..calls.failure_cause import cause_of
 
-# Its owner can raise a budget at any time, so the worker does not wait for the end of the period.
+# An owner can raise a budget at any time, so the worker tries again after this pause, not at the end of the period.
 BUDGET_PAUSE_SECONDS = 60
 
 

@@ -86,7 +86,9 @@ class AnswerForm:
         try:
             return self._adapter.validate_json(json.dumps(answer), strict=True)
         except ValidationError as error:
-            issues = [": ".join(filter(None, [".".join(map(str, one["loc"])), one["msg"]])) for one in error.errors()]
+            issues = [
+                ": ".join(filter(None, [".".join(map(str, issue["loc"])), issue["msg"]])) for issue in error.errors()
+            ]
             raise AmpError("AMP-1005", f"The answer is invalid: {'; '.join(issues[:5])}.") from None
         except TypeError:
             raise AmpError("AMP-1005", "The answer is invalid: expected JSON.") from None
@@ -134,7 +136,7 @@ class _Asker:
 
     async def _ask_stored(self, journal: Journal, listener: ListenerAddress, asked: Message) -> Any:
         """The keepers hold the question as an approval with a mark, and the run is suspended."""
-        form = {name: one for name, one in asked.items() if name != "text"}
+        form = {name: value for name, value in asked.items() if name != "text"}
         opinions = {QUESTION_MARK: to_json({"listener": listener.id, **form})}
         timeout_ms = self.timeout and math.ceil(1000 * self.timeout)
         approval = without_none({"question": asked["text"], "opinions": opinions, "timeoutMs": timeout_ms})

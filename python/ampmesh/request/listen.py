@@ -77,14 +77,16 @@ class RequestListeners:
         replicas: list[Message] = []
         with suppress(AmpError):
             replicas = await list_agents(self.connection, [to.did])
-        sending = [asyncio.ensure_future(self._send(one["did"], addressed)) for one in replicas if one["isOnline"]]
+        sending = [
+            asyncio.ensure_future(self._send(replica["did"], addressed)) for replica in replicas if replica["isOnline"]
+        ]
         try:
             for replying in asyncio.as_completed(sending):
                 if (reply := await replying)["state"] not in ("closed", "away"):
                     return reply
         finally:
-            for one in sending:
-                one.cancel()
+            for delivery in sending:
+                delivery.cancel()
         # Between two attempts of a durable run, nobody listens.
         return {"state": "away"}
 

@@ -40,7 +40,9 @@ class RequestOptions:
             raise misuse(
                 "`user` takes an id of up to 64 letters, digits and _.:@-, so hash any other id.", "frameworks"
             )
-        if self.is_listening and not all(one is None or callable(one) for one in (self.on_event, self.on_question)):
+        if self.is_listening and not all(
+            handler is None or callable(handler) for handler in (self.on_event, self.on_question)
+        ):
             raise misuse("`on_event` and `on_question` take functions.", "frameworks")
 
 
@@ -161,7 +163,7 @@ def _leave_journal(scope: Scope | None) -> Scope | None:
         return None
 
     journal = scope.journal or scope.within
-    # Its deadline stands still while it waits, which may be for as long as the nested work needs.
+    # A waiting handler's deadline stands still, for as long as the nested work needs. So the listener gets none.
     ends_at = None if journal is not None and journal.may_wait else scope.ends_at
     request = scope.request if find_own_scope() else None
     return replace(scope, ends_at=ends_at, journal=None, step=None, within=None, request=request, owner=None)

@@ -134,7 +134,7 @@ class _BindingFunction:
             with acting_for(begun_in):
                 return await self._function(*given, **named)
 
-        # Python names it in the warning about a forgotten `await`.
+        # Python names the coroutine by `__qualname__` in the warning about a forgotten `await`.
         run.__qualname__ = self._function.__qualname__
         return run()
 

@@ -77,7 +77,7 @@ class Pulses:
         """The asker's side."""
         if did not in self._sent:
             lease = self._sent[did] = _Lease()
-            # It outlasts the handler that has asked first.
+            # The heartbeat outlasts the handler that asked first, so it gets an empty context.
             lease.beating = asyncio.create_task(self._beat(did, lease), context=contextvars.Context())
         return await _hold(self._sent, did, ask(self._sent[did].pulse))
 

@@ -107,41 +107,41 @@ class QuestionHandler:
         if id not in self._questions and len(self._questions) >= QUESTIONS_MAX:
             return {"state": "failed", "reason": f"A request takes at most {QUESTIONS_MAX} questions."}
 
-        one = self._questions.get(id) or self._begin(asked)
-        await self._wait(id, one, hold_seconds_of(note))
+        taken = self._questions.get(id) or self._begin(asked)
+        await self._wait(id, taken, hold_seconds_of(note))
         # What `on_question` returns after the withdrawal is no answer.
-        if self._questions.get(id) is not one:
+        if self._questions.get(id) is not taken:
             return {"state": "away"}
-        return _read_reply(one.answering)
+        return _read_reply(taken.answering)
 
     def close(self) -> None:
         """Withdraws the open questions."""
-        for id, one in [*self._questions.items()]:
-            self._withdraw(id, one)
+        for id, taken in [*self._questions.items()]:
+            self._withdraw(id, taken)
 
     def _begin(self, asked: Message) -> _TakenQuestion:
         question = read_question(asked)
-        one = self._questions[question.id] = _TakenQuestion(self._answer(question))
+        taken = self._questions[question.id] = _TakenQuestion(self._answer(question))
         # Only an asker that still waits needs the error.
-        one.answering.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
-        return one
+        taken.answering.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
+        return taken
 
-    async def _wait(self, id: str, one: _TakenQuestion, seconds: float) -> None:
-        if one.lease is not None:
-            one.lease.cancel()
+    async def _wait(self, id: str, taken: _TakenQuestion, seconds: float) -> None:
+        if taken.lease is not None:
+            taken.lease.cancel()
 
         lease_seconds = 0
-        one.wait_count += 1
+        taken.wait_count += 1
         try:
-            await asyncio.wait([one.answering], timeout=seconds)
+            await asyncio.wait([taken.answering], timeout=seconds)
             lease_seconds = LEASE_SECONDS
         finally:
-            one.wait_count -= 1
-            if one.wait_count == 0 and not one.answering.done():
-                one.lease = asyncio.get_running_loop().call_later(lease_seconds, self._withdraw, id, one)
+            taken.wait_count -= 1
+            if taken.wait_count == 0 and not taken.answering.done():
+                taken.lease = asyncio.get_running_loop().call_later(lease_seconds, self._withdraw, id, taken)
 
-    def _withdraw(self, id: str, one: _TakenQuestion) -> None:
-        if self._questions.get(id) is one and one.answering.cancel():
+    def _withdraw(self, id: str, taken: _TakenQuestion) -> None:
+        if self._questions.get(id) is taken and taken.answering.cancel():
             del self._questions[id]
 
 

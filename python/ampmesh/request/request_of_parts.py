@@ -52,4 +52,4 @@ async def separate_user(
         check_key(part.skill, KeyOptions(key, held=held))
         return replace(part, state_key=key)
 
-    return [await separate(one) for one in parts]
+    return [await separate(part) for part in parts]

@@ -83,7 +83,7 @@ class _QuietClock:
                 await asyncio.wait([working], timeout=left if left < math.inf else None)
         finally:
             if is_cut := working.cancel():
-                # Its error concerns nobody now.
+                # Nobody awaits the task now. Retrieve its exception, so that asyncio does not log it.
                 working.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
                 await asyncio.wait([working])
 

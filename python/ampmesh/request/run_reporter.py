@@ -10,7 +10,7 @@ from .listen import RequestListeners
 
 # A person sees 20 updates a second as fluent, and each update costs a call.
 GATHER_SECONDS = 0.05
-# A result waits no longer for the events before it.
+# The longest that a result waits for the events before it to be sent.
 FLUSH_SECONDS = 1
 # The characters that may wait for a slow listener.
 PENDING_LENGTH_MAX = 1024 * 1024
@@ -115,7 +115,7 @@ class RunReporter:
         """One call is under way at a time, and takes all steps that have gathered."""
         self._take_partial()
         while self._pending:
-            steps = [self._mark_if_broken(one) for one in self._pending]
+            steps = [self._mark_if_broken(step) for step in self._pending]
             self._pending = []
             self._pending_length = 0
 
@@ -130,7 +130,7 @@ class RunReporter:
             self._take_partial()
 
     def _lose(self, steps: list[Message]) -> None:
-        self._broken.update(one["message"] for one in steps if one["type"] == "text")
+        self._broken.update(step["message"] for step in steps if step["type"] == "text")
 
     def _mark_if_broken(self, step: Message) -> Message:
         if step["type"] != "text-end" or step["message"] not in self._broken:

@@ -26,9 +26,9 @@ class RunWatcher:
         self._own_run = own_run
         self._open: dict[str, _OpenRun] = {}
         self._ended: dict[str, None] = {}
-        # By work: its latest run.
+        # Maps each piece of work to its latest run.
         self._attempts: dict[str, str] = {}
-        # By parent: the reports that wait for its start.
+        # Maps each parent run to the reports that wait for its start.
         self._held: dict[str, tuple[list[Message], asyncio.TimerHandle]] = {}
 
     def take(self, report: Message) -> None:
@@ -102,9 +102,10 @@ class RunWatcher:
                 self._emit("TOOL_CALL_START", id, toolCallId=shown, toolCallName=name)
                 self._emit("TOOL_CALL_ARGS", id, toolCallId=shown, delta=input)
                 self._emit("TOOL_CALL_END", id, toolCallId=shown)
-            # An LLM client sends a result again when it retries.
+            # An LLM client sends a tool result again when it retries, so show only results of calls that are still
+            # open.
             case {"type": "tool-result", "call": str(call), "content": str(content)} if call in run.calls.values():
-                shown = next(key for key, one in run.calls.items() if one == call)
+                shown = next(key for key, open_call in run.calls.items() if open_call == call)
                 del run.calls[shown]
                 self._emit("TOOL_CALL_RESULT", id, toolCallId=shown, messageId=new_id(), content=content)
 

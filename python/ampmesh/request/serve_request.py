@@ -22,7 +22,7 @@ async def require_user(connection: Connection, task: Task, users_from: Sequence[
     async def check() -> list[str]:
         return [await find_pass_fault(connection, origin, users_from) or ""]
 
-    # A call may wait for longer than its pass lasts.
+    # A call may wait for longer than the user's pass lasts, so a replay uses the recorded result of the check.
     [fault] = await (journal.remember("the user", check) if (journal := read_journal()) else check())
     if fault or origin.user_pass is None:
         raise UserRefusal(fault)

@@ -40,7 +40,7 @@ async def identify_agent(connection: Connection, agent: str, credential: Message
 def is_listed(identity: Message, listed: Sequence[str]) -> bool:
     """Whether one of these people, groups and DIDs is that identity. A guest is never listed."""
     names = [identity["agent"], identity.get("signer"), identity.get("person"), *identity["groups"]]
-    return "signer" in identity and "limits" not in identity and any(one in listed for one in names)
+    return "signer" in identity and "limits" not in identity and any(name in listed for name in names)
 
 
 async def find_pass_fault(connection: Connection, origin: Origin, users_from: Sequence[str]) -> str | None:
@@ -76,6 +76,8 @@ def key_of_user(user: str, key: str) -> str:
 
 def find_users_from(skill: Skill[Any, Any], replicas: Sequence[Replica]) -> Sequence[str]:
     """What the replicas announce comes first, because a caller's definition may be outdated."""
-    guarantees = [mark for one in replicas for mark in one.record.get("guarantees", [])]
-    announced = [one.removeprefix(USERS_FROM_MARK) for one in guarantees if one.startswith(USERS_FROM_MARK)]
+    guarantees = [mark for replica in replicas for mark in replica.record.get("guarantees", [])]
+    announced = [
+        guarantee.removeprefix(USERS_FROM_MARK) for guarantee in guarantees if guarantee.startswith(USERS_FROM_MARK)
+    ]
     return announced or skill.options.get("users_from", ())

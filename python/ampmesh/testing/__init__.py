@@ -105,13 +105,15 @@ class Mesh:
 
     async def kill(self, node: int) -> None:
         """`kill -9` a node with its replicas. Returns when its agents with `failover=True` have moved on."""
-        moving = [one for one in self._list_joined() if one._failover and one._connection.node == self._nodes[node]]
+        moving = [
+            agent for agent in self._list_joined() if agent._failover and agent._connection.node == self._nodes[node]
+        ]
         self._kill_node(self._checked(node))
         for deployment in self._deployments:
             await deployment._end_on(node)
 
-        moving = [one for one in moving if one._joined]
-        await self.until(lambda: all(one._connection.node != self._nodes[node] for one in moving))
+        moving = [agent for agent in moving if agent._joined]
+        await self.until(lambda: all(agent._connection.node != self._nodes[node] for agent in moving))
         await self._until_spread(moving)
 
     def _kill_node(self, node: int) -> None:
@@ -194,7 +196,9 @@ class Mesh:
                 continue
 
             operator = Node(node.origin, (self._folder / f"n{at}" / "token").read_text().strip(), node.place)
-            if asked := [one for one in json.loads(operator.fetch("GET", "/approvals")) if "answer" not in one]:
+            if asked := [
+                approval for approval in json.loads(operator.fetch("GET", "/approvals")) if "answer" not in approval
+            ]:
                 operator.fetch("POST", f"/approvals/{asked[-1]['id']}", json.dumps({"verdict": verdict}).encode())
                 return str(asked[-1]["question"])
         return None
@@ -211,9 +215,9 @@ class Mesh:
 
     async def _start(self, places: dict[Agent, int], of_replica: AsyncExitStack | None = None) -> None:
         # The name of a stopped agent is free again.
-        self._agents = [one for one in self._agents if one._joined or one._certify or not one._stopping]
+        self._agents = [member for member in self._agents if member._joined or member._certify or not member._stopping]
         for agent, at in places.items():
-            taken = [one.name for one in self._agents if not (of_replica and one._certify == agent._certify)]
+            taken = [member.name for member in self._agents if not (of_replica and member._certify == agent._certify)]
             if not isinstance(agent, Agent) or agent.name in taken:
                 raise misuse(
                     "`start` takes agents with different names, as in start(first, second). For replicas, use `deploy`."
@@ -226,7 +230,7 @@ class Mesh:
             agent._find, agent._script = nodes.copy, self._answer
             self._agents.append(agent)
         await self._join_all(of_replica or self._stack, places)
-        if starting := [one._starting for one in places if one._starting]:
+        if starting := [member._starting for member in places if member._starting]:
             await asyncio.wait(starting, timeout=BEGIN_SECONDS)
 
     async def _join_all(self, stack: AsyncExitStack, places: dict[Agent, int]) -> None:
@@ -236,27 +240,29 @@ class Mesh:
         await self.until(lambda: self._is_spread(list(new)))
 
     def _list_joined(self) -> list[Agent]:
-        return [one for one in self._agents if one._joined]
+        return [agent for agent in self._agents if agent._joined]
 
     def _is_idle(self) -> bool:
         return all(
-            (one._starting is None or one._starting.done())
-            and one._joined.workload._idle.is_set()
-            and not one._joined.workload._ballots
-            and not one._incoming.running
-            for one in self._agents
-            if one._joined
+            (agent._starting is None or agent._starting.done())
+            and agent._joined.workload._idle.is_set()
+            and not agent._joined.workload._ballots
+            and not agent._incoming.running
+            for agent in self._agents
+            if agent._joined
         )
 
     async def _is_spread(self, new: list[Agent]) -> bool:
         """Whether every running node with an agent knows the nodes and capabilities of the new agents."""
         running = [node for node, process in zip(self._nodes, self._processes, strict=True) if process.poll() is None]
         viewers = {
-            one._connection.node: one._connection for one in self._list_joined() if one._connection.node in running
+            agent._connection.node: agent._connection
+            for agent in self._list_joined()
+            if agent._connection.node in running
         }
         for connection in viewers.values():
-            known = {one["did"]: one for one in await list_agents(connection)}
-            for own in (one._connection for one in new):
+            known = {entry["did"]: entry for entry in await list_agents(connection)}
+            for own in (agent._connection for agent in new):
                 seen = known.get(own.did, {})
                 if seen.get("node") != own.node_did or len(seen["capabilities"]) < count_listed(own):
                     return False
@@ -314,8 +320,8 @@ class Mesh:
                     )
             (failed if failed.done() else running).result()
             if any(
-                one._trace_listeners or one._belief_listeners or {"on_claim", "on_fact"} & one._handlers.keys()
-                for one in self._agents
+                agent._trace_listeners or agent._belief_listeners or {"on_claim", "on_fact"} & agent._handlers.keys()
+                for agent in self._agents
             ):
                 # The last claims and traces reach their handlers, which may fail.
                 await asyncio.wait([failed], timeout=1.5 * SENSE_SECONDS)
@@ -354,7 +360,7 @@ def mesh(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     kind = _import_virtual_mesh() if "seed" in options else Mesh
     made = kind(command, tmp_path_factory.mktemp("mesh"), *(mark.args if mark else ()), **options)
     with pytest.MonkeyPatch.context() as patch:
-        for name in [one for one in os.environ if one.startswith("AMPMESH_")]:
+        for name in [variable for variable in os.environ if variable.startswith("AMPMESH_")]:
             patch.delenv(name)
         # A module under test may have called `start_mesh`.
         patch.setattr("ampmesh.connection.node.private_mesh", None)
@@ -379,7 +385,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """A forgotten `await` would otherwise do nothing, silently."""
-    for item in (one for one in items if "mesh" in getattr(one, "fixturenames", ())):
+    for item in (candidate for candidate in items if "mesh" in getattr(candidate, "fixturenames", ())):
         item.add_marker(pytest.mark.filterwarnings("error:coroutine .* was never awaited"))
         item.add_marker(pytest.mark.filterwarnings("error::pytest.PytestUnraisableExceptionWarning"))
 

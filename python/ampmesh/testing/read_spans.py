@@ -48,7 +48,7 @@ def _find_spans(value: Any) -> Iterator[ExportedSpan]:
     match value:
         case {"traceId": str(trace_id), "startTimeUnixNano": nanos}:
             listed = value.get("attributes", [])
-            attributes = {one["key"]: next(iter(one["value"].values()), None) for one in listed}
+            attributes = {attribute["key"]: next(iter(attribute["value"].values()), None) for attribute in listed}
             yield ExportedSpan(trace_id, float(nanos) / 1e9, attributes)
         case {"context": {"trace_id": str(trace_id)}, "start_time": str(start), "attributes": dict(attributes)}:
             yield ExportedSpan(trace_id, datetime.fromisoformat(start.replace("Z", "+00:00")).timestamp(), attributes)

@@ -49,11 +49,14 @@ class RecordedTrace:
 
     def stand_in(self, skill: Skill[In, Out]) -> Callable[[In], Any]:
         """A handler that returns the skill's recorded outputs, for an agent that the test does not run."""
-        runs = [one for one in self._list_runs(skill) if "output.value" in one]
+        runs = [handler_run for handler_run in self._list_runs(skill) if "output.value" in handler_run]
 
         async def answer(given: In) -> Out:
             value = dump(f"The input of {skill.name}", skill.input, given, True)
-            run = next((one for one in runs if _to_value(one["input.value"], skill.input) == value), None)
+            run = next(
+                (handler_run for handler_run in runs if _to_value(handler_run["input.value"], skill.input) == value),
+                None,
+            )
             if run is None:
                 raise misuse(f"The trace has no output of {skill.name} for {value!r}.", "debug")
             return self._read_output(skill, run)
@@ -66,10 +69,12 @@ class RecordedTrace:
 
         def answer(prompt: Prompt) -> Message:
             asked = (prompt.system or "", str(prompt))
-            equal = [one for one in self._calls if one.fits(*asked)]
-            call = next((one for one in equal if one in unused), equal[-1] if equal else None)
+            equal = [recorded_call for recorded_call in self._calls if recorded_call.fits(*asked)]
+            call = next(
+                (recorded_call for recorded_call in equal if recorded_call in unused), equal[-1] if equal else None
+            )
             if call is not None and "gen_ai.output.messages" not in call.truncated:
-                unused[:] = [one for one in unused if one is not call]
+                unused[:] = [recorded_call for recorded_call in unused if recorded_call is not call]
                 return call.reply
 
             if call is None:
@@ -90,9 +95,13 @@ class RecordedTrace:
 
     def _list_runs(self, skill: Skill[Any, Any]) -> list[Message]:
         handlers = [
-            one.attributes for one in self._spans if one.attributes.get("gen_ai.operation.name") == "invoke_agent"
+            span.attributes for span in self._spans if span.attributes.get("gen_ai.operation.name") == "invoke_agent"
         ]
-        if runs := [one for one in handlers if one.get("ampmesh.handler") == skill.name and "input.value" in one]:
+        if runs := [
+            handler_run
+            for handler_run in handlers
+            if handler_run.get("ampmesh.handler") == skill.name and "input.value" in handler_run
+        ]:
             return runs
         raise misuse(f"The trace has no input of the skill {skill.name}.", "debug")
 
@@ -103,14 +112,14 @@ def read_trace(exported: str, trace_id: str | None = None) -> RecordedTrace:
     `exported` is the text of a file with OTLP's JSON, also in lines, or with the reply of Phoenix's API. `trace_id` is
     needed if it has several traces.
     """
-    spans = [one for one in read_spans(exported) if trace_id in (None, one.trace_id)]
-    ids = list(dict.fromkeys(one.trace_id for one in spans))
+    spans = [span for span in read_spans(exported) if trace_id in (None, span.trace_id)]
+    ids = list(dict.fromkeys(span.trace_id for span in spans))
     if not ids:
         raise misuse(f"The text has no spans{f' of the trace {trace_id}' if trace_id else ''}.", "debug")
     if len(ids) > 1:
         raise misuse(f"The text has {len(ids)} traces, such as {ids[0]}. Give `read_trace` the id of one.", "debug")
 
-    if not any(one.attributes.get("ampmesh.texts") == "shown" for one in spans):
+    if not any(span.attributes.get("ampmesh.texts") == "shown" for span in spans):
         todo = "Record the request with `show_texts`, in processes that capture content."
         raise misuse(f"The spans have no texts. {todo}", "debug")
     return RecordedTrace(spans)
@@ -143,7 +152,7 @@ def _parse_json(value: Any) -> Any:
 
 def _list_objects(value: Any) -> list[Message]:
     parsed = _parse_json(value)
-    return [one for one in parsed if isinstance(one, dict)] if isinstance(parsed, list) else []
+    return [item for item in parsed if isinstance(item, dict)] if isinstance(parsed, list) else []
 
 
 def _join_texts(parts: Any) -> str:
@@ -160,14 +169,16 @@ def _read_call(attributes: Message) -> _RecordedCall | None:
     if reason == "error":
         return None
 
-    calls = [{**one, "input": one.get("arguments")} for one in _list_objects(parts) if one.get("type") == "tool_call"]
+    calls = [
+        {**part, "input": part.get("arguments")} for part in _list_objects(parts) if part.get("type") == "tool_call"
+    ]
     reply: Message = {"text": _join_texts(parts), "tool_calls": calls, "is_cut_off": reason == "length"}
     if "gen_ai.usage.input_tokens" in attributes:
         reply["tokens"] = sum(int(attributes.get(f"gen_ai.usage.{kind}_tokens", 0)) for kind in ("input", "output"))
     if "ampmesh.cost" in attributes:
         reply["cost"] = float(attributes["ampmesh.cost"])
 
-    system = next((one.get("parts") for one in asked if one.get("role") == "system"), None)
+    system = next((message.get("parts") for message in asked if message.get("role") == "system"), None)
     return _RecordedCall(
         _join_texts(attributes.get("gen_ai.system_instructions", system)),
         _join_texts(asked[-1].get("parts")),
@@ -184,9 +195,9 @@ def _describe_difference(asked: tuple[str, str], recorded: list[_RecordedCall]) 
     def share_of(own: str, other: str) -> float:
         return 1 if own == other else len(os.path.commonprefix([own, other])) / max(len(own), len(other))
 
-    nearest = max(((one.system, one.prompt) for one in recorded), key=lambda texts: sum(map(share_of, asked, texts)))
+    nearest = max(((call.system, call.prompt) for call in recorded), key=lambda texts: sum(map(share_of, asked, texts)))
     field = 0 if asked[0] != nearest[0] else 1
     at = len(os.path.commonprefix([asked[field], nearest[field]]))
-    own, other = (one[field][max(0, at - EXCERPT_LENGTH) : at + EXCERPT_LENGTH] for one in (asked, nearest))
+    own, other = (texts[field][max(0, at - EXCERPT_LENGTH) : at + EXCERPT_LENGTH] for texts in (asked, nearest))
     name = ("system prompt", "prompt")[field]
     return f"A {name} differs from the trace at character {at + 1}. The test has {own!r}, and the trace has {other!r}."

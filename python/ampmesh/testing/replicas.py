@@ -72,7 +72,7 @@ class Deployment:
             if (
                 not isinstance(replica, Agent)
                 or replica._joined
-                or {one.name for one in self._running} - {replica.name}
+                or {running.name for running in self._running} - {replica.name}
             ):
                 raise misuse("A deployment takes a function that returns a new Agent, always with the same name.")
             if len(self._nodes) > 1 and (undecided := replica._describe_undecided(replica.name)):
@@ -80,7 +80,7 @@ class Deployment:
 
             replica._replica_key = Key(os.urandom(32))
             replica._certify = self._certify
-            for handler in (one.typed for one in replica._skills if one.typed):
+            for handler in (skill.typed for skill in replica._skills if skill.typed):
                 handler.version = str(self._version)
             self._running[replica] = (node, stack := AsyncExitStack())
             await self._mesh._start({replica: node}, stack)

@@ -107,7 +107,9 @@ class VirtualMesh(Mesh):
     async def _restart_agents(self, node: int) -> None:
         self._down.remove(node)
         if node in self._crashed:
-            replicas = [one._start_on([at for at in one._nodes if at == node]) for one in self._deployments]
+            replicas = [
+                deployment._start_on([at for at in deployment._nodes if at == node]) for deployment in self._deployments
+            ]
             await asyncio.gather(self.start_on(node, *self._crashed.pop(node)), *replicas)
 
     def _is_running(self, node: int) -> bool:
@@ -124,7 +126,9 @@ class VirtualMesh(Mesh):
         if stopped := set(places.values()) & {*self._frozen, *self._crashed}:
             raise misuse(f"No agent can start on machine {min(stopped)}, which is frozen or has crashed.")
 
-        processes = {one: Process(NO_MACHINE if one is self.user else at, one.name) for one, at in places.items()}
+        processes = {
+            agent: Process(NO_MACHINE if agent is self.user else at, agent.name) for agent, at in places.items()
+        }
         self._living.update(processes)
         await start_processes(stack, processes, SETTLE_SECONDS)
 

@@ -21,7 +21,7 @@ async def start_processes(stack: AsyncExitStack, processes: Mapping[Agent, Proce
 
     await asyncio.sleep(settle_seconds)
     for agent, context in contexts.items():
-        # Its machine may have crashed meanwhile.
+        # The agent's machine may have crashed during the sleep.
         if agent._joined:
             context.run(agent._start, agent._joined)
 

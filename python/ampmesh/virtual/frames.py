@@ -36,10 +36,10 @@ def find_origin(error: BaseException) -> str | None:
 def list_called_modules(frame: FrameType | None = None) -> set[str]:
     """The top-level packages in the stack that the innermost line of the user's code has called."""
     names = set()
-    for one, _ in traceback.walk_stack(frame or sys._getframe()):
-        if is_own(one.f_code.co_filename):
+    for stack_frame, _ in traceback.walk_stack(frame or sys._getframe()):
+        if is_own(stack_frame.f_code.co_filename):
             break
-        names.add(one.f_globals.get("__name__", "").partition(".")[0])
+        names.add(stack_frame.f_globals.get("__name__", "").partition(".")[0])
     return names
 
 

@@ -8,7 +8,7 @@ from .frames import is_own, list_called_modules
 from .patches import watch_environment
 from .world import World, find_world
 
-# Their files change by themselves.
+# The files in these folders change by themselves.
 SYSTEM_FOLDERS = ("/proc/", "/sys/", "/dev/")
 
 

@@ -45,7 +45,7 @@ def interrupting_hangs(world: World) -> Iterator[None]:
             interrupted.add(thread)
             ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(asyncio.CancelledError))
         else:
-            # It is blocked inside C code, so the run ends without it.
+            # The thread is blocked inside C code, so the run ends without that thread.
             world.pass_turn()
 
     with ExitStack() as stack:

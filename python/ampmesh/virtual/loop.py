@@ -55,7 +55,7 @@ class Loop(asyncio.BaseEventLoop):
         self._clock_resolution = 1e-6
         self._turn: Turn | None = None
         self._numbers = itertools.count()
-        # Otherwise the garbage collector would run the `finally` blocks of a crashed agent, at any time.
+        # Holds every task, or the garbage collector would run the `finally` blocks of a crashed agent at any time.
         self._tasks: set[asyncio.Task[Any]] = set()
         self.set_task_factory(self._create_task)
 
@@ -68,7 +68,7 @@ class Loop(asyncio.BaseEventLoop):
         if executor is not None:
             return super().run_in_executor(executor, func, *args)
 
-        # The size of the default pool depends on the computer, and frozen machines would use it up.
+        # Use a thread of its own. The default pool's size depends on the computer, and frozen machines would use it up.
         pool = ThreadPoolExecutor(1)
         future = super().run_in_executor(pool, func, *args)
         pool.shutdown(wait=False)

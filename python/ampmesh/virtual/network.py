@@ -93,7 +93,7 @@ class VirtualNode(Node):
         return base64.b64decode(reply["data"])
 
     def _complete(self, request: Message) -> Response:
-        texts = {one["role"]: one["content"] for one in request["messages"]}
+        texts = {message["role"]: message["content"] for message in request["messages"]}
         prompt = texts.get("user", "")
 
         if script := study._current.script:

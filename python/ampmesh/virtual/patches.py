@@ -155,8 +155,8 @@ def _patch_asyncio(patches: Patches) -> None:
     as_completed = asyncio.as_completed
 
     def start_in_order(_: World, works: Any, **named: Any) -> Any:
-        """asyncio would start coroutines in the order of a set."""
-        return as_completed([asyncio.ensure_future(one) for one in dict.fromkeys(works)], **named)
+        """Starts the coroutines in the given order, where asyncio would start them in the order of a set."""
+        return as_completed([asyncio.ensure_future(work) for work in dict.fromkeys(works)], **named)
 
     patches.divert(asyncio, "as_completed", start_in_order)
     for module in (asyncio, asyncio.events):
@@ -165,8 +165,10 @@ def _patch_asyncio(patches: Patches) -> None:
 
 def _patch_imported_names(patches: Patches, world: World) -> None:
     """Reaches what modules have bound before the run: `from time import sleep`, top-level locks and generators."""
-    diverted = [one for one in (*vars(time).values(), vars(os)["urandom"]) if isinstance(one, staticmethod)]
-    functions = {vars(one.__func__)["__wrapped__"]: one for one in diverted}
+    diverted = [
+        function for function in (*vars(time).values(), vars(os)["urandom"]) if isinstance(function, staticmethod)
+    ]
+    functions = {vars(function.__func__)["__wrapped__"]: function for function in diverted}
     wrap_lock = cache(Lock)
 
     for title, module in list(sys.modules.items()):

@@ -110,7 +110,7 @@ class Program:
         sys.dont_write_bytecode = True
         self._agents = load_agents([self._path])
 
-        [(name, count)] = Counter(one.name for one in self._agents).most_common(1)
+        [(name, count)] = Counter(agent.name for agent in self._agents).most_common(1)
         if count > 1:
             raise misuse(f"Two agents are named {name}.")
         self._world.act("loaded", settings=study._current.defaults)
@@ -132,7 +132,12 @@ class Program:
             agent._find = partial(self._list_near, index, FAILOVER_NODES if agent._failover else 1)
 
         starting = [agent for agent in agents if "on_start" in agent._handlers]
-        self._note(index, kind="placed", names=[one.name for one in agents], starting=[one.name for one in starting])
+        self._note(
+            index,
+            kind="placed",
+            names=[placed_agent.name for placed_agent in agents],
+            starting=[starting_agent.name for starting_agent in starting],
+        )
 
         def note_finished(name: str, _: object) -> None:
             self._note(index, kind="finished", name=name)

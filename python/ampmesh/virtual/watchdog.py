@@ -64,6 +64,9 @@ def _is_hanging(thread: int, checks: int) -> bool:
     frame = sys._current_frames().get(thread)
     if checks < CHECKS_MAX or frame is None:
         return False
-    if any(one.f_globals.get("__name__", "").startswith(DEBUGGERS) for one, _ in traceback.walk_stack(frame)):
+    if any(
+        stack_frame.f_globals.get("__name__", "").startswith(DEBUGGERS)
+        for stack_frame, _ in traceback.walk_stack(frame)
+    ):
         return False
     return checks >= IMPORT_CHECKS_MAX or "importlib" not in list_called_modules(frame)

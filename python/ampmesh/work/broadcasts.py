@@ -25,8 +25,8 @@ async def list_receivers(connection: Connection) -> dict[str, str]:
     if not found.get("explain", {}).get("knowsAll"):
         return {}
 
-    online = [one for one in found["items"] if one["isOnline"] and is_own_environment(one["name"])]
-    return {one["did"]: one.get("identity", one["did"]) for one in online if one["did"] != connection.did}
+    online = [agent for agent in found["items"] if agent["isOnline"] and is_own_environment(agent["name"])]
+    return {agent["did"]: agent.get("identity", agent["did"]) for agent in online if agent["did"] != connection.did}
 
 
 async def await_receivers(

@@ -71,12 +71,18 @@ async def collect_offers(connection: Connection, account: Account, text: str, se
 
     if silent:
         log.warning("%d fitting agents made no offer in time. A larger `wait` may help.", len(silent))
-    latest = {identify_sender(one): one for one in replies if one["type"] == "capability_match"}.values()
-    if any(one.get("ext", {}).get(SHOW_MARK) is not True for one in latest):
+    latest = {identify_sender(reply): reply for reply in replies if reply["type"] == "capability_match"}.values()
+    if any(reply.get("ext", {}).get(SHOW_MARK) is not True for reply in latest):
         withdraw(account.consent)
     offers = [
-        Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""), identify_sender(one))
-        for one in latest
+        Offer(
+            as_text(reply.get("offer", "")),
+            reply["confidence"],
+            reply["from"],
+            reply.get("name", ""),
+            identify_sender(reply),
+        )
+        for reply in latest
     ]
     return sorted(offers, key=lambda offer: -offer.confidence)
 

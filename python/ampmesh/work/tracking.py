@@ -117,7 +117,8 @@ class WorkTracker:
             nonlocal is_counted
             if not is_counted and (origin := origin_of(error)) != "budget" and not is_repetition(error):
                 is_own = origin is None or is_thrown_by_callee(error)
-                # A nested call has the same deadline, and may notice it first.
+                # A nested call has the same deadline as this call, and may fail on it first. That failure counts as
+                # late.
                 cause: Cause = None if is_own else "late" if is_late() else "others"
                 self._record(name, *judge(error), str(error), cause, handler.is_alone)
             is_counted = True

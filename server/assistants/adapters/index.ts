@@ -20,7 +20,7 @@ const gemini = {
   listMemoryFiles: (transcript) => listMarkdown(join(transcript, '../../memory')),
 } satisfies Adapter;
 
-/** Its other half is the plugin in `cli/mcp/opencode-plugin.ts`. */
+/** This adapter's other half is the plugin in `cli/mcp/opencode-plugin.ts`. */
 const opencode: Adapter = {
   write: (_event, message) => ({ stdout: message }),
   readResult: claude.readResult,

@@ -23,7 +23,7 @@ export const notesFolder = (...inside: readonly string[]) => homeFolder('assista
 export const lessonFile = (shelf: Shelf, id: string) => notesFolder(shelf, `lesson-${id}.md`);
 export const isLessonFile = (file: string) => /(^|[/\\])lesson-\w+\.md$/.test(file);
 
-/** It applies to all assistants of this machine, and outlasts their installation. */
+/** The rule applies to all assistants of this machine, and outlasts their installation. */
 export const readNotesRule = () => readAudienceFile(folderOfAgent(`${notesPart}-0`))?.rule ?? {};
 export const readNotesAudience = () => readNotesRule().audience;
 

@@ -14,7 +14,7 @@ export interface TurnRecord {
   /** The digests of its latest `runId`s. */
   readonly runs: readonly string[];
   readonly end?: 'done' | 'failed' | 'stopped' | undefined;
-  /** Its stored call no longer holds the thread's key. */
+  /** The turn's stored call no longer holds the thread's key. */
   readonly isClosed?: boolean;
 }
 

@@ -15,7 +15,7 @@ interface Requirement {
 
 /** With one of these, uv records no range of versions. */
 const sourceFields = ['git', 'url', 'path', 'directory', 'editable', 'virtual'];
-/** Such a requirement installs the project's own dependencies, or another list. */
+/** Matches a requirement that installs the project's own dependencies, or another list. */
 const indirectLine = /^(-r|--requirement|(-e +)?\.(\[|\/?\s*$))/m;
 
 /** Returns warnings. @throws AmpError AMP-1502 if a dependency was added or changed */

@@ -2,7 +2,7 @@
 import { findScale, findSpelled, findUnit, fold, isCurrencyCode, locales, type Unit } from './vocabulary.ts';
 
 export interface Fact {
-  /** As it is written. */
+  /** The fact as it is written. */
   readonly text: string;
   readonly kind: 'number' | 'date';
   /** Every way to read it. A number is a decimal text. A date is `YYYY-M-D`, with `*` for a part that it lacks. */
@@ -11,7 +11,7 @@ export interface Fact {
   readonly form?: 'word' | 'group' | 'day' | undefined;
   /** What it may be multiplied by, as in "3.4 million". @default [1] */
   readonly scales?: readonly number[];
-  /** What its unit or currency may be. */
+  /** What the number's unit or currency may be. */
   readonly units?: readonly Unit[] | undefined;
   /** What `units` cannot tell apart: the ISO code of a currency, or `m` or `ft` for an area. */
   readonly code?: string | undefined;
@@ -23,7 +23,7 @@ export interface Fact {
   readonly period?: readonly Unit[] | undefined;
   /** `(` stands for brackets, in which accounts write negative amounts. */
   readonly sign?: '+' | '-' | '(' | undefined;
-  /** The word after it, without a plural "s". */
+  /** The word after the number, without a plural "s". */
   readonly noun?: string | undefined;
   /** The two words before it, in lower case. */
   readonly before?: readonly string[];

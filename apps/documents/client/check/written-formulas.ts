@@ -3,7 +3,7 @@ import type { Fact } from './facts.ts';
 
 export interface WrittenFormula {
   readonly operands: readonly Fact[];
-  /** Its result without a sign, for each decimal mark. */
+  /** The formula's result without a sign, for each decimal mark. */
   readonly values: readonly number[];
 }
 

@@ -36,7 +36,7 @@ export function listAmbiguities(
 /** Finds a sentinel for missing values, such as a repeated `-9999` that is far from all other values. */
 function signOfNone(values: readonly number[]): number | undefined {
   const nines = values.filter((value) => /^-?99+(?:\.9+)?$/.test(`${value}`));
-  // `99` may be a value beside them.
+  // Take the largest run of nines as the sentinel, because a smaller one such as `99` may be a real value.
   const sign = nines.reduce((far, value) => (Math.abs(value) > Math.abs(far) ? value : far), 0);
   if (nines.filter((value) => value === sign).length < 2) return undefined;
   return values.every((value) => value === sign || !(Math.abs(value) > Math.abs(sign) / 3))

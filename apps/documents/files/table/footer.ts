@@ -8,7 +8,10 @@ const addendsMin = 3;
 export interface Footer {
   /** Indexes of rows, ascending. */
   readonly rows: readonly number[];
-  /** It begins with the sum of the rows above, and lacks their first cell. One of these alone may be chance. */
+  /**
+   * The footer begins with the sum of the rows above, and lacks their first cell. Either sign alone may be
+   * chance.
+   */
   readonly isSure: boolean;
 }
 

@@ -30,7 +30,7 @@ interface Thread {
   readonly memoryBytesMax: number;
   worker?: Worker | undefined;
   idleTimer?: NodeJS.Timeout;
-  /** The files that it reads or has yet to read. */
+  /** The files that the thread reads or has yet to read. */
   fileCount: number;
   queue: Promise<unknown>;
 }

@@ -89,7 +89,7 @@ export interface ExtractRequest {
   readonly encoding?: string | undefined;
 }
 
-/** Increase it when stored indexes must read their files again. */
+/** Increase this version when stored indexes must read their files again. */
 export const extractionVersion = 9;
 
 const mebibyte = 2 ** 20;

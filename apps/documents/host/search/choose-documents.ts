@@ -70,7 +70,7 @@ export function chooseDocuments(index: PassageIndex, terms: readonly Term[], sco
 /** A name, a code or a year. A short number is on many covers by chance. */
 const isMarked = ({ isName, word }: Term) => !/^\d{1,3}$/.test(word) && (isName || /\d/.test(word));
 
-/** Each with its date. */
+/** Maps the id of each long document to its date. */
 function listLongDocuments({ db }: PassageIndex, scope: Scope): ReadonlyMap<number, string> {
   const sql = 'SELECT id, date FROM documents WHERE lastId - firstId + 1 >= ?';
   const allowed = scope && new Set(scope);

@@ -8,7 +8,7 @@ export interface Amounts {
   readonly unit: number;
 }
 
-/** It bounds the time. */
+/** This limit bounds the time. */
 export const amountsMax = 24;
 
 /** Columns with the same values would make one coincidence count several times. */

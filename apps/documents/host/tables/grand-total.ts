@@ -9,7 +9,7 @@ import { listKeys, locatePlaces } from './list-pivots.ts';
 
 export interface GrandTotal {
   readonly row: number;
-  /** Its usual share of a sum that includes it. */
+  /** The total's usual share of a sum that includes it. */
   readonly share: number;
 }
 

@@ -27,7 +27,7 @@ const matchChanceMax = 0.1;
 /** Fewer totals do not show that their label marks totals. */
 const namesakesMin = 3;
 const namedMax = 3;
-/** It comes before the evidence, because an answer shows only the start of a long notice. */
+/** The cause comes before the evidence, because an answer shows only the start of a long notice. */
 const cause =
   'Some rows seem to be totals. If so, a sum over all rows counts values several times; select the rows of one level.';
 

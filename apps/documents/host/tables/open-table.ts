@@ -50,7 +50,7 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
 }
 
 export function readSheets(bytes: Buffer): readonly Records[] {
-  // This bounds what an office file unpacks to.
+  // `unpack` limits the size to which an office file may expand.
   const checked = unpack({ name: 'it', bytes }, unpackedBytesMax);
   const found =
     'refused' in checked ? { refused: checked.refused.slice(3) } : readRecords(checked, { isShared: true });

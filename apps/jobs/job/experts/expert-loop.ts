@@ -30,7 +30,7 @@ export interface CallExpertInit {
 }
 
 export interface ExpertLoop {
-  /** Whether it gave up: it is asked for nothing more in this job. */
+  /** Whether the expert gave up: it is asked for nothing more in this job. */
   readonly isOver: boolean;
 }
 
@@ -62,7 +62,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
   let timer: ReturnType<typeof setTimeout> | undefined;
   let laterTimer: ReturnType<typeof setTimeout> | undefined;
   let pause: { readonly untilMs: number; readonly end: () => void } | undefined;
-  /** Why it gave up for good. */
+  /** Why the expert gave up for good. */
   let ended: { readonly reason: unknown } | undefined;
   /** A fingerprint of the job's state when the expert was last asked to contribute. */
   let seen = '';

@@ -46,7 +46,10 @@ export interface ExpertMembership extends Membership {
 }
 
 export interface Expert extends Bidder {
-  /** Its contributions depend only on the request and the files, so an answer made from them may be cached. */
+  /**
+   * The expert's contributions depend only on the request and the files, so an answer made from them may be
+   * cached.
+   */
   readonly isPure?: boolean;
   /** Called once for each job, instead of `contribute`. */
   join?(membership: ExpertMembership): void;

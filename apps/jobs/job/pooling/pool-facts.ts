@@ -79,7 +79,8 @@ export async function poolFacts(
   const hasOthers =
     mayLeadOn || holders.some(({ agent: did }) => !alone?.some((offer) => offer.agent === did));
   const hasVoterWithout = init.vote !== undefined && offers.length > (alone?.length ?? 0);
-  if (!(isWanted && (hasOthers || hasVoterWithout)) && !seeds.some(isRecruiting)) return undefined;
+  const isWorthPooling = (isWanted && (hasOthers || hasVoterWithout)) || seeds.some(isRecruiting);
+  if (!isWorthPooling) return undefined;
   if (calls.countAffordable() < 1) return undefined;
 
   const { ofHolders, ...collected } = await collectFacts(calls, holders, seeds);

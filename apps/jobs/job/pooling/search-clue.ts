@@ -36,7 +36,7 @@ export function createClueSearch(followed: Followed | undefined, { onProblem }: 
         followed && (await searchAll(followed, facts, from).catch((problem) => void onProblem?.(problem)));
       return found ?? [];
     },
-    /** Such a fact is never a clue for a holder. */
+    /** A private fact is never a clue for a holder. */
     isPrivate: (fact: PooledFact) => followed?.sources.isPrivate(fact) === true,
     readPrivateFinds(facts: readonly PooledFact[]): PrivateFinds | undefined {
       const added = facts.slice(followed?.facts.length);

@@ -34,7 +34,7 @@ interface DirectTeamInit {
 interface Link {
   sentCount: number;
   members: string;
-  /** It has reported, so it knows the job. */
+  /** The member has reported, so it knows the job. */
   isReady: boolean;
   isSending: boolean;
   readonly lost: AbortController;

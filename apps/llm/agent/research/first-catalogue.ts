@@ -11,7 +11,7 @@ const timeoutMs = 3_000;
 const charsPerWindowToken = 0.3;
 const charsMax = 6_000;
 
-/** Without it, the LLM can still ask for the catalogue. */
+/** If this yields nothing, the LLM can still ask for the catalogue. */
 export async function describeFirstCatalogue(member: Member): Promise<readonly Block[]> {
   const text = await readFirstCatalogue(member, describeCatalogue);
   return text === undefined ? [] : [{ label: 'tables for query', text }];

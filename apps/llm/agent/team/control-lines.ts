@@ -17,7 +17,7 @@ export const researchRules = [
 ].join('\n');
 
 const conflictLine = new RegExp(`(?:^|\\n\\n?)[^\\w\\n]*${conflictWord}[^\\w\\n]*:(.*)`);
-/** LLMs also write it at the end of their last sentence. */
+/** LLMs also write the marker at the end of their last sentence. */
 const missingLine = new RegExp(`(?:^[^\\w\\n]*|(?<=[.!?] )\\**)${missingWord}[^\\w\\n]*:(.+)$`, 'gm');
 const generalLine = new RegExp(`\\n[^\\w\\n]*${generalWord}\\W*$`);
 

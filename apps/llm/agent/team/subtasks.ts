@@ -110,7 +110,7 @@ export async function awardSubtask(member: Member, order: Order, signal: AbortSi
     runningIntentions(job.space.view(), Date.now()).some(
       (intention) => intention.agent !== self && intention.about.includes(id),
     );
-  // An earlier lead may have awarded it.
+  // An earlier lead may have awarded this subtask, so wait while another agent works on it.
   await untilSpace(member, signal, () => findResult(member, id) !== undefined || !isRunning());
   const hasEdition = teamOf(member).bids.some(({ agent, edition }) => agent === order.task.agent && edition);
   // A member without a library, whose bid has no edition, starts only on a contract.
@@ -338,7 +338,7 @@ async function describeSubtask(
     .requirements.filter(({ id }) => id !== teamAnswer.id && id !== task.id && findResult(member, id));
   const earlier = [...parts.map(({ id }) => id), ...task.after].map((id) => {
     const { author, content } = findResult(member, id)!;
-    // Its citation numbers are not those of this prompt.
+    // The citation numbers in an earlier result are not those of this prompt, so remove them.
     const text = Object.hasOwn(cited, id)
       ? replaceCitations(textOf(content), () => undefined).replaceAll('[?]', '')
       : textOf(content);

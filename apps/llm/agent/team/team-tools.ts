@@ -118,7 +118,8 @@ function createAskTool(member: Member, depth: number, award: AwardSubtask): Agen
 async function askOutside({ job }: Member, capability: string, question: string, context: CallContext) {
   job.direct?.requireSpace();
   const { content } = await getDone(job.agent, { capability, isQuestion: true }, question, {
-    // Otherwise the question would choose among the agent's skills, and another one may have effects.
+    // Name the skill, or the question would choose among the agent's skills, and another one may have
+    // effects.
     skill: capability,
     tries: 1,
     deadlineMs: outsideMs,

@@ -22,7 +22,7 @@ import { guardTools } from './guard-tools.ts';
 import type { AgentTool } from './tool.ts';
 
 interface ServeToolsInit {
-  /** It is read for each request, so it may change. */
+  /** The list is read for each request, so it may change. */
   readonly tools: readonly AgentTool[];
   /** People, groups and DIDs. @default everybody but guests */
   readonly audience: readonly string[] | undefined;
@@ -31,7 +31,7 @@ interface ServeToolsInit {
   readonly onProblem: (problem: string) => void;
 }
 
-/** Most of them wait for a person. */
+/** Most of the open calls wait for a person. */
 const callsMax = 256;
 /** More would tell a reader nothing. */
 const progressPerSecondMax = 10;

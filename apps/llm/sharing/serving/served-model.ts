@@ -33,7 +33,7 @@ export interface ServerHealth {
   readonly state: 'loading' | 'serving' | 'failing';
   readonly gpus: readonly string[];
   readonly problem?: string | undefined;
-  /** The models that it serves, with their audience and budget. */
+  /** The models that the server serves, with their audience and budget. */
   readonly summary?: string | undefined;
 }
 
@@ -94,7 +94,7 @@ export class ServedModel {
       const isFailing = this.#answeredAtMs === undefined || this.#backoff.crashesInRow >= crashLoopCount;
       this.#init.log(reason);
       this.#report(isFailing ? 'failing' : 'loading', isFailing ? reason : undefined);
-      // This announces at once that the server is down, so that its callers go elsewhere or wait.
+      // Sharing again announces at once that the server is down, so that its callers go elsewhere or wait.
       this.#share(seat);
 
       await Promise.allSettled([sleep(delayMs, undefined, { signal })]);

@@ -55,7 +55,7 @@ export interface Plan {
   readonly directSql?: string | undefined;
   /** The columns on which it joins, or whose distinct values it counts. */
   readonly compared: readonly string[];
-  /** The columns that it orders. */
+  /** The columns that the plan orders. */
   readonly ordered: readonly string[];
   /** The functions whose result depends on the order of rows. */
   readonly unordered: readonly string[];

@@ -158,7 +158,7 @@ async function runDirectly(
   const reply = parts[0]?.reply;
   if (reply === undefined) return { results: [], parts, gaps: [] };
 
-  // Its parts may still succeed, because each is narrowed on its own.
+  // The direct query may have failed. Its parts may still succeed, because each is narrowed on its own.
   const { result } = reply;
   if (result?.columns.length !== plan.columns.length) return undefined;
   refuseCopies(parts);

@@ -47,7 +47,7 @@ export function keepSnapshots(
     snapshots.length > snapshotsMax ||
     snapshots.reduce((sum, { text }) => sum + text.length, 0) > storedCharsMax;
 
-  /** They may have been stored under other rules. */
+  /** Masks the stored snapshots again, because they may have been stored under other rules. */
   async function maskStored(): Promise<void> {
     for (const [position, { at, text: stored }] of snapshots.entries()) {
       const text = await mask(stored);

@@ -125,7 +125,7 @@ function parseJsonValues(text: string): unknown[] {
   try {
     return [JSON.parse(text, keepLongIntegers)];
   } catch {
-    // It may be JSON Lines.
+    // The text may be JSON Lines.
   }
   try {
     return text

@@ -79,7 +79,7 @@ export async function readEntries(
   for await (const diff of maskDiffs(repository, selectDiffs(), scan)) {
     // A line that matched only before it was masked would confirm a guess.
     const lines = tooLong.has(diff) ? diff.lines.filter(isWanted) : diff.lines;
-    // A sign right before a word would join it to that word.
+    // Put a space after the diff's `+` or `-`, which would otherwise become part of the first word.
     const text = lines.map((line) => `\n${line.sign} ${line.text}`).join('');
     const own = shown.get(diff.hash)!;
     own.set(diff.file, `${own.get(diff.file) ?? ''}${tooLong.has(diff) ? ' (too long to show)' : ''}${text}`);

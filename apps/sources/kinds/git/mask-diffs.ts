@@ -73,7 +73,7 @@ async function maskBatch(
   return diffs;
 }
 
-/** Such a version of a table may have the column under another name. */
+/** A version of a table that lacks a masked column may have that column under another name. */
 function lacksMaskedColumn(file: string, text: string, { unmask = [] }: MaskInit): boolean {
   const prefix = `!${tableOfFile(file)}.`;
   const masks = /\.[ct]sv$/i.test(file) ? unmask.filter((rule) => rule.startsWith(prefix)) : [];

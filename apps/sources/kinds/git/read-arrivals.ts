@@ -22,7 +22,9 @@ export async function readArrivals(repository: Repository, commits: readonly Com
   const byHash = new Map(commits.map((commit) => [commit.hash, commit]));
 
   const mainLine: Commit[] = [];
-  for (let one = commits[0]; one !== undefined; one = byHash.get(one.parents[0] ?? '')) mainLine.push(one);
+  for (let commit = commits[0]; commit !== undefined; commit = byHash.get(commit.parents[0] ?? '')) {
+    mainLine.push(commit);
+  }
   const merged = findFirstTimes(byHash, mainLine.reverse());
   const tips = ofBranch.filter(({ hash }) => byHash.has(hash));
   // The oldest entry, such as the clone, changed nothing that was there before.

@@ -69,7 +69,7 @@ async function addFrame(input: GitInput, identifier: string, scan: Scan): Promis
   }
 }
 
-/** It blames the committed version, because git would run the repository's filters on the working copy. */
+/** Blames the committed version, because git would run the repository's filters on the working copy. */
 async function blame(
   input: GitInput,
   file: string,

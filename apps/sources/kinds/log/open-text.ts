@@ -18,7 +18,7 @@ export interface OpenText {
   readonly head: string;
   /** The size on disk when it was opened. */
   readonly bytes: number;
-  /** It is compressed, or a journal. */
+  /** The file is compressed, or a journal. */
   readonly isPacked?: boolean;
   /** Whether `read` accepts any position. Otherwise each call must continue where the last one ended. */
   readonly canSeek: boolean;

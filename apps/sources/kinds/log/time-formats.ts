@@ -42,7 +42,7 @@ const zone = String.raw`(?<zone>Z\b|(?:UTC|GMT)(?:[+-]\d\d?(?::?\d\d)?)?|[+-]\d\
 const time = String.raw`${clock}(?:[ \u202f]?(?<half>[AP]M)\b)?(?: ?${zone})?`;
 const digits = String.raw`(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)`;
 
-/** These are also recognised in a file that has another format. */
+/** These formats are also recognised in a file that has another format. */
 export const clearFormats = [
   String.raw`(?<year>\d{4})[-/.](?<month>\d\d)[-/.](?<day>\d\d)(?:T| - |"?[ \t\xa0]{1,8}"?)${time}`,
   // Access logs, Redis and Tomcat

@@ -3,7 +3,7 @@ import { quoteName } from '../../../../protocol/sources/index.ts';
 import type { TableGap } from '../../source.ts';
 import type { Relation, RelationColumn } from './read-catalogue.ts';
 
-/** Their values are equal, ordered and grouped as in PostgreSQL. */
+/** Values of these types are compared, ordered and grouped as in PostgreSQL. */
 const exactTypes = new Map([
   ...['int2', 'int4', 'int8'].map((type) => [type, 'BIGINT'] as const),
   ...['float4', 'float8', 'numeric'].map((type) => [type, 'DOUBLE'] as const),

@@ -10,14 +10,14 @@ export interface RelationColumn {
   readonly isEnum: boolean;
   readonly isNullable: boolean;
   readonly collation: string | null;
-  /** It is the first column of an index. */
+  /** The column is the first column of an index. */
   readonly isIndexed: boolean;
-  /** It is the whole primary key. */
+  /** The column is the whole primary key. */
   readonly isKey: boolean;
 }
 
 export interface Relation {
-  /** With its schema, unless that is `public`. */
+  /** With the table's schema, unless that is `public`. */
   readonly name: string;
   readonly quoted: string;
   /** On disk, with its partitions. A view has 0. */

@@ -4,7 +4,7 @@ import { fieldsOf } from '../../../../protocol/fields-of.ts';
 import type { Row } from '../../source.ts';
 
 export interface Server {
-  /** It has no password. */
+  /** The URL has no password. */
   readonly url: string;
   readonly password?: string | undefined;
 }
@@ -42,7 +42,7 @@ async function connect({ url, password }: Server, timeoutMs: number) {
   const address = new URL(url);
   const settings = address.searchParams;
   if (password !== undefined) settings.set('password', password);
-  // `sslmode` then means what it does for psql.
+  // With this option, `sslmode` means what it does for psql.
   settings.set('uselibpqcompat', 'true');
 
   async function attempt(mode: string | null) {

@@ -41,7 +41,7 @@ export interface SqliteTable {
   batches(init?: BatchInit): AsyncGenerator<SqliteBatch>;
   /** UTC, if the schema shows that SQLite itself or a known framework writes the times. */
   readonly zone: string | undefined;
-  /** It may overestimate a table from which rows were deleted. */
+  /** The answer may overestimate a table from which rows were deleted. */
   hasMoreRows(count: number): Promise<boolean>;
   /** The least and the greatest value of a column, if an index begins with it. */
   readRange(column: string): Promise<IndexRange | undefined>;

@@ -27,7 +27,7 @@ export function inspectView(path: string, name: string) {
       .map(({ p2 }) => p2);
     const used = schema.filter(({ rootpage }) => pages.includes(rootpage)).map((row) => row.tbl_name);
     const columns = db.prepare('SELECT name, type FROM pragma_table_xinfo(?)').all(name);
-    // Probing a column of the view would run it.
+    // Search the schema's text for a collation, because probing a column of the view would run the view.
     const mayBeCollated = schema.some(
       (row) => [name, ...used].includes(row.name) && /\bcollate\b/i.test(String(row.sql)),
     );

@@ -119,7 +119,7 @@ function isOpenHere(path: string): boolean {
       const { dev, ino } = fstatSync(Number(fd));
       return dev === wanted.dev && ino === wanted.ino;
     } catch {
-      // It was closed after the listing.
+      // The descriptor was closed after the listing.
       return false;
     }
   });

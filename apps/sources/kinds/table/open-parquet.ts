@@ -89,7 +89,7 @@ async function withFile<Result>(
         cause,
       });
     }
-    // Its message may quote the path or a value.
+    // The library's message may quote the path or a value, so replace it.
     throw new Error('it is no valid Parquet file, or its rows are too large', { cause });
   } finally {
     closeSync(fd);

@@ -22,7 +22,7 @@ const leniency = {
   relax_quotes: true,
   relax_column_count: true,
   skip_empty_lines: true,
-  // Otherwise the first line end would be the only one.
+  // List all line endings, or the parser would accept only the first kind that it sees.
   record_delimiter: ['\r\n', '\n', '\r'],
 };
 

@@ -61,7 +61,8 @@ export function collectMatch(query: string, window: TimeWindow, init: MaskInit =
       if (entry.at !== undefined && !isInWindow(entry.at, window)) return;
       const text = toMatchedText(entry);
       if (matcher.score(text).share < scoreMin) return;
-      // Otherwise the ranking would reveal a password, a few letters at a time.
+      // Score the text without its credentials, or the ranking would reveal a password a few letters at a
+      // time.
       const { share, key: words } = matcher.score(
         query === '' ? '' : blankCredentials(text, unmaskFor(entry, init)),
       );

@@ -6,7 +6,7 @@ import { describeResult } from '../syntax/parser.ts';
 import { lower } from '../syntax/tree.ts';
 
 export interface AgreedColumn extends Column {
-  /** It is `machine` or `source`. The asker fills it in, so that no source can speak for another. */
+  /** The column is `machine` or `source`. The asker fills it in, so that no source can speak for another. */
   readonly isSender?: boolean;
   /** The types of its sources, if the common type may change their values. */
   readonly mixedTypes?: readonly string[];

@@ -19,7 +19,7 @@ const holdingFunction = /^(?:median|mad|quantile(?:_cont|_disc)?)$/;
 const orderedFunction =
   /^(?:first|last|list|array_agg|string_agg|group_concat|listagg|lag|lead|row_number|ntile|(?:first|last|nth)_value)$/;
 
-/** It never has a row, so all plans of a process share it. Opening one costs more than a plan. */
+/** This database never has a row, so all plans of a process share it. Opening one costs more than a plan. */
 let shared: DuckDBConnection | undefined;
 
 export async function planStatement(request: PlanRequest): Promise<PlanReply> {

@@ -21,7 +21,7 @@ import {
 import { type AgreedColumn, type AgreedTable, scalarType } from './agree-columns.ts';
 
 export interface Planning {
-  /** It has the tables, without rows. */
+  /** This database has the tables, without rows. */
   readonly db: DuckDBConnection;
   readonly tables: ReadonlyMap<string, AgreedTable>;
   /** No name of the statement or its tables begins with it. */

@@ -64,7 +64,8 @@ export async function loadFunctions(db: DuckDBConnection, root: Syntax): Promise
 /** A macro may hide an aggregate, as `geomean` does. */
 async function isPureOverload(db: DuckDBConnection, overload: Overload): Promise<boolean> {
   const { kind, stability, body, hasParameters } = overload;
-  // Such a function reads the time zone, which is UTC on every machine. One without parameters reads the clock.
+  // With parameters, a function of this stability reads the time zone, which is UTC on every machine. Without
+  // parameters reads the clock.
   const readsZone = stability === 'CONSISTENT_WITHIN_QUERY' && hasParameters;
   if (kind !== 'macro') return kind === 'scalar' && (stability === 'CONSISTENT' || readsZone);
 

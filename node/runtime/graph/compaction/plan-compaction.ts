@@ -38,7 +38,7 @@ const frameOverheadBytes = 240;
 /** What a compaction would keep of an epoch. */
 export interface EpochSurvey extends EpochFacts {
   readonly isSparse: boolean;
-  /** It has an entry within 96 bytes of a frame's limit, which no copy can hold. */
+  /** The epoch has an entry within 96 bytes of a frame's limit, which no copy can hold. */
   readonly isUncopyable: boolean;
   readonly liveCount: number;
   readonly liveBytes: number;
@@ -59,7 +59,7 @@ export function surveyEpoch(
   thresholds: CompactionThresholds,
 ): EpochSurvey {
   const countMax = thresholds.liveShareMax * facts.writeCount;
-  // Otherwise a few large values would be copied again for each thousand small writes.
+  // Without a limit in bytes, a few large values would be copied again for each thousand small writes.
   const bytesMax = 2 * thresholds.liveShareMax * (facts.bytes + frameOverheadBytes * facts.writeCount);
   const deadKeys: string[] = [];
   const survey = {

@@ -98,7 +98,7 @@ export class DroppedWrites {
     const { key, state, value } = write;
     const author = write.author as Did;
     const space = this.#spaces.get(write.space as SpaceId);
-    // Only an open space knows its erasures.
+    // Only an open space knows what was erased, so for a closed space omit the values that might have been.
     if (space === undefined) return /^[eq]\//.test(key) ? { ...write, value: undefined } : write;
 
     if (state === 'forked') {

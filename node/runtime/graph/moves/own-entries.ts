@@ -33,7 +33,8 @@ export function adoptBase(space: MemorySpace, author: Did, message: EditMessage)
 
   const key = keyOf(message);
   const base = 'base' in message && message.base !== undefined ? parseJsonObject(message.base) : undefined;
-  // A hosted agent is another author at its next node.
+  // A hosted agent gets a new author DID when it moves to another node, so its earlier writes are no longer
+  // its own.
   if (key === undefined || !base?.ok || base.value.author !== author) return undefined;
 
   const { at, value } = base.value as { at: number; value?: Edit['value'] };

@@ -17,7 +17,7 @@ const stems = new Map<string, string>();
 export interface ClaimTerm extends WeightedTerm {
   readonly words: readonly string[];
   readonly numbers: readonly number[];
-  /** It has a digit, like a serial number, and some claim has it. */
+  /** The term has a digit, like a serial number, and some claim contains it. */
   readonly isIdentifier: boolean;
 }
 

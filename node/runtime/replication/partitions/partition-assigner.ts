@@ -97,7 +97,8 @@ export class PartitionAssigner {
   update(atMs: number): void {
     this.#sinceMs ??= this.#init.layouts.size === 0 ? Number.NEGATIVE_INFINITY : atMs;
     if (atMs - this.#sinceMs < listenMs) return;
-    // While this node was blocked, it could not read reports.
+    // If this node was blocked, it could not read reports. So give the reporters time before judging their
+    // silence.
     if (atMs - this.#updatedAtMs > reportMs) this.#awakeAtMs = atMs;
     this.#updatedAtMs = atMs;
     for (const [node, reporter] of atMs - this.#awakeAtMs < reportMs ? [] : this.#reporters) {

@@ -39,13 +39,13 @@ async def start_agent(agent: "Agent") -> None:
 
 
 async def stop_agent(agent: "Agent", seconds: float) -> None:
-    for key in [key for key, one in _started.items() if one is agent]:
+    for key in [key for key, started in _started.items() if started is agent]:
         del _started[key]
     if agent._joined is None or agent._joined.loop.is_closed():
         agent._joined = None
         return
 
-    # A handler can stop its own agent, which cancels that handler.
+    # A handler can stop its own agent, which cancels that handler. So the stop runs as a shielded task.
     if agent._stopping is None or agent._stopping.done():
         agent._stopping = asyncio.create_task(_leave(agent, seconds))
     await asyncio.shield(agent._stopping)

@@ -47,7 +47,7 @@ def advise_on_starting() -> str:
 
 
 def spawn_node(command: list[str], folder: Path, name: str, flags: list[str]) -> subprocess.Popen[bytes]:
-    """Its data and its log are in `folder`, under its name."""
+    """Starts a node whose data and log are in `folder`, under its name."""
     own = ["--name", name, "--data", str(folder / name), "--port", "0", "--listen", "/ip4/127.0.0.1/tcp/0"]
     with open(folder / f"{name}.log", "wb") as output:
         words = [*command, "node", *own, *flags]

@@ -10,7 +10,7 @@ from typing import Any
 from ...define.tracing.span import TEXTS_KEY, find_sdk
 from ...protocol.wire import log
 
-# The standard's 5 s would keep a developer waiting.
+# The delay before spans are exported. OpenTelemetry's default of 5 s would keep a developer waiting.
 DELAY_MS_DEFAULT = 1000
 # An exporter retries for longer than a launcher waits.
 LAST_SPANS_SECONDS = 2
@@ -23,7 +23,7 @@ TOKEN_COUNT_STARTS = ("gen_ai.usage.", "llm.token_count.", "ai.usage.")
 
 
 def export_spans(service: str) -> None:
-    """A program that has registered its own SDK while it loaded keeps that."""
+    """Sets up the export of spans, unless the program has registered its own SDK while it loaded."""
     if not _wants_export() or find_sdk() is not None:
         return
 
@@ -96,7 +96,7 @@ def _without_texts(span: Any) -> Any:
         span.parent,
         span.resource,
         {**kept, "ampmesh.texts": "removed"},
-        links=[trace.Link(one.context) for one in span.links],
+        links=[trace.Link(link.context) for link in span.links],
         kind=span.kind,
         status=trace.Status(span.status.status_code),
         start_time=span.start_time,
@@ -111,6 +111,6 @@ def _read_setting(name: str) -> str | None:
 
 def _wants_export() -> bool:
     """Without an endpoint, nothing is sent to the default one."""
-    exporters = [one.strip() for one in (os.environ.get("OTEL_TRACES_EXPORTER") or "otlp").split(",")]
+    exporters = [exporter.strip() for exporter in (os.environ.get("OTEL_TRACES_EXPORTER") or "otlp").split(",")]
     is_disabled = os.environ.get("OTEL_SDK_DISABLED", "").lower() == "true"
     return bool(_read_setting("ENDPOINT")) and "otlp" in exporters and not is_disabled

@@ -8,7 +8,7 @@ from functools import cache
 
 @cache
 def keep_signals_from_forks() -> None:
-    """A forked child would ignore its SIGTERM, and wake the agent's event loop with it instead."""
+    """Resets signals in a forked child, which would otherwise ignore SIGTERM and wake the agent's event loop."""
     if not hasattr(os, "register_at_fork"):
         return
     forking = threading.local()
@@ -21,7 +21,7 @@ def keep_signals_from_forks() -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
 
     def reset() -> None:
-        # The child's own children inherit whatever it sets up.
+        # Reset only in a direct child. The child's own children inherit the signal handlers that it sets up.
         if os.getppid() == agent_pid:
             signal.set_wakeup_fd(-1)
             signal.signal(signal.SIGTERM, signal.SIG_DFL)

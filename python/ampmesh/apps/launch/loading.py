@@ -29,7 +29,7 @@ def load_agents(paths: list[str]) -> list[Agent]:
             listed = (
                 value.values() if isinstance(value, dict) else value if isinstance(value, list | tuple) else [value]
             )
-            agents.update((one, None) for one in listed if isinstance(one, Agent))
+            agents.update((member, None) for member in listed if isinstance(member, Agent))
 
     if not agents:
         raise NoAgentError('No agent is defined. Write `agent = Agent("name")` at the top level.')

@@ -43,7 +43,7 @@ async def retire(agent: "Agent", seconds: float = RETIRE_SECONDS) -> None:
     if (connection := agent._joined) is None:
         return
     agent._tasks.is_retiring = True
-    for name in {one["capability"] for one in connection.capabilities} - {PROOF_CAPABILITY}:
+    for name in {capability["capability"] for capability in connection.capabilities} - {PROOF_CAPABILITY}:
         await connection.withdraw(name)
 
     ends_at = time.monotonic() + seconds

@@ -53,7 +53,7 @@ class Bidding:
         self._latest_bids[skill.id] = (frame.get("part", {}).get("coalition"), started_at)
         bids = await self._make_bids(skill, frame, request)
         return {
-            "bids": [one and one.to_message() for one in bids],
+            "bids": [bid and bid.to_message() for bid in bids],
             "isCheap": 1000 * (time.monotonic() - started_at) < CHEAP_MS,
             "pool": "" if handler.limiter is self._shared else skill.id,
             "capacity": handler.limiter.describe(),
@@ -151,7 +151,7 @@ class Bidding:
                 reserving.cancel()
 
     async def _admit(self, frame: Message, request: Message) -> tuple[Capability, SkillHandler]:
-        skill = next((one for one in self._bidder.skills if one.id == request["skill"]), None)
+        skill = next((capability for capability in self._bidder.skills if capability.id == request["skill"]), None)
         if skill is None or skill.typed is None:
             raise Refusal("no-skill", f"it has no skill {request['skill']}")
         if (consent := self._read_consent(frame)) is not None:

@@ -95,7 +95,7 @@ async def form_coalition(
     options.check_request()
     origin = served.origin if (served := read_request()) else Origin()
     request = PartsRequest(options, origin)
-    # Events and questions do not say whether they are private.
+    # Events and questions cannot say whether they are private, so a listener withdraws the consent to show texts.
     if options.is_listening:
         withdraw_consent()
     calls_back = (on_part or check or options.on_event) is not None or request.takes_questions
@@ -185,14 +185,14 @@ async def _run_parts(
             records = PartRecords(inner, account, on_finished)
             opened, workers = await _open_parts(connection, parts, records, held, checking is not None)
             opened = await separate_user(connection, opened, origin, held)
-            # Stored results do not say whether they are private.
-            if any(one.state_key is not None for one in opened):
+            # A stored result cannot say whether it is private, so withdraw the consent to show texts.
+            if any(part.state_key is not None for part in opened):
                 withdraw(account.consent)
             await records.load(parts, checking is not None)
-            unfinished = [one for one in opened if one.key not in records.done and one.key not in records.given_up]
+            unfinished = [part for part in opened if part.key not in records.done and part.key not in records.given_up]
             resumed_keys = {*records.awards, *records.unchecked}
-            awarded = [one for one in unfinished if one.key in resumed_keys]
-            waiting = [one for one in unfinished if one.key not in resumed_keys]
+            awarded = [part for part in unfinished if part.key in resumed_keys]
+            waiting = [part for part in unfinished if part.key not in resumed_keys]
             if records.is_resumed:
                 _warn_of_repeats(goal, waiting)
 
@@ -209,7 +209,7 @@ async def _run_parts(
             )
             checks = None
             if checking is not None:
-                rates = await open_pass_rates(connection, (one.skill.name for one in unfinished))
+                rates = await open_pass_rates(connection, (part.skill.name for part in unfinished))
                 checks = ResultChecks(checking, auction, records, rates, limit)
             activity(connection.name, f"→ call for bids: {goal}", is_detail=True)
 
@@ -222,7 +222,7 @@ async def _run_parts(
 
             keyed = KeyedParts(auction, caller.accounts, records, held, hold_again)
             run = AuctionRun(auction, markets, records, keyed, checks) if markets else None
-            resumed = [_resume_part(one, auction, records, keyed, checks) for one in awarded]
+            resumed = [_resume_part(part, auction, records, keyed, checks) for part in awarded]
             resuming = asyncio.gather(*resumed, return_exceptions=True)
             try:
                 if run is not None:
@@ -256,7 +256,7 @@ async def _resume_part(
 
 
 def _warn_of_repeats(goal: str, waiting: Sequence[OpenPart]) -> None:
-    if risky := [f'"{one.key}"' for one in waiting if not one.skill.is_idempotent and one.state_key is None]:
+    if risky := [f'"{part.key}"' for part in waiting if not part.skill.is_idempotent and part.state_key is None]:
         what = "These parts had not finished, and may run twice under the same `task.id`"
         log.warning('"%s" has resumed. %s: %s.', goal, what, _list_some(risky, ", "))
 
@@ -265,19 +265,21 @@ async def _open_parts(
     connection: Connection, parts: Parts, records: PartRecords, held: tuple[str, ...], is_checked: bool
 ) -> tuple[list[OpenPart], dict[str, list[Replica] | None]]:
     """Searches once for each description. Also returns, by skill, the workers that a search has found."""
-    typed = {key: one for key, one in parts.items() if isinstance(one, Part)}
-    opened = {key: _open_part(key, one, records.id_of(key), held) for key, one in typed.items()}
-    described = {key: read_described(one) for key, one in parts.items() if key not in opened}
+    typed = {key: open_part for key, open_part in parts.items() if isinstance(open_part, Part)}
+    opened = {key: _open_part(key, open_part, records.id_of(key), held) for key, open_part in typed.items()}
+    described = {key: read_described(open_part) for key, open_part in parts.items() if key not in opened}
     # Parts of one skill share its definition, because they share its bids.
-    defined = {one.skill.name: one.skill for one in opened.values()}
-    texts = dict.fromkeys(one["description"] for one in described.values())
+    defined = {open_part.skill.name: open_part.skill for open_part in opened.values()}
+    texts = dict.fromkeys(described_part["description"] for described_part in described.values())
     found = {text: await find_described_skill(connection, text, is_checked) for text in texts}
 
-    for key, one in described.items():
-        skill = found[one["description"]].skill
-        encode(f"The input of {key}", one["input"])
-        opened[key] = OpenPart(key, defined.get(skill.name, skill), one["input"], records.id_of(key), is_described=True)
-    return _share_bids([opened[key] for key in parts]), {one.skill.name: one.workers for one in found.values()}
+    for key, part in described.items():
+        skill = found[part["description"]].skill
+        encode(f"The input of {key}", part["input"])
+        opened[key] = OpenPart(
+            key, defined.get(skill.name, skill), part["input"], records.id_of(key), is_described=True
+        )
+    return _share_bids([opened[key] for key in parts]), {market.skill.name: market.workers for market in found.values()}
 
 
 def _share_bids(parts: Sequence[OpenPart]) -> list[OpenPart]:
@@ -289,7 +291,7 @@ def _share_bids(parts: Sequence[OpenPart]) -> list[OpenPart]:
         first_key = first_keys.setdefault(text, part.key)
         return replace(part, input_key=first_key, bid_key=first_key if len(parts) > OWN_BIDS_MAX else part.key)
 
-    return [share(one) if one.skill.options.get("bids_see_input") else one for one in parts]
+    return [share(part) if part.skill.options.get("bids_see_input") else part for part in parts]
 
 
 def _open_part(key: str, part: Part, task: str, held: tuple[str, ...]) -> OpenPart:
@@ -319,9 +321,9 @@ async def _open_auction(
     account: Account,
     is_resuming: bool,
 ) -> Auction:
-    workers = [one for market in markets for one in market.workers]
-    travel_ms = max((one.listed.get("travelMs", 0) for one in workers), default=0)
-    needs_credential = is_resuming or any(one.has_tag(AUDIENCE_TAG) for one in workers)
+    workers = [worker for market in markets for worker in market.workers]
+    travel_ms = max((worker.listed.get("travelMs", 0) for worker in workers), default=0)
+    needs_credential = is_resuming or any(worker.has_tag(AUDIENCE_TAG) for worker in workers)
     credential = await caller.read_credential() if needs_credential else None
     head = {"credential": credential}
     terms = replace(read_scope_terms(), account=account.address)
@@ -337,8 +339,8 @@ async def _find_market(connection: Connection, parts: Sequence[OpenPart], found:
         raise misuse(f"A coalition has at most {PARTS_MAX} parts of {skill.name}, not {len(parts)}.")
 
     workers = found or await find_replicas(connection, skill, None, False)
-    names = {one.name for one in workers}
-    if len(names) > 1 and (named := next((one.key for one in parts if one.key in names), None)):
+    names = {worker.name for worker in workers}
+    if len(names) > 1 and (named := next((part.key for part in parts if part.key in names), None)):
         todo = "Rename it, or use `call` with `to`."
         raise misuse(f'The part "{named}" has the name of an agent, but any bidder may get it. {todo}')
     return SkillMarket(parts, workers)
@@ -353,13 +355,13 @@ def _collect_results(
     checks: ResultChecks | None,
 ) -> Coalition:
     """`run` is `None` if an earlier attempt has awarded all parts. `resumed` has the errors of such parts."""
-    keys = [one.key for one in parts]
+    keys = [part.key for part in parts]
     results = {key: records.done[key]["value"] for key in keys if key in records.done}
     workers = {key: records.done[key]["name"] for key in results}
     finished = {
-        one.key: {"task": one.task, "skill": one.skill.name, **records.authors[one.key]}
-        for one in parts
-        if one.key in results
+        part.key: {"task": part.task, "skill": part.skill.name, **records.authors[part.key]}
+        for part in parts
+        if part.key in results
     }
     receipt = {**open_receipt(auction.connection, auction.goal), "parts": finished}
     errors = run.report.failures if run else {}
@@ -377,13 +379,13 @@ def _collect_results(
         ]
         todo = ""
         if auction.account.has_refused:
-            # Each bidder and worker would repeat it.
+            # Every bidder and worker reports the spent budget. Drop those errors, so that the reason appears once.
             others = [why for why, error in errors.items() if error is None or origin_of(error) != "budget"]
             reasons = ["the budget is used up", *others, *(checks.explain() if checks else []), *_name_each(absent)]
             todo = " Raise the coalition's `budget`. It also pays for the bids."
         elif run and run.report.without_bids:
             reasons.insert(0, f"nobody bid for {_list_some(run.report.without_bids, ', ')}")
-        if any(one.skill.state and one.state_key is None for one in parts):
+        if any(part.skill.state and part.state_key is None for part in parts):
             todo = " Give each part with state a key: `skill.with_input(input, key=…)`."
 
         why = _list_some(reasons, "; ") or "no bidder was available in time, or the winner was still working"

@@ -46,7 +46,7 @@ async def find_described_skill(connection: Connection, description: str, is_chec
         await require_open_skill(connection, skill, description)
         return DescribedSkill(skill)
 
-    rivals = [one for one in peers if one.skill is None and one.score >= RIVAL_SHARE * best.score]
+    rivals = [peer for peer in peers if peer.skill is None and peer.score >= RIVAL_SHARE * best.score]
     skill = Skill(f"task-{derive_id(description)[:8]}", "Does a task")
     # The text of a task may be longer than the description of a skill.
     skill.description = description
@@ -56,4 +56,4 @@ async def find_described_skill(connection: Connection, description: str, is_chec
         record = {"tags": [IDEMPOTENT_TAG]} if (peer.identity or peer.did) in idempotent else {}
         return Replica(peer.did, peer.name, record, takes_only_tasks=True)
 
-    return DescribedSkill(skill, [to_replica(one) for one in rivals])
+    return DescribedSkill(skill, [to_replica(rival) for rival in rivals])

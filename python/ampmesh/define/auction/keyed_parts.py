@@ -131,13 +131,13 @@ class KeyedParts:
             # While this agent's node is away, it knows nothing about the winner.
             with suppress(AmpError):
                 replicas = await list_agents(connection, [award.winner])
-                if any(one["isOnline"] and "verdict" not in one for one in replicas):
+                if any(replica["isOnline"] and "verdict" not in replica for replica in replicas):
                     seen_at = time.monotonic()
                 if time.monotonic() - seen_at < LOST_SECONDS:
                     continue
 
                 known = await list_known_replicas(connection, part.skill, False)
-                if workers := [one for one in known if not one.is_suspect]:
+                if workers := [replica for replica in known if not replica.is_suspect]:
                     await self._hold_auction(part, workers)
                 seen_at = time.monotonic()
 

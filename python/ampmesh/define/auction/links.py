@@ -62,7 +62,7 @@ def read_clock() -> int:
 
 
 async def pause(count: int) -> None:
-    """Its length varies, so that waiting requesters do not all find the same free place."""
+    """Sleeps for a random time, so that waiting requesters do not all find the same free place."""
     await asyncio.sleep((0.5 + random.random()) * min(PAUSE_SECONDS_MAX, FIRST_PAUSE_SECONDS * 2 ** min(count, 8)))
 
 
@@ -136,7 +136,7 @@ class CallLink:
         if not isinstance(reply.get("bids"), list):
             raise AmpError("AMP-1005", "Its reply has no bids.")
 
-        bids = [None if one is None else read_terms(one) for one in reply["bids"]]
+        bids = [None if bid is None else read_terms(bid) for bid in reply["bids"]]
         return BidAnswer(
             bids, str(reply.get("pool")), read_capacity(reply.get("capacity")), reply.get("isCheap") is True
         )
@@ -185,7 +185,9 @@ class CallLink:
 
 
 class MailLink:
-    """Such a bidder holds no place. It refuses while it is busy, so a new bid stands for a free place."""
+    """A bidder that is reached by mail holds no place. It refuses while it is busy, so a new bid stands for a free
+    place.
+    """
 
     def __init__(self, auction: Auction, worker: Replica) -> None:
         self.worker = worker
@@ -202,7 +204,7 @@ class MailLink:
     async def request_bids(self, parts: Sequence[OpenPart], inputs: list[Any] | None) -> BidAnswer | None:
         """Returns `None` if the bidder is busy."""
         if self.worker.takes_only_tasks:
-            # Its capability stands for its bid, because asking an assistant would cost an LLM call.
+            # The worker gets a fixed bid for its capability, because asking an assistant would cost an LLM call.
             return BidAnswer([Terms(PLAIN_CONFIDENCE)], "tasks", Capacity(LISTED_PARTS_MAX, LISTED_PARTS_MAX, 0, 0, 0))
 
         # If an agent that takes calls gets mail, a gate may block its reports too.
@@ -213,7 +215,7 @@ class MailLink:
         declined: list[OpenPart] = []
         alike = self._name_alike(parts) if inputs else {}
 
-        for listed in [[one] for one in parts] if inputs else [list(parts[:LISTED_PARTS_MAX])]:
+        for listed in [[part] for part in parts] if inputs else [list(parts[:LISTED_PARTS_MAX])]:
             shown = {"inputs": [listed[0].input] if inputs else inputs, "alike": alike.get(listed[0].input_key)}
             reply = await self._send_call(listed, shown)
             self._bid_at = read_clock()
@@ -223,7 +225,7 @@ class MailLink:
                 raise failure_of(self.worker.name, listed[0].skill.name, {"kind": "denied", "message": reply["reason"]})
 
             named = reply.get("terms", {}).get("offer", reply.get("ext", {})).get("skills")
-            left_out = [one for one in listed if isinstance(named, list) and one.label not in named]
+            left_out = [part for part in listed if isinstance(named, list) and part.label not in named]
             is_bid = reply["type"] == "bid" and len(left_out) < len(listed)
             bids.append(self._read_terms(reply) if is_bid else None)
             declined += left_out if is_bid else []
@@ -235,7 +237,7 @@ class MailLink:
     def _name_alike(self, parts: Sequence[OpenPart]) -> dict[str | None, str]:
         """Names each input that several parts have, for one round of calls. The bidder may give them one costly bid."""
         self._round_count += 1
-        counts = Counter(one.input_key for one in parts)
+        counts = Counter(part.input_key for part in parts)
         return {key: f"{self._auction.id} {self._round_count} {at}" for at, key in enumerate(counts) if counts[key] > 1}
 
     def _read_terms(self, bid: Message) -> Terms:
@@ -252,7 +254,7 @@ class MailLink:
         call = {
             "task": task,
             "content": auction.goal,
-            "skills": [one.label for one in parts],
+            "skills": [part.label for part in parts],
             "deadlineAt": now_ms() + left_ms // 2,
         }
         terms = {
@@ -272,8 +274,11 @@ class MailLink:
         context = {AUCTION_MARK: {CALL_MARK: to_json(await pack(connection.node, facts, INLINE_BYTES_MAX))}}
         head = {"to": self.worker.did, "context": context, "ext": {"anySkills": True}, "ttlMs": left_ms}
 
-        def is_reply(one: Message) -> bool:
-            return one["type"] in ("bid", "refuse") and (one["from"], one["task"]) == (self.worker.did, task)
+        def is_reply(message: Message) -> bool:
+            return message["type"] in ("bid", "refuse") and (message["from"], message["task"]) == (
+                self.worker.did,
+                task,
+            )
 
         with connection.inbox(is_reply) as inbox:
             await connection.send(type="cfp", terms=terms, **call, **head)
@@ -297,11 +302,11 @@ class MailLink:
 
     async def _require_online(self, part: OpenPart) -> None:
         """Mail waits for an agent that has left, and the part would count as begun."""
-        if any(not one["isOnline"] for one in await list_agents(self._auction.connection, [self.worker.did])):
+        if any(not agent["isOnline"] for agent in await list_agents(self._auction.connection, [self.worker.did])):
             raise failure_of(self.worker.name, part.skill.name, {"kind": "offline", "message": "it has left"})
 
     async def _await_place(self, part: OpenPart, request: Message) -> Terms | None:
-        # Only our own libraries refuse while they are busy.
+        # Only an agent that uses an ampmesh library refuses work while it is busy.
         can_refuse = self.worker.has_tag(CALLS_TAG)
         count = 0
 

@@ -58,14 +58,14 @@ class AuctionRun:
         self._keyed = keyed
         self._askers: set[str] = set()
         """The winners that have asked for the space."""
-        parts = [one for market in markets for one in market.parts]
+        parts = [part for market in markets for part in market.parts]
         self.report = AuctionReport(auction, parts, records)
         self.silences: dict[str, str] = {}
         """By bidder: a clause that names its silent machine."""
         self._auction = auction
         self._markets = markets
-        self._part_by_lot = {one.lot: one for one in parts}
-        refused = {key: tuple(one["worker"] for one in own) for key, own in records.refused.items()}
+        self._part_by_lot = {part.lot: part for part in parts}
+        refused = {key: tuple(result["worker"] for result in own) for key, own in records.refused.items()}
         self._machine = AuctionMachine(parts, auction.schedule, self._weigh, refused)
         self._changed = asyncio.Event()
         self._bidders = Bidders(auction, self._machine, self._changed.set)
@@ -103,9 +103,9 @@ class AuctionRun:
 
     async def _begin(self) -> None:
         self._spawn(self._serve_space())
-        await asyncio.gather(*(self._call_for_bids(one.parts, one.workers) for one in self._markets))
+        await asyncio.gather(*(self._call_for_bids(market.parts, market.workers) for market in self._markets))
 
-        has_choice_of_pairs = sum(len(one.parts) for one in self._markets) > 1 and len(self._auction.names) > 2
+        has_choice_of_pairs = sum(len(market.parts) for market in self._markets) > 1 and len(self._auction.names) > 2
         if has_choice_of_pairs:
             self._machine.bids.pairs = await read_pairs(self._auction, [*self._part_by_lot.values()])
 
@@ -142,13 +142,13 @@ class AuctionRun:
 
     def _find_missing_cause(self) -> str | None:
         """The state machine counts a part as done that is missing because of its check."""
-        keys = {one.key for market in self._markets for one in market.parts}
+        keys = {part.key for market in self._markets for part in market.parts}
         if keys & self._records.given_up:
             return "refused"
         return "nobody-left" if self._checks is not None and keys & self._checks.unchecked.keys() else None
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Its error ends the auction."""
+        """Starts a task whose error ends the auction."""
 
         def end(task: asyncio.Task[None]) -> None:
             del self._tasks[task]
@@ -265,7 +265,8 @@ class AuctionRun:
             verdict = await self._checks.judge(part, name, output, order.offer.may_repeat, raised_count)
 
         if verdict == "passed":
-            # A later attempt has a new space, in which the other members would wait for this part's posts.
+            # With a shared space, a later attempt must repeat this part. That attempt has a new space, in which the
+            # other members would wait for this part's posts.
             await self._records.finish(part, name, output, must_repeat=bool(self._invited) and part.state_key is None)
         elif verdict not in ("unchecked", "outage"):
             self.report.note_refusal(order)
@@ -319,8 +320,8 @@ class AuctionRun:
         """The coalition's space exists only once a winner needs it. Then all winners are invited."""
         auction = self._auction
 
-        def is_request(one: Message) -> bool:
-            return (one["type"], one.get("ext", {}).get(AUCTION_MARK)) == ("progress", auction.id)
+        def is_request(message: Message) -> bool:
+            return (message["type"], message.get("ext", {}).get(AUCTION_MARK)) == ("progress", auction.id)
 
         with auction.connection.inbox(is_request) as inbox:
             while True:

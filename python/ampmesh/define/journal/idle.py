@@ -84,14 +84,14 @@ class IdleWatch:
         if journal.is_interrupted or journal.is_halted or journal.is_finished:
             return
 
-        awaited = [one for one in self.running if self._is_awaited(one)]
-        parents = {one.parent for one in awaited}
-        waits = [one.wait or {} for one in awaited if one not in parents]
+        awaited = [step for step in self.running if self._is_awaited(step)]
+        parents = {step.parent for step in awaited}
+        waits = [step.wait or {} for step in awaited if step not in parents]
         is_idle = bool(waits) and all(waits) and journal.writer.is_durable
         at_ms = journal.connection.clock_problem.read_steady_time()
         terms = {**_join_waits(waits, at_ms), "pausesDeadline": is_idle and journal.may_wait}
-        is_for_tool = not self.expects_replay and any(one.get("isForTool") for one in waits)
-        is_needed = any(one.get("holdsCaller") for one in waits)
+        is_for_tool = not self.expects_replay and any(wait.get("isForTool") for wait in waits)
+        is_needed = any(wait.get("holdsCaller") for wait in waits)
         holds = self._can_hold and (is_needed or is_for_tool or (is_idle and self._has_timeout(parents)))
 
         if is_idle and not holds:
@@ -128,7 +128,7 @@ class IdleWatch:
 
     def _has_timeout(self, parents: "set[Step | None]") -> bool:
         """Whether the handler is inside `asyncio.wait_for` or the like, whose timer a suspension would lose."""
-        # asyncio has no public list of its timers.
+        # asyncio has no public list of its timers, so read the private one.
         return any(
             getattr(timer._callback, "__name__", "") in ("_release_waiter", "_on_timeout", "_handle_timeout")
             and self._journal.is_outside(timer._context, parents)
@@ -144,11 +144,11 @@ class IdleWatch:
 
 
 def _join_waits(waits: list[Message], at_ms: int) -> Message:
-    left_ms = min((one.get("untilAt", math.inf) for one in waits), default=math.inf) - at_ms
-    approvals = [one["approval"] for one in waits if "approval" in one][:WAITS_MAX]
+    left_ms = min((wait.get("untilAt", math.inf) for wait in waits), default=math.inf) - at_ms
+    approvals = [wait["approval"] for wait in waits if "approval" in wait][:WAITS_MAX]
     while len(approvals) > 1 and len(to_json(approvals)) > APPROVALS_CHARS_MAX:
         approvals.pop()
 
     delay_ms = min(DELAY_MS_MAX, max(0, math.ceil(left_ms))) if left_ms < math.inf else None
-    calls = [one["call"] for one in waits if "call" in one][:WAITS_MAX]
+    calls = [wait["call"] for wait in waits if "call" in wait][:WAITS_MAX]
     return without_none({"delayMs": delay_ms, "approvals": approvals, "calls": calls})

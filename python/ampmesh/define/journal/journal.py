@@ -30,7 +30,7 @@ class StepRequest:
     input: Any
     """Identifies the step, together with `name`."""
     note: Message
-    """Its `kind` and `name` in the history."""
+    """The step's `kind` and `name` in the history."""
     errors: Classes = ()
     undo: Callable[[Any, str], Awaitable[object]] | None = None
     summarize: Callable[[Any], str] | None = None
@@ -49,11 +49,11 @@ class Step:
     wait: Message | None = None
     """Set while the step needs no worker: its `untilAt`, `approval` or `call`."""
     is_deferred: bool = False
-    """Its record is sent only together with a later one."""
+    """The step's record is sent only together with a later one."""
     partial: Any = None
     """Recorded if the handler cancels the step."""
     text: str | None = None
-    """Its record, once it has one."""
+    """The step's record, once it has one."""
     order: int = 0
     ended: asyncio.Event = field(default_factory=asyncio.Event)
 
@@ -203,7 +203,7 @@ class Journal:
             return await own.await_replay()
         if not self.suspension.done():
             await self._stop_if_missed(own)
-        if missing := next((note for one in self._orders.values() for note in one.unreached.values()), None):
+        if missing := next((note for order in self._orders.values() for note in order.unreached.values()), None):
             self._may_continue_without(missing)
         await self.writer.flush()
 
@@ -273,7 +273,8 @@ class Journal:
         order = self.order_in(step.parent)
         if order.unreached and not step.has_start_record:
             self._unexpected.append(step.note)
-            # It may be a parallel step that was in flight. That is certain once all recorded ones are taken.
+            # This unrecorded step may be a parallel one that was in flight. That is certain only once the handler has
+            # replayed all recorded steps.
             if self.init.is_strict:
                 await order.await_replay()
 
@@ -395,7 +396,7 @@ class Journal:
 
     def _describe_path(self, missing: Message) -> str:
         recorded = _describe_step(missing) + (f" of version {missing['version']}" if "version" in missing else "")
-        begun = [_describe_step(one) for one in self._unexpected]
+        begun = [_describe_step(step) for step in self._unexpected]
         if _describe_step(missing) in begun:
             return f"its {recorded} now has another input"
         return f"it began {begun[0]} instead of {recorded}" if begun else f"it left out {recorded}"

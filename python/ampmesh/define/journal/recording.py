@@ -19,12 +19,12 @@ from .journal import Step, StepRequest, read_journal
 
 Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 
-# These call the journal, or another method that does.
+# These methods call the journal, or another method that does.
 RECORDED_BY_ITSELF = {
     *("call", "stream", "submit", "tool", "mesh_tool", "step", "stream_step", "approval", "sleep", "llm"),
     *("form_coalition", "rate", "ask_user", "model_client", "map"),
 }
-# These set the agent up, or open an interface of its connection.
+# These methods set the agent up, or open an interface of its connection.
 NEVER_RECORDED = {
     *("skill", "source", "can", "contributes", "serves", "run", "serve", "drain", "did", "queue", "board"),
     *("start", "stop", "watch_liveness", "think", "runs"),
@@ -84,7 +84,11 @@ def recorded(kind: str, summarize: Callable[[Any], str] = show) -> Callable[[Met
                     replay(_unpack(packed, journal.connection.node))
 
             (_, owner), *arguments = signature.bind(*given, **named).arguments.items()
-            input = {key: _describe(one) for key, one in arguments if key not in UNIDENTIFYING and one is not None}
+            input = {
+                key: _describe(argument)
+                for key, argument in arguments
+                if key not in UNIDENTIFYING and argument is not None
+            }
             label = next(iter(input.values()), "")
             note = {"kind": kind, "name": label if isinstance(label, str) else ""}
             request = StepRequest(
@@ -108,12 +112,12 @@ def _describe(value: Any) -> Any:
     if hasattr(value, "model_dump"):
         return _describe(value.model_dump())
     if isinstance(value, Topic) or hasattr(value, "did"):
-        # The DID of an instance would differ between replicas.
+        # Prefer the name, because the DID of an instance would differ between replicas.
         return getattr(value, "name", None) or getattr(value, "did", None)
     if isinstance(value, Mapping):
-        return {str(key): _describe(one) for key, one in value.items()}
+        return {str(key): _describe(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_describe(one) for one in value]
+        return [_describe(item) for item in value]
     if isinstance(value, set | frozenset):
         return sorted(map(_describe, value), key=str)
     if value is None or isinstance(value, str | int | float | bytes | FileData):
@@ -130,11 +134,11 @@ def _pack(value: Any) -> Any:
     if isinstance(value, Node):
         return ["node", None]
     if isinstance(value, dict):
-        return ["dict", {key: _pack(one) for key, one in value.items()}]
+        return ["dict", {key: _pack(item) for key, item in value.items()}]
     if isinstance(value, list | tuple):
-        return [kind, [_pack(one) for one in value], getattr(value, "__dict__", {})]
+        return [kind, [_pack(item) for item in value], getattr(value, "__dict__", {})]
     if dataclasses.is_dataclass(value):
-        return [kind, {one.name: _pack(getattr(value, one.name)) for one in dataclasses.fields(value)}]
+        return [kind, {field.name: _pack(getattr(value, field.name)) for field in dataclasses.fields(value)}]
     return value
 
 
@@ -147,12 +151,12 @@ def _unpack(packed: Any, node: Node) -> Any:
         return node
     if isinstance(content, dict):
         whole = content | (attributes[0] if attributes else {})
-        fields = {key: _unpack(one, node) for key, one in whole.items()}
+        fields = {key: _unpack(item, node) for key, item in whole.items()}
         return fields if kind == "dict" else _find_class(kind)(**fields)
 
-    items = _find_class(kind)(_unpack(one, node) for one in content)
-    for key, one in attributes[0].items():
-        setattr(items, key, one)
+    items = _find_class(kind)(_unpack(item, node) for item in content)
+    for key, attribute in attributes[0].items():
+        setattr(items, key, attribute)
     return items
 
 

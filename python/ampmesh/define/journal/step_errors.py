@@ -10,9 +10,9 @@ from ..keyed.texts import to_text
 
 Classes = Sequence[type[Exception]]
 
-# HTTP clients keep the credentials of a request in these. Only a declared class stores them.
+# HTTP clients keep the credentials of a request in these fields. Only a declared class stores them.
 REQUEST_FIELDS = ("headers", "request", "config", "options")
-# These are often slots or properties, which `vars` does not list.
+# These fields are often slots or properties, which `vars` does not list.
 COMMON_FIELDS = ("code", "status", "status_code", "errno", "strerror", "filename")
 # The language gives these a meaning of their own, or they cannot be built without their arguments.
 UNBUILT = ("Exception", "StopIteration", "StopAsyncIteration", "ExceptionGroup")
@@ -38,7 +38,9 @@ def describe_failure(error: Exception, declared: Classes) -> str:
     if isinstance(error, AmpError):
         return to_text("", error.facts, failure={**failure, "code": error.code, "what": failure["message"]})
 
-    known = [one for one in type(error).__mro__ if _find_class(one.__name__, declared) is one]
+    known = [
+        error_class for error_class in type(error).__mro__ if _find_class(error_class.__name__, declared) is error_class
+    ]
     if known:
         failure["class"] = known[0].__name__
     return to_text("", _read_fields(error, isinstance(error, tuple(declared))), failure=failure)
@@ -51,14 +53,16 @@ def rebuild_error(failure: Message, fields: Any, declared: Classes) -> Exception
     own = _combine(_find_class(failure.get("class", ""), declared))
     error = own(failure["name"], failure["message"])
     for key, field in (fields or {}).items():
-        # A property computes its own value.
+        # A read-only property cannot be set, and computes its own value.
         with suppress(AttributeError):
             setattr(error, key, field)
     return error
 
 
 def _find_class(name: str, declared: Classes) -> type[Exception] | None:
-    found = next((one for one in declared if one.__name__ == name), getattr(builtins, name, None))
+    found = next(
+        (error_class for error_class in declared if error_class.__name__ == name), getattr(builtins, name, None)
+    )
     return found if isinstance(found, type) and issubclass(found, Exception) and name not in UNBUILT else None
 
 

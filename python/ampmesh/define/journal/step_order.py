@@ -91,7 +91,7 @@ class StepOrder:
         return None
 
     def close(self) -> None:
-        for waiter in [*self._ready.values(), *(one for _, one in self._items + self._overdue + self._blocked)]:
+        for waiter in [*self._ready.values(), *(entry for _, entry in self._items + self._overdue + self._blocked)]:
             waiter.cancel()
         if self._pump is not None:
             self._pump.cancel()
@@ -103,7 +103,7 @@ class StepOrder:
     def _open_wait(self) -> asyncio.Future[None]:
         self._changed.set()
         if self._pump is None or self._pump.done():
-            # Its timer must not count as one of the handler's.
+            # The pump gets an empty context, so that its timer does not count as one of the handler's.
             self._pump = contextvars.Context().run(asyncio.create_task, self._release_all())
         return asyncio.get_running_loop().create_future()
 
@@ -136,7 +136,7 @@ class StepOrder:
         if not is_recorded or not (self._ready or self._items or self._overdue or self._blocked):
             return await self._changed.wait()
 
-        missing = next((one for one in self.unreached.values() if first in (0, one["order"])), {})
+        missing = next((record for record in self.unreached.values() if first in (0, record["order"])), {})
         seconds = _plan_stall(self._stall_seconds, missing)
         if not self._has_stalled:
             with suppress(asyncio.TimeoutError):

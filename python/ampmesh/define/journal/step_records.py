@@ -205,4 +205,4 @@ def shorten(given: str, length_max: int = NOTE_CHARS_MAX) -> str:
 def _sort_keys(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: _sort_keys(value[key]) for key in sorted(value)}
-    return [_sort_keys(one) for one in value] if isinstance(value, list) else value
+    return [_sort_keys(item) for item in value] if isinstance(value, list) else value

@@ -29,7 +29,9 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
     await forward.writer.flush()
     # A cancelled thread may still take effect, so the steps end first.
     with suppress(asyncio.TimeoutError):
-        ends = asyncio.gather(*(one.ended.wait() for one in forward.undoables.values() if not _waits(forward, one)))
+        ends = asyncio.gather(
+            *(undoable.ended.wait() for undoable in forward.undoables.values() if not _waits(forward, undoable))
+        )
         await asyncio.wait_for(ends, RUNNING_SECONDS_MAX)
     handler.cancel()
 
@@ -51,7 +53,7 @@ async def undo_steps(forward: Journal, handler: asyncio.Future[object], reply: s
 
 
 def _waits(journal: Journal, step: Step) -> bool:
-    return any(one.parent is step and one.wait for one in journal.idle.running)
+    return any(running_step.parent is step and running_step.wait for running_step in journal.idle.running)
 
 
 async def _undo_in_scope(journal: Journal, forward: Journal, root: str) -> None:

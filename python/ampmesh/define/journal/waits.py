@@ -20,7 +20,7 @@ SUSPENDED_MS_MIN = 60_000
 SUSPENDED_WITH_DEADLINE_MS_MIN = 3_600_000
 # An upgrade may change a wait. One that changes in each attempt would never end.
 CHANGES_MAX = 3
-# The record of a wait's start is shorter than this.
+# The most characters in the record of a wait's start.
 START_CHARS_MAX = 4096
 # The name of the error with which a worker accepts a caller's offer to wait for a person. Its data is the question.
 NEEDS_APPROVAL = "amp/needs-approval"

@@ -12,12 +12,12 @@ FORM_TAG = "amp/form:"
 
 
 async def find_skill(connection: Connection, name: str, seconds: float) -> Skill[Any, Any]:
-    """Its input and output are `object`, so only the worker checks them."""
+    """Looks a skill up by name. Its input and output types are `object`, so only the worker checks them."""
     if not re.fullmatch(r"[A-Za-z][\w-]{0,47}", name, re.ASCII):
         raise misuse("A call with `key` takes a Skill or its name, and no description.", "durable")
 
     replicas = await find_replicas(connection, Skill(name, name), None, False, time.monotonic() + seconds)
-    forms = (tag for one in replicas for tag in one.record["tags"] if tag.startswith(FORM_TAG))
+    forms = (tag for replica in replicas for tag in replica.record["tags"] if tag.startswith(FORM_TAG))
     _, letters, state = next(forms, "::").split(":")
     options: dict[str, Any] = {option: option[0] in letters for option in ("stream", "live", "read_only")}
     if state:

@@ -150,7 +150,7 @@ class KeyedCall:
         head = {**request.head, "step": None, "skill": request.skill, "name": self._connection.name}
         head.update(held=self._options.held, traceparent=trace, parentSpan=parent)
         head.update(write_terms(state_consent(request.terms, request.consent), self._connection.did))
-        # A stored result does not say whether it is private.
+        # A stored result cannot say whether it is private, so withdraw the consent to show texts.
         if not self._options.is_submitted:
             withdraw(request.consent)
         if self._options.winner:
@@ -231,7 +231,7 @@ class KeyedCall:
             self._journal.wait(self._step, call=call, isForTool=is_for_tool, holdsCaller=self._options.holds_caller)
 
     async def _read_status(self) -> Message:
-        """It is empty if the keepers do not say."""
+        """Returns an empty status if the keepers do not answer."""
         try:
             return (await asyncio.wait_for(self._queue._call("follow", {"id": self._id}), STATUS_SECONDS))[0]
         except (TimeoutError, AmpError):

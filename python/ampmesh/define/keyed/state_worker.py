@@ -45,14 +45,14 @@ class StateWorker:
     def __init__(self, connection: Connection, name: str, handlers: list[SkillHandler]) -> None:
         self._connection = connection
         self._name = name
-        self._handlers = {one.skill.name: one for one in handlers}
+        self._handlers = {handler.skill.name: handler for handler in handlers}
         self._queue_name = queue_of_state(name)
         self._key = read_state_key()
-        self._free = max(one.limiter.concurrency for one in handlers)
+        self._free = max(handler.limiter.concurrency for handler in handlers)
         self._freed = asyncio.Event()
         self._paused_until = -math.inf
         self._passed_on: dict[str, tuple[str, float]] = {}
-        for skill in (one.skill for one in handlers):
+        for skill in (handler.skill for handler in handlers):
             if skill.state is not None:
                 connection.workload.note_state(skill.name, skill.state.name, skill.state.version, is_stored=False)
 
@@ -161,7 +161,7 @@ class StateWorker:
         seconds = attempt.claimed["leftMs"] / 1000 if "leftMs" in attempt.claimed else None
         await asyncio.wait(ends, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         if journal.undoables or (journal.may_wait and journal.idle.has_held.done()):
-            # The deadline may move, and the leader enforces it.
+            # The deadline may move, and the leader enforces it. So keep waiting without a timeout.
             await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
 
         if journal.suspension.done():
@@ -170,7 +170,7 @@ class StateWorker:
             await journal.check_path()
             await journal.writer.flush()
             raise Suspended(journal.suspension.result())
-        # Otherwise the next attempt declares the `undo` of the steps that this one has not replayed yet.
+        # Undo now only if all steps are replayed. If not, the next attempt declares the `undo` of the remaining steps.
         if attempt.undoing.done() and not journal.order_in(None).unreached:
             return await self._undo(journal, running, "{}")
         if not running.done() or running.cancelled():
@@ -211,7 +211,8 @@ class StateWorker:
 
         task = _open_task(connection, attempt.claimed, call)
         task._terms = replace(task._terms, payer=attempt.payer)
-        # Its state holds the texts of other requests, and its recorded steps may be private.
+        # Stored state holds texts of other requests, and recorded steps may be private. So only a fresh call keeps the
+        # consent to show texts.
         if stored or attempt.claimed.get("progress") is not None:
             withdraw(task._consent)
 
@@ -311,15 +312,15 @@ async def _load_steps(attempt: Attempt) -> dict[str, str]:
 
     while terms:
         page = await attempt.queue._request("steps", terms)
-        for one in page["items"]:
-            records[one["step"]] = await attempt.queue._unpack(one)
+        for item in page["items"]:
+            records[item["step"]] = await attempt.queue._unpack(item)
         terms = {**terms, "after": page["explain"]["next"]} if "next" in page["explain"] else None
     return records
 
 
 def list_state_workers(connection: Connection, handlers: list[SkillHandler]) -> list[StateWorker]:
     by_state: dict[str, list[SkillHandler]] = {}
-    for one in handlers:
-        if one.skill.state is not None:
-            by_state.setdefault(one.skill.state.name, []).append(one)
+    for handler in handlers:
+        if handler.skill.state is not None:
+            by_state.setdefault(handler.skill.state.name, []).append(handler)
     return [StateWorker(connection, name, own) for name, own in by_state.items()]

@@ -19,7 +19,7 @@ def queue_of_state(state: str) -> str:
 
 
 def without_none(fields: Message) -> Message:
-    return {name: one for name, one in fields.items() if one is not None}
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def to_text(what: str, value: Any, **head: Any) -> str:

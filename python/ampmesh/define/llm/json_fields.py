@@ -6,7 +6,7 @@ from ...protocol.wire import Message
 
 
 def parse_object(data: bytes | str) -> Message:
-    """It is empty for data that is no JSON object."""
+    """Returns an empty dict for data that is not a JSON object."""
     try:
         value = json.loads(data)
     except (ValueError, RecursionError):
@@ -25,12 +25,12 @@ def read_count(fields: Message, name: str) -> int:
 
 
 def list_objects(value: object) -> list[Message]:
-    return [one for one in value if isinstance(one, dict)] if isinstance(value, list) else []
+    return [item for item in value if isinstance(item, dict)] if isinstance(value, list) else []
 
 
 def read_text(content: object) -> str:
     """The text of a message's `content`, which is a string or a list of parts."""
-    return content if isinstance(content, str) else "".join(read(one, "text", str) for one in list_objects(content))
+    return content if isinstance(content, str) else "".join(read(block, "text", str) for block in list_objects(content))
 
 
 def to_arguments(given: object) -> str:

@@ -50,8 +50,8 @@ class ModelExchange:
 
     @property
     def route(self) -> str:
-        """It is empty if no reader knows the route. Other APIs have paths that end with `/messages` too."""
-        found = next((one for one in READ_ROUTES if self.request.url.path.endswith(one)), "")
+        """The route is empty if no reader knows the route. Other APIs have paths that end with `/messages` too."""
+        found = next((route for route in READ_ROUTES if self.request.url.path.endswith(route)), "")
         return "" if found == "/messages" and not isinstance(self.fields.get("messages"), list) else found
 
     @property
@@ -81,7 +81,7 @@ def import_httpx() -> Any:
     for name in ("openai", "anthropic"):
         with suppress(ImportError):
             client = importlib.import_module(name).DefaultAsyncHttpxClient
-            base = next(one for one in client.__mro__ if one.__module__.startswith("httpx"))
+            base = next(client_class for client_class in client.__mro__ if client_class.__module__.startswith("httpx"))
             return importlib.import_module(base.__module__.partition(".")[0])
     raise misuse("`model_client` needs the package openai or anthropic: pip install openai.", "frameworks")
 

@@ -23,7 +23,7 @@ DAY_MS = 86_400_000
 @dataclass(frozen=True)
 class AdmittedCall:
     grant: Amounts | None
-    """For its serving node."""
+    """The grant for the node that serves the call."""
     settle: Callable[[Amounts], None]
     fall_short: Callable[[], AmpError | None]
     """Call it if the grant did not cover the call. Returns that budget's error, unless the grant was all it wanted."""
@@ -97,7 +97,7 @@ class OwnBudget:
         """Returns `None` if this process counts for itself."""
         connection = self._connection
         if self._is_lasting and self._is_replica is None:
-            self._is_replica = any("identity" in one for one in await list_agents(connection, [connection.did]))
+            self._is_replica = any("identity" in agent for agent in await list_agents(connection, [connection.did]))
         if not self._is_replica:
             return None
 

@@ -13,21 +13,21 @@ def read_prompt(route: str, fields: Message) -> tuple[str | None, list[Message]]
         messages = [one for item in _list_given(fields, "input", "input") if (one := _read_item(item))]
     elif route.startswith("/messages"):
         system = read_text(fields.get("system"))
-        messages = [_read_blocks(one) for one in list_objects(fields.get("messages"))]
+        messages = [_read_blocks(message) for message in list_objects(fields.get("messages"))]
     else:
         system = ""
-        messages = [_read_chat_message(one) for one in _list_given(fields, "prompt", "messages")]
+        messages = [_read_chat_message(message) for message in _list_given(fields, "prompt", "messages")]
 
-    first = next((one for one in messages if one["role"] in ("system", "developer")), None)
+    first = next((message for message in messages if message["role"] in ("system", "developer")), None)
     if system or first is None:
         return system or None, messages
-    return join_parts(first["parts"]) or None, [one for one in messages if one is not first]
+    return join_parts(first["parts"]) or None, [message for message in messages if message is not first]
 
 
 def join_parts(parts: Iterable[Message]) -> str:
     """The text of a message, with the results of its tools."""
-    texts = (one for one in parts if one.get("type") in ("text", "tool_call_response"))
-    return "".join(str(one.get("content", one.get("response"))) for one in texts)
+    texts = (part for part in parts if part.get("type") in ("text", "tool_call_response"))
+    return "".join(str(part.get("content", part.get("response"))) for part in texts)
 
 
 def to_text_parts(content: object) -> list[Message]:
@@ -54,7 +54,7 @@ def read_item_call(item: Message) -> Message | None:
         return None
 
     inputs = (item.get(name) for name in ("arguments", "input", "action", "actions", "operation"))
-    given = next((one for one in inputs if one is not None), None)
+    given = next((candidate for candidate in inputs if candidate is not None), None)
     return {"id": item["call_id"], "name": read(item, "name", str) or item.get("type"), "input": given}
 
 
@@ -73,7 +73,7 @@ def _read_chat_message(message: Message) -> Message:
     if role == "tool":
         return {"role": role, "parts": [_to_result_part(message, "tool_call_id", "content")]}
 
-    calls = [to_call_part(read_chat_call(one)) for one in list_objects(message.get("tool_calls"))]
+    calls = [to_call_part(read_chat_call(call)) for call in list_objects(message.get("tool_calls"))]
     return {"role": role, "parts": [*to_text_parts(message.get("content")), *calls]}
 
 

@@ -39,7 +39,10 @@ def read_openai_usage(reply: Message) -> Message | None:
 
 def read_anthropic_usage(usage: Message) -> Message | None:
     """`input_tokens` leaves out the cached tokens, and all sums leave out compactions."""
-    parts = [usage, *(one for one in list_objects(usage.get("iterations")) if one.get("type") == "compaction")]
+    parts = [
+        usage,
+        *(iteration for iteration in list_objects(usage.get("iterations")) if iteration.get("type") == "compaction"),
+    ]
 
     def add_up(name: str, find_holder: Callable[[Message], Message] = lambda part: part) -> int:
         return sum(read_count(find_holder(part), name) for part in parts)

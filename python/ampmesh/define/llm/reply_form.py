@@ -36,19 +36,19 @@ def to_reply_form(choices: Sequence[Any] | None, schema: Any) -> ReplyForm | Non
 
 
 def _to_choice_form(choices: Sequence[Any]) -> ReplyForm:
-    if isinstance(choices, str) or not choices or any(type(one) not in JSON_TYPES for one in choices):
+    if isinstance(choices, str) or not choices or any(type(choice) not in JSON_TYPES for choice in choices):
         raise misuse('`choices` takes a list of texts, numbers or booleans, such as ["yes", "no"].')
-    listed = ", ".join(json.dumps(one, ensure_ascii=False) for one in choices)
+    listed = ", ".join(json.dumps(choice, ensure_ascii=False) for choice in choices)
 
     def check(text: str) -> Any:
         value = (_find_object(text) or {}).get("answer", text)
-        similar = [one for one in choices if _to_bare(one) == _to_bare(value)]
-        fitting = similar if len(similar) == 1 else [one for one in similar if str(one) == str(value)]
+        similar = [choice for choice in choices if _to_bare(choice) == _to_bare(value)]
+        fitting = similar if len(similar) == 1 else [choice for choice in similar if str(choice) == str(value)]
         if not fitting:
             raise AmpError("AMP-1005", f"It is none of {listed}.")
         return fitting[0]
 
-    types = list(dict.fromkeys(JSON_TYPES[type(one)] for one in choices))
+    types = list(dict.fromkeys(JSON_TYPES[type(choice)] for choice in choices))
     answer = {"type": types[0] if len(types) == 1 else types, "enum": list(choices)}
     # Hosted APIs accept only an object at the top of a schema.
     schema = {"type": "object", "properties": {"answer": answer}, "required": ["answer"], "additionalProperties": False}

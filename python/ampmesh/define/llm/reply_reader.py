@@ -127,7 +127,7 @@ class _ChatReader(ReplyReader):
         self._note_head(event)
         self.usage = read_openai_usage(event) or self.usage
 
-        choice = next((one for one in list_objects(event.get("choices")) if not one.get("index")), {})
+        choice = next((candidate for candidate in list_objects(event.get("choices")) if not candidate.get("index")), {})
         message = read(choice, "message", dict) or read(choice, "delta", dict)
         self._add_text(read_text(message.get("content") or choice.get("text")))
         for piece in list_objects(message.get("tool_calls")):
@@ -175,7 +175,7 @@ class _ResponseReader(ReplyReader):
         # Most servers repeat the whole output in the last event.
         if not (items := list_objects(response.get("output"))):
             return
-        text = "".join(read_text(one.get("content")) for one in items if one.get("type") == "message")
+        text = "".join(read_text(output.get("content")) for output in items if output.get("type") == "message")
         if self._deltas:
             self._deltas = [text]
         else:

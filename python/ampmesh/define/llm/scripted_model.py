@@ -26,8 +26,8 @@ async def answer_by_script(script: Script, exchange: ModelExchange) -> ModelRepl
     reply: Mapping[str, Any] = scripted if isinstance(scripted, Mapping) else {"text": scripted}
 
     calls = [
-        {"id": one.get("id") or f"call_{new_id()}", "name": one["name"], "input": to_arguments(one.get("input", {}))}
-        for one in reply.get("tool_calls", ())
+        {"id": call.get("id") or f"call_{new_id()}", "name": call["name"], "input": to_arguments(call.get("input", {}))}
+        for call in reply.get("tool_calls", ())
     ]
     text, tokens = str(reply.get("text", "")), reply.get("tokens") or 0
     whole, events = write(

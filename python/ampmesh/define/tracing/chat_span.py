@@ -47,7 +47,7 @@ def open_chat_span(request: ChatRequest, consent: TextConsent | None) -> NoSpan:
 
 
 def note_chat_usage(span: NoSpan, model: str, used: Message, usage: Message | None, answering: str | None) -> None:
-    # A call may leave the choice to its node.
+    # A call may leave the choice of the model to its node, so the span gets its final name only now.
     span.rename(f"chat {model}")
     attributes = {"gen_ai.request.model": model, "gen_ai.response.model": answering, "ampmesh.cost": used.get("cost")}
     if tokens := used.get("tokens"):

@@ -26,7 +26,7 @@ TEXTS_KEY = "ampmesh.texts"
 def find_sdk() -> Any:
     """The module `opentelemetry.trace`, if the program has registered a provider. It has then imported that."""
     trace: Any = sys.modules.get("opentelemetry.trace")
-    # Another thread may still be importing it.
+    # Another thread may still be importing the module.
     if not hasattr(trace, "get_tracer_provider"):
         return None
     return None if isinstance(trace.get_tracer_provider(), trace.ProxyTracerProvider) else trace
@@ -44,7 +44,7 @@ def find_parent(traceparent: str | None) -> str | None:
 def sample_as_root(traceparent: str, name: str) -> str:
     """Lets the program's sampler decide about a trace that no SDK has begun."""
     trace = find_sdk()
-    # The standard SDK has it, although the API does not.
+    # The standard SDK's provider has a `sampler`, although the API does not define one.
     if (sampler := getattr(trace and trace.get_tracer_provider(), "sampler", None)) is None:
         return traceparent
 
@@ -58,10 +58,10 @@ class NoSpan:
     traceparent: str | None = None
 
     def set(self, attributes: Attributes) -> None:
-        """They must hold no text of a user."""
+        """The attributes must hold no text of a user."""
 
     def rename(self, name: str) -> None:
-        """It must hold no text of a user either."""
+        """The name must hold no text of a user either."""
 
     def show(self, texts: Mapping[str, Any]) -> None:
         """Writes inputs, outputs or prompts, if both the process and the request consent now."""
@@ -175,7 +175,7 @@ class Span(NoSpan):
         return "shown" if _captures_texts() else "no consent of the process"
 
     def _to_remote_span(self, traceparent: str) -> Any:
-        trace_id, span_id, flags = (int(one, 16) for one in traceparent.split("-")[1:])
+        trace_id, span_id, flags = (int(field, 16) for field in traceparent.split("-")[1:])
         trace = self._trace
         return trace.NonRecordingSpan(trace.SpanContext(trace_id, span_id, True, trace.TraceFlags(flags)))
 
@@ -216,9 +216,9 @@ def _shorten_json(value: Any) -> str:
 
     def shorten(part: Any, limit: int) -> Any:
         if isinstance(part, dict):
-            return {key: shorten(one, limit) for key, one in list(part.items())[:limit]}
+            return {key: shorten(item, limit) for key, item in list(part.items())[:limit]}
         if isinstance(part, list):
-            return [shorten(one, limit) for one in part[:limit]]
+            return [shorten(item, limit) for item in part[:limit]]
         return cut_text(part, limit) if isinstance(part, str) else part
 
     limit = TEXT_LENGTH_MAX // 2

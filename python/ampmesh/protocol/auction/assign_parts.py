@@ -12,7 +12,7 @@ UNKNOWN_TASK_MS = 1000
 LAST_SHARE = 1e-12
 # A bid of 0 still prefers the shorter wait.
 SCORE_MIN = 1e-6
-# These only bound the cost. Later parts are assigned when earlier ones have started.
+# These limits only bound the computation. Later parts are assigned when earlier ones have started.
 AWARDS_PER_LOT_MAX = 32
 BACKUPS_MAX = 16
 BASE_CONFIDENCE = 0.6
@@ -111,9 +111,9 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
     timed = {at: _with_times(lot.bids) for at, lot in enumerate(lots) if lot.bids}
     awards: list[Award] = []
 
-    for lot in sorted(timed, key=lambda at: -_find_regret([weigh(at, *one) for one in timed[at]])):
+    for lot in sorted(timed, key=lambda at: -_find_regret([weigh(at, *timed_bid) for timed_bid in timed[at]])):
         for _ in range(min(lots[lot].count, AWARDS_PER_LOT_MAX)):
-            award = _choose(lot, [weigh(lot, *one) for one in timed[lot]])
+            award = _choose(lot, [weigh(lot, *bid) for bid in timed[lot]])
             assigned[award.winner.pool] += 1
             held[award.winner.bidder] += 1
             awards.append(award)
@@ -122,7 +122,7 @@ def assign_parts(lots: Sequence[Lot], members: Mapping[str, int], pairs: Sequenc
 
 def excuse_lateness(bids: Sequence[Bid]) -> list[Bid]:
     """The bids without the handicaps that their merit outweighs. A low price outweighs none."""
-    healthy = [one for one in bids if one.handicap is None]
+    healthy = [other_bid for other_bid in bids if other_bid.handicap is None]
 
     def quality_of(bid: Bid) -> float:
         return bid.pass_rate or bid.rating or 0
@@ -143,19 +143,24 @@ def excuse_lateness(bids: Sequence[Bid]) -> list[Bid]:
 
 def rank_free(bids: Sequence[Bid]) -> list[Bid]:
     """The bids with a free place, in the order in which coalitions of one part take them."""
-    free = [one for one in (_with_times(bids) if bids else []) if one[0].capacity.free_count > 0]
+    free = [timed_bid for timed_bid in (_with_times(bids) if bids else []) if timed_bid[0].capacity.free_count > 0]
     return [bid for bid, _ in sorted(free, key=lambda pair: -pair[0].score / pair[1])]
 
 
 def _has_timely_bid(bids: Sequence[Bid], left_ms: float) -> bool:
     """Whether a bidder with a free place has promised a time that fits."""
-    return any(one.capacity.free_count > 0 and one.time_ms is not None and one.time_ms <= left_ms for one in bids)
+    return any(
+        other_bid.capacity.free_count > 0 and other_bid.time_ms is not None and other_bid.time_ms <= left_ms
+        for other_bid in bids
+    )
 
 
 def _with_times(bids: Sequence[Bid]) -> list[tuple[Bid, float]]:
     """No bid counts as quicker than a more confident one. The order of the result breaks ties."""
-    usual = sorted(one.capacity.usual_ms for one in bids if one.capacity.usual_ms) or [UNKNOWN_TASK_MS]
-    common_ms = max(one.time_ms or 0 for one in bids) or usual[len(usual) // 2]
+    usual = sorted(other_bid.capacity.usual_ms for other_bid in bids if other_bid.capacity.usual_ms) or [
+        UNKNOWN_TASK_MS
+    ]
+    common_ms = max(other_bid.time_ms or 0 for other_bid in bids) or usual[len(usual) // 2]
 
     ranked = sorted(bids, key=lambda bid: (-bid.chance, bid.time_ms or bid.capacity.usual_ms, -bid.capacity.idle_ms))
     timed: list[tuple[Bid, float]] = []
@@ -183,13 +188,15 @@ def _estimate_wait(capacity: Capacity, assigned_count: int, task_ms: float) -> f
 
 
 def _find_synergy(bidder: str, members: Mapping[str, int], pairs: Sequence[Pair]) -> float:
-    own = [one for one in pairs if (one.a == bidder and one.b in members) or (one.b == bidder and one.a in members)]
-    return sum(one.synergy / len(own) for one in own)
+    own = [
+        pair for pair in pairs if (pair.a == bidder and pair.b in members) or (pair.b == bidder and pair.a in members)
+    ]
+    return sum(pair.synergy / len(own) for pair in own)
 
 
 def _find_regret(options: Sequence[_Option]) -> float:
     """The share of its value that a part loses with its second bidder."""
-    values = sorted([0, *(one.value for one in options)], reverse=True)
+    values = sorted([0, *(option.value for option in options)], reverse=True)
     return 1 - values[1] / values[0]
 
 
@@ -197,13 +204,13 @@ def _choose(lot: int, options: Sequence[_Option]) -> Award:
     winner = max(options, key=lambda option: option.value)
     if winner.wait_ms == 0:
         score_min = 0 if winner.bid.merit is None else PEER_SHARE * winner.score
-        free = (one for one in options if one.wait_ms == 0 and one.score >= score_min)
+        free = (option for option in options if option.wait_ms == 0 and option.score >= score_min)
         winner = max(free, key=lambda option: option.value / (1 + option.held_count))
 
-    others = [one for one in options if one is not winner]
-    busy = [one for one in others if winner.wait_ms > 0 and one.bid.capacity.free_count == 0]
-    better = [one for one in busy if one.score / one.time_ms > winner.value]
-    backups = [one.bid for one in sorted(better, key=lambda option: -option.value)[:BACKUPS_MAX]]
+    others = [option for option in options if option is not winner]
+    busy = [option for option in others if winner.wait_ms > 0 and option.bid.capacity.free_count == 0]
+    better = [option for option in busy if option.score / option.time_ms > winner.value]
+    backups = [candidate.bid for candidate in sorted(better, key=lambda option: -option.value)[:BACKUPS_MAX]]
 
     rival = max(others, key=lambda option: option.bid.score, default=None)
     return Award(lot, winner.bid, backups, _explain(winner, rival), rival.bid if rival else None)

@@ -186,7 +186,7 @@ class TicketBook:
 
     def describe_waiting(self) -> dict[str, str]:
         """By lot: its tickets and their states as one text, unless one of them holds a place."""
-        holding = {one.offer.lot for one in self.open.values() if one.state == "held"}
+        holding = {open_ticket.offer.lot for open_ticket in self.open.values() if open_ticket.state == "held"}
         waiting: dict[str, str] = {}
         for ticket in self.open.values():
             if (lot := ticket.offer.lot) not in holding:
@@ -206,7 +206,7 @@ class TicketBook:
     def _yield_to_rivals(self, lot: str, rival_count: int, at: int) -> None:
         """The coalitions ahead in the queue have seen the same bids, so they will take the next best places."""
         offers = self._bids.offers[lot]
-        untried = [self.to_bid(one, at) for one in offers.values() if not one.pool.tickets]
+        untried = [self.to_bid(offer, at) for offer in offers.values() if not offer.pool.tickets]
 
         for bid in rank_free(untried)[:-1]:
             if rival_count <= 0:
@@ -236,14 +236,14 @@ class TicketBook:
     def to_bid(self, offer: Offer, at: int) -> Bid:
         """Returns the offer with everything that is known about it now."""
         pool = offer.pool
-        states = [one.state for one in pool.tickets]
+        states = [pooled.state for pooled in pool.tickets]
         may_be_free = pool.free_at < at and "queued" not in states
         free_count = max(states.count("held"), pool.free_count, int(may_be_free))
         # A place that is overdue is expected to take as long again.
         capacity = replace(pool.stated, free_count=free_count, wait_ms=abs(pool.free_at - at))
 
         standing = self._bids.standing_of(offer)
-        is_unanswered = any(one.state == "sent" and at - one.sent_at > self._answer_ms for one in pool.tickets)
+        is_unanswered = any(pooled.state == "sent" and at - pooled.sent_at > self._answer_ms for pooled in pool.tickets)
         handicap = "silent" if is_unanswered or at < pool.rests_until else standing.handicap
         terms = offer.terms
         return Bid(
@@ -262,7 +262,7 @@ class TicketBook:
     def occupy(self, offer: Offer, at: int) -> int | None:
         """Takes a place that is held for the offer, or one of many free ones. Returns its ticket, or another id."""
         pool = offer.pool
-        ticket = next((one for one in pool.tickets if one.offer is offer and one.state == "held"), None)
+        ticket = next((pooled for pooled in pool.tickets if pooled.offer is offer and pooled.state == "held"), None)
         if ticket is not None:
             id = ticket.id
             self._remove(ticket)
@@ -279,7 +279,7 @@ class TicketBook:
     def vacate(self, pool: Pool) -> None:
         """Notes that a part has left its place. A ticket at that pool will report who gets it."""
         pool.needs_ticket = True
-        if not any(one.state == "queued" for one in pool.tickets):
+        if not any(pooled.state == "queued" for pooled in pool.tickets):
             pool.free_count = min(pool.stated.place_count, pool.free_count + 1)
 
     def note_miss(self, offer: Offer, ticket: int, at: int) -> None:
@@ -294,11 +294,15 @@ class TicketBook:
     ) -> list[TakeTicket | LeaveTicket]:
         """Takes the missing tickets, and gives up the useless ones. A demand lists each part's chance to come."""
         closed = self._leave(lambda ticket: ticket.offer.lot not in open_lots)
-        taken = [one for offer, chances in demands.items() for one in self._take(offer, chances, at)]
+        taken = [ticket for offer, chances in demands.items() for ticket in self._take(offer, chances, at)]
 
         # A bidder that only seems free may turn out busy, so a held place waits for its answer.
-        sent = (one for one in self.open.values() if one.state == "sent" and one.offer in demands)
-        is_answer_due = any(at - one.sent_at < REPLY_MS for one in sent)
+        sent = (
+            open_ticket
+            for open_ticket in self.open.values()
+            if open_ticket.state == "sent" and open_ticket.offer in demands
+        )
+        is_answer_due = any(at - ticket.sent_at < REPLY_MS for ticket in sent)
         return [*closed, *taken, *self._leave(lambda ticket: ticket.state == "held" and not is_answer_due)]
 
     def _take(self, offer: Offer, chances: Sequence[float], at: int) -> list[TakeTicket]:
@@ -308,7 +312,7 @@ class TicketBook:
 
         wanted_count = min(len(chances), pool.stated.place_count)
         count = min(
-            wanted_count - sum(one.offer is offer for one in pool.tickets),
+            wanted_count - sum(pooled.offer is offer for pooled in pool.tickets),
             pool.stated.place_count + SPARE_TICKETS_MAX - len(pool.tickets),
         )
         share = min(1, sum(chances) / wanted_count)
@@ -316,14 +320,14 @@ class TicketBook:
 
         added = [Ticket(next(self._ids), offer, at, share, hold_ms) for _ in range(count)]
         pool.tickets += added
-        self.open.update((one.id, one) for one in added)
-        return [TakeTicket(one) for one in added]
+        self.open.update((ticket.id, ticket) for ticket in added)
+        return [TakeTicket(ticket) for ticket in added]
 
     def _leave(self, is_useless: Callable[[Ticket], bool]) -> list[LeaveTicket]:
-        useless = [one for one in self.open.values() if is_useless(one)]
+        useless = [open_ticket for open_ticket in self.open.values() if is_useless(open_ticket)]
         for ticket in useless:
             self._remove(ticket)
-        return [LeaveTicket(one.id) for one in useless]
+        return [LeaveTicket(open_ticket.id) for open_ticket in useless]
 
     def _remove(self, ticket: Ticket) -> None:
         ticket.offer.pool.tickets.remove(ticket)

@@ -34,7 +34,7 @@ class OpenPart:
     task: str
     """The same in each attempt."""
     is_described: bool = False
-    """It was given as a description, so only the worker checks its input."""
+    """The part was given as a description, so only the worker checks the input."""
     state_key: str | None = None
     """The keepers move such a part among its winner's replicas, so it does not leave a silent machine here."""
     input_key: str | None = None
@@ -141,7 +141,7 @@ class AuctionMachine:
         self.bids = BidBook(schedule)
         self.tickets = TicketBook(self.bids, schedule.travel_ms)
         self._schedule = schedule
-        self._lots = list(dict.fromkeys(one.lot for one in parts))
+        self._lots = list(dict.fromkeys(listed_part.lot for listed_part in parts))
         self._waiting: defaultdict[str, dict[tuple[object, ...], _Group]] = defaultdict(dict)
         """By lane, and by lot and earlier attempts."""
         self._lanes: dict[str, str] = {}
@@ -159,7 +159,7 @@ class AuctionMachine:
             self._add(part, (), schedule.started_at)
 
     def step(self, at: int) -> list[Effect]:
-        """Its last effect is `Wake`, or `End`, after which it must not be called."""
+        """The last effect is `Wake`, or `End`, after which `step` must not be called."""
         effects = [*self._move_silent_parts(at), *self._review_bidding(at)]
         if cause := self._find_end(at):
             return [*effects, End(cause)]
@@ -171,14 +171,14 @@ class AuctionMachine:
             effects += self._tick(at)
 
         times = (self._tick_at, self.bids.closes_at, self._schedule.ends_at)
-        return [*effects, Wake(min(one for one in times if one > at))]
+        return [*effects, Wake(min(time_ms for time_ms in times if time_ms > at))]
 
     def is_waiting_for(self, skill: str) -> bool:
         return any(next(iter(lane.values())).skill == skill for lane in self._waiting.values() if lane)
 
     def note_declined(self, part: OpenPart, bidder: str) -> None:
         """A bid by mail can leave out single parts of its lot."""
-        if group := next((one for one in self._list_groups(None) if part in one.parts), None):
+        if group := next((candidate for candidate in self._list_groups(None) if part in candidate.parts), None):
             self._add(self._take(group, part), (*group.excluded, bidder), group.since)
 
     def release(self, ticket: int) -> None:
@@ -225,7 +225,7 @@ class AuctionMachine:
                 continue
 
             others = self._list_offers(attempt.part.lot, attempt.excluded)
-            if any(self.bids.verdicts[one.bidder] == "alive" for one in others):
+            if any(self.bids.verdicts[bid.bidder] == "alive" for bid in others):
                 self.end_attempt(ticket, "failed", at)
                 effects.append(StopPart(ticket, cause))
         return effects
@@ -241,8 +241,12 @@ class AuctionMachine:
             return []
 
         groups = self._list_groups(None if is_open else FRONT_MAX)
-        uncovered = [one for one in groups if all(bidder in one.excluded for bidder in self.bids.offers[one.lot])]
-        if any(not self.bids.may_get_bid(one.skill, at) for one in uncovered):
+        uncovered = [
+            open_group
+            for open_group in groups
+            if all(bidder in open_group.excluded for bidder in self.bids.offers[open_group.lot])
+        ]
+        if any(not self.bids.may_get_bid(group.skill, at) for group in uncovered):
             self._fail(at)
 
         is_decided = not uncovered or is_expired or self._failed_at is not None
@@ -250,7 +254,7 @@ class AuctionMachine:
             return []
 
         self._closed_at = at
-        bids_by_lot = {one.lot: self._list_bids(replace(one, excluded=()), at) for one in groups}
+        bids_by_lot = {open_group.lot: self._list_bids(replace(open_group, excluded=()), at) for open_group in groups}
         self._divide(groups, bids_by_lot)
         return [CloseBidding(bids_by_lot, self.bids.list_missing())]
 
@@ -281,21 +285,21 @@ class AuctionMachine:
             return [*self.tickets.adjust({}, (), at)]
 
         # A near bidder that is done at once must not take the parts whose tickets are still travelling.
-        if all(one.state == "queued" for one in self.tickets.open.values()):
+        if all(open_ticket.state == "queued" for open_ticket in self.tickets.open.values()):
             self._members.subtract(self._released)
             self._released.clear()
 
         front = self._list_groups(FRONT_MAX)
         groups = self._select_changed(front) if len(front) > FRONT_MAX else front
-        lots = [Lot(len(one.parts), self._list_bids(one, at)) for one in groups]
+        lots = [Lot(len(open_group.parts), self._list_bids(open_group, at)) for open_group in groups]
         started: list[Effect] = []
         demands: dict[Offer, list[float]] = {}
 
         for award in assign_parts(lots, self._members, self.bids.pairs, self._schedule.ends_at - at):
             group = groups[award.lot]
-            offers = [self.bids.offers[group.lot][one.bidder] for one in (award.winner, *award.backups)]
+            offers = [self.bids.offers[group.lot][bid.bidder] for bid in (award.winner, *award.backups)]
             if (ticket := self.tickets.occupy(offers[0], at)) is None:
-                # It counts as a fraction at each bidder, or all waits would be overstated.
+                # The waiting part counts as a fraction at each bidder, or all waits would be overstated.
                 for offer in offers:
                     demands.setdefault(offer, []).append(1 / len(offers))
                 continue
@@ -309,13 +313,20 @@ class AuctionMachine:
         # Parts that were beyond the limits of one assignment have moved up.
         if started and not demands:
             return [*started, *self._award(at)]
-        return [*started, *self.tickets.adjust(demands, {one.lot for one in front if one.parts}, at)]
+        return [
+            *started,
+            *self.tickets.adjust(demands, {front_group.lot for front_group in front if front_group.parts}, at),
+        ]
 
     def _select_changed(self, groups: Sequence[_Group]) -> list[_Group]:
         """Leaves out the groups whose tickets have brought no news since they were last weighed."""
         tickets = self.tickets.describe_waiting()
-        changed = [one for one in groups if one.lot not in tickets or self._weighed.get(one.key) != tickets[one.lot]]
-        self._weighed = {one.key: tickets[one.lot] for one in groups if one.lot in tickets}
+        changed = [
+            open_group
+            for open_group in groups
+            if open_group.lot not in tickets or self._weighed.get(open_group.key) != tickets[open_group.lot]
+        ]
+        self._weighed = {open_group.key: tickets[open_group.lot] for open_group in groups if open_group.lot in tickets}
         return changed
 
     def _tick(self, at: int) -> list[Effect]:
@@ -323,8 +334,8 @@ class AuctionMachine:
         effects: list[Effect] = [Refresh()] if is_stuck else []
         self._tick_at = at + TICK_MS
 
-        queued = [one.offer.bidder for one in self.tickets.open.values()]
-        working = [one.offer.bidder for one in self._running.values()]
+        queued = [open_ticket.offer.bidder for open_ticket in self.tickets.open.values()]
+        working = [offer.offer.bidder for offer in self._running.values()]
         bidders = sorted({*self.bids.list_missing(), *queued, *working} - self._watched)
         self._watched.update(bidders)
         return [*effects, Watch(bidders)] if bidders else effects
@@ -358,8 +369,8 @@ class AuctionMachine:
         ]
 
     def _list_offers(self, lot: str, excluded: Collection[str]) -> list[Offer]:
-        return [one for one in self.bids.offers[lot].values() if one.bidder not in excluded]
+        return [offer for offer in self.bids.offers[lot].values() if offer.bidder not in excluded]
 
     def _list_bids(self, group: _Group, at: int) -> list[Bid]:
         offers = self._list_offers(group.lot, group.excluded)
-        return excuse_lateness(self._weigh([self.tickets.to_bid(one, at) for one in offers], group))
+        return excuse_lateness(self._weigh([self.tickets.to_bid(offer, at) for offer in offers], group))

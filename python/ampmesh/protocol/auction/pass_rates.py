@@ -17,7 +17,7 @@ PRICE_SHARE_MIN = 1e-3
 class PassRates:
     def __init__(self, stored: Iterable[Message] = ()) -> None:
         self._tallies: dict[tuple[str, bool], tuple[float, float]] = {
-            (one["worker"], one["isRepeat"]): (one["passed"], one["count"]) for one in stored
+            (record["worker"], record["isRepeat"]): (record["passed"], record["count"]) for record in stored
         }
         """The passes and the verdicts, the least recently judged first."""
 
@@ -48,12 +48,12 @@ class PassRates:
         if not bids or not (has_refused or weighs_prices):
             return list(bids)
 
-        dearest = max(one.price or 0 for one in bids) if weighs_prices else 0
+        dearest = max(bid.price or 0 for bid in bids) if weighs_prices else 0
 
         def price_share(bid: Bid) -> float:
             return 1 if dearest == 0 or bid.price is None else max(PRICE_SHARE_MIN, bid.price / dearest)
 
-        rates = [self.rate_of(names[one.bidder], names[one.bidder] in refused) for one in bids]
+        rates = [self.rate_of(names[bid.bidder], names[bid.bidder] in refused) for bid in bids]
         worths = [rate / price_share(bid) for bid, rate in zip(bids, rates, strict=True)]
         best = max(worths)
         patience = 1 if weighs_prices else 1 + PATIENCE_STEP * len(refused)

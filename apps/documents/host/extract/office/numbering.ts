@@ -30,7 +30,11 @@ const numerals = Object.entries({
 export function formatNumber(number: number, format = 'decimal'): string {
   if (format === 'none' || format === 'bullet') return '';
   if (format === 'decimalZero') return String(number).padStart(2, '0');
-  if (!/^(low|upp)er(Letter|Roman)$/.test(format) || !(number >= 1 && number < 4_000)) return String(number);
+
+  const usesLetters = /^(low|upp)er(Letter|Roman)$/.test(format);
+  const isInRange = number >= 1 && number < 4_000;
+  if (!usesLetters || !isInRange) return String(number);
+
   let text = '';
   let rest = number;
   if (format.endsWith('Letter')) {

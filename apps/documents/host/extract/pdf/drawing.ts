@@ -13,7 +13,7 @@ export interface Glyph {
   readonly left: number;
   readonly right: number;
   readonly y: number;
-  /** It begins a new text operation, as the first glyph of a cell does. */
+  /** The glyph begins a new text operation, as the first glyph of a cell does. */
   readonly isFirst: boolean;
 }
 

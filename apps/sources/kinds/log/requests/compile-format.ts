@@ -10,7 +10,7 @@ export interface Variable {
   readonly set?: Setter;
   /** Any other variable for its field wins. */
   readonly isSubstitute?: boolean;
-  /** It may make other fields unknown, so it is always read, and last. */
+  /** The variable may make other fields unknown, so it is always read, and last. */
   readonly isCheck?: boolean;
 }
 
