@@ -148,7 +148,7 @@ export class FeedAttempt {
 
     if (outdated !== undefined) await this.#store.passRetry(outdated);
     else if (ended !== undefined) await this.#close(ended);
-    else if (this.#mayAdd && this.#steering.wantsShard) await this.#unlessProblem(() => this.#add());
+    else if (this.#mayAdd && this.#steering.wantsShard) await this.#unlessProblem(() => this.#addShard());
     else return false;
 
     this.hasAdvanced = true;
@@ -168,10 +168,17 @@ export class FeedAttempt {
     return applyRound(record, this.#wish).state === 'waiting';
   }
 
-  async #add(): Promise<void> {
-    if (this.#leftoversAfter === undefined) return this.#store.open((await this.#reader!.next()).value);
+  /** Inputs that must run again come before unread ones. */
+  async #addShard(): Promise<void> {
+    if (this.#leftoversAfter !== undefined) return this.#reopenNextShard(this.#leftoversAfter);
 
-    const leftovers = await this.#findLeftovers(this.#leftoversAfter);
+    const { value: unread } = await this.#reader!.next();
+    await this.#store.open(unread);
+  }
+
+  async #reopenNextShard(after: number): Promise<void> {
+    const leftovers = await this.#findLeftovers(after);
+    // If there are none, the cursor becomes `undefined`, which ends the search.
     this.#leftoversAfter = leftovers.at(-1)?.number;
     if (leftovers[0] === undefined) return;
 

@@ -22,9 +22,13 @@ export function readRuleFlags(flags: RuleFlags) {
     with: flags.with?.split(',').map((member) => member.trim()),
     daily: readDailyFlag(flags.daily),
   };
-  // The service would find an invalid list only when it starts the part.
-  attachPartRule('', rule);
+  checkRule(rule);
   return rule;
+}
+
+/** Attaching a rule validates it. The service would do that only when it starts the part. */
+function checkRule(rule: Parameters<typeof attachPartRule>[1]): void {
+  attachPartRule('', rule);
 }
 
 /** Attaches the rule to each node's token. @throws AmpError AMP-1502 */

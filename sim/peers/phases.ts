@@ -66,8 +66,12 @@ export function runPhases({ scenario, kernel, startMs, own, isUp, look, onRunOve
   if (settleMs > 0) settleSampleMs = kernel.nowMs() - startMs;
   onRunOver();
   advance(lastMs, false);
-  if (lastMs % observeEveryMs !== 0) observe();
-  else if (isEarly && settleMs === 0) look?.(lastMs - startMs, true);
+
+  const wasEndObserved = lastMs % observeEveryMs === 0;
+  // A run that stops early was observed before it was known to end, so that look was not marked as the last.
+  const lacksLastLook = isEarly && settleMs === 0;
+  if (!wasEndObserved) observe();
+  else if (lacksLastLook) look?.(lastMs - startMs, true);
 }
 
 export interface ChurnTarget {

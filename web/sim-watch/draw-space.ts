@@ -49,20 +49,22 @@ export function drawSpace(
   }
   Object.assign(pen, { strokeStyle: '#bbb', lineWidth: 1.5 }).stroke();
   const kindOf = kinds === undefined ? undefined : decode(kinds);
+  const stepOf = (agent: number) => shades[agent] && Math.round(shades[agent] * shadeCount);
+
+  // Agents of one colour share a path. A colour's number is the agent's kind, or else a step of the scale.
   const paths = new Map<number | undefined, Path2D>();
   for (const [agent, { x, y }] of spots.entries()) {
-    const share = shades[agent];
-    const shade = kindOf?.[agent] ?? (share === undefined ? undefined : Math.round(share * shadeCount));
-    const path = paths.get(shade) ?? new Path2D();
-    paths.set(shade, path);
+    const colour = kindOf?.[agent] ?? stepOf(agent);
+    const path = paths.get(colour) ?? new Path2D();
+    paths.set(colour, path);
     path.moveTo(x + radius, y);
     path.arc(x, y, radius, 0, 2 * Math.PI);
   }
-  for (const [shade, path] of [...paths].sort(([a = -1], [b = -1]) => a - b)) {
+  for (const [colour, path] of [...paths].sort(([a = -1], [b = -1]) => a - b)) {
     const [low, high] = agentColours;
-    if (shade === undefined) pen.fillStyle = '#444';
-    else if (kindOf) pen.fillStyle = colourOfKind(shade);
-    else pen.fillStyle = `color-mix(in oklab, ${high} ${(100 * shade) / shadeCount}%, ${low})`;
+    if (colour === undefined) pen.fillStyle = '#444';
+    else if (kindOf) pen.fillStyle = colourOfKind(colour);
+    else pen.fillStyle = `color-mix(in oklab, ${high} ${(100 * colour) / shadeCount}%, ${low})`;
     pen.fill(path);
   }
   const spot = spots[chosen];

@@ -94,7 +94,7 @@ export interface IgnoreFile {
 /**
  * A folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
  * Given a file, it lists only that file, and a log's rotations.
- * With the `rules` of a share, it lists only what the exit releases, and no recycle bins and the like.
+ * With the `rules` of a share, it lists only the files that may leave the machine, and no recycle bins or the like.
  * @throws Error if the share's record of its exclusions cannot be read or written
  */
 export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, rules?: ShareRules): Listing {
@@ -110,10 +110,12 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     excluded: [] as string[],
   };
   const exit = rules && openExit('mesh', { root, file: only, share: rules });
-  const [defaults, own] = [rules ? excludedByDefault : [], exclude].map((patterns) => ({
+  const toIgnoreFile = (patterns: readonly string[]): IgnoreFile => ({
     folder: root,
     rules: ignore({ allowRelativePaths: true }).add(patterns),
-  }));
+  });
+  const defaults = toIgnoreFile(rules ? excludedByDefault : []);
+  const own = toIgnoreFile(exclude);
 
   const isOldLog = (name: string) =>
     name.endsWith('.journal~') ? include.includes('journal') : include.includes('logs') && hasLogName(name);
@@ -130,11 +132,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         exit?.isOwnExclusion(path, entry.isDirectory()) ||
         entry.name.startsWith('.') ||
         (!entry.isDirectory() && isEditorFile(entry.name, names) && !isOldLog(entry.name)) ||
-        isIgnored(path, entry.isDirectory(), [...ignores, own!])
+        isIgnored(path, entry.isDirectory(), [...ignores, own])
       ) {
         continue;
       }
-      if (isIgnored(path, entry.isDirectory(), [{ ...defaults!, folder }, ...ignores, own!])) {
+      if (isIgnored(path, entry.isDirectory(), [{ ...defaults, folder }, ...ignores, own])) {
         listing.excluded.push(relativeName(root, path));
       } else {
         attempt(path, () => add(path, ignores));

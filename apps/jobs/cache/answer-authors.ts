@@ -23,15 +23,14 @@ export async function listMakers(agent: Agent, named?: readonly Did[]): Promise<
 /** Describes how an author has changed. Returns `undefined` if all are unchanged or merely offline. */
 export async function describeEdit(
   agent: Agent,
-  makers: readonly AnswerAuthor[],
+  authors: readonly AnswerAuthor[],
 ): Promise<string | undefined> {
-  if (makers.length === 0) return undefined;
-  const now = await agent.listAgents(makers.map(({ did }) => did as Did));
+  if (authors.length === 0) return undefined;
+  const now = await agent.listAgents(authors.map(({ did }) => did as Did));
   const editions = new Map(now.flatMap(readAuthor).map(({ did, edition }) => [did, edition]));
-  // An agent that states no version is compared only by its capabilities.
-  const edited = makers.find(({ did, edition }) => !edition.startsWith(editions.get(did) ?? ''));
+  const edited = authors.find(({ did, edition }) => hasChanged(edition, editions.get(did)));
   if (edited !== undefined) return `${edited.name} has been edited`;
-  const away = makers.filter(
+  const away = authors.filter(
     ({ did }) => !now.some((attachedAgent) => attachedAgent.did === did && attachedAgent.isOnline),
   );
   if (away.length === 0) return undefined;
@@ -40,6 +39,11 @@ export async function describeEdit(
     (attachedAgent) => attachedAgent.isOnline && away.some(({ name }) => name === attachedAgent.name),
   );
   return successor && `another agent has taken the place of ${successor.name}`;
+}
+
+/** The edition of an agent that states no version now has only its first digest, so only that is compared. */
+function hasChanged(earlier: string, current: string | undefined): boolean {
+  return current !== undefined && !earlier.startsWith(current);
 }
 
 /** What an answer depends on, read before its job begins. */

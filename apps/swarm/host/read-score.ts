@@ -13,11 +13,12 @@ export interface ReadScore {
 const number = String.raw`[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?`;
 /** Digits inside a name, as in "p95", are no number. */
 const numberPattern = new RegExp(String.raw`(?<![\w.])${number}`, 'gi');
-/** NumPy prints `np.float64(1.5)`, and PyTorch `tensor(1.5)`. "1,200" is no number. */
-const valuePattern = new RegExp(
-  String.raw`^(?:[\w.]+\(|["'])?(${number})(?![\d.]|[,:]\d) ?((?:[nµμum]?s|sec|min|h|[kmgt]i?b|%)(?![\w:=]))?`,
-  'i',
-);
+/** NumPy prints `np.float64(1.5)`, PyTorch `tensor(1.5)`, and JSON may quote the number. */
+const wrapper = String.raw`[\w.]+\(|["']`;
+/** "1,200" and "1:30" are no numbers. */
+const numberEnd = String.raw`(?![\d.]|[,:]\d)`;
+const unit = String.raw`(?:[nµμum]?s|sec|min|h|[kmgt]i?b|%)(?![\w:=])`;
+const valuePattern = new RegExp(`^(?:${wrapper})?(${number})${numberEnd} ?(${unit})?`, 'i');
 
 const linesOf = (output: string) =>
   stripVTControlCharacters(output)

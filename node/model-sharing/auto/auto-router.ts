@@ -171,7 +171,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
     return { ...reply, headers, body: addField(watchEnd(reply, finish).body, field) };
   }
 
-  /** `holder` is the model whose account state the request has. */
+  /** @param holder the model whose provider has stored what the request refers to, such as an earlier response */
   async function askBest(
     routed: RoutedRequest,
     choice: Choice,

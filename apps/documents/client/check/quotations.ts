@@ -30,10 +30,13 @@ export function findFalseQuotations(
     .map((match) => match.slice(1).find((group) => group !== undefined)!)
     .filter((quoted) => {
       const parts = quoted.split(/…|\.{3}/).map(normalize);
-      if (texts.some((source) => containsInOrder(source, parts))) return false;
-      if (normalize(quoted).text.length >= quotationCharsMin) return true;
-      // A short text is false only if it differs from a source in nothing but a lost sign.
-      return texts.some(({ text }) => containsInOrder({ text, negatives: [] }, parts));
+      const isInSource = texts.some((source) => containsInOrder(source, parts));
+      if (isInSource) return false;
+
+      // A short text in quotation marks is often a term, so it counts only if it has lost a source's minus sign.
+      const isLong = normalize(quoted).text.length >= quotationCharsMin;
+      const hasLostSign = () => texts.some(({ text }) => containsInOrder({ text, negatives: [] }, parts));
+      return isLong || hasLostSign();
     });
 }
 

@@ -268,13 +268,15 @@ export function hasHeader(records: readonly Row[], kinds: readonly Kind[]): bool
 /** Whether a row of years, months or numbers is a header, as in `store,2022,2023` or `plot,0,1,2`. */
 function areLabels(records: readonly Row[], columns: readonly number[], kinds: readonly Kind[]): boolean {
   const [first, ...rest] = records as readonly [Row, ...Row[]];
-  // Something in the row must be a name, or the columns are many.
-  if (first.length - columns.length < 1 && columns.length < 4) return false;
-  const isOdd = kinds.some((kind, column) => kind === 'text' && isUnlike(column, first, rest));
+  const hasName = first.length > columns.length;
+  const hasManyColumns = columns.length >= 4;
+  if (!hasName && !hasManyColumns) return false;
+
+  const hasUnlikeName = kinds.some((kind, column) => kind === 'text' && isUnlike(column, first, rest));
   const seriesAt = (record: Row): Series | null =>
     seriesOf(
       columns.map((column) => (record[column] ?? '').trim()),
-      isOdd,
+      hasUnlikeName,
     );
   const series = seriesAt(first);
   return series !== null && rest.filter((record) => seriesAt(record) === series).length <= rest.length / 4;
@@ -289,10 +291,10 @@ function isUnlike(column: number, first: Row, rest: readonly Row[]): boolean {
 type Series = 'years' | 'dates' | 'even' | 'rising';
 
 /**
- * Recognises cells that form a series: distinct years or months, or numbers at even steps. With `isOdd`, any rising
+ * Recognises cells that form a series: distinct years or months, or numbers at even steps. With `hasUnlikeName`, any rising
  * steps count.
  */
-function seriesOf(cells: readonly string[], isOdd: boolean): Series | null {
+function seriesOf(cells: readonly string[], hasUnlikeName: boolean): Series | null {
   if (new Set(cells).size < cells.length) return null;
   if (cells.every((cell) => /^(1[89]|20|21)\d\d$/.test(cell))) return 'years';
   if (cells.every((cell) => kindOf(cell) === 'date')) return 'dates';
@@ -303,7 +305,7 @@ function seriesOf(cells: readonly string[], isOdd: boolean): Series | null {
   const isEven =
     steps.length > 1
       ? steps.every((candidate) => candidate === step)
-      : isOdd && Number(cells[0]) % step === 0;
+      : hasUnlikeName && Number(cells[0]) % step === 0;
   if (isEven) return 'even';
-  return isOdd ? 'rising' : null;
+  return hasUnlikeName ? 'rising' : null;
 }

@@ -53,7 +53,8 @@ export function openMembership(components: MembershipComponents): { membership: 
   const listeners: (() => void)[] = [];
   const reviewed = new Set<string>();
   const files = new Map<string, Promise<Uint8Array>>();
-  let isAwake: (() => boolean) | undefined;
+  /** Set while the member sleeps. */
+  let wakeCondition: (() => boolean) | undefined;
   let isCaughtUp = digest === undefined;
   let lead: ((signal: AbortSignal) => Promise<void>) | undefined;
   let integrate: ((parts: readonly Contribution[]) => Promise<void>) | undefined;
@@ -104,8 +105,12 @@ export function openMembership(components: MembershipComponents): { membership: 
       const known = new Set(space.entries().map((entry) => entry.id));
       isCaughtUp = digest!.entries.every((entry) => known.has(entry.id));
     }
-    if (!isCaughtUp || isAwake?.() === false) return;
-    isAwake = undefined;
+    if (!isCaughtUp) return;
+
+    const keepsSleeping = wakeCondition?.() === false;
+    if (keepsSleeping) return;
+
+    wakeCondition = undefined;
     coordinator.look();
     for (const listener of listeners) listener();
   }
@@ -149,7 +154,7 @@ export function openMembership(components: MembershipComponents): { membership: 
       integrate = work;
     },
     sleepUntil(test) {
-      isAwake = test;
+      wakeCondition = test;
     },
     async run(during, call) {
       const grant = await budget.open();

@@ -40,11 +40,12 @@ export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: 
   const missed = [...failures].map(([task, reason]) =>
     gap(`The answer of ${nameOf(member, task.agent)}`, reason),
   );
+
   // With a fixed number of voters a missing one is a gap. Otherwise the next voter has taken its place.
-  const [gaps, limits]: [Gap[], string[]] =
-    voting.caution === undefined
-      ? [missed, []]
-      : [[], missed.map(({ text, reason }) => `${text} is missing: ${reason}`)];
+  const hasFixedVoters = voting.caution === undefined;
+  const gaps: Gap[] = hasFixedVoters ? missed : [];
+  const limits = hasFixedVoters ? [] : missed.map(({ text, reason }) => `${text} is missing: ${reason}`);
+
   const { files } = member.job.space.view();
   if (files.length > 0 && !(await fitsWindow(member, await describeAttachments(member)))) {
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));

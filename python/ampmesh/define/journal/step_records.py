@@ -74,19 +74,20 @@ class RecordedSteps:
         if "types" in payload:
             canonical["types"] = sorted(payload["types"], key=to_json)
 
-        match = self._number("match", derive_id(scope, name, to_json(canonical)))
+        match = self._take_next_id("match", derive_id(scope, name, to_json(canonical)))
         if match in self._by_match:
             return self._by_match[match], match
 
         while True:
-            id = self._number("id", first)
+            id = self._take_next_id("id", first)
             # Another system would ignore the idempotency key of a step that was undone.
             while id in self._undone:
                 id = derive_id(id, "again")
             if id not in self.notes:
                 return id, match
 
-    def _number(self, kind: str, hash: str) -> str:
+    def _take_next_id(self, kind: str, hash: str) -> str:
+        """Returns `hash` the first time, and another id derived from it at each further call."""
         count = self._counts[kind + hash]
         self._counts[kind + hash] += 1
         return derive_id(hash, count) if count else hash

@@ -128,6 +128,7 @@ class StateWorker:
         if failed is not None and UNDO_WANTED not in records:
             return [failed]
 
+        # The reply to give after undoing the steps, or None to run forward. A pure undo has an empty reply.
         ending = "{}" if "undoInput" in claimed else failed
         if UNDO_BEGUN in records:
             ending = json.loads(records[UNDO_BEGUN])["value"]
@@ -135,7 +136,7 @@ class StateWorker:
         live = LiveWriter(attempt)
         activity(connection.name, f"← {call['name']} call {call['skill']} for {claimed['key']}", caller=call["name"])
 
-        # Only other skills can fill the places of a call that this replica has claimed.
+        # A claimed call waits for a slot only if other skills share its limiter. It may then move to another replica.
         may_move = handler.limiter.is_shared and ending is None and not call.get("isPinned")
         handling = self._run_handler(handler, attempt, call, stored, live, may_move)
         running = journal.start(_check_path_after(journal, handling))
