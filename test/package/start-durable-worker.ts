@@ -7,9 +7,12 @@ import { openSharedVenv } from '../python/venv.ts';
 
 export interface WorkerInit {
   /** `durable` stands for `durable-worker.ts` and `durable_worker.py`. */
-  readonly kind: 'durable' | 'paying';
-  /** Also the name of the agent and of its skill. */
+  readonly kind: 'durable' | 'paying' | 'travel';
   readonly language: string;
+  /** Of the agent and of its skill. @default language */
+  readonly name?: string;
+  /** Further arguments of the program. */
+  readonly words?: readonly string[];
   /** The folder of the release's source. */
   readonly release: string;
   readonly home: string;
@@ -18,12 +21,12 @@ export interface WorkerInit {
 
 /** Returns the function that stops the worker. */
 export async function startDurableWorker(init: WorkerInit): Promise<() => Promise<unknown>> {
-  const { kind, language, release, home, node } = init;
-  const [program, ...words] =
+  const { kind, language, name = language, words = [], release, home, node } = init;
+  const [program, ...script] =
     language === 'python'
       ? [(await openSharedVenv()).python, '-B', join(import.meta.dirname, `${kind}_worker.py`)]
       : [process.execPath, join(import.meta.dirname, `${kind}-worker.ts`)];
-  const child = spawn(program!, [...words, language, release], {
+  const child = spawn(program!, [...script, name, release, ...words], {
     stdio: ['ignore', 'inherit', 'inherit'],
     env: {
       NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
