@@ -108,7 +108,9 @@ test(`budgets, users and questions cross nodes and libraries of ${oldestRelease}
   const user = await nodes.start(current.defineAgent({ name: 'user' }));
   await until(async () => {
     const agents = await user.agent.listAgents();
-    return names.every((name) => agents.some((agent) => agent.name === name && agent.capabilities.length > 0));
+    return names.every((name) =>
+      agents.some((agent) => agent.name === name && agent.capabilities.length > 0),
+    );
   });
 
   for (const caller of names) {

@@ -11,13 +11,21 @@ agent = Agent(name)
 
 async def call_next(route: str, **options: object) -> str:
     following, _, rest = route.partition(" ")
-    return await agent.call(Skill(f"book-{following}", f"Books a trip at {following}"), rest, **options)
+    return await agent.call(
+        Skill(f"book-{following}", f"Books a trip at {following}"), rest, **options
+    )
 
 
 @agent.skill(Skill(f"plan-{name}", f"Plans a trip at {name}"))
 async def plan(route: str) -> str:
     bills: list[Usage] = []
-    result = await call_next(route, user="ada", budget={"calls": 2}, on_question=lambda _: "12A", on_usage=bills.append)
+    result = await call_next(
+        route,
+        user="ada",
+        budget={"calls": 2},
+        on_question=lambda _: "12A",
+        on_usage=bills.append,
+    )
     return f"{result}, {bills[-1].calls} billed"
 
 
