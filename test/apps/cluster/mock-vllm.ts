@@ -20,7 +20,7 @@ export interface MockRules {
 }
 
 export interface MockEntry {
-  readonly kind: 'start' | 'reply';
+  readonly kind: 'start' | 'request' | 'reply';
   readonly pid: number;
   readonly env?: NodeJS.ProcessEnv;
 }
@@ -42,6 +42,7 @@ async function chat(
   { stream, response_format: format }: ChatRequest,
   response: ServerResponse,
 ): Promise<void> {
+  record({ kind: 'request' });
   runningCount += 1;
   await sleep(readRules().replyMs ?? 0);
   runningCount -= 1;

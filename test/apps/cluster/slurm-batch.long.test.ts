@@ -188,7 +188,8 @@ describe.skipIf(whyNoHosts() !== undefined || !hasClusterServices())('a batch on
   test('has a usage that equals the servers’ logs', async () => {
     const usage = await readJson('models', 'usage');
     const calls = usage.reduce((sum: number, row: { calls: number }) => sum + row.calls, 0);
-    expect(calls).toBe(vllm.list('reply').length);
+    // A request that the end of a job has cut short has no reply, but its prompt was read.
+    expect(calls).toBe(vllm.list('request').length);
   });
 
   test('shows why a replica fails, and then why a job could not join', async () => {
