@@ -122,6 +122,23 @@ test('a call moves to another server from one that is stopped, or whose node is 
     ]);
   }));
 
+test('the bill of a batch has the calls that were running on a machine when it was cut off', () =>
+  testMesh({ nodes: 4 }, async (mesh) => {
+    const lost = await mesh.shareModel({ node: 3, reply: 3_000 });
+    await mesh.startOn(0, summarizer);
+    const finish = await startBatch(mesh, 4);
+    await mesh.until(() => lost.load().running);
+
+    await mesh.split([0, 1, 2], [3]);
+    await mesh.sleep(30_000);
+    await mesh.heal();
+    const { doneCount, bill } = await finish();
+
+    expect(doneCount).toBe(4);
+    expect(lost.log.length).toBeGreaterThan(4);
+    expect(bill).toMatchObject({ calls: lost.log.length });
+  }));
+
 test('a cancelled call frees its slot at once, and the server bills what it has written', () =>
   testMesh(async (mesh) => {
     const server = await mesh.shareModel({ node: 1, tokensPerSecond: 10, reply: 1_000 });

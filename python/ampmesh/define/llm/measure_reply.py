@@ -8,6 +8,7 @@ from urllib.parse import unquote
 
 from ...connection.connection import Connection
 from ...protocol.wire import Message
+from ...thinking.reports import report_unknown
 from ..keyed.texts import without_none
 from .reply_reader import ReplyReader
 
@@ -40,6 +41,12 @@ async def find_server(connection: Connection, asked: str, headers: Mapping[str, 
 def read_bill(headers: Mapping[str, str]) -> Message:
     """What the ledger has booked for a whole reply of a shared model."""
     return dict(json.loads(headers.get("x-ampmesh-bill", "{}")))
+
+
+async def report_bill_gap(connection: Connection, headers: Mapping[str, str]) -> None:
+    """Lists the agent's spending as unknown, if the node says that its bill lacks a try."""
+    if headers.get("x-ampmesh-bill-gap"):
+        await report_unknown(connection)
 
 
 def measure_reply(reader: ReplyReader, server: Message, header_cost: float | None = None) -> Message:

@@ -16,7 +16,7 @@ from ...protocol.wire import Message
 from ..scope import in_scope
 from ..typed import misuse
 from .json_fields import parse_object, read
-from .measure_reply import LOCAL_HOST, complete_bill, find_server, measure_reply, read_bill
+from .measure_reply import LOCAL_HOST, complete_bill, find_server, measure_reply, read_bill, report_bill_gap
 from .reply_reader import ReplyReader
 
 # Stands for the agent's node, which may be unknown yet or may change. No resolver knows the name, so a call that
@@ -103,6 +103,9 @@ async def send_model_request(connection: Connection, exchange: ModelExchange) ->
 
     own_server = {"isHosted": not LOCAL_HOST.fullmatch(request.url.host)}
     is_billed_by_node = exchange.is_shared and not exchange.is_free
+    if is_billed_by_node:
+        await report_bill_gap(connection, response.headers)
+
     server = await find_server(connection, exchange.model, response.headers) if is_billed_by_node else own_server
     booked = read_bill(response.headers) if is_billed_by_node else {}
     stated = "" if is_event_stream(response.headers) else response.headers.get(COST_HEADER, "")
