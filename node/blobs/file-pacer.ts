@@ -11,6 +11,8 @@ const unitBytes = 1024;
 const chunkBytes = { min: 4 * unitBytes, max: 63 * unitBytes } as const;
 /** Limit of the pause in which the queue empties before round trips are measured again. */
 const pauseMsMax = 2_000;
+/** A window outlasts its last transfer, so that each of many small files does not begin with small chunks again. */
+const lingerMs = 2_000;
 
 export interface PacedTransfer {
   /** Resolves with the number of bytes to send now, at most `wantedBytes`. Rejects if the receiver stalls or leaves. */
@@ -20,6 +22,8 @@ export interface PacedTransfer {
 interface Receiver {
   readonly window: SendWindow;
   transferCount: number;
+  /** Forgets the receiver, once it has no transfer. */
+  lingering?: NodeJS.Timeout;
   /** The transfers that wait, oldest first. Each function sends a chunk if it may. */
   readonly waiting: Set<() => void>;
 }
@@ -35,13 +39,14 @@ export class FilePacer {
 
   /** Paces a stream until it closes. `acknowledgements` is what the receiver sends after its request. */
   open(to: NodeId, stream: Stream, acknowledgements: AsyncIterable<Uint8Array>): PacedTransfer {
-    const receiver = this.#receivers.get(to) ?? {
+    const receiver: Receiver = this.#receivers.get(to) ?? {
       window: new SendWindow(),
       transferCount: 0,
       waiting: new Set(),
     };
     this.#receivers.set(to, receiver);
     receiver.transferCount += 1;
+    clearTimeout(receiver.lingering);
     const { window, waiting } = receiver;
     const flights: Flight[] = [];
     let isOver = false;
@@ -62,7 +67,10 @@ export class FilePacer {
     const end = () => {
       isOver = true;
       for (const flight of flights.splice(0)) window.onAbandoned(flight);
-      if (--receiver.transferCount === 0) this.#receivers.delete(to);
+      receiver.transferCount -= 1;
+      if (receiver.transferCount === 0) {
+        receiver.lingering = setTimeout(() => this.#receivers.delete(to), lingerMs).unref();
+      }
       wake(receiver);
     };
     // A receiver resets the stream when it has the whole file. If it did so earlier, `take` reports it.
