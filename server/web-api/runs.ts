@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import type { Response } from 'express';
 import * as z from 'zod';
 import { needsOwner } from '../../apps/batches/read-batch.ts';
+import { batchLimits } from '../../apps/batches/stored-batch.ts';
 import { composeAnswer } from '../../apps/jobs/answer/index.ts';
 import { openJobs } from '../../apps/jobs/detached/index.ts';
 import {
@@ -103,8 +104,10 @@ export async function showRun(
   const run = await runs.show(id);
 
   switch (run.kind) {
-    case 'batch':
-      return { ...run, limitText: run.batch.limit && batchLimitTexts[run.batch.limit] };
+    case 'batch': {
+      const limitText = run.batch.limit && batchLimitTexts[run.batch.limit];
+      return { ...run, limitText, concurrencyMax: batchLimits.concurrencyMax };
+    }
     case 'call': {
       const { call, ...summary } = run;
       const { task, steps, warnings, versions, caller, traceId, mayRetry } = call;

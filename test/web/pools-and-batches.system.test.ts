@@ -108,6 +108,11 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
       .waitFor();
 
     await tabTo(page, /^Run more at once$/);
+    for (const useless of ['', '1', '100000']) {
+      await page.getByLabel('Inputs at once').fill(useless);
+      await page.keyboard.press('Enter');
+      await page.locator('dialog input:invalid').waitFor();
+    }
     await page.getByLabel('Inputs at once').fill('16');
     await page.keyboard.press('Enter');
     await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -127,6 +132,7 @@ describe.runIf(hasChromium)('pools and batches', { timeout: 200_000 }, () => {
       slowest.map(({ number }: { number: number }) => [String(number), 'Running', `Ticket ${number}`]),
     );
     await region('Speed').getByText('Limited by the slots of the model’s servers').waitFor();
+    await page.getByRole('button', { name: 'Run fewer at once' }).waitFor();
     await inspect('running-batch');
     await link('Waiting').click();
     await expect

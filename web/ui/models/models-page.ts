@@ -20,7 +20,8 @@ export function ModelsPage({ query }: { readonly query: URLSearchParams }) {
 
   return [
     pageHead('Models', {
-      facts: 'A pool is the servers that share the same models. The charts are in UTC.',
+      facts:
+        'Servers with the same models form a pool. A slot runs one LLM call at a time. The charts are in UTC.',
       tools: linkTabs('Period', tabs),
     }),
     report === undefined ? loading(error) : failure(error),
@@ -103,5 +104,5 @@ function drawVerdict(
 ) {
   if (slots === 0) return badge('plain', 'No server is up');
   if (freeCount === 0 || waiting > freeCount) return badge('warning', 'Full');
-  return running === 0 ? badge('plain', 'Idle') : badge('good', 'Has room');
+  return running === 0 ? badge('plain', 'Idle now') : badge('good', 'Has room');
 }

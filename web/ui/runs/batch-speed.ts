@@ -8,11 +8,13 @@ import type { BatchDetail } from '../../../server/web-api/browser/run-types.ts';
 import { TimeChart } from '../explore/time-chart.ts';
 import { counted, roughText } from '../parts/format.ts';
 import { card, div, pageLink, para, small, strong, tag, tonedCard } from '../parts/tags.ts';
+import { type Direction, drawConcurrencyChange } from './change-concurrency.ts';
 import { drawRetry } from './retry-batch.ts';
 
-/** The words of the dialog's button, and a page that helps. */
 interface Remedy {
+  /** The words of the button that continues the batch. */
   readonly retry?: string;
+  readonly concurrency?: Direction;
   readonly page?: readonly [place: string, words: string];
 }
 
@@ -20,11 +22,11 @@ const models = ['models', 'See the servers'] as const;
 const agents = ['agents', 'See the agents'] as const;
 
 const limitRemedies: Readonly<Record<BatchLimit, Remedy>> = {
-  servers: { page: models },
+  servers: { concurrency: 'fewer', page: models },
   rate: { page: models },
   workers: { page: agents },
   budget: { retry: 'Raise the budget' },
-  option: { retry: 'Run more at once', page: models },
+  option: { concurrency: 'more', page: models },
   inputs: {},
 };
 
@@ -40,9 +42,17 @@ const pauseRemedies: Readonly<Record<BatchPause['cause'], Remedy>> = {
   feeder: {},
 };
 
-function drawRemedy({ me }: ShownNow, run: BatchDetail, { retry, page }: Remedy): ComponentChildren {
+function drawRemedy({ me }: ShownNow, run: BatchDetail, remedy: Remedy): ComponentChildren {
+  const { retry, concurrency, page } = remedy;
   const mayOpen = page !== models || me.may.includes('watch');
-  return [retry && drawRetry(run, retry), page && mayOpen && pageLink(...page)];
+  // A batch that finds its own concurrency shrinks without help.
+  const direction = concurrency === 'fewer' && run.batch.grows ? undefined : concurrency;
+
+  return [
+    retry && drawRetry(run, retry),
+    direction && drawConcurrencyChange(run, direction),
+    page && mayOpen && pageLink(...page),
+  ];
 }
 
 /** Draws what stands between backticks as code. */
@@ -63,7 +73,7 @@ export function drawPause(now: ShownNow, run: BatchDetail) {
 }
 
 export function SpeedCard({ now, run }: { readonly now: ShownNow; readonly run: BatchDetail }) {
-  const { limit, window, pace, pause, counts } = run.batch;
+  const { limit, pace, pause } = run.batch;
   // A paused batch has no runner that reports.
   const untilMs = run.state === 'paused' ? now.nowMs : 0;
 
@@ -90,12 +100,16 @@ export function SpeedCard({ now, run }: { readonly now: ShownNow; readonly run: 
           'quiet',
           'Each running LLM call reserves the most that it can cost, and the budget has room for no more.',
         ),
-      div(
-        'row names',
-        drawRemedy(now, run, limitRemedies[limit]),
-        window !== undefined &&
-          small(`${counted(counts.running, 'input')} running, of ${window} allowed at once`),
-      ),
+      div('row names', drawRemedy(now, run, limitRemedies[limit]), drawWindow(run)),
     ];
   return (limited || chart) && card('Speed', limited, chart);
+}
+
+function drawWindow({ batch }: BatchDetail) {
+  const { window, concurrency, counts, grows, retriedAt, shards } = batch;
+  if (window === undefined) return undefined;
+
+  const isChanging = retriedAt !== undefined && !grows && !shards && window !== concurrency;
+  const change = isChanging ? `, changing to ${concurrency}` : '';
+  return small(`${counted(counts.running, 'input')} running, of ${window} allowed at once${change}`);
 }

@@ -69,6 +69,7 @@ export function drawRetry(run: BatchDetail, action?: string) {
       name: 'concurrency',
       type: 'number',
       min: 1,
+      max: run.concurrencyMax,
       placeholder: run.batch.window ? `${run.batch.window} now` : 'As before',
     }),
   );

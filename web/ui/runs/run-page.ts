@@ -52,7 +52,7 @@ export function RunPage({ now, id, query }: RunProps) {
     kindNames[kind],
     titleOf(run) !== what && what,
     kind !== 'schedule' && `started ${momentText(startedAt)}${run.payer ? ` by ${run.payer}` : ''}`,
-    retriedAt !== undefined && `retried ${momentText(retriedAt)}`,
+    retriedAt !== undefined && `retried or changed ${momentText(retriedAt)}`,
     endedAt !== undefined &&
       `${retriedAt ? 'then ' : ''}took ${durationText(endedAt - (retriedAt ?? startedAt))}`,
     kind !== 'batch' && amountText(spent),
